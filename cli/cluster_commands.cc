@@ -13,7 +13,7 @@
 #include "cli/context.h"
 #include "cli/node_argument.h"
 #include "cli/terminal.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 namespace {

@@ -17,7 +17,7 @@
 #include "cli/values.h"
 #include "client/duration.h"
 #include "client/endpoint_list.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 namespace {

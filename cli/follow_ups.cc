@@ -19,7 +19,7 @@
 #include "base/utf8.h"
 #include "cli/job_line.h"
 #include "cli/line_jobs.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 

@@ -13,7 +13,7 @@
 #include "base/utf8.h"
 #include "cli/history_output.h"
 #include "cli/values.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 
 namespace holdfast {
 namespace {

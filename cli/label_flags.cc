@@ -10,7 +10,7 @@
 #include "base/printable.h"
 #include "base/utf8.h"
 #include "cli/values.h"
-#include "queue/labels.h"
+#include "queue/model/labels.h"
 
 namespace holdfast {
 

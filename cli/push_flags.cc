@@ -16,7 +16,7 @@
 #include "cli/credential_flags.h"
 #include "cli/push_requests.h"
 #include "client/duration.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/config/push_allow.h"
 #include "server/services/push/http/push_header_rules.h"
 #include "server/services/push/http/push_url.h"

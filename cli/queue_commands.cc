@@ -23,7 +23,7 @@
 #include "cli/queue_shards.h"
 #include "cli/values.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 
 namespace holdfast {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "client/client.h"
 #include "proto/holdfast/v1/queue.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 

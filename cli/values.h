@@ -58,7 +58,7 @@ std::string TimeText(const google::protobuf::Timestamp& time);
 // "TASK_STATE_DONE" without the prefix "TASK_STATE_" gives "done". An empty name gives "unknown".
 std::string EnumWord(const std::string& name, const std::string& prefix);
 
-// The field of holdfast.v1.Queue for a row of queue/option_table.h.
+// The field of holdfast.v1.Queue for a row of queue/model/option_table.h.
 const google::protobuf::FieldDescriptor* QueueField(std::string_view name);
 // The value of such a field. REQUIRES: it is a RateLimit.
 v1::RateLimit QueueRate(const v1::Queue& queue, std::string_view name);

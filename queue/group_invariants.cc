@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
-#include "queue/group_rules.h"
-#include "queue/state_hash.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/state_hash.h"
 
 namespace holdfast {
 namespace {

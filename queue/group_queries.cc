@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "queue/cold_rows.h"
-#include "queue/group_table.h"
+#include "queue/commands/turn_plan.h"
 #include "queue/machine_parts.h"
-#include "queue/turn_plan.h"
+#include "queue/paging/cold_rows.h"
+#include "queue/tables/group_table.h"
 
 namespace holdfast {
 

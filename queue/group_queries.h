@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/cold_rows.h"
-#include "queue/group_record.h"
-#include "queue/job.h"
 #include "queue/machine.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
+#include "queue/paging/cold_rows.h"
 
 namespace holdfast {
 

@@ -4,9 +4,9 @@
 #include <string_view>
 #include <vector>
 
-#include "queue/departures.h"
-#include "queue/history.h"
+#include "queue/commands/departures.h"
 #include "queue/machine_parts.h"
+#include "queue/model/history.h"
 
 namespace holdfast {
 

@@ -9,11 +9,11 @@
 #include <string_view>
 #include <vector>
 
-#include "queue/job.h"
-#include "queue/job_news.h"
-#include "queue/job_times.h"
 #include "queue/machine.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/job_news.h"
+#include "queue/model/job_times.h"
+#include "queue/model/records.h"
 
 namespace holdfast {
 

@@ -1,12 +1,12 @@
 #include "base/check.h"
 #include "base/mutant.h"
-#include "queue/collect.h"
+#include "queue/commands/collect.h"
 #include "queue/group_invariants.h"
-#include "queue/hand_out_limits.h"
-#include "queue/history.h"
 #include "queue/machine.h"
 #include "queue/machine_parts.h"
-#include "queue/state_hash.h"
+#include "queue/model/hand_out_limits.h"
+#include "queue/model/history.h"
+#include "queue/model/state_hash.h"
 
 namespace holdfast {
 namespace {

@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "base/mutant.h"
-#include "queue/commands.h"
-#include "queue/departures.h"
-#include "queue/group_rules.h"
+#include "queue/commands/commands.h"
+#include "queue/commands/departures.h"
+#include "queue/commands/needs.h"
 #include "queue/machine_parts.h"
-#include "queue/needs.h"
-#include "queue/request_share.h"
-#include "queue/state_hash.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/state_hash.h"
+#include "queue/tables/request_share.h"
 
 namespace holdfast {
 namespace {

@@ -31,15 +31,15 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/change_sink.h"
-#include "queue/cold_rows.h"
-#include "queue/command.h"
-#include "queue/ended_lease.h"
-#include "queue/feature_level.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
-#include "queue/totals.h"
+#include "queue/model/change_sink.h"
+#include "queue/model/command.h"
+#include "queue/model/ended_lease.h"
+#include "queue/model/feature_level.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
+#include "queue/model/totals.h"
+#include "queue/paging/cold_rows.h"
 
 namespace holdfast {
 

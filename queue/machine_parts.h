@@ -19,20 +19,20 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/answered_requests.h"
-#include "queue/catalog.h"
-#include "queue/cluster_record.h"
-#include "queue/dedup_keys.h"
-#include "queue/globals.h"
-#include "queue/job_groups.h"
-#include "queue/lifecycle.h"
+#include "queue/commands/job_groups.h"
+#include "queue/commands/lifecycle.h"
 #include "queue/machine.h"
-#include "queue/notices.h"
-#include "queue/outbox.h"
-#include "queue/retiming_turns.h"
-#include "queue/schedule_table.h"
-#include "queue/tables.h"
-#include "queue/windows.h"
+#include "queue/paging/windows.h"
+#include "queue/tables/answered_requests.h"
+#include "queue/tables/catalog.h"
+#include "queue/tables/cluster_record.h"
+#include "queue/tables/dedup_keys.h"
+#include "queue/tables/globals.h"
+#include "queue/tables/notices.h"
+#include "queue/tables/outbox.h"
+#include "queue/tables/retiming_turns.h"
+#include "queue/tables/schedule_table.h"
+#include "queue/tables/tables.h"
 
 namespace holdfast {
 

@@ -3,7 +3,7 @@
 #include <string_view>
 #include <vector>
 
-#include "queue/letter_order.h"
+#include "queue/commands/letter_order.h"
 #include "queue/machine_parts.h"
 
 namespace holdfast {

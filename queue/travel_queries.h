@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
-#include "queue/batch_table.h"
-#include "queue/job.h"
 #include "queue/machine.h"
-#include "queue/outbox.h"
+#include "queue/model/job.h"
+#include "queue/tables/batch_table.h"
+#include "queue/tables/outbox.h"
 
 namespace holdfast {
 

@@ -15,7 +15,7 @@
 #include "cli/apply/stored_setup.h"
 #include "cli/group_command.h"
 #include "cli/push_requests.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/api/message_options.h"
 
 namespace holdfast {

@@ -18,7 +18,7 @@
 #include "cli/apply/section_diff.h"
 #include "cli/apply/yaml/yaml_node.h"
 #include "client/client.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/auth/permissions.h"
 
 namespace holdfast {

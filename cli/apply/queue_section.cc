@@ -13,7 +13,7 @@
 #include "cli/apply/sqs_section.h"
 #include "cli/values.h"
 #include "client/duration.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/api/message_options.h"
 #include "server/api/message_queue.h"
 

@@ -1,4 +1,4 @@
-// A queue's options in holdfast.yaml. The keys are derived from queue/option_table.h.
+// A queue's options in holdfast.yaml. The keys are derived from queue/model/option_table.h.
 //
 // Thread-safety: functions without state.
 
@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "cli/apply/yaml/yaml_node.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 

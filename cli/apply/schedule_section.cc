@@ -5,7 +5,7 @@
 
 #include "base/status_macros.h"
 #include "cli/apply/file_keys.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/api/validation.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/services/schedule/schedule_messages.h"

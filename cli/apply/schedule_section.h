@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "cli/apply/yaml/yaml_node.h"
 #include "proto/holdfast/schedule/v1/schedule.pb.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 

@@ -11,7 +11,7 @@
 #include "base/status_macros.h"
 #include "cli/apply/apply_checks.h"
 #include "cli/apply/file_keys.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/api/message_options.h"
 #include "server/api/visibility_timeout.h"
 #include "server/frontend/sqs/attribute_table.h"

@@ -14,7 +14,7 @@
 #include "cli/apply/yaml/yaml_node.h"
 #include "client/client.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 

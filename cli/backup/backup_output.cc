@@ -7,8 +7,8 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
-#include "queue/history.h"
-#include "queue/outbox.h"
+#include "queue/model/history.h"
+#include "queue/tables/outbox.h"
 
 namespace holdfast {
 namespace {

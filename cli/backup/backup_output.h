@@ -13,8 +13,8 @@
 
 #include "absl/status/status.h"
 #include "proto/holdfast/backup/v1/backup.pb.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 #include "server/services/backup/outbox_census.h"
 
 namespace holdfast {

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "proto/holdfast/push/v1/push.pb.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/services/backup/restored_push.h"
 
 namespace holdfast {

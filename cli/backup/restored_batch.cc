@@ -9,8 +9,8 @@
 #include "cli/backup/restored_spec.h"
 #include "client/duration.h"
 #include "client/status.h"
-#include "queue/command.h"
-#include "queue/state_hash.h"
+#include "queue/model/command.h"
+#include "queue/model/state_hash.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 

@@ -19,7 +19,7 @@
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "client/client.h"
-#include "queue/batch_record.h"
+#include "queue/model/batch_record.h"
 
 namespace holdfast {
 

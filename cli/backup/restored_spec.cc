@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/duration.h"
-#include "queue/job.h"
-#include "queue/queue_options.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
 #include "server/api/message_attributes.h"
 
 namespace holdfast {

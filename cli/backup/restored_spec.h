@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "base/types.h"
 #include "proto/holdfast/v1/job.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {

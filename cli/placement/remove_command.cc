@@ -19,7 +19,7 @@
 #include "cli/node_argument.h"
 #include "cli/placement/placement_output.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 namespace {

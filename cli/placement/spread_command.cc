@@ -13,7 +13,7 @@
 #include "cli/placement/spread_names.h"
 #include "cli/values.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/printable.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 namespace {

@@ -12,7 +12,7 @@
 #include "base/mutant.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 namespace {

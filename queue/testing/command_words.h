@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "queue/testing/text.h"
 
 namespace holdfast {

@@ -14,11 +14,11 @@
 #include <set>
 
 #include "base/check.h"
-#include "queue/catalog.h"
-#include "queue/history.h"
 #include "queue/history_queries.h"
+#include "queue/model/history.h"
 #include "queue/push_queries.h"
-#include "queue/schedule_table.h"
+#include "queue/tables/catalog.h"
+#include "queue/tables/schedule_table.h"
 #include "queue/testing/history_text.h"
 #include "queue/testing/oracle.h"
 #include "queue/testing/text.h"

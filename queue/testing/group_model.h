@@ -22,8 +22,8 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/queue_options.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
 
 namespace holdfast {
 

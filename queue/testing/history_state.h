@@ -7,8 +7,8 @@
 #include <string>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
 
 namespace holdfast {
 

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/job_news.h"
-#include "queue/job_note.h"
+#include "queue/model/job.h"
+#include "queue/model/job_news.h"
+#include "queue/model/job_note.h"
 #include "queue/testing/command_words.h"
 #include "queue/testing/history_state.h"
 #include "queue/testing/text.h"

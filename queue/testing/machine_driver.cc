@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "queue/history.h"
 #include "queue/history_queries.h"
+#include "queue/model/history.h"
 #include "queue/testing/text.h"
 
 namespace holdfast {

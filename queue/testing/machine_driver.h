@@ -18,8 +18,8 @@
 
 #include "base/prng.h"
 #include "base/types.h"
-#include "queue/job_news.h"
 #include "queue/machine.h"
+#include "queue/model/job_news.h"
 #include "queue/testing/history_state.h"
 #include "queue/testing/memory_cold_store.h"
 

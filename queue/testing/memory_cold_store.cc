@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "queue/outbox.h"
+#include "queue/tables/outbox.h"
 
 namespace holdfast {
 namespace {

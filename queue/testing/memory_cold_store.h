@@ -17,10 +17,10 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
 #include "queue/machine.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
+#include "queue/model/records.h"
 #include "queue/testing/travel_state.h"
 
 namespace holdfast {

@@ -11,8 +11,8 @@
 #include <type_traits>
 
 #include "base/types.h"
-#include "queue/option_table.h"
-#include "queue/queue_options.h"
+#include "queue/model/option_table.h"
+#include "queue/model/queue_options.h"
 
 namespace holdfast {
 

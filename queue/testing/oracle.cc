@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "queue/lost_jobs.h"
-#include "queue/retry_delay.h"
+#include "queue/model/lost_jobs.h"
+#include "queue/model/retry_delay.h"
 
 namespace holdfast {
 namespace {

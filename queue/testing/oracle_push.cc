@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/push.h"
+#include "queue/model/push.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "queue/lost_jobs.h"
+#include "queue/model/lost_jobs.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {

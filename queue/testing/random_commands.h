@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/command.h"
 #include "queue/machine.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 

@@ -10,10 +10,10 @@
 #include <string_view>
 
 #include "base/prng.h"
-#include "queue/command.h"
-#include "queue/job_note.h"
-#include "queue/option_table.h"
-#include "queue/queue_options.h"
+#include "queue/model/command.h"
+#include "queue/model/job_note.h"
+#include "queue/model/option_table.h"
+#include "queue/model/queue_options.h"
 
 namespace holdfast {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "queue/testing/text.h"
 
 namespace holdfast {

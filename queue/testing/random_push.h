@@ -14,7 +14,7 @@
 
 #include "base/prng.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {

@@ -16,7 +16,7 @@
 
 #include "base/prng.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "queue/testing/oracle.h"
 #include "queue/testing/travel_state.h"
 

@@ -17,11 +17,11 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/job.h"
 #include "queue/machine.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
 
 namespace holdfast {
 

@@ -3,7 +3,7 @@
 #include <sstream>
 #include <string>
 
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "base/types.h"
-#include "queue/batch_record.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 #include "queue/testing/text.h"
 
 namespace holdfast {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "queue/testing/command_words.h"
 #include "queue/testing/history_text.h"
 #include "queue/testing/text.h"

@@ -15,7 +15,7 @@
 
 #include "absl/time/time.h"
 #include "proto/google/rpc/status.pb.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/api/outcome_table.h"
 #include "server/engine/engine.h"
 

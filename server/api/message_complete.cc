@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/types.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/api/message_enqueue.h"
 #include "server/api/message_failure.h"
 #include "server/api/message_note.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "proto/holdfast/v1/settle.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/api/failure.h"
 #include "server/api/message_settle.h"
 #include "server/engine/engine.h"

@@ -12,7 +12,7 @@
 #include <string>
 
 #include "proto/holdfast/v1/enqueue.pb.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/api/failure.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"

@@ -11,7 +11,7 @@
 
 #include "base/types.h"
 #include "proto/holdfast/v1/job.pb.h"
-#include "queue/failure_record.h"
+#include "queue/model/failure_record.h"
 
 namespace holdfast {
 

@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "queue/group_record.h"
-#include "queue/job.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
 #include "server/api/message_job.h"
 #include "server/api/message_queue.h"
 #include "server/api/validation.h"

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "rpc/message_scan.h"
 #include "server/api/message_fault.h"
 #include "server/engine/codec/payload_codec.h"

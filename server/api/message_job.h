@@ -16,9 +16,9 @@
 #include "base/types.h"
 #include "proto/holdfast/v1/job.pb.h"
 #include "proto/holdfast/v1/queue.pb.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/payload_ref.h"
 
 namespace holdfast {

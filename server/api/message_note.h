@@ -10,7 +10,7 @@
 
 #include "base/types.h"
 #include "proto/holdfast/v1/job.pb.h"
-#include "queue/job_note.h"
+#include "queue/model/job_note.h"
 #include "server/api/failure.h"
 
 namespace holdfast {

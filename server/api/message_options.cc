@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/check.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/api/message_job.h"
 #include "server/api/validation.h"
 

@@ -1,4 +1,4 @@
-// Queue options to and from holdfast.v1.Queue, for each row of queue/option_table.h.
+// Queue options to and from holdfast.v1.Queue, for each row of queue/model/option_table.h.
 //
 // Thread-safety: thread-safe.
 
@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "proto/holdfast/v1/queue.pb.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "server/api/failure.h"
 
 namespace holdfast {

@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "proto/holdfast/v1/holdfast.pb.h"
-#include "queue/command.h"
-#include "queue/job.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
 #include "server/api/failure.h"
 
 namespace holdfast {

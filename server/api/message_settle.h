@@ -12,7 +12,7 @@
 
 #include "proto/holdfast/v1/settle.pb.h"
 #include "proto/holdfast/v1/work.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
 

@@ -9,7 +9,7 @@
 #include "absl/types/span.h"
 #include "base/check.h"
 #include "base/disk_full.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 
 namespace holdfast {
 namespace {

@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 
 namespace holdfast {
 

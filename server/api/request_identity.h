@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/api/failure.h"
 
 namespace holdfast {

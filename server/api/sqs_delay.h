@@ -7,7 +7,7 @@
 
 #include <cstdint>
 
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 
 namespace holdfast {
 

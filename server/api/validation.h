@@ -20,9 +20,9 @@
 #include "absl/container/inlined_vector.h"
 #include "base/types.h"
 #include "proto/holdfast/v1/job.pb.h"
-#include "queue/command.h"
-#include "queue/job.h"
-#include "queue/queue_options.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
 #include "server/api/failure.h"
 
 namespace holdfast {

@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "queue/labels.h"
+#include "queue/model/labels.h"
 
 namespace holdfast {
 namespace {

@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "base/types.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 
 namespace holdfast {
 

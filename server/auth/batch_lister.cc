@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "queue/batch_record.h"
+#include "queue/model/batch_record.h"
 #include "server/api/validation.h"
 
 namespace holdfast::auth {

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "rpc/call.h"
 #include "server/auth/secret.h"
 

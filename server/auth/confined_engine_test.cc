@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "gtest/gtest.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/testing/fake_engine.h"
 

@@ -10,7 +10,7 @@
 #include "absl/status/status.h"
 #include "base/check.h"
 #include "base/printable.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/auth/jwt_rules.h"
 #include "server/auth/jwt_verifier.h"
 #include "server/auth/openid_discovery.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/auth/secret.h"
 
 namespace holdfast::auth {

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "proto/holdfast/v1/enqueue.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast::auth {
 namespace {

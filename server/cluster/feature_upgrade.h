@@ -1,4 +1,5 @@
-// Raises the cluster's feature level (queue/feature_level.h), when every member is ready for it.
+// Raises the cluster's feature level (queue/model/feature_level.h), when every member is ready for
+// it.
 //
 //   each member supports the level ──▶ each has written it into its data directory, so that an
 //   older build refuses that ──▶ the table of members has it ──▶ the leader of each shard logs it
@@ -16,7 +17,7 @@
 #include "absl/status/status.h"
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/cluster/cluster_admin.h"
 #include "server/cluster/status/cluster_monitor.h"
 

@@ -20,7 +20,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/types.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "rpc/service.h"
 #include "server/cluster/cluster_node.h"
 #include "server/cluster/members/membership.h"

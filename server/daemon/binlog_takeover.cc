@@ -170,7 +170,7 @@ class Importer {
     if (result.status.ok() && result.outcome.code != OutcomeCode::kOk) {
       failure_ = absl::InternalError(absl::StrCat("an imported job was refused with code ",
                                                   static_cast<int>(result.outcome.code),
-                                                  " of queue/outcome.h"));
+                                                  " of queue/model/outcome.h"));
     }
   }
 

@@ -17,7 +17,7 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/version.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/host_guard.h"
 #include "server/cluster/data_dir/disk_reserve.h"

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "rpc/connection.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/host_guard.h"

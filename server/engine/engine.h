@@ -33,18 +33,18 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/types.h"
-#include "queue/batch_record.h"
-#include "queue/command.h"
-#include "queue/ended_lease.h"
-#include "queue/failure_record.h"
-#include "queue/feature_level.h"
-#include "queue/group_record.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
-#include "queue/state_hash.h"
-#include "queue/totals.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/command.h"
+#include "queue/model/ended_lease.h"
+#include "queue/model/failure_record.h"
+#include "queue/model/feature_level.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
+#include "queue/model/state_hash.h"
+#include "queue/model/totals.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/wall_shift.h"
@@ -132,7 +132,7 @@ struct JobQuery {
   JobId job;
   bool stale = false;
   uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
-  // Also finds the record of a finished job (queue/history.h), unless it has expired.
+  // Also finds the record of a finished job (queue/model/history.h), unless it has expired.
   bool with_finished = false;
   bool with_note = false;
   bool with_payload = true;
@@ -332,7 +332,8 @@ struct QueryResult {
   LogTime applied_time = {};
   std::vector<ScheduleView> schedules = {};
   std::vector<CatalogEntry> catalog = {};
-  // Differs whenever the rows of the prefix's section differ (queue/catalog.h). 0: it has none.
+  // Differs whenever the rows of the prefix's section differ (queue/tables/catalog.h). 0: it has
+  // none.
   uint64_t catalog_stamp = 0;
   std::vector<JobGroupView> groups = {};
   std::string last_group = {};         // group lists: pass as `after` for the next page
@@ -351,8 +352,8 @@ using LeaseEndedFn = std::function<void(const EndedLease&)>;
 enum class LeasesAtClose : uint8_t {
   kExpire = 0,   // they run on until they are settled or expire (HolderEnd::kLeft)
   kRelease = 1,  // they end at once and their jobs are ready again; no failure is counted
-  // As kRelease, and each counts as a loss: the client has vanished (queue/lost_jobs.h). Never for
-  // an end that the server caused. Only CloseHolder takes it.
+  // As kRelease, and each counts as a loss: the client has vanished (queue/model/lost_jobs.h).
+  // Never for an end that the server caused. Only CloseHolder takes it.
   kLose = 2,
 };
 

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
 #include "server/engine/failed_result.h"

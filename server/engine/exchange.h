@@ -11,7 +11,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {

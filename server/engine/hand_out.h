@@ -14,8 +14,8 @@
 #include <memory>
 
 #include "absl/types/span.h"
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 
 namespace holdfast {
 

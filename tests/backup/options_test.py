@@ -1,4 +1,4 @@
-"""Takes each row of queue/option_table.h through everything that must keep its value.
+"""Takes each row of queue/model/option_table.h through everything that must keep its value.
 
     options_test.py HOLDFAST
 """

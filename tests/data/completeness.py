@@ -1,6 +1,6 @@
 """Stops a recording that lacks something that its level can store.
 
-Three lists say what that is: the gates in queue/feature_level.h, the commands in the codec's
+Three lists say what that is: the gates in queue/model/feature_level.h, the commands in the codec's
 FORMAT.md, and the fields and enum values in the node's description of its API.
 """
 
@@ -44,7 +44,7 @@ def require(kind: str, missing: set[str]) -> None:
 
 
 def check_gates() -> None:
-    text = pathlib.Path("queue/feature_level.h").read_text(encoding="utf-8")
+    text = pathlib.Path("queue/model/feature_level.h").read_text(encoding="utf-8")
     gates = {name for name, level in re.findall(r"kLevelOf(\w+)\((\d+)\)", text)
              if int(level) >= FIRST_CHECKED_LEVEL}
     assert gates

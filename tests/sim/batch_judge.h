@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "queue/batch_record.h"
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"
 

@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "queue/history.h"
-#include "queue/option_table.h"
+#include "queue/model/history.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast::sim {

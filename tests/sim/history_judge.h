@@ -21,12 +21,12 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
-#include "queue/outcome.h"
-#include "queue/queue_options.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
+#include "queue/model/outcome.h"
+#include "queue/model/queue_options.h"
+#include "queue/model/records.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"

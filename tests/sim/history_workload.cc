@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
-#include "queue/queue_options.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
+#include "queue/model/queue_options.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
 

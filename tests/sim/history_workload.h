@@ -18,8 +18,8 @@
 
 #include "base/prng.h"
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "tests/sim/history_answers.h"
 #include "tests/sim/history_judge.h"
 #include "tests/sim/job_waiters.h"

@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
 #include "replication/raft/types.h"
 
 namespace holdfast::sim {

@@ -5,9 +5,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
-#include "queue/change_sink.h"
-#include "queue/group_record.h"
-#include "queue/records.h"
+#include "queue/model/change_sink.h"
+#include "queue/model/group_record.h"
+#include "queue/model/records.h"
 
 namespace holdfast::sim {
 namespace {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "queue/job.h"
-#include "queue/queue_options.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
 #include "server/engine/codec/payload_codec.h"
 #include "tests/sim/batch_judge.h"
 #include "tests/sim/pipeline_plan.h"

@@ -23,8 +23,8 @@
 #include <string_view>
 
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/pipeline_limits.h"

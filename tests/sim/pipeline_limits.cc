@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "base/disk_full.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "server/auth/audit_log.h"
 #include "server/auth/caller.h"
 #include "server/auth/confined_engine.h"

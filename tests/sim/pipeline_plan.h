@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/prng.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/timeline.h"
 

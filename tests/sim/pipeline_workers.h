@@ -17,8 +17,8 @@
 
 #include "base/prng.h"
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/engine.h"

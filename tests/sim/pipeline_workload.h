@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/prng.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/pipeline_plan.h"

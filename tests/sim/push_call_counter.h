@@ -12,7 +12,7 @@
 #include <variant>
 
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/engine.h"
 
 namespace holdfast::sim {

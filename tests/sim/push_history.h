@@ -21,8 +21,8 @@
 #include <string_view>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/queue_options.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/services/push/push_sender.h"
 #include "tests/sim/timeline.h"

@@ -19,8 +19,8 @@
 #include <string_view>
 #include <utility>
 
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "server/engine/codec/push_codec.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/push_history.h"

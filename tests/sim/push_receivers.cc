@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/types.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/engine/engine.h"
 #include "server/services/push/push_calls.h"
 

@@ -4,7 +4,7 @@
 #include <cstddef>
 
 #include "absl/strings/str_cat.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/push_codec.h"
 

@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "base/types.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/services/push/push_sender.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/push_history.h"

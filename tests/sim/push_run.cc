@@ -15,7 +15,7 @@
 #include "base/prng.h"
 #include "base/testing/simulated_executor.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/engine.h"

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/types.h"
-#include "queue/option_table.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
+#include "queue/model/option_table.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "tests/sim/timeline.h"

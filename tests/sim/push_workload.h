@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "base/prng.h"
-#include "queue/command.h"
-#include "queue/queue_options.h"
+#include "queue/model/command.h"
+#include "queue/model/queue_options.h"
 #include "server/engine/codec/push_codec.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/push_history.h"

@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "queue/command.h"
-#include "queue/labels.h"
-#include "queue/queue_options.h"
+#include "queue/model/command.h"
+#include "queue/model/labels.h"
+#include "queue/model/queue_options.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast::sim {

@@ -1,7 +1,7 @@
 #include "tests/sim/story.h"
 
 #include "absl/strings/str_cat.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 

@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "queue/command.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
 #include "server/engine/engine.h"
 #include "tests/sim/patient_client.h"
 

@@ -6,9 +6,9 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "queue/option_table.h"
-#include "queue/outbox.h"
-#include "queue/outcome.h"
+#include "queue/model/option_table.h"
+#include "queue/model/outcome.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast::sim {

@@ -23,12 +23,12 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/batch_record.h"
-#include "queue/command.h"
-#include "queue/failure_record.h"
-#include "queue/job.h"
-#include "queue/queue_options.h"
-#include "queue/records.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/command.h"
+#include "queue/model/failure_record.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
+#include "queue/model/records.h"
 #include "tests/sim/batch_judge.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/raft_checker.h"

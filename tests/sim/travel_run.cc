@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/testing/simulated_executor.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/pacing/submission.h"

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/types.h"
-#include "queue/option_table.h"
-#include "queue/queue_options.h"
+#include "queue/model/option_table.h"
+#include "queue/model/queue_options.h"
 #include "server/engine/codec/command_codec.h"
 
 namespace holdfast::sim {

@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "base/prng.h"
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "tests/sim/patient_client.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "tests/sim/patient_client.h"
 
 namespace holdfast::sim {

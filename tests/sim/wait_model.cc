@@ -6,10 +6,10 @@
 #include <utility>
 #include <variant>
 
-#include "queue/command.h"
-#include "queue/hand_out_limits.h"
-#include "queue/outbox.h"
-#include "queue/queue_options.h"
+#include "queue/model/command.h"
+#include "queue/model/hand_out_limits.h"
+#include "queue/model/queue_options.h"
+#include "queue/tables/outbox.h"
 
 namespace holdfast::sim {
 namespace {

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/job.h"
 #include "queue/machine.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"
 #include "tests/sim/log_replay.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "server/engine/engine.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/timeline.h"

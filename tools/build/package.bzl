@@ -60,6 +60,7 @@ def holdfast_package(
         deps = [],
         private = [],
         exclude = [],
+        folders = [],
         copts = [],
         test_deps = [],
         test_options = {},
@@ -76,6 +77,7 @@ def holdfast_package(
       deps: the libraries that the library includes.
       private: headers that other packages may not include.
       exclude: files that belong to other rules of the package.
+      folders: subfolders whose files belong to the library and its tests too.
       copts: for the library and the tests.
       test_deps: the libraries that only the tests include.
       test_options: size, data, tags and so on, by the name of a test. "*" applies to every test.
@@ -83,12 +85,12 @@ def holdfast_package(
       **kwargs: as in holdfast_library.
     """
     name = name or native.package_name().rpartition("/")[2]
-    srcs = native.glob(["*.cc"], exclude = _NOT_LIBRARY + exclude)
-    hdrs = native.glob(["*.h"], exclude = private + exclude)
+    srcs = native.glob(_in(folders, ["*.cc"]), exclude = _in(folders, _NOT_LIBRARY) + exclude)
+    hdrs = native.glob(_in(folders, ["*.h"]), exclude = private + exclude)
     if srcs or hdrs:
         holdfast_library(name, srcs + private, hdrs, copts = copts, deps = deps, **kwargs)
         test_deps = [":" + name] + test_deps
-    tests = native.glob(["*_test.cc"], exclude = exclude)
+    tests = native.glob(_in(folders, ["*_test.cc"]), exclude = exclude)
     if tests:
         native.cc_binary(
             name = "tests",
@@ -100,6 +102,9 @@ def holdfast_package(
     _declare_tests([file[:-len(".cc")] for file in tests], test_options)
     if end_to_end:
         native.test_suite(name = "end_to_end", tags = ["manual"], tests = end_to_end)
+
+def _in(folders, patterns):
+    return patterns + [folder + "/" + pattern for folder in folders for pattern in patterns]
 
 def _declare_tests(names, options):
     for name in options:

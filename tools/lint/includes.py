@@ -39,7 +39,7 @@ _ARROWS = {
     "rpc": ["base/", "proto/grpc/"],
     "server/api": [*_CALLS, "queue/"],
     "server/auth": [*_CALLS, "queue/"],
-    "server/cluster": [*_CALLS, "queue/catalog.h", "queue/feature_level.h", "replication/",
+    "server/cluster": [*_CALLS, "queue/tables/catalog.h", "queue/model/feature_level.h", "replication/",
                        "storage/"],
     "server/config": ["base/"],
     "server/daemon": [*_REPLICAS, "rpc/"],
@@ -69,8 +69,8 @@ _ARROWS = {
 
 # What a frontend may know of the queue and the codec: the words that the engine's interface is
 # made of, never the machine.
-_VOCABULARY = ("queue/command.h", "queue/failure_record.h", "queue/job.h", "queue/outcome.h",
-               "queue/queue_options.h", "queue/records.h", "server/engine/codec/command_codec.h",
+_VOCABULARY = ("queue/model/command.h", "queue/model/failure_record.h", "queue/model/job.h", "queue/model/outcome.h",
+               "queue/model/queue_options.h", "queue/model/records.h", "server/engine/codec/command_codec.h",
                "server/engine/codec/payload_codec.h", "server/engine/codec/payload_ref.h")
 
 _OURS = re.compile(r"^(base|cli|client|proto|queue|replication|rpc|server|storage|tests|tools)/")

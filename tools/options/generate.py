@@ -1,4 +1,4 @@
-"""Writes what the console, the libraries and the docs know of queue/option_table.h.
+"""Writes what the console, the libraries and the docs know of queue/model/option_table.h.
 
     python3 -m tools.options.generate [--check]
 
@@ -14,7 +14,7 @@ from collections.abc import Mapping
 
 from tools.options.table import SECOND_US, Option, TableError, ordered, read_options
 
-NOTICE = "Generated from queue/option_table.h by tools/options/generate.py. Do not edit."
+NOTICE = "Generated from queue/model/option_table.h by tools/options/generate.py. Do not edit."
 DOCS = pathlib.Path("docs/queue-options.md")
 DAY_US = 86_400 * SECOND_US
 
@@ -295,7 +295,7 @@ def main() -> int:
             pathlib.Path("console/web/lib/option_table.js"): console_module(options),
         }
     except TableError as error:
-        print(f"queue/option_table.h: {error}", file=sys.stderr)
+        print(f"queue/model/option_table.h: {error}", file=sys.stderr)
         return 1
     stale = [path for path, text in files.items()
              if not path.exists() or path.read_text(encoding="utf-8") != text]

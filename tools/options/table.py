@@ -1,4 +1,4 @@
-"""Reads queue/option_table.h without a compiler, and checks it against queue.proto."""
+"""Reads queue/model/option_table.h without a compiler, and checks it against queue.proto."""
 
 import ast
 import dataclasses
@@ -8,8 +8,8 @@ import re
 from typing import Any
 
 SECOND_US = 10**6
-_HEADERS = ("queue/option_table.h", "queue/queue_options.h", "queue/feature_level.h",
-            "queue/command.h")
+_HEADERS = ("queue/model/option_table.h", "queue/model/queue_options.h", "queue/model/feature_level.h",
+            "queue/model/command.h")
 _PROTO = "proto/holdfast/v1/queue.proto"
 
 # By the type of the member: the kind, and the type of the field. Any other type is an enum.
@@ -34,7 +34,7 @@ class TableError(Exception):
 
 @dataclasses.dataclass(frozen=True)
 class Option:
-    """A row. QueueOption in queue/option_table.h describes the columns."""
+    """A row. QueueOption in queue/model/option_table.h describes the columns."""
 
     name: str
     kind: str  # duration, count, bool, choice, text, retry, rate or labels

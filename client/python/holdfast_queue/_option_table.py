@@ -1,4 +1,4 @@
-"""Generated from queue/option_table.h by tools/options/generate.py. Do not edit."""
+"""Generated from queue/model/option_table.h by tools/options/generate.py. Do not edit."""
 
 from __future__ import annotations
 

@@ -25,7 +25,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "base/types.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 

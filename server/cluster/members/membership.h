@@ -21,7 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "base/types.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "replication/transport/peer_types.h"
 
 namespace holdfast {

@@ -8,7 +8,7 @@
 
 #include "base/testing/simulated_executor.h"
 #include "gtest/gtest.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 namespace {

@@ -1,7 +1,7 @@
 #include "server/cluster/moves/placement_catalog.h"
 
 #include "gtest/gtest.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/cluster/placement/placement_codec.h"
 #include "server/engine/routing/testing/test_node.h"
 

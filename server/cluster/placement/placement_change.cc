@@ -6,7 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/cluster/placement/placement_draft.h"
 #include "server/cluster/placement/placement_words.h"
 

@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "base/types.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "replication/node/group.h"
 #include "server/engine/shard/applier.h"
 #include "server/engine/shard/shard.h"

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "base/check.h"
 #include "base/coding.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/payload_codec.h"

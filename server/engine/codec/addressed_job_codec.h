@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {

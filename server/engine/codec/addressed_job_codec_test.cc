@@ -7,7 +7,7 @@
 
 #include "base/coding.h"
 #include "gtest/gtest.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 

@@ -4,7 +4,7 @@
 // machine and the payloads as views for the shell. Layout: FORMAT.md, "Command".
 //
 // Decoding is total (any bytes give a result or an error) and strict: unknown kinds, flags and
-// enum values, counts over the bounds of queue/command.h and trailing bytes are refused. What
+// enum values, counts over the bounds of queue/model/command.h and trailing bytes are refused. What
 // encodes is certain to decode: the encoders CHECK the same bounds. The contents of names and
 // keys are the machine's to judge.
 //
@@ -23,8 +23,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
-#include "queue/command.h"
-#include "queue/feature_level.h"
+#include "queue/model/command.h"
+#include "queue/model/feature_level.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {
@@ -73,8 +73,8 @@ enum class CommandKind : uint8_t {
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.
-// REQUIRES: counts within the bounds of queue/command.h; an enqueue's payload_size_bytes are the
-// payloads' sizes, and their digests are set; each AddressedJob comes from DecodeAddressedJob.
+// REQUIRES: counts within the bounds of queue/model/command.h; an enqueue's payload_size_bytes are
+// the payloads' sizes, and their digests are set; each AddressedJob comes from DecodeAddressedJob.
 std::string EncodeCommand(const Command& command, absl::Span<const std::string_view> payloads = {});
 
 // Encodes an enqueue job by job, each payload written once, straight into the command's bytes.

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/testing/random_values.h"

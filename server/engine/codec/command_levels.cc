@@ -5,8 +5,8 @@
 #include <utility>
 #include <variant>
 
-#include "queue/command_traits.h"
-#include "queue/option_table.h"
+#include "queue/model/command_traits.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/note_codec.h"
 #include "server/engine/codec/push_codec.h"

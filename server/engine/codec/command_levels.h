@@ -5,8 +5,8 @@
 #ifndef HOLDFAST_SERVER_ENGINE_CODEC_COMMAND_LEVELS_H_
 #define HOLDFAST_SERVER_ENGINE_CODEC_COMMAND_LEVELS_H_
 
-#include "queue/command.h"
-#include "queue/feature_level.h"
+#include "queue/model/command.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 

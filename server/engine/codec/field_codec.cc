@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "queue/labels.h"
-#include "queue/option_table.h"
+#include "queue/model/labels.h"
+#include "queue/model/option_table.h"
 
 namespace holdfast::field_codec {
 namespace {

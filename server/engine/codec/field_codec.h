@@ -13,10 +13,10 @@
 
 #include "base/coding.h"
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/failure_record.h"
-#include "queue/job.h"
-#include "queue/queue_options.h"
+#include "queue/model/command.h"
+#include "queue/model/failure_record.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
 
 namespace holdfast::field_codec {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "queue/testing/option_examples.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/entry_codec.h"
@@ -747,7 +747,7 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 
 // What is written at each level is in that level's file, and nothing else is. The file of a
 // released level never changes: a new line of level 1 means that a new command or field is not
-// gated (queue/feature_level.h).
+// gated (queue/model/feature_level.h).
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
   for (Lines (*part)() :

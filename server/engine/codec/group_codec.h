@@ -14,8 +14,8 @@
 #include "absl/status/statusor.h"
 #include "base/coding.h"
 #include "base/types.h"
-#include "queue/group_record.h"
-#include "queue/job.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
 #include "server/engine/codec/row_keys.h"
 
 namespace holdfast {

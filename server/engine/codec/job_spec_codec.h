@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "base/coding.h"
-#include "queue/command.h"
-#include "queue/feature_level.h"
+#include "queue/model/command.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 

@@ -11,8 +11,8 @@
 #include "absl/status/statusor.h"
 #include "base/check.h"
 #include "base/coding.h"
-#include "queue/command.h"
-#include "queue/job_note.h"
+#include "queue/model/command.h"
+#include "queue/model/job_note.h"
 #include "server/engine/codec/field_codec.h"
 
 namespace holdfast {

@@ -1,5 +1,5 @@
-// A job's note as bytes (queue/job_note.h): its row, and the parts of commands that it is made
-// from. The parts follow the conventions of field_codec.h. Layout: FORMAT.md.
+// A job's note as bytes (queue/model/job_note.h): its row, and the parts of commands that it is
+// made from. The parts follow the conventions of field_codec.h. Layout: FORMAT.md.
 //
 // Thread-safety: functions without state.
 
@@ -12,8 +12,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/coding.h"
-#include "queue/command.h"
-#include "queue/job_note.h"
+#include "queue/model/command.h"
+#include "queue/model/job_note.h"
 
 namespace holdfast {
 

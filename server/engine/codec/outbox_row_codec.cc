@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "base/coding.h"
-#include "queue/batch_record.h"
-#include "queue/records.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "base/coding.h"
-#include "queue/batch_record.h"
-#include "queue/records.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/records.h"
 
 namespace holdfast {
 

@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/row_codec.h"
 

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 namespace {

@@ -20,8 +20,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/batch_record.h"
-#include "queue/job.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/job.h"
 
 namespace holdfast {
 

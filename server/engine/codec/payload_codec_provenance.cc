@@ -8,9 +8,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/coding.h"
-#include "queue/batch_record.h"
-#include "queue/command.h"
-#include "queue/job.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/payload_codec.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/testing/random_values.h"
 
 namespace holdfast {

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 
 namespace holdfast {
 

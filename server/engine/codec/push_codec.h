@@ -1,5 +1,5 @@
-// The two values of queue/push.h that the machine does not read: a queue's push settings, and a
-// job's statuses. Layout: FORMAT.md, "Push".
+// The two values of queue/model/push.h that the machine does not read: a queue's push settings, and
+// a job's statuses. Layout: FORMAT.md, "Push".
 //
 // Thread-safety: values, and functions without state.
 

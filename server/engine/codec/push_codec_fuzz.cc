@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "queue/push.h"
+#include "queue/model/push.h"
 #include "server/engine/codec/push_codec.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

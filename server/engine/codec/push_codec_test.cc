@@ -11,9 +11,9 @@
 #include "absl/status/status.h"
 #include "base/types.h"
 #include "gtest/gtest.h"
-#include "queue/command.h"
-#include "queue/feature_level.h"
-#include "queue/push.h"
+#include "queue/model/command.h"
+#include "queue/model/feature_level.h"
+#include "queue/model/push.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/testing/random_values.h"
 

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/mutant.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/outbox_row_codec.h"

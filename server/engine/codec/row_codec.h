@@ -20,9 +20,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/failure_record.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/failure_record.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 
 namespace holdfast {
 

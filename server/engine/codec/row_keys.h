@@ -23,8 +23,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 
 namespace holdfast {
 

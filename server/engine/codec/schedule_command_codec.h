@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/coding.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 

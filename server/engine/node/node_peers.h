@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "base/types.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "replication/node/group_io.h"
 #include "replication/node/state_machine.h"
 #include "server/engine/routing/leader_client.h"

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "queue/catalog.h"
-#include "queue/schedule_table.h"
+#include "queue/tables/catalog.h"
+#include "queue/tables/schedule_table.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/routing/router.h"
 #include "server/engine/routing/testing/test_node.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {

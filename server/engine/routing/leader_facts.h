@@ -16,7 +16,7 @@
 
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/engine/routing/forward/forward_codec.h"
 #include "server/engine/routing/forward/forwarder.h"
 #include "server/engine/shard/holder_registry.h"

@@ -18,7 +18,7 @@
 
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/ended_lease.h"
+#include "queue/model/ended_lease.h"
 #include "server/engine/routing/forward/forwarder.h"
 
 namespace holdfast {

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/routing/forward/watch_server.h"
 #include "server/engine/routing/queue_watcher.h"

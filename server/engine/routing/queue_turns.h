@@ -16,7 +16,7 @@
 #include <span>
 #include <string>
 
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 

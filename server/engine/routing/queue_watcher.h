@@ -30,7 +30,7 @@
 #include "absl/status/status.h"
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/engine/engine.h"
 #include "server/engine/routing/forward/forwarder.h"
 #include "server/engine/routing/forward/watch_codec.h"

@@ -2,7 +2,7 @@
 //
 //   queue name ── XXH3-64 mod S ──▶ shard          job id ── mod S ──▶ shard
 //
-// queue/command_traits.h has the route of each command.
+// queue/model/command_traits.h has the route of each command.
 //
 // A reserve over queues of several shards asks each for its best jobs, reserves the best of them,
 // and starts again when it lost the race; one with a request id looks first for what it was

@@ -8,8 +8,8 @@
 #include <cstddef>
 #include <string_view>
 
-#include "queue/command.h"
-#include "queue/job_note.h"
+#include "queue/model/command.h"
+#include "queue/model/job_note.h"
 
 namespace holdfast {
 

@@ -9,10 +9,10 @@
 #include <variant>
 #include <vector>
 
-#include "queue/command.h"
 #include "queue/machine.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "queue/machine.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {

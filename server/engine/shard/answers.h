@@ -17,7 +17,7 @@
 #include "base/executor.h"
 #include "base/types.h"
 #include "queue/machine.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/payload_reader.h"
 

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/status_macros.h"
-#include "queue/command_traits.h"
+#include "queue/model/command_traits.h"
 #include "queue/travel_queries.h"
 
 namespace holdfast {

@@ -15,8 +15,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "queue/feature_level.h"
 #include "queue/machine.h"
+#include "queue/model/feature_level.h"
 #include "replication/replicated_log.h"
 #include "server/engine/shard/applier.h"
 #include "server/engine/shard/overlay/dirty_overlay.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/proposer.h"
 #include "server/engine/shard/waiter_table.h"

@@ -11,8 +11,8 @@
 #include <variant>
 
 #include "base/mutant.h"
-#include "queue/command.h"
-#include "queue/job.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
 #include "server/engine/exchange.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 

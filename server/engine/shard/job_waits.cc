@@ -7,10 +7,10 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "base/mutant.h"
-#include "queue/command.h"
 #include "queue/history_queries.h"
-#include "queue/job_news.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/job_news.h"
+#include "queue/model/outcome.h"
 #include "server/engine/failed_result.h"
 
 namespace holdfast {

@@ -1,5 +1,5 @@
 // Commands that a shard's leader proposes without a client: deadlines, dead nodes, the feature
-// level (queue/feature_level.h), and marks at which replicas are compared.
+// level (queue/model/feature_level.h), and marks at which replicas are compared.
 //
 // Thread-safety: loop-bound with its shard. Ownership: all pointers outlive it.
 

@@ -1,8 +1,8 @@
 #include "server/engine/shard/offer.h"
 
 #include "queue/group_queries.h"
-#include "queue/group_rules.h"
-#include "queue/hand_out_limits.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/hand_out_limits.h"
 
 namespace holdfast {
 namespace {

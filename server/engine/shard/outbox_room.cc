@@ -4,12 +4,12 @@
 #include <string_view>
 #include <variant>
 
-#include "queue/command.h"
-#include "queue/feature_level.h"
-#include "queue/job.h"
 #include "queue/machine.h"
-#include "queue/outbox.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/feature_level.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
+#include "queue/tables/outbox.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/command_codec.h"
 

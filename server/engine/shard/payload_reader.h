@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/shard/applier.h"
 #include "server/engine/shard/overlay/cold_reader.h"

@@ -29,7 +29,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "replication/replicated_log.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/engine.h"

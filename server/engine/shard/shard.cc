@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/status_macros.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/failed_result.h"

@@ -12,9 +12,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "queue/group_queries.h"
-#include "queue/group_rules.h"
-#include "queue/history.h"
 #include "queue/history_queries.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/history.h"
 #include "queue/travel_queries.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 

@@ -14,8 +14,8 @@
 #include "absl/time/time.h"
 #include "base/prng.h"
 #include "gtest/gtest.h"
-#include "queue/feature_level.h"
-#include "queue/option_table.h"
+#include "queue/model/feature_level.h"
+#include "queue/model/option_table.h"
 #include "server/engine/routing/testing/test_node.h"
 
 namespace holdfast {

@@ -6,8 +6,8 @@
 
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "queue/option_table.h"
-#include "queue/retiming.h"
+#include "queue/model/option_table.h"
+#include "queue/model/retiming.h"
 #include "server/engine/routing/testing/test_node.h"
 #include "server/engine/shard/pacing/bulk_pace.h"
 #include "server/engine/shard/payload_reader.h"

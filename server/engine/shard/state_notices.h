@@ -13,7 +13,7 @@
 #include "base/mutant.h"
 #include "base/types.h"
 #include "queue/machine.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/engine/shard/holder_registry.h"
 
 namespace holdfast {

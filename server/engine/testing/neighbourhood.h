@@ -13,7 +13,7 @@
 #include <variant>
 
 #include "base/prng.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 

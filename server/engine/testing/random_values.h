@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "base/prng.h"
-#include "queue/command.h"
-#include "queue/group_record.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {

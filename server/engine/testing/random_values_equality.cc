@@ -6,11 +6,11 @@
 #include <type_traits>
 #include <variant>
 
-#include "queue/batch_record.h"
-#include "queue/command.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
 #include "server/engine/testing/random_values.h"
 
 namespace holdfast {

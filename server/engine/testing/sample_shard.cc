@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "queue/feature_level.h"
-#include "queue/option_table.h"
+#include "queue/model/feature_level.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_keys.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/frontend/beanstalk/parser.h"
 #include "server/frontend/beanstalk/reply.h"
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/auth/secret.h"
 #include "server/frontend/beanstalk/reply.h"
 

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <limits>
 
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast::beanstalk {
 namespace {

@@ -17,7 +17,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/api/failure.h"
 #include "server/auth/caller.h"
 #include "server/auth/confined_engine.h"

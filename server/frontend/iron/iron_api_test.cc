@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "rpc/connection.h"
 #include "server/engine/engine.h"
 #include "server/engine/testing/fake_engine.h"

@@ -11,7 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/services/push/http/push_url.h"
 #include "server/services/push/iron_words.h"
 

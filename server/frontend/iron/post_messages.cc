@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/api/failure.h"
 #include "server/api/outcome_table.h"
 #include "server/engine/engine.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "server/frontend/iron/json_body.h"
 #include "server/frontend/iron/names.h"
 #include "server/frontend/iron/requests.h"

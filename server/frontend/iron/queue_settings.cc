@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/api/outcome_table.h"
 #include "server/frontend/iron/names.h"
 #include "server/frontend/iron/reply.h"

@@ -17,7 +17,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "server/api/failure.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/frontend/iron/queue_requests.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/utf8.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/api/outcome_table.h"
 #include "server/auth/secret.h"
 #include "server/engine/codec/payload_codec.h"

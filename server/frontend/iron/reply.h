@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "server/api/failure.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/net/http/http_message.h"

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "base/check.h"
 #include "base/utf8.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/frontend/iron/names.h"

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "rpc/connection.h"
 #include "server/api/outcome_table.h"
 #include "server/auth/audit_log.h"

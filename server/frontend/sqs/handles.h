@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast::sqs {
 

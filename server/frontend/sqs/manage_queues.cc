@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/api/failure.h"
 #include "server/frontend/sqs/actions.h"
 #include "server/frontend/sqs/attribute_table.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "server/frontend/sqs/attribute_table.h"
 #include "server/frontend/sqs/names.h"
 #include "server/frontend/sqs/redrive_policy.h"

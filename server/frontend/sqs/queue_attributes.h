@@ -22,8 +22,8 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/records.h"
 #include "server/api/sqs_delay.h"
 #include "server/api/visibility_timeout.h"
 #include "server/frontend/sqs/wire/errors.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/frontend/sqs/call.h"
 #include "server/frontend/sqs/queue_attributes.h"
 

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/frontend/sqs/queue_attributes.h"
 #include "server/frontend/sqs/wire/errors.h"
 

@@ -16,7 +16,7 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/frontend/sqs/handles.h"
 #include "server/frontend/sqs/wire/errors.h"

@@ -17,7 +17,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/api/failure.h"
 #include "server/frontend/sqs/actions.h"
 #include "server/frontend/sqs/batch_result.h"

@@ -13,7 +13,7 @@
 #include <functional>
 #include <string>
 
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/engine.h"
 #include "server/net/http/http_message.h"
 #include "server/net/http/text_converter.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "server/frontend/sqs/names.h"
 #include "server/frontend/sqs/wire/parameters.h"
 

@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/frontend/sqs/queue_attributes.h"
 #include "server/frontend/sqs/wire/errors.h"
 

@@ -9,7 +9,7 @@
 #include "base/crc32c.h"
 #include "base/errno_status.h"
 #include "base/status_macros.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 namespace {

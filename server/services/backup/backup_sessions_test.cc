@@ -9,7 +9,7 @@
 
 #include "base/status_macros.h"
 #include "base/testing/simulated_executor.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/engine/testing/sample_shard.h"
 #include "storage/memory_state/memory_state_store.h"
 

@@ -13,9 +13,9 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/batch_record.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 #include "server/engine/shard/snapshot/chunk_codec.h"
 #include "storage/state_batch.h"
 
@@ -26,8 +26,8 @@ class BackupVisitor {
   virtual ~BackupVisitor() = default;
 
   virtual absl::Status BeginShard(const ShardSnapshotDescriptor&) { return absl::OkStatus(); }
-  // Also for the outbox's lanes (queue/outbox.h), whose jobs are parcels, and for histories
-  // (queue/history.h), whose jobs are finished.
+  // Also for the outbox's lanes (queue/tables/outbox.h), whose jobs are parcels, and for histories
+  // (queue/model/history.h), whose jobs are finished.
   virtual absl::Status OnQueue(const QueueRecord&) { return absl::OkStatus(); }
   // These two rows also go to OnOtherRow.
   virtual absl::Status OnChannel(const ChannelRow&) { return absl::OkStatus(); }

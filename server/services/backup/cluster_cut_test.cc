@@ -13,7 +13,7 @@
 
 #include "base/status_macros.h"
 #include "base/testing/simulated_executor.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/testing/sample_shard.h"
 #include "server/services/backup/backup_sessions.h"

@@ -8,8 +8,8 @@
 #include "absl/synchronization/mutex.h"
 #include "base/mutant.h"
 #include "base/status_macros.h"
-#include "queue/command.h"
-#include "queue/totals.h"
+#include "queue/model/command.h"
+#include "queue/model/totals.h"
 
 namespace holdfast {
 namespace {

@@ -7,8 +7,8 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "queue/group_rules.h"
-#include "queue/state_hash.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/state_hash.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/row_keys.h"
 

@@ -13,9 +13,9 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/group_record.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 
 namespace holdfast {
 

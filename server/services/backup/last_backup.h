@@ -15,7 +15,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 

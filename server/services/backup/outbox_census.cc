@@ -2,8 +2,8 @@
 
 #include <optional>
 
-#include "queue/outbox.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
+#include "queue/tables/outbox.h"
 
 namespace holdfast {
 

@@ -18,8 +18,8 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 #include "server/services/backup/backup_visitor.h"
 
 namespace holdfast {

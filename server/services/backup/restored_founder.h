@@ -21,7 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/cluster/data_dir/data_dir.h"
 #include "server/config/serve_config.h"
 

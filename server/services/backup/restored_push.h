@@ -8,7 +8,7 @@
 
 #include <cstdint>
 
-#include "queue/records.h"
+#include "queue/model/records.h"
 
 namespace holdfast {
 

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/cold_reader.h"

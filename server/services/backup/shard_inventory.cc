@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <variant>
 
-#include "queue/history.h"
-#include "queue/outbox.h"
-#include "queue/records.h"
+#include "queue/model/history.h"
+#include "queue/model/records.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 
 namespace holdfast {

@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "storage/state_store.h"
 
 namespace holdfast {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/status_macros.h"
-#include "queue/catalog.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
+#include "queue/tables/catalog.h"
 #include "replication/node/group.h"
 #include "replication/raft/configuration.h"
 #include "server/cluster/members/members_codec.h"

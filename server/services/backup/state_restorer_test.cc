@@ -11,7 +11,7 @@
 
 #include "base/prng.h"
 #include "base/status_macros.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/group_codec.h"

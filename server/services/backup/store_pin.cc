@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "base/status_macros.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 #include "server/services/backup/stored_row.h"
 

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "base/status_macros.h"
 #include "base/types.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "storage/state_store.h"

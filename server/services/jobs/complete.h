@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/engine.h"
 #include "server/services/jobs/service.h"
 #include "server/services/manage/worker_registry.h"

@@ -10,7 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "proto/holdfast/v1/job.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "rpc/service.h"
 
 namespace holdfast {

@@ -26,8 +26,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
-#include "queue/command.h"
-#include "queue/job.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
 
 namespace holdfast {
 

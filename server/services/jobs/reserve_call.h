@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "rpc/call.h"
 #include "server/engine/engine.h"
 #include "server/engine/hand_out.h"

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "rpc/call.h"
 #include "server/api/failure.h"
 #include "server/api/message_batch.h"

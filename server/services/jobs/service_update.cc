@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "absl/status/status.h"
-#include "queue/command.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/records.h"
 #include "server/api/message_job.h"
 #include "server/api/message_options.h"
 #include "server/api/message_queue.h"

@@ -11,7 +11,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "rpc/call.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"

@@ -19,7 +19,7 @@
 #include "base/monotonic_time.h"
 #include "base/types.h"
 #include "proto/holdfast/v1/work.pb.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/api/failure.h"
 #include "server/api/message_settle.h"
 #include "server/engine/codec/payload_ref.h"

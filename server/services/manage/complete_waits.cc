@@ -12,9 +12,9 @@
 #include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "base/disk_full.h"
-#include "queue/command.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
 #include "server/api/outcome_table.h"
 #include "server/engine/engine.h"
 

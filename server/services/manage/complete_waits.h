@@ -17,7 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/engine.h"
 #include "server/services/why/wait_facts.h"
 

@@ -6,7 +6,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 
 namespace holdfast {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 
 namespace holdfast {
 

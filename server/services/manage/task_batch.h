@@ -17,7 +17,7 @@
 #include <string>
 
 #include "proto/holdfast/manage/v1/manage.pb.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/api/failure.h"
 #include "server/services/manage/blocking_engine.h"
 

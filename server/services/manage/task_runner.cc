@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/logging.h"
-#include "queue/catalog.h"
+#include "queue/tables/catalog.h"
 #include "server/engine/shard/leader_work.h"
 #include "server/services/manage/task_batch.h"
 

@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/monotonic_time.h"
 #include "base/mutant.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/api/outcome_table.h"
 #include "server/cluster/members/membership.h"
 #include "server/services/manage/wall_time.h"

@@ -1,5 +1,5 @@
-// Lists and deletes the jobs in the outbox (queue/outbox.h) for a caller, whose permissions it
-// checks. manage.proto has the contract of each call.
+// Lists and deletes the jobs in the outbox (queue/tables/outbox.h) for a caller, whose permissions
+// it checks. manage.proto has the contract of each call.
 //
 // Thread-safety: functions without state. They block, so they run on a CallLane.
 

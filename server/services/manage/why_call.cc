@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "base/monotonic_time.h"
-#include "queue/outcome.h"
+#include "queue/model/outcome.h"
 #include "server/api/failure.h"
 #include "server/api/message_job.h"
 #include "server/api/validation.h"

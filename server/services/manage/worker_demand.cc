@@ -5,8 +5,8 @@
 #include <cstdint>
 
 #include "absl/numeric/int128.h"
-#include "queue/group_rules.h"
-#include "queue/records.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/records.h"
 #include "server/api/failure.h"
 #include "server/api/validation.h"
 

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "base/monotonic_time.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
 #include "server/services/manage/complete_waits.h"
 
 namespace holdfast {

@@ -12,7 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/metrics_text.h"
 #include "base/types.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 
 namespace holdfast {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/monotonic_time.h"
-#include "queue/command_traits.h"
+#include "queue/model/command_traits.h"
 
 namespace holdfast {
 namespace {

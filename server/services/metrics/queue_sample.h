@@ -13,8 +13,8 @@
 #include <string>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/job_times.h"
+#include "queue/model/job.h"
+#include "queue/model/job_times.h"
 
 namespace holdfast {
 

@@ -12,9 +12,9 @@
 
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
-#include "queue/group_rules.h"
-#include "queue/history.h"
 #include "queue/history_queries.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/history.h"
 #include "server/services/metrics/hand_outs.h"
 
 namespace holdfast {

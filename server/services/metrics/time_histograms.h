@@ -6,7 +6,7 @@
 #define HOLDFAST_SERVER_SERVICES_METRICS_TIME_HISTOGRAMS_H_
 
 #include "base/metrics_text.h"
-#include "queue/job_times.h"
+#include "queue/model/job_times.h"
 
 namespace holdfast {
 

@@ -9,7 +9,7 @@
 
 #include "base/mutant.h"
 #include "base/status_macros.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 

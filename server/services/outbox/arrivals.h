@@ -11,9 +11,9 @@
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/batch_record.h"
-#include "queue/job.h"
-#include "queue/outbox.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/job.h"
+#include "queue/tables/outbox.h"
 
 namespace holdfast {
 

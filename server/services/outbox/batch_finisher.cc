@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/mutant.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"

@@ -15,8 +15,8 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "base/executor.h"
-#include "queue/batch_table.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
+#include "queue/tables/batch_table.h"
 #include "server/engine/shard/leader_work.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 

@@ -1,4 +1,4 @@
-// Takes a shard's parcels to their targets while this node leads it (queue/outbox.h).
+// Takes a shard's parcels to their targets while this node leads it (queue/tables/outbox.h).
 //
 //   for each target shard:  read parcels ─▶ Deliver there ─▶ Acknowledge here ─▶ again
 //
@@ -26,8 +26,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/outbox.h"
+#include "queue/model/command.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/leader_work.h"
 #include "server/services/outbox/letter_sender.h"

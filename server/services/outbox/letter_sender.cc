@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/mutant.h"
-#include "queue/command.h"
-#include "queue/job.h"
-#include "queue/outbox.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
+#include "queue/tables/outbox.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"

@@ -1,5 +1,5 @@
 // Sends the dead letters that have waited for room in the outbox, or for their turn in their group
-// (queue/letter_order.h), while this node leads their shard.
+// (queue/commands/letter_order.h), while this node leads their shard.
 //
 // They wait among their queue's buried jobs (Job::awaits_outbox). The machine only counts them, so
 // the sender pages through the buried jobs. Its command ignores any job that no longer waits.
@@ -20,8 +20,8 @@
 #include "absl/container/btree_set.h"
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/leader_work.h"
 

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/engine.h"
 #include "server/services/push/held_job.h"
 #include "server/services/push/held_shares.h"

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "server/engine/codec/push_codec.h"
 
 namespace holdfast {

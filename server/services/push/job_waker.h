@@ -16,7 +16,7 @@
 
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "server/engine/engine.h"
 #include "server/services/push/loop_calls.h"
 #include "server/services/push/push_intake.h"

@@ -13,7 +13,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/services/push/push_monitor.h"
 #include "server/services/push/push_sender.h"
 #include "server/services/push/subscriber_gate.h"

@@ -13,7 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/engine.h"
 

@@ -14,7 +14,7 @@
 #include "absl/types/span.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/services/push/iron_words.h"

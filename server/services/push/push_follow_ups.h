@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "server/engine/codec/push_codec.h"
 
 namespace holdfast {

@@ -17,9 +17,9 @@
 
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/engine.h"

@@ -13,8 +13,8 @@
 #include "base/mutant.h"
 #include "base/printable.h"
 #include "base/prng.h"
-#include "queue/failure_record.h"
-#include "queue/retry_delay.h"
+#include "queue/model/failure_record.h"
+#include "queue/model/retry_delay.h"
 #include "server/services/push/subscriber_gate.h"
 #include "server/services/push/subscriber_label.h"
 

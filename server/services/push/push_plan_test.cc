@@ -10,7 +10,7 @@
 
 #include "base/utf8.h"
 #include "gtest/gtest.h"
-#include "queue/failure_record.h"
+#include "queue/model/failure_record.h"
 #include "server/services/push/held_shares.h"
 #include "server/services/push/push_calls.h"
 

@@ -16,7 +16,7 @@
 
 #include "base/mutant.h"
 #include "base/types.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/services/push/push_board.h"
 #include "server/services/push/server_turns.h"

@@ -11,7 +11,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/types.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/codec/push_codec.h"
 

@@ -1,4 +1,4 @@
-// Pushes the jobs of a shard's push queues while this node leads it (queue/push.h).
+// Pushes the jobs of a shard's push queues while this node leads it (queue/model/push.h).
 //
 // Thread-safety: thread-safe.
 // Ownership: the engine, the sender and the loop must have run or dropped all callbacks and tasks

@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/prng.h"
 #include "gtest/gtest.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/routing/testing/test_node.h"
 #include "server/services/push/push_calls.h"

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/mutant.h"
-#include "queue/ended_lease.h"
 #include "queue/history_queries.h"
-#include "queue/job_times.h"
 #include "queue/machine.h"
+#include "queue/model/ended_lease.h"
+#include "queue/model/job_times.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/shard/offer.h"
 #include "server/services/push/answer_secrets.h"

@@ -24,9 +24,9 @@
 
 #include "base/executor.h"
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/push.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/push.h"
+#include "queue/model/records.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/leader_work.h"
 #include "server/services/push/held_job.h"

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "base/mutant.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {

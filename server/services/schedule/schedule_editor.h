@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
 #include "server/services/schedule/tick_plan.h"

@@ -7,7 +7,7 @@
 #include "absl/time/time.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
-#include "queue/queue_options.h"
+#include "queue/model/queue_options.h"
 #include "server/services/schedule/cron.h"
 #include "server/services/schedule/time_zones.h"
 

@@ -12,8 +12,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/services/schedule/tick_plan.h"
 #include "server/services/schedule/timetable.h"

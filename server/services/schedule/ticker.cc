@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/status_macros.h"
-#include "queue/schedule_table.h"
+#include "queue/tables/schedule_table.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"

@@ -21,7 +21,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "base/executor.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/leader_work.h"
 #include "server/services/schedule/tick_plan.h"

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "queue/group_record.h"
-#include "queue/group_rules.h"
-#include "queue/hand_out_limits.h"
-#include "queue/job.h"
-#include "queue/records.h"
-#include "queue/retiming.h"
+#include "queue/model/group_record.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/hand_out_limits.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
+#include "queue/model/retiming.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"

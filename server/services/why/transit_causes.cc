@@ -7,9 +7,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "queue/caps.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
+#include "queue/model/caps.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"
 #include "server/services/why/wait_words.h"

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "queue/batch_record.h"
-#include "queue/job.h"
-#include "queue/outbox.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/job.h"
+#include "queue/tables/outbox.h"
 #include "server/services/why/ready_causes.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_facts.h"

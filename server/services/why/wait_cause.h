@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/batch_record.h"
+#include "queue/model/batch_record.h"
 #include "server/services/why/wait_facts.h"
 
 namespace holdfast {

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/mutant.h"
-#include "queue/group_rules.h"
-#include "queue/job.h"
-#include "queue/outbox.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/job.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {

@@ -16,9 +16,9 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/batch_record.h"
-#include "queue/job.h"
-#include "queue/records.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/job.h"
+#include "queue/model/records.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast::testing {
 namespace {

@@ -49,7 +49,7 @@ class Feature:
     stored then. So a recorded class never changes what it stores: add a class for a new level.
     """
 
-    # The constants of queue/feature_level.h that fill() uses, without "kLevelOf".
+    # The constants of queue/model/feature_level.h that fill() uses, without "kLevelOf".
     GATES: ClassVar[tuple[str, ...]] = ()
 
     def __init__(self, node: JsonNode, prefix: str, receiver: Receiver, *,

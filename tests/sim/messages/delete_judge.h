@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/outcome.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/messages/queued_jobs.h"
 

@@ -4,8 +4,8 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast::sim {

@@ -21,7 +21,7 @@
 #include <utility>
 
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/messages/queued_jobs.h"
 

@@ -8,10 +8,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
-#include "queue/labels.h"
-#include "queue/option_table.h"
-#include "queue/queue_options.h"
-#include "queue/records.h"
+#include "queue/model/labels.h"
+#include "queue/model/option_table.h"
+#include "queue/model/queue_options.h"
+#include "queue/model/records.h"
 #include "server/engine/engine.h"
 
 namespace holdfast::sim {

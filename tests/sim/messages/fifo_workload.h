@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "tests/sim/messages/message_client.h"
 
 namespace holdfast::sim {

@@ -15,7 +15,7 @@
 
 #include "base/prng.h"
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/timeline.h"

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/testing/simulated_executor.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/shard/pacing/submission.h"
 #include "tests/sim/engine_cluster.h"
 #include "tests/sim/executor_timeline.h"

@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "base/types.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"

@@ -5,9 +5,9 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "queue/outcome.h"
-#include "queue/records.h"
-#include "queue/retiming.h"
+#include "queue/model/outcome.h"
+#include "queue/model/records.h"
+#include "queue/model/retiming.h"
 
 namespace holdfast::sim {
 

@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "base/types.h"
-#include "queue/command.h"
 #include "queue/machine.h"
+#include "queue/model/command.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/messages/queued_jobs.h"
 

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "queue/option_table.h"
-#include "queue/queue_options.h"
+#include "queue/model/option_table.h"
+#include "queue/model/queue_options.h"
 
 namespace holdfast::sim {
 namespace {

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "base/types.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "tests/sim/messages/message_client.h"
 
 namespace holdfast::sim {

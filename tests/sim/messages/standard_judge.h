@@ -19,8 +19,8 @@
 #include <utility>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/queue_options.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/messages/queued_jobs.h"
 

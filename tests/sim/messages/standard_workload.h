@@ -11,8 +11,8 @@
 #include <string>
 
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/queue_options.h"
+#include "queue/model/command.h"
+#include "queue/model/queue_options.h"
 #include "tests/sim/messages/message_client.h"
 #include "tests/sim/messages/queued_jobs.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "queue/option_table.h"
+#include "queue/model/option_table.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/push_codec.h"

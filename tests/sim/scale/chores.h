@@ -16,7 +16,7 @@
 
 #include "base/prng.h"
 #include "base/types.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "tests/sim/scale/cluster.h"
 
 namespace holdfast::sim::scale {

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/check.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/placement/planner.h"
 #include "tests/sim/scale/process.h"

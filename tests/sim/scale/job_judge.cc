@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 
 namespace holdfast::sim::scale {
 

@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/outcome.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
 #include "tests/sim/scale/cluster.h"
 
 namespace holdfast::sim::scale {

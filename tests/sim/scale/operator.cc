@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "tests/sim/scale/process.h"
 #include "tests/sim/scale/replica.h"
 

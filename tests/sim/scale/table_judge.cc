@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "queue/catalog.h"
+#include "queue/tables/catalog.h"
 #include "server/cluster/placement/placement_codec.h"
 #include "tests/sim/scale/cluster.h"
 #include "tests/sim/scale/process.h"

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 #include "server/cluster/placement/placement_draft.h"
 
 namespace holdfast {

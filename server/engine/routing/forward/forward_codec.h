@@ -15,8 +15,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/feature_level.h"
+#include "queue/model/command.h"
+#include "queue/model/feature_level.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {

@@ -4,8 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/coding.h"
-#include "queue/command.h"
-#include "queue/job.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/routing/forward/request_kind.h"
 

@@ -14,7 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/ended_lease.h"
+#include "queue/model/ended_lease.h"
 
 namespace holdfast {
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "gtest/gtest.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/routing/forward/forward_codec.h"
 
 namespace holdfast {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "queue/feature_level.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 

@@ -14,8 +14,8 @@
 
 #include "absl/container/btree_map.h"
 #include "base/types.h"
-#include "queue/group_record.h"
-#include "queue/job.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
 
 namespace holdfast {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/job_note.h"
+#include "queue/model/job_note.h"
 #include "server/engine/codec/note_codec.h"
 #include "server/engine/shard/overlay/row_arena.h"
 

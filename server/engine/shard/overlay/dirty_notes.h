@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/job_note.h"
+#include "queue/model/job_note.h"
 #include "server/engine/shard/overlay/paged_map.h"
 #include "server/engine/shard/overlay/row_arena.h"
 

@@ -28,10 +28,10 @@
 #include <vector>
 
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
 #include "queue/machine.h"
-#include "queue/records.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/shard/overlay/generation.h"

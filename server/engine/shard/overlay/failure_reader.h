@@ -15,8 +15,8 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/failure_record.h"
-#include "queue/job.h"
+#include "queue/model/failure_record.h"
+#include "queue/model/job.h"
 #include "server/engine/shard/overlay/dirty_overlay.h"
 #include "storage/state_store.h"
 

@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/mutant.h"
-#include "queue/job.h"
+#include "queue/model/job.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/place_codec.h"
 #include "server/engine/codec/row_keys.h"

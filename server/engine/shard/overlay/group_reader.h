@@ -13,9 +13,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/cold_rows.h"
-#include "queue/group_record.h"
-#include "queue/job.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
+#include "queue/paging/cold_rows.h"
 #include "storage/state_store.h"
 
 namespace holdfast {

@@ -16,8 +16,8 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/job.h"
-#include "queue/job_note.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
 #include "server/engine/shard/overlay/dirty_overlay.h"
 #include "storage/state_store.h"
 

@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
-#include "queue/records.h"
+#include "queue/model/records.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "storage/memory_state/memory_state_store.h"

@@ -4,8 +4,8 @@
 #include <utility>
 #include <variant>
 
-#include "queue/command.h"
-#include "queue/outbox.h"
+#include "queue/model/command.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/codec/command_codec.h"
 
 namespace holdfast {

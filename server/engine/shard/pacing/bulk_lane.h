@@ -17,7 +17,7 @@
 #include <variant>
 
 #include "absl/container/flat_hash_map.h"
-#include "queue/command.h"
+#include "queue/model/command.h"
 #include "server/engine/shard/pacing/submission.h"
 
 namespace holdfast {

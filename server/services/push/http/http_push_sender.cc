@@ -6,7 +6,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/log_limit.h"
-#include "queue/job_note.h"
+#include "queue/model/job_note.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/services/push/http/answer_reader.h"
 #include "server/services/push/http/curl_driver.h"

@@ -13,8 +13,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/types.h"
-#include "queue/command.h"
-#include "queue/records.h"
+#include "queue/model/command.h"
+#include "queue/model/records.h"
 #include "server/api/failure.h"
 #include "server/api/validation.h"
 #include "server/engine/codec/push_codec.h"

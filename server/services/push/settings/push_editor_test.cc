@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "queue/push.h"
+#include "queue/model/push.h"
 #include "server/engine/testing/fake_engine.h"
 
 namespace holdfast {

@@ -1,0 +1,119 @@
+// Carrying out commands on the machine's parts.
+//
+// There is one Execute() for each kind of command, in the file that its comment names. Each is
+// total: it answers every command, valid or not, with an outcome. REQUIRES of all: the rows that
+// NeedsOf names are loaded.
+
+#ifndef HOLDFAST_QUEUE_COMMANDS_COMMANDS_H_
+#define HOLDFAST_QUEUE_COMMANDS_COMMANDS_H_
+
+#include <string_view>
+
+#include "queue/machine_parts.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
+#include "queue/tables/queue_state.h"
+
+namespace holdfast {
+
+// enqueue.cc
+Outcome Execute(const EnqueueCommand& command, MachineParts* machine);
+// reserve.cc
+Outcome Execute(const ReserveCommand& command, MachineParts* machine);
+Outcome Execute(const ReserveJobCommand& command, MachineParts* machine);
+// settle.cc
+Outcome Execute(const DeleteCommand& command, MachineParts* machine);
+Outcome Execute(const DeleteJobCommand& command, MachineParts* machine);
+Outcome Execute(const ReleaseCommand& command, MachineParts* machine);
+Outcome Execute(const TouchCommand& command, MachineParts* machine);
+Outcome Execute(const BuryCommand& command, MachineParts* machine);
+Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine);
+// kick.cc
+Outcome Execute(const KickCommand& command, MachineParts* machine);
+Outcome Execute(const KickJobsCommand& command, MachineParts* machine);
+// control.cc
+Outcome Execute(const PauseQueueCommand& command, MachineParts* machine);
+Outcome Execute(const PurgeQueueCommand& command, MachineParts* machine);
+Outcome Execute(const PutQueueOptionsCommand& command, MachineParts* machine);
+Outcome Execute(const DeleteQueueCommand& command, MachineParts* machine);
+Outcome Execute(const CloseHolderCommand& command, MachineParts* machine);
+Outcome Execute(const NodeLostCommand& command, MachineParts* machine);
+Outcome Execute(const OpenSessionCommand& command, MachineParts* machine);
+Outcome Execute(const CloseSessionCommand& command, MachineParts* machine);
+Outcome Execute(const PutSettingsCommand& command, MachineParts* machine);
+Outcome Execute(const PutClusterRecordCommand& command, MachineParts* machine);
+Outcome Execute(const RaiseLevelCommand& command, MachineParts* machine);
+Outcome Execute(const MarkStateCommand& command, MachineParts* machine);
+Outcome Execute(const PutDefaultRetryCommand& command, MachineParts* machine);
+Outcome Execute(const PutCatalogCommand& command, MachineParts* machine);
+// schedule_commands.cc
+Outcome Execute(const PutScheduleCommand& command, MachineParts* machine);
+Outcome Execute(const DeleteScheduleCommand& command, MachineParts* machine);
+Outcome Execute(const TickCommand& command, MachineParts* machine);
+// outbox_commands.cc
+Outcome Execute(const MoveCommand& command, MachineParts* machine);
+Outcome Execute(const DeliverCommand& command, MachineParts* machine);
+Outcome Execute(const AcknowledgeCommand& command, MachineParts* machine);
+Outcome Execute(const DiscardCommand& command, MachineParts* machine);
+Outcome Execute(const PutOutboxCommand& command, MachineParts* machine);
+// follow_ups.cc
+Outcome Execute(const CompleteCommand& command, MachineParts* machine);
+Outcome Execute(const FinishBatchCommand& command, MachineParts* machine);
+Outcome Execute(const CancelBatchCommand& command, MachineParts* machine);
+// push.cc
+Outcome Execute(const ConfigureQueueCommand& command, MachineParts* machine);
+Outcome Execute(const SettlePushCommand& command, MachineParts* machine);
+// collect.cc
+Outcome Execute(const ExpireCommand& command, MachineParts* machine);
+
+// --- Shared by the commands.
+// The outcome of a command that was refused as a whole.
+Outcome Refused(OutcomeCode code);
+// Sets the outcome's code to that of its items if they agree, else to kPartial.
+void Summarise(Outcome* outcome);
+// The queue of that name, created if need be. nullptr, and the reason in `code`, if it cannot be.
+QueueState* FindOrCreateQueue(std::string_view name, MachineParts* machine, OutcomeCode* code);
+// True if a command with this revision must be refused.
+inline bool HasQueueChanged(std::string_view name, QueueRevision revision, const Queues& queues) {
+  if (revision == QueueRevision()) return false;
+  const QueueState* const queue = queues.Find(name);
+  return queue == nullptr || RevisionOf(queue->record) != revision;
+}
+// False if a field is out of its bounds.
+bool IsValidSpec(const JobSpec& spec);
+// Which of its queue's caps apply to a new job.
+enum class Caps : uint8_t {
+  kAll,
+  kJobsOnly,  // it becomes Job::is_oversized
+  kNone,
+};
+struct EnqueueTerms {
+  BatchNode* batch = nullptr;        // that it joins
+  const Arrival* arrival = nullptr;  // whose past it brings
+  Caps caps = Caps::kAll;
+};
+// One new job.
+ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
+                       const EnqueueTerms& terms = {});
+// kOk, with the job and its queue, if the lease is valid.
+OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueState** queue,
+                      JobNode** node);
+// For a lease of `node` that FindLease has found invalid: kOk if it is late (LeaseRule). This
+// brings the job up to date, so `node` may be gone after any other code.
+OutcomeCode CheckLateLease(LeaseToken token, JobNode* node, MachineParts* machine);
+// Reserves the job of a late lease again, as TouchCommand::rule says, or returns why not.
+OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease, MachineParts* machine);
+// Takes back the attempt and the rate tokens of a hand-out that reached nobody.
+// REQUIRES: the job is unlinked and still reserved.
+void RefundHandOut(QueueState* queue, Job* job, MachineParts* machine);
+// kOk, kInvalidArgument or kOutboxFull. The answer does not depend on which shard a target is in.
+// Follow-ups for the queue `exempt` need no room.
+OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineParts& machine,
+                           std::string_view exempt = {});
+// The state that a kick takes jobs from.
+JobState KickedState(const KickCommand& command, const QueueState& queue);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_COMMANDS_COMMANDS_H_

@@ -1,0 +1,67 @@
+// How jobs get into the outbox (outbox.h), and leave it again.
+//
+// From kLevelOfDraining on, no limit stops the outbox for good:
+//   - a dead letter that finds no room waits buried (Job::awaits_outbox), and later ones behind it
+//   - a Complete's follow-ups to its own queue that find no room enter it at once, despite its caps
+//   - a job above its target's max_bytes arrives there buried, up to kOversizedBytesMax (caps.h)
+
+#ifndef HOLDFAST_QUEUE_COMMANDS_DEPARTURES_H_
+#define HOLDFAST_QUEUE_COMMANDS_DEPARTURES_H_
+
+#include <string_view>
+
+#include "queue/commands/commands.h"
+#include "queue/machine_parts.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/model/outcome.h"
+#include "queue/tables/batch_table.h"
+#include "queue/tables/job_table.h"
+#include "queue/tables/queue_state.h"
+
+namespace holdfast {
+
+// Where a job goes, and on which terms.
+struct Journey {
+  std::string_view target = {};
+  Travel travel = Travel::kMove;
+  bool needs_target = false;
+  bool renews = false;
+};
+
+// A job leaves its queue as a parcel. REQUIRES: it is linked and not reserved.
+void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachineParts* machine);
+
+// Turns the jobs that the current command has buried into dead letters, as far as there is room
+// and it is their turn (letter_order.h). It comes last, so that no command has to plan for a job
+// that leaves.
+void SendLetters(MachineParts* machine);
+
+// The journey of the queue's dead letters.
+Journey JourneyOfLetters(const QueueOptions& options);
+// False if no queue would ever accept the job.
+bool CanArrive(const AddressedJob& job);
+// Enqueues a job in a queue of this shard. A job for a cancelled batch counts as deduplicated, and
+// as cancelled there. So does one that a strict batch cannot adopt, but as failed.
+// REQUIRES: CanArrive(job).
+ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachineParts* machine);
+struct FollowUpTerms {
+  std::string_view source = {};
+  BatchNode* batch = nullptr;
+  JobId predecessor = {};  // see PredecessorOf
+};
+// Enqueues a follow-up at once if it can, and otherwise makes it a parcel from the source.
+// REQUIRES: CanArrive(job).
+ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms, MachineParts* machine);
+// A parcel is deleted, and will not arrive.
+void DiscardParcel(QueueState* lane, JobNode* node, MachineParts* machine);
+// A parcel has arrived.
+void RemoveParcel(QueueState* lane, JobNode* node, MachineParts* machine);
+// The target that a parcel needs is missing: it heads for its source, or ends if that is gone.
+void TurnParcelBack(QueueState* lane, JobNode* node, MachineParts* machine);
+// The queue that the parcel has left; nullptr if that is gone, even if another has its name now.
+QueueState* FindSourceOf(const Job& parcel, const QueueState& lane, const Queues& queues);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_COMMANDS_DEPARTURES_H_

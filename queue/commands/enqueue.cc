@@ -1,0 +1,352 @@
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/mutant.h"
+#include "queue/commands/commands.h"
+#include "queue/model/caps.h"
+#include "queue/model/history.h"
+#include "queue/tables/dedup_table.h"
+
+namespace holdfast {
+namespace {
+
+// The earlier job that a dedup key stands for.
+struct KeyOwner {
+  JobId id;  // 0: the key is free
+  // Set if the job lives and its state matters: for a unique key, a replace, a record or a
+  // strict batch.
+  JobNode* node = nullptr;
+  // The key is free, but this job holds it in reserve.
+  JobNode* in_reserve = nullptr;
+};
+
+bool IsStrict(const BatchNode* batch) { return batch != nullptr && batch->row.is_strict; }
+
+// Also frees a key that has ended but is not collected yet.
+KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, const BatchNode* batch,
+                      MachineParts* machine) {
+  if (spec.dedup_key.empty() || queue->dedup == nullptr) return {};
+  const DedupTable::Item* const item = queue->dedup->Find(spec.dedup_key);
+  if (item == nullptr) return {};
+  const DedupTable::Entry entry = item->second;
+  if (entry.expires <= machine->now() || IsForgottenKey(queue->record, entry.job, entry.expires)) {
+    machine->dedups.Remove(queue, DedupTable::PlaceOf(entry));
+    return {};
+  }
+  if (!RepeatReadsJob(spec, entry) && !IsStrict(batch)) return {.id = entry.job};
+  JobNode* node = machine->tables.jobs.Find(entry.job);
+  if (node != nullptr && IsHidden(node->job)) node = nullptr;
+  if (node != nullptr && machine->tables.queues.FindOwner(node->job) == nullptr) {
+    machine->lifecycle.DeletePurged(std::exchange(node, nullptr));
+  }
+  node = machine->lifecycle.BringUpToDate(node);
+  // Both steps may have ended the job's unique key.
+  if (queue->dedup->Find(spec.dedup_key) == nullptr) return {};
+  if (node != nullptr && HoldsKeyInReserve(node->job)) return {.id = JobId(), .in_reserve = node};
+  return {.id = entry.job, .node = node};
+}
+
+bool ReplacesOwner(const JobSpec& spec, const KeyOwner& owner) {
+  if (spec.on_repeat != OnRepeat::kReplace || owner.node == nullptr) return false;
+  const JobState state = owner.node->job.state;
+  if (state == JobState::kReserved) return MutantIs(Mutant::kReplaceTakesReserved);
+  return state != JobState::kBuried;
+}
+
+ItemOutcome RepeatOf(const KeyOwner& owner) {
+  ItemOutcome item;
+  item.job = owner.id;
+  item.deduplicated = true;
+  item.state_known = owner.node != nullptr;
+  if (owner.node != nullptr) item.state = owner.node->job.state;
+  return item;
+}
+
+void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine) {
+  // The window of a replaced job ends with it.
+  if (const auto* old = queue->dedup == nullptr ? nullptr : queue->dedup->Find(spec.dedup_key)) {
+    machine->dedups.Remove(queue, DedupTable::PlaceOf(old->second));
+  }
+  if (spec.dedup_scope == DedupScope::kWindow) {
+    const bool own = spec.dedup_window != LogDuration();
+    const LogDuration window = own ? spec.dedup_window : queue->record.options.dedup_window;
+    machine->dedups.Add(queue, spec.dedup_key, job.id, machine->now() + window);
+  } else if (HoldsKey(job)) {
+    machine->dedups.Add(queue, spec.dedup_key, job.id, LogTime::Never());
+  }
+}
+
+// kOk if the caps allow the job, once `replaced` is gone. That may be nullptr.
+OutcomeCode CheckRoom(const QueueRecord& queue, const JobSpec& spec, const JobNode* replaced,
+                      Caps caps) {
+  if (caps == Caps::kNone) return OutcomeCode::kOk;
+  if (replaced == nullptr && !HasRoomForJob(queue)) return OutcomeCode::kQueueFullJobs;
+  const uint64_t freed =
+      replaced == nullptr || replaced->job.is_oversized ? 0 : CountedBytesOf(replaced->job);
+  const bool fits = caps == Caps::kJobsOnly
+                        ? HasRoomForOversized(queue, spec.payload_size_bytes)
+                        : HasRoomForBytes(queue, spec.payload_size_bytes, freed);
+  return fits ? OutcomeCode::kOk : OutcomeCode::kQueueFullBytes;
+}
+
+// The next id, or the one that the job keeps. False if it cannot keep it.
+bool ChooseId(const JobSpec& spec, Globals* globals, JobId* id) {
+  const bool keeps_id = spec.past.has_value() && spec.past->id != JobId();
+  *id = keeps_id ? spec.past->id : globals->DrawJobId();
+  return !keeps_id || globals->TakeJobId(*id);
+}
+
+void CopyPast(const JobPast& past, LogTime now, Job* job) {
+  job->created = std::min(past.created, now);
+  job->delay = past.delay;
+  job->reserves = past.reserves;
+  job->timeouts = past.timeouts;
+  job->releases = past.releases;
+  job->buries = past.buries;
+  job->kicks = past.kicks;
+}
+
+Job NewJob(const QueueRecord& queue, const JobSpec& spec, JobId id, LogTime now) {
+  Job job;
+  job.id = id;
+  job.queue = queue.id;
+  job.priority = spec.priority;
+  job.created = now;
+  const LogDuration ttl = spec.ttl == LogDuration() ? queue.options.ttl : spec.ttl;
+  job.expires = ttl == LogDuration() ? LogTime::Never() : now + ttl;
+  job.lease = spec.lease == LogDuration() ? queue.options.default_lease : spec.lease;
+  job.delay = spec.delay;
+  job.payload_size_bytes = spec.payload_size_bytes;
+  job.payload_digest = spec.payload_digest;
+  job.keep_seconds = spec.keep_seconds;
+  if (spec.past.has_value()) CopyPast(*spec.past, now, &job);
+  if (spec.buried) {
+    job.state = JobState::kBuried;
+    job.buried_reason = BuriedReason::kByWorker;
+    job.due = now;
+  } else if (!spec.dedup_key.empty()) {
+    job.key_scope = spec.dedup_scope;
+  }
+  return job;
+}
+
+// When the job becomes ready under its longest delay. `since`: the enqueue that this counts from.
+LogTime LimitDelay(const JobSpec& spec, LogTime since, LogTime now, Job* job) {
+  if (spec.buried || spec.dedup_key.empty() || spec.on_repeat != OnRepeat::kReplace) {
+    return now + spec.delay;
+  }
+  job->created = MutantIs(Mutant::kDebounceWaitsForever) ? now : since;
+  const LogTime due = std::clamp(job->created + spec.max_delay, now, now + spec.delay);
+  job->delay = due - job->created;
+  return due;
+}
+
+// REQUIRES: the job is new, and not linked yet.
+void JoinBatch(BatchNode* batch, Job* job, MachineParts* machine) {
+  BatchTable& batches = machine->tables.batches;
+  if (job->state != JobState::kBuried || machine->globals.level() >= kLevelOfBatchTies) {
+    return batches.Add(batch, job);
+  }
+  BatchCounts& counts = batches.Change(batch).counts;
+  ++counts.total;
+  ++counts.failed;
+}
+
+// A strict batch takes the job that a duplicate stands for. False if another batch has it.
+bool AdoptIntoBatch(BatchNode* batch, QueueState* queue, JobNode* node, MachineParts* machine) {
+  Job& job = node->job;
+  const BatchNode* const earlier = machine->tables.FindBatchOf(job);
+  const bool is_taken = earlier != nullptr && earlier->row.state < BatchState::kEnded &&
+                        (IsBatchMember(job) || IsAwaitedByBatch(job));
+  if (earlier == batch || MutantIs(Mutant::kDuplicateNotAdopted)) return true;
+  if (is_taken) return false;
+  machine->lifecycle.ChangeInPlace(queue, node, [&] {
+    machine->tables.batches.Leave(&job, MemberEnd::kFailed, machine->now());
+    machine->tables.batches.Add(batch, &job);
+  });
+  return true;
+}
+
+// The outcome for a job whose dedup key is taken, and which replaces nothing.
+ItemOutcome EnqueueRepeat(QueueState* queue, const JobSpec& spec, const KeyOwner& owner,
+                          BatchNode* batch, MachineParts* machine) {
+  if (owner.node == nullptr) return RepeatOf(owner);
+  if (IsStrict(batch) && !AdoptIntoBatch(batch, queue, owner.node, machine)) {
+    ItemOutcome item;
+    item.code = OutcomeCode::kInOtherBatch;
+    return item;
+  }
+  if (spec.keep_seconds > owner.node->job.keep_seconds && !MutantIs(Mutant::kRepeatKeepsNoRecord)) {
+    machine->lifecycle.ChangeInPlace(queue, owner.node,
+                                     [&] { owner.node->job.keep_seconds = spec.keep_seconds; });
+  }
+  return RepeatOf(owner);
+}
+
+// REQUIRES: `batch` is nullptr, or cannot end now.
+void FinishReplaced(QueueState* queue, JobNode* node, JobId successor, BatchNode* batch,
+                    MachineParts* machine) {
+  const bool leaves_total =
+      IsStrict(batch) && node->job.batch == batch->id && IsAwaitedByBatch(node->job);
+  machine->lifecycle.Finish(queue, node, {.ending = Ending::kReplaced, .successor = successor});
+  if (!leaves_total) return;
+  BatchCounts& counts = machine->tables.batches.Change(batch).counts;
+  --counts.total;
+  --counts.cancelled;
+}
+
+bool IsQueueFull(OutcomeCode code) {
+  return code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
+}
+
+Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* batch,
+                   MachineParts* machine) {
+  Outcome outcome;
+  outcome.items.reserve(command.jobs.size());
+  for (const JobSpec& spec : command.jobs) {
+    outcome.items.push_back(EnqueueOne(queue, spec, machine, {.batch = batch}));
+    // A smaller job must not overtake the refused one.
+    if (machine->in_series && IsQueueFull(outcome.items.back().code)) {
+      const ItemOutcome refusal = outcome.items.back();
+      outcome.items.resize(command.jobs.size(), refusal);
+      break;
+    }
+  }
+  machine->lifecycle.NoteIdle(queue);
+  Summarise(&outcome);
+  return outcome;
+}
+
+bool IsValidChange(const BatchChange& change) {
+  return !change.name.empty() && change.name.size() <= kBatchNameBytesMax &&
+         change.on_success.size() <= kBatchFollowUpBytesMax &&
+         change.on_end.size() <= kBatchFollowUpBytesMax && change.keep >= LogDuration() &&
+         change.keep <= kBatchKeepMax;
+}
+
+// How much the change adds to the size of a batch.
+uint64_t GrowthOf(const BatchRow& row, const BatchChange& change) {
+  const auto growth = [](const std::string& has, std::string_view gets) {
+    return gets.size() - std::min(gets.size(), has.size());
+  };
+  return growth(row.on_success, change.on_success) + growth(row.on_end, change.on_end);
+}
+
+Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change,
+                       MachineParts* machine) {
+  if (!IsValidChange(change)) return Refused(OutcomeCode::kInvalidArgument);
+  BatchTable& batches = machine->tables.batches;
+  const LogTime now = machine->now();
+  BatchNode* batch = batches.Find(BatchTable::Name(command.queue, change.name));
+  if (batch != nullptr && batch->row.state == BatchState::kFinished &&
+      batch->row.ended + batch->row.keep <= now) {
+    batches.Remove(std::exchange(batch, nullptr));
+  }
+  Outcome outcome;
+  if (batch != nullptr && batch->row.state != BatchState::kOpen) {
+    // A follow-up would never be sent, so it counts as more than a repeated close.
+    if (!command.jobs.empty() || !change.close || change.has_follow_up()) {
+      return Refused(OutcomeCode::kBatchClosed);
+    }
+    outcome.count = static_cast<uint64_t>(batch->row.state);
+    return outcome;
+  }
+  BatchRow row = {
+      .queue = std::string(command.queue), .name = std::string(change.name), .created = now};
+  const uint64_t growth = batch == nullptr ? BatchTable::BytesOf(row) + GrowthOf(row, change)
+                                           : GrowthOf(batch->row, change);
+  if (!batches.HasRoom(command.queue, growth)) return Refused(OutcomeCode::kTooManyBatches);
+  QueueState* const queue = FindOrCreateQueue(command.queue, machine, &outcome.code);
+  if (queue == nullptr) return outcome;
+  if (batch == nullptr)
+    batch = batches.Open(BatchId(machine->globals.DrawVersion()), std::move(row));
+  batches.Amend(batch, change);
+  outcome = EnqueueAll(command, queue, batch, machine);
+  if (change.close && outcome.code == OutcomeCode::kOk) batches.Close(batch, now);
+  outcome.count = static_cast<uint64_t>(batch->row.state);
+  return outcome;
+}
+
+}  // namespace
+
+bool IsValidSpec(const JobSpec& spec) {
+  return spec.delay >= LogDuration() && spec.lease >= LogDuration() && spec.ttl >= LogDuration() &&
+         spec.dedup_key.size() <= kDedupKeyBytesMax && spec.dedup_window >= LogDuration() &&
+         spec.dedup_window <= kDedupWindowMax && spec.group.size() <= kGroupNameBytesMax &&
+         IsValidKeep(spec.keep_seconds) && spec.max_delay >= LogDuration() &&
+         (!spec.past.has_value() || spec.past->delay >= LogDuration());
+}
+
+ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
+                       const EnqueueTerms& terms) {
+  const auto [batch, arrival, caps] = terms;
+  ItemOutcome item;
+  if (!IsValidSpec(spec)) {
+    item.code = OutcomeCode::kInvalidArgument;
+    return item;
+  }
+  const KeyOwner owner = FindKeyOwner(queue, spec, batch, machine);
+  if (owner.id != JobId() && !ReplacesOwner(spec, owner)) {
+    return EnqueueRepeat(queue, spec, owner, batch, machine);
+  }
+  item.code = CheckRoom(queue->record, spec, owner.node, caps);
+  if (item.code != OutcomeCode::kOk) return item;
+  JobId id;
+  if (!ChooseId(spec, &machine->globals, &id)) {
+    item.code = OutcomeCode::kInvalidArgument;
+    return item;
+  }
+  item.replaced = owner.node != nullptr;
+  const LogTime now = machine->now();
+  Job job = NewJob(queue->record, spec, id, now);
+  job.has_own_ttl = spec.ttl != LogDuration() && machine->globals.level() >= kLevelOfRetiming;
+  job.is_oversized = caps == Caps::kJobsOnly;
+  LogTime due = now + spec.delay;
+  if (spec.max_delay != LogDuration()) {
+    due = LimitDelay(spec, item.replaced ? owner.node->job.created : job.created, now, &job);
+  }
+  if (item.replaced) {
+    job.keep_seconds = std::max<uint32_t>(job.keep_seconds, owner.node->job.keep_seconds);
+    FinishReplaced(queue, owner.node, id, batch, machine);
+  }
+  if (JobNode* const yields = owner.in_reserve) {
+    machine->lifecycle.ChangeInPlace(queue, yields,
+                                     [&] { machine->lifecycle.FreeKey(queue, &yields->job); });
+  }
+  JobNode* node = machine->lifecycle.Create(queue, job);
+  if (!spec.group.empty()) node->job.group = machine->groups.FindOrCreate(queue, spec.group, id);
+  if (batch != nullptr) JoinBatch(batch, &node->job, machine);
+  if (arrival != nullptr) machine->lifecycle.TakeOver(queue, &node->job, *arrival);
+  if (spec.buried) {
+    machine->lifecycle.Link(queue, node);
+  } else {
+    machine->lifecycle.MakeReadyAt(queue, node, due);
+  }
+  if (!spec.dedup_key.empty()) TakeDedupKey(queue, spec, node->job, machine);
+  item.job = id;
+  item.state = node->job.state;
+  if (item.state == JobState::kDelayed) item.due = node->job.due;
+  return item;
+}
+
+Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
+  if (command.jobs.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);
+  if (HasQueueChanged(command.queue, command.revision, machine->tables.queues) &&
+      !MutantIs(Mutant::kRevisionIgnored)) {
+    return Refused(OutcomeCode::kQueueChanged);
+  }
+  if (command.existence == Existence::kRequire &&
+      machine->tables.queues.Find(command.queue) == nullptr) {
+    return Refused(OutcomeCode::kQueueNotFound);
+  }
+  if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch, machine);
+  // It only uses up its number, so it must not bring a deleted queue back.
+  if (machine->in_series && command.jobs.empty()) return {};
+  OutcomeCode code = OutcomeCode::kOk;
+  QueueState* queue = FindOrCreateQueue(command.queue, machine, &code);
+  return queue == nullptr ? Refused(code) : EnqueueAll(command, queue, nullptr, machine);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,51 @@
+// Leases that have ended, but whose token is still the job's latest (LeaseRule).
+
+#include <cstdint>
+
+#include "base/mutant.h"
+#include "queue/commands/commands.h"
+#include "queue/commands/reserve.h"
+#include "queue/model/group_rules.h"
+
+namespace holdfast {
+namespace {
+
+OutcomeCode CheckResumable(const QueueState& queue, const Job& job, const MachineParts& machine) {
+  const QueueOptions& options = queue.record.options;
+  // A token never goes back, and another worker may have the jobs before this one in its run.
+  if (job.undelivered != 0 || (HasGroup(job) && options.group_runs)) {
+    return OutcomeCode::kLeaseInvalid;
+  }
+  if (!IsUnderReservedCap(queue)) return OutcomeCode::kReservedCap;
+  if (!HasGroup(job)) return OutcomeCode::kOk;
+  const GroupState group =
+      CurrentStateOf(machine.tables.groups.Find(job.group)->record, *queue.record.groups);
+  return GroupLimitRoom(group, options) == 0 ? OutcomeCode::kReservedCap : OutcomeCode::kOk;
+}
+
+}  // namespace
+
+OutcomeCode CheckLateLease(LeaseToken token, JobNode* node, MachineParts* machine) {
+  if (machine->lifecycle.BringUpToDate(node) == nullptr) return OutcomeCode::kJobNotFound;
+  const Job& job = node->job;
+  const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
+  const bool is_latest = IsLatestToken(job, token) || MutantIs(Mutant::kLateLeaseIgnoresToken);
+  return waits && is_latest ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
+}
+
+OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease,
+                        MachineParts* machine) {
+  Job& job = node->job;
+  const OutcomeCode code = CheckResumable(*queue, job, *machine);
+  if (code != OutcomeCode::kOk) return code;
+  machine->lifecycle.Unlink(queue, node);
+  const bool has_counted = job.failures > 0 && uint64_t{job.failures} + job.losses >= job.attempts;
+  if (has_counted && !MutantIs(Mutant::kLateTouchKeepsFailure)) --job.failures;
+  job.state = JobState::kReserved;
+  job.current_lease = lease == LogDuration() ? job.lease : lease;
+  job.due = machine->now() + job.current_lease;
+  machine->lifecycle.Link(queue, node);
+  return OutcomeCode::kOk;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,390 @@
+#include "queue/commands/lifecycle.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "queue/commands/back_places.h"
+#include "queue/model/history.h"
+#include "queue/model/lost_jobs.h"
+#include "queue/model/retiming.h"
+#include "queue/model/retry_delay.h"
+
+namespace holdfast {
+
+void RetieUnburied(Job* job, Tables* tables, LogTime now) {
+  const BatchNode* const batch = tables->FindBatchOf(*job);
+  if (batch == nullptr) return;
+  // After a cancel, whoever kicks a job wants it to run.
+  const BatchRow& row = batch->row;
+  BatchTie tie = BatchTie::kNamed;
+  if (row.state < BatchState::kEnded && !row.cancel_requested) {
+    const bool waits_again = row.is_strict && !MutantIs(Mutant::kKickedMemberStaysFailed);
+    tie = waits_again ? BatchTie::kPending : BatchTie::kFailed;
+  }
+  tables->batches.Retie(job, tie, now);
+}
+
+JobNode* Lifecycle::Create(QueueState* queue, const Job& job) {
+  JobNode* node = windows_->Create(queue, job);
+  changes_.Created(node);
+  AddBytes(queue, job, job.payload_size_bytes);
+  queue->record.idle_since = LogTime();
+  ++queue->record.total_enqueued;
+  return node;
+}
+
+void Lifecycle::Unlink(QueueState* queue, JobNode* node) {
+  tables_->queues.MarkChanged(queue);
+  changes_.Changing(node);
+  const Job& job = node->job;
+  const JobPlaces places = PlacesOf(job);
+  PagedSet& set = queue->Set(job.state);
+  set.Remove(places.state_key);
+  tables_->jobs.ForgetPlace(job);
+  windows_->RefillIfShort(*queue, static_cast<SetKind>(job.state), &set);
+  tables_->queues.Uncount(queue, job);
+  if (places.expires != LogTime::Never()) {
+    queue->Set(SetKind::kTtl).Remove(TtlPlaceOf(job));
+    --queue->record.ttl_count;
+  }
+  if (job.state == JobState::kReserved) {
+    if (!job.holder.none()) tables_->holders.Remove(job.holder, job);
+    if (queue->record.options.max_reserved > 0) tables_->queues.Wake(queue);
+  }
+  if (queue->groups != nullptr) groups_->Leave(queue, job);
+  if (job.awaits_outbox) {  // last, because the job's places depend on it
+    node->job.awaits_outbox = false;
+    tables_->queues.SetWaitingLetters(queue, queue->record.flow->waiting_letters - 1);
+  }
+}
+
+void Lifecycle::Link(QueueState* queue, JobNode* node) {
+  tables_->queues.MarkChanged(queue);
+  Job& job = node->job;
+  if (IsRetiming(queue->record)) RetimeOnLink(queue->record, &job);
+  job.epoch = queue->record.epochs[static_cast<int>(job.state)];
+  const JobPlaces places = PlacesOf(job);
+  queue->Set(job.state).Add(places.state_key);
+  tables_->jobs.NotePlace(node);
+  tables_->queues.Count(queue, job);
+  if (places.expires != LogTime::Never()) {
+    queue->Set(SetKind::kTtl).Add(TtlPlaceOf(job));
+    ++queue->record.ttl_count;
+    tables_->queues.LowerDeadline(queue, places.expires);
+  }
+  if (job.state == JobState::kReserved && !job.holder.none()) {
+    tables_->holders.Add(job.holder, job);
+  }
+  if (job.state == JobState::kReserved || job.state == JobState::kDelayed) {
+    tables_->queues.LowerDeadline(queue, job.due);
+  }
+  if (job.state == JobState::kReady) tables_->queues.Wake(queue);
+  if (queue->groups != nullptr) groups_->Enter(queue, job);
+  windows_->KeepUntilFlushed(node);
+}
+
+void Lifecycle::RecordFailure(QueueState* queue, Job* job, FailureCause cause,
+                              const FailureText& text) {
+  if (globals_->level() < kLevelOfFailureRecords) return;
+  FailureTally& tally = job->failure_records;
+  if (tally.count < UINT32_MAX) ++tally.count;
+  uint16_t& slot_bytes = tally.text_bytes[FailureSlotOf(tally.count)];
+  AddBytes(queue, *job, static_cast<int64_t>(text.bytes()) - slot_bytes);
+  slot_bytes = static_cast<uint16_t>(text.bytes());
+  FailureRecord record = {.number = tally.count,
+                          .cause = cause,
+                          .time = globals_->now(),
+                          .attempt = job->attempts,
+                          .node = job->holder.node};
+  record.SetText(text);
+  changes_.Recorded(job->id, std::move(record));
+}
+
+void Lifecycle::TakeOver(QueueState* queue, Job* job, const Arrival& arrival) {
+  job->is_letter = arrival.is_letter;
+  if (arrival.is_retry && !MutantIs(Mutant::kMoveForgetsRetry)) job->reserves = 1;
+  for (const FailureRecord& record : arrival.failures) {
+    const auto bytes = static_cast<uint16_t>(record.text().bytes());
+    job->failure_records.count = record.number;
+    job->failure_records.text_bytes[FailureSlotOf(record.number)] = bytes;
+    AddBytes(queue, *job, bytes);
+    changes_.Recorded(job->id, record);
+    if (MutantIs(Mutant::kLetterKeepsAttempts)) job->attempts = job->failures = record.attempt;
+  }
+}
+
+void Lifecycle::MakeReady(QueueState* queue, JobNode* node) {
+  SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &node->job);
+  SendBackIfFailing(queue->record.options, globals_, &node->job);
+  Link(queue, node);
+}
+
+void Lifecycle::MakeReadyUndelivered(QueueState* queue, JobNode* node) {
+  Job& job = node->job;
+  const int undelivered = std::min<int>(job.undelivered + 1, kUndeliveredMax);
+  SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &job);
+  if (job.attempts > 0 && globals_->level() >= kLevelOfLateLeases &&
+      !MutantIs(Mutant::kUndeliveredVoidsToken)) {
+    job.undelivered = static_cast<uint8_t>(undelivered);
+  }
+  Link(queue, node);
+}
+
+void Lifecycle::MakeReadyAt(QueueState* queue, JobNode* node, LogTime due) {
+  if (due <= globals_->now()) return MakeReady(queue, node);
+  SetUnreserved(JobState::kDelayed, BuriedReason::kNone, due, &node->job);
+  Link(queue, node);
+}
+
+void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
+  SetUnreserved(JobState::kBuried, reason, globals_->now(), &node->job);
+  ++node->job.buries;
+  if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
+  FreeKey(queue, &node->job);
+  if (globals_->level() < kLevelOfBatchTies) {
+    LeaveBatch(&node->job, MemberEnd::kFailed);
+  } else if (const BatchNode* const batch = tables_->FindBatchOf(node->job)) {
+    // A cancelled batch must not gain members: the command has not loaded its set for that.
+    const bool stays_out = batch->row.cancel_requested && !IsBatchMember(node->job);
+    tables_->batches.Retie(&node->job, stays_out ? BatchTie::kNamed : BuriedTieIn(batch->row),
+                           globals_->now());
+  }
+  Link(queue, node);
+  notices_->Tell(node->job.id, JobNews::Kind::kBuried);
+  if (reason == BuriedReason::kByWorker || queue->record.options.dead_letter_queue.empty()) return;
+  if (reason == BuriedReason::kExpired && MutantIs(Mutant::kLetterForgetsExpiry)) return;
+  // A ttl alone never passes a letter on, so only workers can keep one going in a circle.
+  const bool goes_on =
+      queue->record.options.dead_letter_chain && reason == BuriedReason::kAttemptsExhausted;
+  if (!node->job.is_letter || goes_on || MutantIs(Mutant::kLetterGoesInCircles)) {
+    notices_->NoteLetter(node->job.id);
+  }
+}
+
+void Lifecycle::Retry(QueueState* queue, JobNode* node) {
+  const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
+  if (IsExhausted(policy, node->job)) {
+    return Bury(queue, node, BuriedReason::kAttemptsExhausted);
+  }
+  const Job& job = node->job;
+  LogDuration delay = RetryDelay(policy, job.failures);
+  if (globals_->level() >= kLevelOfRetrySpread && !MutantIs(Mutant::kRetriesTogether)) {
+    delay = SpreadDelay(delay, job.id, job.failures);
+  }
+  MakeReadyAt(queue, node, globals_->now() + delay);
+}
+
+void Lifecycle::ChangeInPlace(QueueState* queue, JobNode* node,
+                              const std::function<void()>& change) {
+  tables_->queues.MarkChanged(queue);
+  changes_.Changing(node);
+  tables_->queues.Uncount(queue, node->job);
+  change();
+  tables_->queues.Count(queue, node->job);
+  windows_->KeepUntilFlushed(node);
+}
+
+bool Lifecycle::Cancel(QueueState* queue, JobNode* node, uint32_t keep_seconds) {
+  Job& job = node->job;
+  const bool is_reserved = job.state == JobState::kReserved;
+  // No handler runs while a push only awaits its acknowledgement.
+  const bool waits = is_reserved && queue->record.options.cancel_mode == CancelMode::kWait &&
+                     !(job.last_try && job.holder.none()) &&
+                     !MutantIs(Mutant::kCancelFreesGroupEarly);
+  if (!waits) {
+    if (is_reserved) notices_->NoteEnded(job, EndedLease::Why::kDeleted);
+    Finish(queue, node, {.ending = Ending::kCancelled, .keep_seconds = keep_seconds});
+    return true;
+  }
+  if (!job.is_cancelled) notices_->NoteEnded(job, EndedLease::Why::kCancelling);
+  ChangeInPlace(queue, node, [&] {
+    job.is_cancelled = true;
+    if (keep_seconds > job.keep_seconds) job.keep_seconds = keep_seconds;
+    FreeKey(queue, &job);  // a new job with its key must not count as a duplicate of this one
+    if (!IsBatchMember(job)) return;
+    tables_->batches.Retie(&job, IsAwaitedByBatch(job) ? BatchTie::kStopping : BatchTie::kNamed,
+                           globals_->now());
+  });
+  return false;
+}
+
+void Lifecycle::EndCancelled(QueueState* queue, JobNode* node) {
+  notices_->NoteEnded(node->job, EndedLease::Why::kSettled);
+  Finish(queue, node, {.ending = Ending::kCancelled});
+}
+
+void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
+  Job& job = node->job;
+  if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
+    return EndCancelled(queue, node);
+  }
+  // PushStep::kAwait leaves this mark, which a worker's lease without a holder never has.
+  if (job.last_try && job.holder.none()) {
+    Unlink(queue, node);
+    FreeKeyInReserve(queue, &job);
+    return MakeReady(queue, node);
+  }
+  notices_->NoteEnded(job, EndedLease::Why::kExpired);
+  if (MutantIs(Mutant::kRecordWithoutDelete) && KeepsRecord(job, queue->record.options)) {
+    return Finish(queue, node, {.ending = Ending::kDone});
+  }
+  HolderRow holder;
+  if (job.last_try) CHECK(tables_->holders.FindRow(job.holder, &holder));
+  Unlink(queue, node);
+  FreeKeyInReserve(queue, &job);
+  if (MutantIs(Mutant::kExpiredLeaseEndsMember)) LeaveBatch(&job, MemberEnd::kFailed);
+  ++job.timeouts;
+  ++job.failures;
+  ++queue->record.total_timeouts;
+  RecordFailure(queue, &job, FailureCause::kLeaseExpired);
+  const bool in_company = MutantIs(Mutant::kTimeoutsSpared)
+                              ? holder.last_tries > 1
+                              : holder.lost && !MutantIs(Mutant::kExpiredCompanyBuried);
+  const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
+  if (!in_company || !IsExhausted(policy, job) || !MayBeSpared(policy, job)) {
+    return Retry(queue, node);
+  }
+  const Company company = {.together = holder.last_tries, .sequence = globals_->SequenceOf(job.id)};
+  MakeReadyAt(queue, node, globals_->now() + DelayOfSpared(policy, job, company));
+}
+
+void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
+  if (node->job.is_cancelled) return EndCancelled(queue, node);
+  notices_->NoteEnded(node->job, EndedLease::Why::kHolderClosed);
+  HolderRow holder;
+  CHECK(tables_->holders.FindRow(node->job.holder, &holder));
+  Unlink(queue, node);
+  Job& job = node->job;
+  FreeKeyInReserve(queue, &job);
+  // A holder that had only left can be closed with its node, which is no loss.
+  const bool lost = holder.lost && holder.closed != 0;
+  if (!lost || MutantIs(Mutant::kLossNotCounted)) return MakeReady(queue, node);
+  ++job.losses;
+  RecordFailure(queue, &job, FailureCause::kWorkerLost);
+  const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
+  if (!job.last_try || !IsExhausted(policy, job)) return MakeReady(queue, node);
+  if (holder.last_tries == 1 || MutantIs(Mutant::kCompanyBuried)) {
+    return Bury(queue, node, BuriedReason::kAttemptsExhausted);
+  }
+  const LogDuration apart = DelayApart(policy, job, holder.last_tries);
+  MakeReadyAt(queue, node, globals_->now() + apart);
+}
+
+void Lifecycle::ExpireJob(QueueState* queue, JobNode* node) {
+  if (IsFinished(node->job)) return Delete(queue, node, MemberEnd::kDone);
+  if (globals_->level() >= kLevelOfDraining) ++queue->record.flow.Mutable().total_expired;
+  if (queue->record.options.on_expiry == ExpiryAction::kDelete) {
+    return Finish(queue, node, {.ending = Ending::kExpired});
+  }
+  Unlink(queue, node);
+  Bury(queue, node, BuriedReason::kExpired);
+}
+
+void Lifecycle::TakeOut(QueueState* queue, JobNode* node, MemberEnd end) {
+  Unlink(queue, node);
+  if (!MutantIs(Mutant::kKeyKeptAfterDelete)) FreeKey(queue, &node->job);
+  AddBytes(queue, node->job, -static_cast<int64_t>(CountedBytesOf(node->job)));
+  if (!MutantIs(Mutant::kCountersNotConserved)) ++queue->record.total_deleted;
+  if (HasGroup(node->job)) groups_->Place(queue, node->job.group);
+  LeaveBatch(&node->job, end);
+  windows_->Release(queue, 1);
+  NoteIdle(queue);
+}
+
+void Lifecycle::Delete(QueueState* queue, JobNode* node, MemberEnd end) {
+  if (IsFinished(node->job)) tables_->queues.CountFinished(-1);
+  TakeOut(queue, node, end);
+  Forget(node);
+}
+
+void Lifecycle::Transfer(QueueState* queue, JobNode* node, QueueState* to, MemberEnd end) {
+  TakeOut(queue, node, end);
+  tables_->queues.MarkChanged(to);
+  node->job.queue = to->record.id;
+  node->job.group = GroupId();
+  node->job.is_oversized = node->job.is_cancelled = false;
+  windows_->Keep(to);
+  to->record.bytes += CountedBytesOf(node->job);
+  to->record.idle_since = LogTime();
+  ++to->record.total_enqueued;
+}
+
+JobNode* Lifecycle::BringUpToDate(JobNode* node) {
+  if (node == nullptr) return nullptr;
+  const JobId id = node->job.id;
+  const LogTime now = globals_->now();
+  QueueState* queue = tables_->queues.FindOwner(node->job);
+  if (queue == nullptr) return nullptr;
+  const Job& job = node->job;
+  if (job.state == JobState::kReserved) {
+    const bool is_closed = tables_->holders.IsClosed(job.holder);
+    if (!is_closed && job.due > now) return node;
+    const bool finishes = job.is_cancelled;
+    is_closed ? ReturnFromClosedHolder(queue, node) : ExpireLease(queue, node);
+    if (finishes) return nullptr;
+  }
+  if (job.state == JobState::kDelayed && job.due <= now) {
+    Unlink(queue, node);
+    MakeReady(queue, node);
+  }
+  const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
+  if (waits && ExpiryOf(job, queue->record) <= now) ExpireJob(queue, node);
+  node = tables_->jobs.Find(id);
+  return node == nullptr || IsFinished(node->job) ? nullptr : node;
+}
+
+void Lifecycle::EndAll(QueueState* queue, JobState state) {
+  tables_->queues.MarkChanged(queue);
+  PagedSet& set = queue->Set(state);
+  if (set.total() == 0) return;
+  const SetRef ref = queue->ref(static_cast<SetKind>(state));
+  queue->record.total_deleted += set.total();
+  tables_->queues.UncountAll(queue, state);
+  windows_->Release(queue, set.hot());
+  tables_->purged.AddJobs(ref, std::exchange(set, PagedSet()));
+  // From here on the jobs are of an older epoch than their queue's, which is how FindOwner knows
+  // that they have ended.
+  ++queue->record.epochs[static_cast<int>(state)];
+  if (queue->groups != nullptr) groups_->Purged(queue, state);
+}
+
+void Lifecycle::DeletePurged(JobNode* node) {
+  changes_.Changing(node);
+  const Job& job = node->job;
+  const JobPlaces places = PlacesOf(job);
+  tables_->purged.RemoveJob(StateSetOf(job), places.state_key);
+  // The queue still counts the bytes, ttls and keys of purged jobs, unless it was deleted too.
+  if (QueueState* queue = tables_->queues.Find(job.queue)) {
+    tables_->queues.MarkChanged(queue);
+    AddBytes(queue, job, -static_cast<int64_t>(CountedBytesOf(job)));
+    if (HoldsKey(job) && !MutantIs(Mutant::kKeyKeptAfterPurge)) {
+      FreeKey(queue, &node->job);
+      NoteIdle(queue);  // the key may have been all that kept the queue
+    }
+    if (places.expires != LogTime::Never()) {
+      queue->Set(SetKind::kTtl).Remove(TtlPlaceOf(job));
+      --queue->record.ttl_count;
+    }
+    if (IsFinished(job)) PlanTrim(tables_->queues.Find(OwnerNameOf(queue->record)));
+  }
+  if (!IsFinished(job)) notices_->Tell(job.id, JobNews::Kind::kLeft, Ending::kPurged);
+  if (job.state == JobState::kReserved) {
+    if (!job.holder.none()) tables_->holders.Remove(job.holder, job);
+    notices_->NoteEnded(job, EndedLease::Why::kPurged);
+  }
+  if (!MutantIs(Mutant::kPurgedMembersHang)) LeaveBatch(&node->job, MemberEnd::kCancelled);
+  Forget(node);
+}
+
+void Lifecycle::Forget(JobNode* node) {
+  changes_.Removed(node);
+  windows_->Remove(node);
+}
+
+void Lifecycle::NoteIdle(QueueState* queue) {
+  const Globals& globals = *globals_;
+  tables_->queues.NoteIdle(queue, globals.now(), globals.settings().idle_queue_linger);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,122 @@
+// The bounds of batches and lanes, which are too large for scripts.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/types.h"
+#include "gtest/gtest.h"
+#include "queue/machine.h"
+#include "queue/model/command.h"
+#include "queue/tables/batch_table.h"
+#include "queue/testing/machine_driver.h"
+#include "queue/testing/text.h"
+#include "queue/testing/travel_state.h"
+#include "queue/travel_queries.h"
+
+namespace holdfast {
+namespace {
+
+class BatchBounds : public testing::Test {
+ protected:
+  BatchBounds() { Apply(RaiseLevelCommand{kNewestLevel}); }
+
+  OutcomeCode Apply(const CommandBody& body) {
+    return machine_.Apply({{}, body}, kTestOrigin).code;
+  }
+  OutcomeCode Change(std::string_view queue, const BatchChange& change) {
+    return Apply(EnqueueCommand{queue, {}, change});
+  }
+  // Opens the largest batches until one is refused, and returns how many fit.
+  uint64_t Fill(std::string_view queue) {
+    for (uint64_t n = 0; n < 10'000; ++n) {
+      const OutcomeCode code = Change(queue, {std::to_string(n), false, large_, large_});
+      if (code == OutcomeCode::kOk) continue;
+      EXPECT_EQ(code, OutcomeCode::kTooManyBatches);
+      return n;
+    }
+    return 0;
+  }
+  const BatchTable& batches() const { return TravelQueries(machine_).batches(); }
+
+  const std::string large_ = std::string(kBatchFollowUpBytesMax, 'x');
+  Machine machine_ = Machine(Machine::Options());
+};
+
+TEST_F(BatchBounds, OneQueueTakesHalfOfTheRoom) {
+  ASSERT_EQ(Change("a", {.name = "small"}), OutcomeCode::kOk);
+  const uint64_t half = Fill("a");
+  EXPECT_EQ(half, 988u);  // 128 MiB, at two follow-ups of 66 KiB and the bookkeeping
+  EXPECT_EQ(Change("a", {"small", false, large_, large_}), OutcomeCode::kTooManyBatches);
+  EXPECT_EQ(Fill("b"), half);
+  EXPECT_EQ(Fill("c"), 0u);
+  EXPECT_EQ(machine_.FindQueue("c"), nullptr);
+
+  // A full table still lets a batch end. Its room is free once its follow-ups are on their way.
+  EXPECT_EQ(Change("a", {.name = "0", .close = true}), OutcomeCode::kOk);
+  EXPECT_EQ(Fill("c"), 0u);
+  ASSERT_EQ(batches().ended().size(), 1u);
+  EXPECT_EQ(Apply(FinishBatchCommand{*batches().ended().begin()}), OutcomeCode::kOk);
+  EXPECT_EQ(Fill("c"), 1u);
+
+  EXPECT_EQ(Apply(DeleteQueueCommand{"b"}), OutcomeCode::kOk);
+  EXPECT_EQ(Fill("d"), half);
+  machine_.CheckInvariants();
+}
+
+TEST_F(BatchBounds, RefusesFieldsThatAreTooLarge) {
+  const std::string name(kBatchNameBytesMax, 'n');
+  for (const BatchChange& change :
+       {BatchChange(), BatchChange{.name = Intern(name + "n")},
+        BatchChange{.name = name, .on_success = Intern(large_ + "x")},
+        BatchChange{.name = name, .on_end = Intern(large_ + "x")},
+        BatchChange{.name = name, .keep = kBatchKeepMax + LogDuration::Micros(1)}}) {
+    EXPECT_EQ(Change("a", change), OutcomeCode::kInvalidArgument);
+  }
+  EXPECT_TRUE(batches().running().empty());
+  EXPECT_EQ(Change("a", {name, false, large_, large_, kBatchKeepMax}), OutcomeCode::kOk);
+}
+
+TEST_F(BatchBounds, TheFinishedBatchThatEndsSoonestMakesRoom) {
+  for (size_t n = 0; n < BatchTable::kFinishedMax; ++n) {
+    ASSERT_EQ(Change("a", {std::to_string(n), true}), OutcomeCode::kOk);
+  }
+  EXPECT_GT(machine_.NextDeadline(), kTestOrigin);
+  ASSERT_EQ(Change("a", {.name = "late", .close = true, .keep = kBatchKeepMax}), OutcomeCode::kOk);
+  EXPECT_LE(machine_.NextDeadline(), kTestOrigin);
+  Apply(ExpireCommand());
+  EXPECT_EQ(batches().finished().size(), BatchTable::kFinishedMax);
+  EXPECT_EQ(batches().Find(BatchTable::Name("a", "0")), nullptr);
+  EXPECT_NE(batches().Find(BatchTable::Name("a", "late")), nullptr);
+}
+
+TEST(LaneBounds, FewEmptyLanesLinger) {
+  MachineDriver driver({});
+  const auto apply = [&driver](const CommandBody& body) {
+    return driver.Apply({{}, body}, kTestOrigin);
+  };
+  apply(RaiseLevelCommand{kNewestLevel});
+  for (uint64_t shipment = 1; shipment <= 2; ++shipment) {
+    EnqueueCommand enqueue = {"q", {}};
+    enqueue.jobs.resize(kItemsPerCommandMax);
+    MoveCommand move = {.queue = "q"};
+    for (const ItemOutcome& item : apply(enqueue).items) {
+      move.moves.push_back({item.job, Intern("to" + std::to_string(item.job.value()))});
+    }
+    ASSERT_EQ(apply(move).code, OutcomeCode::kOk);
+    driver.Flush();
+    driver.Restart();
+    AcknowledgeCommand acknowledge = {.shipment = shipment, .answered = shipment};
+    for (const MoveCommand::Move& moved : move.moves) {
+      acknowledge.receipts.push_back({{moved.job, driver.DepartureOf(moved.job)}});
+    }
+    ASSERT_EQ(apply(acknowledge).code, OutcomeCode::kOk);
+  }
+  EXPECT_EQ(driver.machine().totals().parcels, 0u);
+  EXPECT_EQ(driver.store().Travels().lanes.size(), 1024u);
+  driver.machine().CheckInvariants();
+}
+
+}  // namespace
+}  // namespace holdfast

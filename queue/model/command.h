@@ -1,0 +1,689 @@
+// Commands: everything that can change a shard's state, as the log carries it.
+//
+// String views point into the buffer that the command was decoded from, which must outlive
+// Machine::Apply; the machine copies what it keeps. Their encoding is server/engine/codec's.
+//
+// Bounds (the frontends refuse more; the machine answers kInvalidArgument): 1000 jobs, leases or
+// ids a command; queue name 1..200 bytes; dedup key 1..255 bytes; 1000 queues a reserve.
+
+#ifndef HOLDFAST_QUEUE_MODEL_COMMAND_H_
+#define HOLDFAST_QUEUE_MODEL_COMMAND_H_
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "base/types.h"
+#include "queue/model/batch_record.h"
+#include "queue/model/failure_record.h"
+#include "queue/model/feature_level.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
+#include "queue/model/job_note.h"
+#include "queue/model/option_table.h"
+#include "queue/model/outcome.h"
+#include "queue/model/queue_options.h"
+
+namespace holdfast {
+
+inline constexpr size_t kItemsPerCommandMax = 1000;
+inline constexpr size_t kQueueNameBytesMax = 200;
+inline constexpr size_t kDedupKeyBytesMax = 255;
+inline constexpr size_t kQueuesPerReserveMax = 1000;
+
+// 1..200 bytes of A-Z a-z 0-9 - + / ; . $ _ ( ) and not starting with '-' (beanstalkd's rule).
+bool IsValidQueueName(std::string_view name);
+// XXH3-64 of the name, modulo the number of shards.
+ShardId ShardOfQueue(std::string_view queue, uint32_t shards);
+
+inline constexpr LogDuration kRequestLifetimeMax = LogDuration::Seconds(300);
+inline constexpr LogDuration kSeriesLifetimeMax = LogDuration::Seconds(int64_t{30} * 86'400);
+
+// Makes a repeated request answer what the first one answered, without doing it again.
+// At most one of the two ways is used.
+struct RequestIdentity {
+  // A session's request: `sequence` rises by one with each new request; outcomes of requests up
+  // to and including `floor` will not be asked for again.
+  SessionId session;
+  uint64_t sequence = 0;
+  uint64_t floor = 0;
+  // A bare request id, as a 128-bit digest made by the frontend; remembered for `lifetime` of log
+  // time from its first execution. Both 0: none. With a `sequence`, the id names a series: only its
+  // highest number is remembered, and lower ones are refused with kOutcomeForgotten.
+  uint64_t digest_high = 0;
+  uint64_t digest_low = 0;
+  LogDuration lifetime = kRequestLifetimeMax;
+
+  bool has_session() const { return session != SessionId(); }
+  bool has_digest() const { return (digest_high | digest_low) != 0; }
+  bool in_series() const { return sequence != 0 && has_digest() && !has_session(); }
+};
+
+// Ids are below it: whoever holds numbers as doubles holds them exactly.
+inline constexpr uint64_t kJobIdEnd = uint64_t{1} << 53;
+
+// What another system, which kept the job until now, knows of it.
+struct JobPast {
+  // Its id there, which it keeps: of this shard, above all ids drawn so far, below kJobIdEnd; else
+  // kInvalidArgument. 0: it gets the next one.
+  JobId id;
+  LogTime created;    // a time that is still to come counts as this entry's
+  LogDuration delay;  // the one last asked for; the spec's is what remains of it
+  uint32_t reserves = 0;
+  uint32_t timeouts = 0;
+  uint32_t releases = 0;
+  uint32_t buries = 0;
+  uint32_t kicks = 0;
+
+  auto operator<=>(const JobPast&) const = default;
+};
+
+// The effect of an enqueue whose dedup key is taken.
+enum class OnRepeat : uint8_t {
+  kKeep = 0,
+  kReplace = 1,  // an earlier job that is ready or delayed is deleted; the new one gets a new id
+};
+
+struct JobSpec {
+  uint32_t priority = 0;
+  LogDuration delay;           // 0: ready at once
+  LogDuration lease;           // 0: the queue's default
+  LogDuration ttl;             // 0: the queue's; Max(): none
+  std::string_view dedup_key;  // empty: none
+  uint32_t payload_size_bytes = 0;
+  uint64_t payload_digest = 0;
+  LogDuration dedup_window = {};  // of this job's key; 0: the queue's; at most kDedupWindowMax
+  bool buried = false;            // it begins buried (kByWorker); its delay is remembered only
+  std::optional<JobPast> past = std::nullopt;
+  DedupScope dedup_scope = DedupScope::kWindow;  // both are ignored without a dedup key
+  OnRepeat on_repeat = OnRepeat::kKeep;
+  // At most kKeepFinishedMax. A repeat raises that of the earlier job to this, if that is still in
+  // the queue. A job gets the longer of its own and that of the job which it replaces.
+  uint32_t keep_seconds = 0;
+  std::string_view group = {};  // at most kGroupNameBytesMax; empty: none
+  // Not 0: a job that replaces another takes over its `created`, and any job is ready this long
+  // after `created` at the latest. Its `delay` then counts from `created`. Ignored without a dedup
+  // key and kReplace, and if the job begins buried.
+  LogDuration max_delay = {};
+};
+
+struct LeaseRef {
+  JobId job;
+  LeaseToken token;
+};
+using LeaseRefs = absl::InlinedVector<LeaseRef, 1>;
+
+// Which leases a delete, release or touch accepts.
+enum class LeaseRule : uint8_t {
+  kValid = 0,
+  // Also a *late* one: it has ended in any way, but its job is ready or delayed, and has been
+  // neither delivered again nor kicked out of buried (IsLatestToken).
+  kLatest = 1,
+  // Only for a delete; other commands take it for kValid. Any token that the job has had, whatever
+  // its state. Another's lease ends as by a delete by id, but at once, and the job is done. A
+  // cancelled job is left to its holder, and is not found.
+  kIssued = 2,
+};
+
+// A new job together with its queue. The codec makes these (addressed_job_codec.h).
+struct AddressedJob {
+  std::string_view queue = {};
+  JobSpec spec = {};
+  bool joins_batch = false;       // that of the job which is completed, if it has one
+  std::string_view payload = {};  // encoded; the machine does not read it
+  std::string_view bytes = {};    // all of the above, encoded: the payload of its parcel
+  uint64_t digest = 0;            // of `bytes`
+};
+
+// The batch that the jobs of an enqueue join. It is opened if there is none of that name.
+struct BatchChange {
+  std::string_view name = {};
+  bool close = false;  // ignored if a job is refused
+  // The bytes of an AddressedJob, at most kBatchFollowUpBytesMax. Empty: unchanged.
+  std::string_view on_success = {};
+  std::string_view on_end = {};
+  LogDuration keep = {};  // at most kBatchKeepMax; 0: unchanged
+  bool strict = false;    // false: unchanged
+
+  bool has_follow_up() const { return !on_success.empty() || !on_end.empty(); }
+};
+
+enum class Existence : uint8_t { kRequire = 0, kCreate = 1 };
+
+// Names a queue together with its options (RevisionOf). A command that has one is refused with
+// kQueueChanged unless its queue exists and has that revision. This refusal is not remembered under
+// a request id, and a request that is remembered is answered whatever its revision. 0: any.
+using QueueRevision = StrongInt<struct QueueRevisionTag, uint64_t>;
+
+// Jobs get ids in the order given. All of one command are for one queue. Each job is accepted or
+// refused on its own (caps, invalid fields).
+//
+// With a batch, the outcome's count is its BatchState afterwards. Codes: kTooManyBatches, and
+// kBatchClosed unless the command only closes a closed batch again. Item code: kInOtherBatch.
+struct EnqueueCommand {
+  std::string_view queue;
+  absl::InlinedVector<JobSpec, 1> jobs;
+  std::optional<BatchChange> batch = std::nullopt;
+  Existence existence = Existence::kCreate;  // kRequire: else kQueueNotFound, without items
+  bool has_typed_payloads = false;  // only raises the command's level; EnqueueEncoder sets it
+  QueueRevision revision = {};      // tested before `existence`
+};
+
+// Leases up to `max` jobs, smallest (priority, id) first over all `queues` that are not paused
+// and have room (hand_out_limits.h). None there: kNothingReady. From kLevelOfReserveBytes on, it
+// stops before the first job that exceeds the ReserveBudget. Within a queue that has groups, they
+// take turns (group_rules.h).
+struct ReserveCommand {
+  absl::InlinedVector<std::string_view, 1> queues;
+  uint32_t max = 1;
+  Holder holder;
+  LogDuration lease;            // 0: each job's own
+  QueueRevision revision = {};  // of each of the queues, so there should be only one
+  bool notes_start = false;     // sets Job::started, and Job::first_started if that is 0
+  // Not 0, and one of the queues has groups: at equal priorities, the n queues that offer a job
+  // take turns. They do so in the order of their ids, from number `turn` mod n on, counted from 0.
+  uint32_t turn = 0;
+};
+
+// The payloads of one reserve. They fit into a gRPC client's default message limit of 4 MiB.
+inline constexpr uint64_t kReserveBytesMax = 3 << 20;
+
+// Counts the payloads of one reserve, in the order of its jobs. The first job always fits.
+class ReserveBudget {
+ public:
+  // False if this job does not fit. The reserve then ends: no later job may pass it.
+  bool Take(uint64_t payload_bytes) {
+    bytes_ += payload_bytes;
+    return jobs_++ == 0 || bytes_ <= kReserveBytesMax;
+  }
+
+ private:
+  uint64_t bytes_ = 0;
+  size_t jobs_ = 0;
+};
+
+// Leases one job by id: ready, delayed or buried, in any queue, paused or not.
+struct ReserveJobCommand {
+  JobId job;
+  Holder holder;
+  LogDuration lease;
+};
+
+// Results and the worker's name are stored only for jobs that keep a record (history.h).
+struct DeleteCommand {
+  LeaseRefs leases;
+  std::vector<ResultView> results = {};  // none, or one for each lease
+  std::string_view worker = {};          // at most kWorkerNameBytesMax
+  LeaseRule rule = LeaseRule::kValid;
+};
+
+enum class ReservedJobs : uint8_t { kRefuse = 0, kCancel = 1 };
+
+// Deletes by id without a lease. A reserved job is refused (kReserved) or its lease cancelled.
+// Under CancelMode::kWait it is only marked, and its item has is_cancelled. Any settlement of that
+// job but a touch then finishes it as cancelled, and has the item code kJobNotFound.
+struct DeleteJobCommand {
+  absl::InlinedVector<JobId, 1> jobs;
+  ReservedJobs reserved = ReservedJobs::kRefuse;
+  uint32_t keep_seconds = 0;  // raises that of the deleted jobs to this; at most kKeepFinishedMax
+};
+
+enum class ReleaseMode : uint8_t {
+  kReturn = 0,  // no failure: ready after `delay` (0 if none given)
+  kFail = 1,    // counts a failure: the retry policy decides, `delay` overrides its backoff
+};
+
+struct ReleaseCommand {
+  LeaseRefs leases;
+  ReleaseMode mode = ReleaseMode::kReturn;
+  std::optional<uint32_t> priority;  // none: unchanged
+  std::optional<LogDuration> delay;
+  FailureText failure = {};  // recorded with kFail only
+  // The queues of the valid leases hand out nothing for this long; [0, kHoldMax]. Never shortens a
+  // hold, and leaves a pause alone.
+  LogDuration hold = {};
+  // The same for the groups of the valid leases. A job without a group waits that long itself.
+  LogDuration hold_group = {};
+  // A late release counts and records no failure. With kFail and no delay, the job keeps its time.
+  LeaseRule rule = LeaseRule::kValid;
+};
+inline constexpr LogDuration kHoldMax = LogDuration::Seconds(60 * 60);
+
+// The lease starts anew at this entry's log time, for `lease` (0: as long as it was granted for).
+struct TouchCommand {
+  LeaseRefs leases;
+  LogDuration lease;
+  // Becomes each job's note, until its next hand-out or its end. Without a length, it never
+  // shortens a lease.
+  std::optional<ProgressView> progress = std::nullopt;
+  // Each job's token and its `reserves` rise by one, so the old lease is no longer valid.
+  // REQUIRES: there is no progress.
+  bool new_token = false;
+  // A late touch resumes the attempt, with its token and without a holder; a `lease` of 0 is the
+  // job's own. That is no hand-out, so pauses, holds and rates do not apply. If all attempts have
+  // counted against the job, one failure is taken back. Item codes: kReservedCap, and kLeaseInvalid
+  // after an undelivered hand-out, or if the job's group has runs.
+  LeaseRule rule = LeaseRule::kValid;
+};
+
+struct BuryCommand {
+  LeaseRefs leases;
+  std::optional<uint32_t> priority;
+  FailureText failure = {};  // empty: no record
+};
+
+// Undoes a grant that could not be delivered: its attempt, its rate token and the end of its
+// waiting key. Only the lease token stays raised.
+struct ReturnUndeliveredCommand {
+  LeaseRefs leases;
+};
+
+enum class KickFrom : uint8_t {
+  kBuriedElseDelayed = 0,  // beanstalkd: only buried ones if there are any, else delayed
+  kBuried = 1,
+  kDelayed = 2,
+};
+
+// Makes up to `bound` (capped at kKickMax a command; the outcome's count tells) jobs ready,
+// oldest buried or soonest due first.
+struct KickCommand {
+  std::string_view queue;
+  uint32_t bound = 0;
+  KickFrom from = KickFrom::kBuriedElseDelayed;
+};
+inline constexpr uint32_t kKickMax = 1000;
+
+struct KickJobsCommand {
+  absl::InlinedVector<JobId, 1> jobs;
+};
+
+// Nothing is handed out of the queue until `duration` has passed (Max(): until resumed).
+// Duration 0 resumes, and ends the holds of the queue and its groups.
+struct PauseQueueCommand {
+  std::string_view queue;
+  LogDuration duration;
+  Existence existence = Existence::kRequire;
+  std::string_view reason = {};  // for people; kept while the pause lasts
+};
+inline constexpr size_t kPauseReasonBytesMax = 255;
+
+// Ends every job in the given states (bit n = JobState n) at once; the jobs are collected later.
+// A lease on a purged job is invalid from here on, and the job leaves no record.
+inline constexpr uint8_t kPurgeFinished = 1 << kJobStates;  // a further bit: the queue's records
+struct PurgeQueueCommand {
+  std::string_view queue;
+  uint8_t states = 0xf;
+  // Also ends every dedup window of the queue. Unique keys still end only with their jobs.
+  bool forgets_keys = false;
+};
+
+// Creates the queue if need be and sets the options named by `fields` (option_table.h).
+struct PutQueueOptionsCommand {
+  std::string_view queue;
+  QueueOptions options;
+  uint32_t fields = kAllQueueOptionFields;
+};
+
+// Purges all states and the records, and forgets options, counters, schedules and batches. Jobs
+// that have left the queue still arrive. The outcome's count leaves out the records.
+struct DeleteQueueCommand {
+  std::string_view queue;
+};
+
+enum class HolderEnd : uint8_t {
+  kOrderly = 0,  // or caused by the server
+  kLost = 1,     // its client vanished: each of its jobs counts a loss (lost_jobs.h)
+  // Its connection has ended, but its leases continue. This closes nothing: the holder only notes
+  // how many of its jobs are on their last try (lost_jobs.h).
+  kLeft = 2,
+};
+
+// The holder is gone: its leases end at once, without a failure, timeout or release counted; its
+// jobs become ready, in order, as they are collected. A later reserve for it is refused while it
+// is among the last kClosedHoldersMax closed ones, which is long after any that was on its way.
+struct CloseHolderCommand {
+  Holder holder;
+  HolderEnd end = HolderEnd::kOrderly;
+};
+inline constexpr size_t kClosedHoldersMax = 4096;
+
+// Closes every holder of the node's incarnations up to and including `incarnation`.
+// REQUIRES: incarnation < kNeverLost, else kInvalidArgument.
+struct NodeLostCommand {
+  NodeId node;
+  uint64_t incarnation = 0;
+};
+
+// Which of the queues that are due come first. With kNewestFirst, a queue whose deadline has just
+// come does not wait for another queue's backlog.
+enum class DueOrder : uint8_t { kOldestFirst = 0, kNewestFirst = 1 };
+
+// Ends what is due by this entry's log time, and collects what purges, deletes and lost holders
+// left: at most `max` jobs or entries in all. The outcome's count tells how many; `more` in it
+// whether there is more to do at once.
+struct ExpireCommand {
+  uint32_t max = 1000;
+  DueOrder order = DueOrder::kOldestFirst;
+};
+
+struct OpenSessionCommand {
+  LogDuration idle_limit = LogDuration::Seconds(60);  // [1 s, 1 h]; ends the session when unused
+};
+struct CloseSessionCommand {
+  SessionId session;
+};
+
+// Cluster settings that can change an outcome.
+struct Settings {
+  uint64_t requests_max = 1'000'000;  // bare request ids in this shard; see request_share.h
+  uint64_t sessions_max = 10'000;
+  uint64_t session_outcomes_max = 4096;  // remembered outcomes a session
+  uint64_t queues_max = 10'000'000;
+  // How long an empty, unpaused queue without options stays. A queue that is idle when this is
+  // made shorter still stays as long as it was to stay before.
+  LogDuration idle_queue_linger = LogDuration::Seconds(60);
+
+  auto operator<=>(const Settings&) const = default;
+};
+struct PutSettingsCommand {
+  Settings settings;
+};
+
+// A record that whoever drives the machine keeps in it, for all replicas to agree on; what it says
+// is opaque. Replaced whole, and only if it is still of the version that the writer knows: else
+// kRecordChanged, and nothing happens. The outcome's count is the version there is then.
+struct PutClusterRecordCommand {
+  uint64_t version = 0;     // 0: there is none
+  std::string_view record;  // the same bytes as there are: the version stays
+};
+inline constexpr size_t kClusterRecordBytesMax = 64 << 10;
+
+// Raises the shard's feature level. A level that it has already changes nothing. Replicas that do
+// not support the level refuse the log from here on (server/engine/codec).
+struct RaiseLevelCommand {
+  FeatureLevel level;
+  // Of a new cluster: the default that a shard of the first level begins with; others keep theirs.
+  // REQUIRES: RetryPolicy(), or a level of at least kLevelOfDefaultRetry.
+  RetryPolicy default_retry = {};
+};
+
+// Changes nothing: each replica notes the hash of its state after this entry, so that replicas can
+// be compared while they run.
+struct MarkStateCommand {};
+
+// The retry policy of all queues that have none, from now on. RetryPolicy(): at once, without
+// limit.
+struct PutDefaultRetryCommand {
+  RetryPolicy retry;
+};
+
+inline constexpr size_t kCatalogKeyBytesMax = 512;
+inline constexpr size_t kCatalogValueBytesMax = 64 << 10;
+inline constexpr size_t kCatalogWritesMax = 64;
+inline constexpr uint64_t kAnyVersion = UINT64_MAX;
+
+struct CatalogWrite {
+  std::string_view key = {};                             // not empty
+  std::optional<std::string_view> value = std::nullopt;  // nullopt: deletes the row
+  uint64_t version = kAnyVersion;  // that the row must have; 0: it must not exist
+};
+// Changes catalog rows (catalog.h), all or none. The keys are distinct. The outcome's count is the
+// rows' new version. Codes: kRecordChanged, kCatalogFull.
+struct PutCatalogCommand {
+  std::vector<CatalogWrite> writes;
+  ShardId shard = {};  // only for routing, so it is not encoded
+};
+
+inline constexpr size_t kScheduleNameBytesMax = 200;
+inline constexpr size_t kScheduleSpecBytesMax = 96 << 10;
+
+// Creates or changes a schedule (ScheduleRow), and creates its queue. Keeps the counters. The
+// outcome's count is the new version. Codes: kRecordChanged, kTooManySchedules, kTooManyQueues.
+struct PutScheduleCommand {
+  std::string_view queue = {};
+  std::string_view name = {};
+  std::string_view spec = {};
+  LogTime next = {};
+  LogDuration shift = {};
+  uint64_t expected_version = 0;  // 0: the schedule must not exist
+  LogTime expected_next = {};     // compared if it exists
+};
+
+struct DeleteScheduleCommand {
+  std::string_view queue = {};
+  std::string_view name = {};
+};
+
+// Enqueues a schedule's job and advances the schedule in one step, so a tick happens exactly once.
+// With a job, the outcome has its item; a deduplicated job counts as skipped. The schedule stays
+// unchanged on kScheduleNotFound, kRecordChanged, kTickNotDue, and if the queue refuses the job.
+struct TickCommand {
+  std::string_view queue = {};
+  std::string_view name = {};
+  uint64_t version = 0;
+  LogTime expected = {};  // the schedule's `next`, which log time must have reached
+  LogTime next = {};      // later than `expected`
+  LogDuration shift = {};
+  uint64_t missed = 0;                        // ticks that this command passes over
+  LogTime tick = {};                          // stored as last_tick if the job is enqueued
+  std::optional<JobSpec> job = std::nullopt;  // EncodeCommand sets its payload size and digest
+  std::string_view payload = {};              // encoded; the machine does not read it
+};
+
+inline constexpr size_t kFollowUpsMax = 10'000;
+// Below kLevelOfFollowUpLists, and in commands other than a Complete.
+inline constexpr size_t kFewFollowUpsMax = 100;
+
+enum class CompleteMode : uint8_t { kDelete = 0, kFail = 1, kBury = 2 };
+
+// Ends a lease as a delete, a failed release or a bury does, and adds the follow-ups: all or
+// nothing. The outcome's first item is the lease's, and its code is the outcome's. If that is kOk,
+// an item for each follow-up comes after it. Codes without items: kOutboxFull, and
+// kInvalidArgument, also for a follow-up that would join the batch from another queue.
+struct CompleteCommand {
+  LeaseRef held = {};
+  CompleteMode mode = CompleteMode::kDelete;
+  std::optional<LogDuration> delay = std::nullopt;  // with kFail, as in a release
+  FailureText failure = {};                         // with kFail and kBury
+  std::vector<AddressedJob> follow_ups = {};
+  ResultView result = {};  // both count only with kDelete, as in a DeleteCommand
+  std::string_view worker = {};
+};
+
+// Turns jobs of one queue into parcels, in the order given. Item codes: kJobNotFound unless the job
+// is in that queue and state, and kOutboxFull for the first job without room and all after it.
+// REQUIRES: the state is not kReserved, and each target is a valid name; else kInvalidArgument.
+struct MoveCommand {
+  struct Move {
+    JobId job;
+    std::string_view target;
+  };
+  std::string_view queue = {};
+  JobState state = JobState::kReady;
+  std::vector<Move> moves = {};
+  bool renews = false;  // the jobs get their target's ttl, and lose their origin
+  Existence existence = Existence::kCreate;  // of the targets; outbox.h explains kRequire
+  // Sends jobs with Job::awaits_outbox as the dead letters that they are; others are not found. The
+  // queue's options decide instead of the targets, which may be empty, and the last two fields.
+  // Without a dead letter queue, the jobs stop waiting and stay buried.
+  // Item code: kReserved while a letter waits for its turn in its group (letter_order.h).
+  bool as_letters = false;
+};
+
+// Names a parcel in its shard. Its departure keeps it apart from a job that reuses the id after a
+// forced recovery.
+struct ParcelRef {
+  JobId job = {};
+  LogTime departure = {};
+};
+
+// A parcel as its target gets it.
+struct Arrival {
+  ParcelRef parcel = {};
+  AddressedJob job = {};
+  BatchId batch = {};  // joins it, even if it is closed. Only within one shard
+  bool is_letter = false;
+  std::vector<FailureRecord> failures = {};  // a job's kept records, oldest first
+  Existence existence = Existence::kCreate;  // kRequire: else kQueueNotFound
+  bool is_retry = false;  // it counts as handed out once, so that WaitsForRetry stays true
+};
+
+// Enqueues a shipment from the shard `from`, unless this shard has had one with that number or a
+// higher one. Either way, the outcome describes the latest shipment: its number is the count, and
+// each parcel that it tried has an item with its code, id and departure (`due`). After a refusal,
+// the later parcels for that queue are not tried, unless the queue is missing. Codes without items:
+// kOutboxPaused, kInvalidArgument.
+struct DeliverCommand {
+  ShardId from = {};
+  ShardId to = {};
+  uint64_t shipment = 0;  // at least 1
+  std::vector<Arrival> arrivals = {};
+};
+
+// Logs the outcome of a DeliverCommand at its source, and removes the parcels that have arrived.
+// Codes: kOutboxPaused, and kRecordChanged unless `shipment` is the next one for that shard.
+struct AcknowledgeCommand {
+  struct Receipt {
+    ParcelRef parcel;
+    OutcomeCode code = OutcomeCode::kOk;
+  };
+  ShardId to = {};
+  uint64_t shipment = 0;  // that was sent
+  uint64_t answered = 0;  // that the outcome described; higher only after a forced recovery
+  std::vector<Receipt> receipts = {};
+};
+
+inline constexpr LogDuration kLaneHold = LogDuration::Seconds(10);
+// Deletes parcels from the lane between two queues, once no shipment can bring them to the target.
+//
+// The command holds the lane for kLaneHold, and the courier leaves a held lane alone. The shipment
+// that was next when the hold began may still carry parcels. Until that is acknowledged, nothing is
+// deleted and the code is kOutboxPaused. Without jobs, the command only ends the hold.
+// Either way OutboxRow::last_departure rises by 1 us, so that the courier notices.
+// Code: kQueueNotFound if there is no such lane. Item code: kJobNotFound.
+struct DiscardCommand {
+  std::string_view queue = {};  // the source
+  std::string_view target = {};
+  absl::InlinedVector<JobId, 1> jobs = {};
+};
+
+inline constexpr LogDuration kOutboxPauseMax = LogDuration::Seconds(60);
+
+struct PutOutboxCommand {
+  // For this long, the shard refuses deliveries and acknowledgements, so that a backup finds a
+  // consistent cut. 0 ends a pause. nullopt: unchanged.
+  std::optional<LogDuration> pause = std::nullopt;
+  uint64_t jobs_max = 0;  // see OutboxRow. 0: unchanged
+  uint64_t bytes_max = 0;
+};
+
+// Closes a batch, and leaves its members to be cancelled by expire commands. A batch that has
+// ended stays as it is. Code: kBatchNotFound.
+struct CancelBatchCommand {
+  std::string_view queue = {};
+  std::string_view name = {};
+};
+
+// Adds the follow-ups of a batch that has ended, exactly once. The leader has put the counts into
+// their payloads. The outcome has an item for each. Codes without items: kOutboxFull, and
+// kRecordChanged unless the batch's state is kEnded.
+struct FinishBatchCommand {
+  BatchId batch = {};
+  std::vector<AddressedJob> follow_ups = {};
+};
+
+enum class Presence : uint8_t { kAny = 0, kPresent = 1, kAbsent = 2 };
+
+// The delay with which senders enqueue a queue's jobs. Neither is negative.
+struct DelayChange {
+  LogDuration before = {};
+  LogDuration after = {};
+
+  bool operator==(const DelayChange&) const = default;
+};
+
+// A PutQueueOptionsCommand with conditions, which can also change the push settings: all or
+// nothing. The outcome's count is the version of the push settings afterwards, or 0 without any.
+// Codes: kQueueNotFound with kPresent; kRecordChanged with kAbsent, and for another version;
+// kTooManyQueues, also beyond kPushQueuesMax.
+struct ConfigureQueueCommand {
+  std::string_view queue = {};
+  Presence presence = Presence::kAny;
+  QueueOptions options = {};
+  uint32_t fields = 0;
+  uint64_t push_version = kAnyVersion;  // that the settings must have; 0: there must be none
+  // At most kPushSettingsBytesMax. nullopt: unchanged. Empty: the queue no longer pushes.
+  std::optional<std::string_view> push = std::nullopt;
+  QueueRevision revision = {};  // tested after `presence`
+  // The next two also change the jobs that the queue has (retiming.h).
+  // Each job without its own ttl expires at `created` plus the queue's ttl after this command.
+  bool retimes_ttl = false;
+  // Each job that is still in its first delay becomes ready at `created` plus `after`, unless that
+  // delay is longer than both values. Ready jobs stay ready.
+  std::optional<DelayChange> delay_change = std::nullopt;
+};
+
+// The numbers are logged. kAwait, kRetry and kGiveUp need a valid lease, and the others do not.
+enum class PushStep : uint8_t {
+  kNote = 0,  // the job stays as it is
+  // It stays reserved for `delay`, without a holder. If that lease expires, the job is ready again,
+  // and no failure is counted.
+  kAwait = 1,
+  kRetry = 2,   // it is ready again after `delay`, whatever its failures
+  kGiveUp = 3,  // it is buried, or becomes a dead letter, because its attempts are exhausted
+  kDone = 4,
+  kDiscard = 5,  // it ends as a dead letter for `target`, but only the follow-ups go there
+};
+
+// Replaces the statuses of a pushed job, takes one step and adds the follow-ups: all or nothing.
+// The job's `releases` rise by one, and so serve as the revision of its statuses. The outcome is as
+// that of a CompleteCommand. Codes of the first item: kJobNotFound, kLeaseInvalid, and
+// kRecordChanged if the job has the token but another revision.
+struct SettlePushCommand {
+  LeaseRef held = {};
+  uint32_t revision = 0;
+  PushStep step = PushStep::kNote;
+  LogDuration delay = {};
+  std::string_view statuses = {};  // 1 to kPushStatusesBytesMax bytes
+  FailureText failure = {};        // not empty: it is recorded and counts as a failure
+  ResultView result = {};          // with kDone
+  // For the record. With kDone the worker's name, and with kDiscard a valid queue name.
+  std::string_view target = {};
+  std::vector<AddressedJob> follow_ups = {};  // none joins a batch
+  // With kAwait and kRetry: this hand-out reached no subscriber, so it is refunded as a
+  // ReturnUndeliveredCommand would do it.
+  bool is_unsent = false;
+};
+
+// Each of them has a row in command_traits.h.
+using CommandBody =
+    std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
+                 ReleaseCommand, TouchCommand, BuryCommand, ReturnUndeliveredCommand, KickCommand,
+                 KickJobsCommand, PauseQueueCommand, PurgeQueueCommand, PutQueueOptionsCommand,
+                 DeleteQueueCommand, CloseHolderCommand, NodeLostCommand, ExpireCommand,
+                 OpenSessionCommand, CloseSessionCommand, PutSettingsCommand,
+                 PutClusterRecordCommand, RaiseLevelCommand, MarkStateCommand,
+                 PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
+                 DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
+                 AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
+                 ConfigureQueueCommand, SettlePushCommand, DiscardCommand>;
+
+inline constexpr size_t kScopeBytesMax = 2048;
+// A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty
+// scope includes every queue, and "," includes none.
+bool IsInScope(std::string_view queue, std::string_view scope);
+
+struct Command {
+  RequestIdentity request;
+  CommandBody body;
+  // Jobs that the command names by id or lease answer kJobNotFound unless their queue is in scope.
+  // Ignored by other commands.
+  std::string_view scope = {};
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_MODEL_COMMAND_H_

@@ -1,0 +1,137 @@
+// Feature levels: what every replica of a shard understands.
+//
+// Level 1 is the first release (commit 1b7bee6). A shard starts at it and rises only by a
+// RaiseLevelCommand, which a cluster logs when all its members support the level (`holdfast cluster
+// upgrade`). Until then nothing of a higher level gets into the log or the store, and no command
+// does anything else than before, so the previous build can be started again.
+//
+// To gate a feature, name its level below (kNewestLevel, or one more than that once kNewestLevel
+// has been released). Then ask for it where the feature begins, in one line each:
+//
+//   - a new kind of command: its row in command_traits.h
+//   - a new queue option: its row in option_table.h
+//   - a new field of a command: EnqueueEncoder::Needs, or the codec's command_levels.cc
+//   - a new field of a row: write and hash it only if it is not at its default
+//   - another outcome: `if (level() >= kLevelOf...)` in the machine
+//
+// server/engine/codec:golden_test fails for bytes that no level gates.
+//
+// Pure.
+
+#ifndef HOLDFAST_QUEUE_MODEL_FEATURE_LEVEL_H_
+#define HOLDFAST_QUEUE_MODEL_FEATURE_LEVEL_H_
+
+#include <cstdint>
+
+#include "base/types.h"
+
+namespace holdfast {
+
+using FeatureLevel = StrongInt<struct FeatureLevelTag, uint32_t>;
+
+inline constexpr FeatureLevel kFirstLevel(1);
+// What this build understands. At most 255: a command has one byte for it.
+inline constexpr FeatureLevel kNewestLevel(7);
+
+// Replicas compare their states at marked entries (MarkStateCommand).
+inline constexpr FeatureLevel kLevelOfStateMarks(2);
+// A hand-out that ended with a lost connection counts against the job (lost_jobs.h).
+inline constexpr FeatureLevel kLevelOfLosses(2);
+// Jobs that fail together are retried at different times (retry_delay.h).
+inline constexpr FeatureLevel kLevelOfRetrySpread(2);
+// Queues without a retry policy follow the cluster's default (GlobalsRow::default_retry).
+inline constexpr FeatureLevel kLevelOfDefaultRetry(3);
+// Leaders tell the other replicas log time, and not their wall clock.
+inline constexpr FeatureLevel kLevelOfToldLogTime(3);
+// Jobs keep records of why they failed (failure_record.h).
+inline constexpr FeatureLevel kLevelOfFailureRecords(4);
+// A full table of request ids refuses only those that fill it (request_share.h).
+inline constexpr FeatureLevel kLevelOfRequestShares(4);
+// Queues have rate limits and holds (hand_out_limits.h), and an alert age.
+inline constexpr FeatureLevel kLevelOfRates(5);
+// Dedup keys can last as long as their job (DedupScope), and repeats can replace it.
+inline constexpr FeatureLevel kLevelOfUniqueJobs(5);
+// Queues have recurring jobs (schedule_table.h).
+inline constexpr FeatureLevel kLevelOfSchedules(5);
+// The cluster has a catalog (catalog.h).
+inline constexpr FeatureLevel kLevelOfCatalog(5);
+// A command can be confined to some queues (Command::scope).
+inline constexpr FeatureLevel kLevelOfScopes(5);
+// Queues count their failed and buried jobs.
+inline constexpr FeatureLevel kLevelOfFailureTotals(5);
+// A paused queue knows why and since when.
+inline constexpr FeatureLevel kLevelOfPauseReasons(5);
+// An expiry can begin with the queues that came due last (DueOrder).
+inline constexpr FeatureLevel kLevelOfDueOrder(5);
+// A large command is logged in parts, with other entries between them (CommandPart).
+inline constexpr FeatureLevel kLevelOfParts(5);
+// Cron expressions can have L, W, # and ranges that wrap around.
+inline constexpr FeatureLevel kLevelOfExtendedCron(6);
+// An undelivered job keeps its waiting key (DedupScope) and returns exactly the rate token that it
+// took (Job::charged).
+inline constexpr FeatureLevel kLevelOfExactReturns(6);
+// A reserve leases only as many jobs as fit into an answer (ReserveBudget).
+inline constexpr FeatureLevel kLevelOfReserveBytes(6);
+// Jobs whose leases expire after their worker has left are not buried together (lost_jobs.h).
+inline constexpr FeatureLevel kLevelOfLeftHolders(6);
+// Jobs can name a group, and queues have options for groups (group_rules.h).
+inline constexpr FeatureLevel kLevelOfGroups(6);
+// Jobs travel through the outbox (outbox.h): moves, dead letters, Complete and batches.
+inline constexpr FeatureLevel kLevelOfOutbox(6);
+// Jobs have progress, and leave records with results (history.h).
+inline constexpr FeatureLevel kLevelOfHistory(6);
+// A job that is replaced again and again can have a longest delay (JobSpec::max_delay).
+inline constexpr FeatureLevel kLevelOfMaxDelay(6);
+// An interval schedule can have a start.
+inline constexpr FeatureLevel kLevelOfScheduleStarts(6);
+// Queues can push their jobs (push.h).
+inline constexpr FeatureLevel kLevelOfPush(6);
+// An enqueue can require its queue, a touch can change the token, and a change of options can have
+// conditions (ConfigureQueueCommand).
+inline constexpr FeatureLevel kLevelOfConditions(6);
+// Shards can be kept on some of the nodes (server/cluster/placement).
+inline constexpr FeatureLevel kLevelOfPlacement(6);
+// A request id can name a series of numbered requests (RequestIdentity).
+inline constexpr FeatureLevel kLevelOfRequestSeries(6);
+// Queues have labels (labels.h).
+inline constexpr FeatureLevel kLevelOfLabels(6);
+// Queues know when their options changed, and commands can require a revision (QueueRevision).
+inline constexpr FeatureLevel kLevelOfRevisions(6);
+// A payload can have typed attributes, and say who sent it (server/engine/codec/payload_codec.h).
+inline constexpr FeatureLevel kLevelOfTypedPayloads(6);
+// A delete, release or touch can be late (LeaseRule), and a reserve can note its time.
+inline constexpr FeatureLevel kLevelOfLateLeases(6);
+// A purge can forget dedup keys.
+inline constexpr FeatureLevel kLevelOfForgottenKeys(6);
+// Parcels can require their target, dead letters can go on, and a move can renew its jobs.
+inline constexpr FeatureLevel kLevelOfLetterRules(6);
+// A bulk task is stored in the shard of its queue, and not in shard 0.
+inline constexpr FeatureLevel kLevelOfShardedTasks(7);
+// The outbox drains at every limit (departures.h), and queues count their expired jobs.
+inline constexpr FeatureLevel kLevelOfDraining(7);
+// Parcels can be deleted (DiscardCommand).
+inline constexpr FeatureLevel kLevelOfDiscards(7);
+// Buried jobs stay tied to their batch (BatchTie), and a batch can be strict.
+inline constexpr FeatureLevel kLevelOfBatchTies(7);
+// A cancel can wait for the end of the job's lease (CancelMode).
+inline constexpr FeatureLevel kLevelOfCancelModes(7);
+// The queues of a reserve take turns if one of them has groups (ReserveCommand::turn).
+inline constexpr FeatureLevel kLevelOfQueueTurns(7);
+// A Complete can have more than 100 follow-ups, and its job's record lists them (job_note.h).
+inline constexpr FeatureLevel kLevelOfFollowUpLists(7);
+// A request with a large outcome counts as several (request_share.h).
+inline constexpr FeatureLevel kLevelOfRequestWeights(7);
+// Pushes can send attributes, stop at some statuses, and be signed for each subscriber.
+inline constexpr FeatureLevel kLevelOfPushOptions(7);
+// A job can go to the back of its queue, and groups with fewer reserved jobs can go first.
+inline constexpr FeatureLevel kLevelOfYielding(7);
+// A new retention or delay can apply to the jobs that a queue already has (retiming.h).
+inline constexpr FeatureLevel kLevelOfRetiming(7);
+// A delete can use any token that its job has had (LeaseRule::kIssued).
+inline constexpr FeatureLevel kLevelOfIssuedTokens(7);
+// With group_runs, dead letters leave in their group's order (letter_order.h).
+inline constexpr FeatureLevel kLevelOfLetterOrder(7);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_MODEL_FEATURE_LEVEL_H_

@@ -1,0 +1,78 @@
+// The rules of groups, on their records alone.
+//
+// A group has a *turn* while it has a ready job and nothing makes it wait (GroupWait). Turns are
+// ordered by the priority of the group's first job, then by a number. The group draws the next
+// number when it gets a turn, and after each hand-out. The jobs without a group take turns as one
+// more group, to which no group limit applies.
+//
+// A group with at least group_balance reserved jobs is *busy*, and their count comes before its
+// number. The jobs without a group have no such count. They go before the first group if their
+// number is lower, or if that group is busy and has most of the queue's reserved jobs.
+//
+// A group that waits is not among the turns, so it costs a reserve nothing. If it waits for a time,
+// it has a wake, which is a deadline of its queue.
+//
+// To change a group: BeginGroupChange, then the functions on its state, then PlaceGroup.
+//
+// Pure. REQUIRES: `now` is not before the last change of the group.
+
+#ifndef HOLDFAST_QUEUE_MODEL_GROUP_RULES_H_
+#define HOLDFAST_QUEUE_MODEL_GROUP_RULES_H_
+
+#include <cstdint>
+
+#include "base/types.h"
+#include "queue/model/group_record.h"
+#include "queue/model/job.h"
+#include "queue/model/queue_options.h"
+#include "queue/model/records.h"
+
+namespace holdfast {
+
+// --- One group's state.
+// The state without what the queue's purges and resumes have ended since the group's last review.
+GroupState CurrentStateOf(const GroupRecord& group, const GroupTotals& totals);
+// A job enters or leaves its state.
+void AddToGroup(const Job& job, const QueueOptions& options, GroupState* group);
+void RemoveFromGroup(const Job& job, GroupState* group);
+
+// Why the group's first ready job could not be handed out, whether or not there is one.
+GroupWait WaitOf(const GroupState& group, const QueueOptions& options, LogTime now);
+// When a wait of kHold or kRate ends. Never() for any other.
+LogTime EndOfWait(const GroupState& group, const QueueOptions& options, LogTime now);
+// How many hand-outs group_max_reserved allows, and how many the hold and the rate allow.
+uint64_t GroupLimitRoom(const GroupState& group, const QueueOptions& options);
+uint64_t GroupRateRoom(const GroupState& group, const QueueOptions& options, LogTime now);
+
+// What orders the turns of one priority: the number, and above it the count for group_balance.
+// `number` may be an earlier rank.
+uint64_t RankOfTurn(uint64_t number, const GroupState& group, const QueueOptions& options);
+inline constexpr uint64_t kTurnNumbers = uint64_t{1} << 48;
+// Groups with more reserved jobs count as equally busy.
+inline constexpr uint64_t kBalancedJobsMax = 32'767;
+
+// After a hand-out. Does nothing without a limit.
+void TakeGroupToken(const RateLimit& rate, LogTime now, GroupBucket* bucket);
+// Undoes a hand-out made at `granted`, as far as that cannot exceed the burst.
+void ReturnGroupToken(const RateLimit& rate, LogTime granted, GroupBucket* bucket);
+
+// --- A group and its queue's totals. The caller keeps GroupTotals::groups and ::hash.
+void BeginReview(GroupTotals* totals);
+// The group has its queue's latest review. May be repeated.
+void BeginGroupChange(GroupTotals* totals, GroupRecord* group);
+// Gives the group the turn and the wake that its state calls for. False: nothing keeps the group,
+// and it has neither.
+bool PlaceGroup(LogTime now, QueueRecord* queue, GroupRecord* group);
+
+// The ready jobs that their groups' limits would let go now. An estimate, which is 0 only if a
+// reserve would find none.
+inline uint64_t OfferedJobs(const QueueRecord& queue) {
+  const uint64_t ready = queue.counts[static_cast<int>(JobState::kReady)];
+  return queue.groups.empty() ? ready : ready - queue.groups->ready + queue.groups->offered;
+}
+// Groups that have ready jobs and no turn.
+uint64_t WaitingGroups(const GroupTotals& totals);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_MODEL_GROUP_RULES_H_

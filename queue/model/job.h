@@ -1,0 +1,353 @@
+// The job record and the words it is made of: what the machine knows of a job.
+//
+// The machine never sees a body: body, attributes and dedup key travel as an opaque *payload*
+// under the job's id; the record carries only the payload's length and digest.
+
+#ifndef HOLDFAST_QUEUE_MODEL_JOB_H_
+#define HOLDFAST_QUEUE_MODEL_JOB_H_
+
+#include <cstdint>
+
+#include "base/types.h"
+#include "queue/model/failure_record.h"
+
+namespace holdfast {
+
+enum class JobState : uint8_t {
+  kReady = 0,     // may be handed out; ordered by (priority, PlaceOf)
+  kDelayed = 1,   // becomes ready at `due`; ordered by (due, id)
+  kReserved = 2,  // leased until `due`; ordered by (due, id)
+  kBuried = 3,    // set aside at `due`; ordered by (due, id), but see letter_order.h
+};
+inline constexpr int kJobStates = 4;
+
+enum class BuriedReason : uint8_t {
+  kNone = 0,
+  kByWorker = 1,           // a worker said bury
+  kAttemptsExhausted = 2,  // the queue's retry policy ran out
+  kExpired = 3,            // its ttl ended and the queue keeps expired jobs
+};
+
+// How long a dedup key counts. A job that has lost its key never gets it back.
+//
+// From kLevelOfExactReturns on, a reserved job keeps a kWaiting key *in reserve*, in case the
+// hand-out is undone. Such a key stops no enqueue: the next job with that key takes it. It ends
+// with the lease, unless the job returns undelivered.
+enum class DedupScope : uint8_t {
+  kWindow = 0,   // for the dedup window, whatever happens to the job
+  kWaiting = 1,  // until the job is first handed out, buried or gone
+  kDone = 2,     // while the job is ready, delayed or reserved
+};
+
+// Who holds a lease on behalf of whom: one connection or stream of one run of a node.
+// Never reused. node 0: no holder (a unary reserve; the lease ends by settling or expiry only).
+struct Holder {
+  NodeId node;
+  uint64_t incarnation = 0;  // rises with each start of the node, and when it was judged lost
+  uint64_t n = 0;            // rises with each holder of an incarnation
+
+  bool none() const { return node == NodeId(); }
+  bool hears_all_ends() const { return n >= kHearsAllEnds; }
+  auto operator<=>(const Holder&) const = default;
+
+  // Holders with such an `n` hear of each end of their leases (Machine::EndedLease); others only of
+  // those that no settling brought about.
+  static constexpr uint64_t kHearsAllEnds = uint64_t{1} << 62;
+};
+// Incarnations from this one on are never lost: for holders whose leases outlive their node.
+inline constexpr uint64_t kNeverLost = uint64_t{1} << 62;
+// A node, and which incarnation of it.
+struct NodeRun {
+  NodeId node;
+  uint64_t incarnation = 0;
+  auto operator<=>(const NodeRun&) const = default;
+};
+
+// Names a group (group_record.h) within its shard. Never reused. 0: none.
+using GroupId = StrongInt<struct GroupIdTag, uint64_t>;
+
+// Names a batch (batch_record.h) within its shard. Never reused. 0: none.
+using BatchId = StrongInt<struct BatchIdTag, uint64_t>;
+
+// Why a job is a parcel (outbox.h). The numbers are stored.
+enum class Travel : uint8_t {
+  kNone = 0,      // it is in a queue
+  kFollowUp = 1,  // it has never been in one. Its payload is an encoded AddressedJob
+  kMove = 2,      // its `delay` is what remained at its departure. See also IsRenewed
+  kLetter = 3,    // a dead letter
+};
+
+// How a job left its queue. The numbers are stored.
+enum class Ending : uint8_t {
+  kNone = 0,
+  kDone = 1,
+  kCancelled = 2,  // deleted by id, or with its batch
+  kExpired = 3,
+  kLetter = 4,
+  kMoved = 5,
+  kReplaced = 6,
+  // No job has these, because they leave no record.
+  kPurged = 7,   // or its queue was deleted
+  kUnknown = 8,  // a waiter has found the job gone
+};
+
+// How a job belongs to its batch. The numbers are stored. A *member* is in the batch's set, so a
+// cancel of the batch deletes it.
+enum class BatchTie : uint8_t {
+  kPending = 0,   // a member that the batch waits for
+  kFailed = 1,    // a member that has counted as failed: buried in a strict batch, or kicked
+  kNamed = 2,     // it has counted as failed, and only names the batch
+  kStopping = 3,  // the batch waits for it, but it is cancelled already (Job::is_cancelled)
+};
+
+// Plain data, trivially copyable; its stored form is server/engine/codec/row_codec.h.
+struct Job {
+  JobId id;
+  QueueId queue;
+  JobState state = JobState::kReady;
+  BuriedReason buried_reason = BuriedReason::kNone;
+  // Reserved, by a holder, and one more loss reaches the queue's limit (lost_jobs.h). Or reserved
+  // without a holder, after PushStep::kAwait.
+  bool last_try = false;
+  // Not kWindow: the job holds a unique key, a dedup entry that expires Never().
+  DedupScope key_scope = DedupScope::kWindow;
+  uint32_t priority = 0;
+  // The purge epoch of its state's set when it entered the set: an older epoch than the
+  // queue's is a job that a purge has ended and that only waits to be collected.
+  uint32_t epoch = 0;
+  uint32_t losses = 0;    // hand-outs that ended with a lost connection, since the same moment as
+                          // `attempts`
+  LogTime due;            // meaning by state, above; when ready, see PlaceOf
+  LogTime created;        // log time of its enqueue
+  LogTime expires;        // end of its ttl; Never() without one
+  LogDuration lease;      // how long a reserve leases it unless the reserve says otherwise
+  LogDuration delay;      // the delay last asked for
+  LeaseToken token;       // hand-outs, never reset
+  uint32_t attempts = 0;  // hand-outs since enqueue or the last kick out of buried
+  uint32_t failures = 0;  // failed releases and lease expiries since then
+  // beanstalkd's five counters.
+  uint32_t reserves = 0;
+  uint32_t timeouts = 0;
+  uint32_t releases = 0;
+  uint32_t buries = 0;
+  uint32_t kicks = 0;
+  uint32_t payload_size_bytes = 0;
+  uint64_t payload_digest = 0;
+  Holder holder;              // of the current lease
+  LogDuration current_lease;  // length of the current lease; what a touch renews
+  [[no_unique_address]] FailureTally failure_records = {};  // the next two fill its padding
+  Travel travel = Travel::kNone;
+  bool is_letter : 1 = false;  // it arrived as a dead letter, so only a chain makes it one again
+  bool awaits_outbox : 1 = false;  // buried, and becomes a dead letter when the outbox has room
+  bool is_oversized : 1 = false;  // it arrived above its queue's max_bytes, and is exempt from that
+  bool is_cancelled : 1 = false;  // reserved, and finishes with its lease (CancelMode::kWait)
+  BatchTie tie : 2 = BatchTie::kPending;
+  bool has_own_ttl : 1 = false;  // no new retention of its queue applies to it (retiming.h)
+  // When the current lease took a rate token, of its queue or its group. 0: it took none, or began
+  // below kLevelOfExactReturns.
+  LogTime charged = {};
+  GroupId group = {};
+  // See `tie`. The batch may be gone, unless it waits for the job. A parcel joins it on arrival.
+  BatchId batch = {};
+  // See history.h for most of the rest. ReserveCommand::notes_start also sets the two times.
+  uint32_t keep_seconds : 24 = 0;  // that the job itself asks for
+  // Of a finished job, and of a parcel that becomes one when it has arrived.
+  Ending ending : 4 = Ending::kNone;
+  // Undelivered hand-outs since a delivered one last ended, up to kUndeliveredMax.
+  uint8_t undelivered : 3 = 0;
+  bool needs_target : 1 = false;  // of a parcel (outbox.h)
+  uint32_t note_bytes = 0;        // BytesOf its note (job_note.h); 0: it has none
+  LogTime first_started = {};     // its first hand-out, if it kept a record then; else 0
+  // Its last hand-out, if it kept a record then or that lease was renewed; else 0.
+  LogTime started = {};
+};
+
+inline constexpr uint8_t kUndeliveredMax = 7;
+
+// True if this is the token of the job's last delivered hand-out, and that attempt still counts.
+inline bool IsLatestToken(const Job& job, LeaseToken token) {
+  if (job.state == JobState::kReserved) return job.token == token;
+  return job.attempts > 0 && job.undelivered < kUndeliveredMax &&
+         job.token.value() - job.undelivered == token.value();
+}
+// True of a parcel from a MoveCommand that renews its jobs.
+inline bool IsRenewed(const Job& job) {
+  return job.travel == Travel::kMove && job.expires == LogTime();
+}
+
+// The three small bit-fields, as they are stored and hashed.
+inline uint8_t EndingByteOf(const Job& job) {
+  return static_cast<uint8_t>(static_cast<int>(job.ending) | job.undelivered << 4 |
+                              static_cast<int>(job.needs_target) << 7);
+}
+inline void SetEndingByte(uint8_t byte, Job* job) {
+  job->ending = static_cast<Ending>(byte & 0xf);
+  job->undelivered = (byte >> 4) & kUndeliveredMax;
+  job->needs_target = (byte >> 7) != 0;
+}
+
+// The bit-fields from `is_letter` to `tie`, as they are stored and hashed. They take six bits.
+inline uint8_t MarksOf(const Job& job) {
+  return static_cast<uint8_t>(
+      static_cast<int>(job.is_letter) | static_cast<int>(job.awaits_outbox) << 1 |
+      static_cast<int>(job.is_oversized) << 2 | static_cast<int>(job.is_cancelled) << 3 |
+      static_cast<int>(job.tie) << 4);
+}
+inline constexpr uint8_t kMarksMax = 63;
+inline void SetMarks(uint8_t marks, Job* job) {
+  job->is_letter = (marks & 1) != 0;
+  job->awaits_outbox = (marks & 2) != 0;
+  job->is_oversized = (marks & 4) != 0;
+  job->is_cancelled = (marks & 8) != 0;
+  job->tie = static_cast<BatchTie>((marks >> 4) & 3);
+}
+
+// For a follow-up's parcel, which has no use for a token: the job that added it, if that job's
+// record lists its follow-ups. Otherwise 0.
+inline JobId PredecessorOf(const Job& parcel) { return JobId(parcel.token.value()); }
+
+inline bool HasGroup(const Job& job) { return job.group != GroupId(); }
+inline bool IsParcel(const Job& job) { return job.travel != Travel::kNone; }
+// True of the record of a finished job.
+inline bool IsFinished(const Job& job) { return job.ending != Ending::kNone && !IsParcel(job); }
+// True of parcels and finished jobs, which no command can name.
+inline bool IsHidden(const Job& job) { return IsParcel(job) || job.ending != Ending::kNone; }
+// False if the fields from `keep_seconds` on are all 0. They are then not stored or hashed.
+inline bool HasHistoryFields(const Job& job) {
+  // Compilers turn these tests of adjacent bit-fields into one.
+  return job.keep_seconds != 0 || job.ending != Ending::kNone || job.undelivered != 0 ||
+         job.needs_target ||
+         (job.note_bytes | job.first_started.micros() | job.started.micros()) != 0;
+}
+// When its lease began. REQUIRES: it is reserved.
+inline LogTime StartOfLease(const Job& job) {
+  return job.started != LogTime() ? job.started : job.due + (LogDuration() - job.current_lease);
+}
+inline bool IsInBatch(const Job& job) { return job.batch != BatchId() && !IsParcel(job); }
+
+inline bool IsBatchMember(const Job& job) { return IsInBatch(job) && job.tie <= BatchTie::kFailed; }
+inline bool IsAwaitedByBatch(const Job& job) {
+  return IsInBatch(job) && (job.tie == BatchTie::kPending || job.tie == BatchTie::kStopping);
+}
+// True of a job that was given back with a delay, and not of one that its sender delayed.
+inline bool WaitsForRetry(const Job& job) {
+  return job.state == JobState::kDelayed && job.reserves > 0;
+}
+
+inline bool HoldsKey(const Job& job) { return job.key_scope != DedupScope::kWindow; }
+
+inline bool HoldsKeyInReserve(const Job& job) {
+  return job.key_scope == DedupScope::kWaiting && job.state == JobState::kReserved;
+}
+
+// What the job adds to its queue's bytes.
+inline uint64_t CountedBytesOf(const Job& job) {
+  return uint64_t{job.payload_size_bytes} + job.failure_records.bytes() + job.note_bytes;
+}
+
+// A place in one of the machine's ordered sets: sorts by (key, id).
+struct SetKey {
+  uint64_t key = 0;  // priority, or a LogTime's micros, by the kind of set
+  uint64_t id = 0;   // the job's id; in a set of ready jobs, PlaceOf(job)
+
+  auto operator<=>(const SetKey&) const = default;
+  static constexpr SetKey Min() { return {}; }
+  static constexpr SetKey Max() { return {UINT64_MAX, UINT64_MAX}; }
+};
+
+// A job that goes to the back (back_places.h) draws a job id, which no job ever gets, and stands
+// there. It keeps that number in `due` for as long as it is ready.
+inline bool IsAtBack(const Job& job) {
+  return job.state == JobState::kReady && job.due != LogTime();
+}
+// What orders the ready jobs of one priority.
+inline uint64_t PlaceOf(const Job& job) {
+  return IsAtBack(job) ? job.due.micros() : job.id.value();
+}
+
+// In a queue's ready set, the keys of jobs that have a group are their priorities plus this. So the
+// others come first, and a queue with a backlog needs no conversion when it gets its first group.
+inline constexpr uint64_t kGroupedReadyKeys = uint64_t{1} << 32;
+// The place that the job has while it is ready.
+SetKey ReadyKeyOf(const Job& job);
+// Its place in a list of its state, where ready jobs stand by (priority, PlaceOf).
+SetKey ListKeyOf(const Job& job);
+
+// The place of a job's unique key in its queue's kDedup set.
+constexpr SetKey KeyPlaceOf(JobId job) { return {LogTime::Never().micros(), job.value()}; }
+
+enum class SetOrder : uint8_t { kAscending, kDescending };
+
+enum class SetKind : uint8_t {
+  kReady = 0,  // the four states, same numbers as JobState
+  kDelayed = 1,
+  kReserved = 2,
+  kBuried = 3,
+  kTtl = 4,    // ready and delayed jobs that have a ttl, and finished ones, by (expires, id)
+  kHeld = 5,   // jobs reserved by one holder, by (0, id)
+  kDedup = 6,  // dedup entries of one queue, by (expires, id of the job that made it)
+  // The jobs of one group, under the keys that they have in their state's set.
+  kGroupReady = 7,
+  kGroupDelayed = 8,
+  kGroupReserved = 9,
+  kGroupBuried = 10,
+  kGroupRetries = 11,  // those of kGroupDelayed that wait for a retry
+  // The members of these are the groups of one queue.
+  kGroups = 12,      // all, by (review, group)
+  kTurns = 13,       // those that have a turn, by (priority, rank)
+  kGroupWakes = 14,  // those that wait for a time, by (time, group)
+  kBatch = 15,       // the members of one batch (BatchTie), by (0, id)
+};
+inline constexpr int kSetKinds = 16;
+
+constexpr SetKind GroupSetKindOf(JobState state) {
+  return static_cast<SetKind>(static_cast<int>(SetKind::kGroupReady) + static_cast<int>(state));
+}
+constexpr bool HasJobsOfGroup(SetKind kind) {
+  return kind >= SetKind::kGroupReady && kind <= SetKind::kGroupRetries;
+}
+constexpr bool HasGroups(SetKind kind) {
+  return kind >= SetKind::kGroups && kind <= SetKind::kGroupWakes;
+}
+// The state whose purge ends the members of a set. REQUIRES: a state's set, a group's, or kTurns.
+constexpr JobState StateOfSet(SetKind kind) {
+  if (kind == SetKind::kGroupRetries) return JobState::kDelayed;
+  if (kind == SetKind::kTurns) return JobState::kReady;
+  const int first = HasJobsOfGroup(kind) ? static_cast<int>(SetKind::kGroupReady) : 0;
+  return static_cast<JobState>(static_cast<int>(kind) - first);
+}
+constexpr bool HasEpoch(SetKind kind) {
+  return kind <= SetKind::kBuried || HasJobsOfGroup(kind) || kind == SetKind::kTurns;
+}
+
+// Names one ordered set. Which fields count depends on the kind; the others are zero.
+struct SetRef {
+  SetKind kind = SetKind::kReady;
+  QueueId queue = {};  // every kind but kHeld and kBatch
+  uint32_t epoch = 0;  // HasEpoch(kind): that of StateOfSet(kind)
+  Holder holder = {};  // kHeld
+  GroupId group = {};  // HasJobsOfGroup(kind)
+  BatchId batch = {};  // kBatch
+
+  auto operator<=>(const SetRef&) const = default;
+};
+
+// Everything that a job's places in the ordered sets follow from.
+struct JobPlaces {
+  QueueId queue;
+  JobState state = JobState::kReady;
+  bool is_retry = false;  // it has a group, and a kGroupRetries place
+  uint32_t epoch = 0;
+  SetKey state_key;
+  LogTime expires;  // of the kTtl place; Never(): not in that set
+  Holder holder;    // of the kHeld place; none(): not in such a set
+  GroupId group = {};
+  BatchId batch = {};  // of the kBatch place; 0: not in such a set
+
+  auto operator<=>(const JobPlaces&) const = default;
+};
+JobPlaces PlacesOf(const Job& job);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_MODEL_JOB_H_

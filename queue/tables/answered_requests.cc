@@ -1,0 +1,119 @@
+#include "queue/tables/answered_requests.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "queue/tables/request_share.h"
+
+namespace holdfast {
+namespace {
+
+// Ids that have ended should not count against a share, but one command does bounded work.
+constexpr size_t kCollectedWhenFull = 64;
+
+RequestMemory::Digest DigestIn(const RequestIdentity& request) {
+  return {request.digest_high, request.digest_low};
+}
+
+Outcome Replay(Outcome outcome) {
+  outcome.replayed = true;
+  return outcome;
+}
+
+Outcome Refusal(OutcomeCode code) {
+  Outcome outcome;
+  outcome.code = code;
+  return outcome;
+}
+
+}  // namespace
+
+std::optional<Outcome> AnsweredRequests::AnswerUnique(const RequestIdentity& request,
+                                                      RequestShare share, LogTime now,
+                                                      const Settings& settings,
+                                                      FeatureLevel level) {
+  if (const std::optional<uint64_t> earlier = unique_.Find(DigestIn(request), now)) {
+    // The next request of a series replaces the earlier one, so it needs no room.
+    if (request.sequence > *earlier) return std::nullopt;
+    if (request.sequence == *earlier || MutantIs(Mutant::kSeriesAnswersLateCall)) {
+      return Replay(unique_.OutcomeOf(DigestIn(request)));
+    }
+    return Refusal(OutcomeCode::kOutcomeForgotten);
+  }
+  unique_.Collect(now, 2);
+  if (request.in_series() && (unique_.SizeOf(share).entries >= kSeriesInShareMax ||
+                              unique_.series() >= kSeriesInShardMax)) {
+    return Refusal(OutcomeCode::kRequestTableFull);
+  }
+  const bool weighs = level >= kLevelOfRequestWeights;
+  if (weighs ? unique_.weight() < settings.requests_max
+             : !unique_.Full(now, settings.requests_max)) {
+    return std::nullopt;
+  }
+  if (share != RequestShare()) {
+    unique_.Collect(now, kCollectedWhenFull);
+    const RequestMemory::Size own = unique_.SizeOf(share);
+    const RequestCounts held = weighs ? RequestCounts{unique_.weight(), own.weight}
+                                      : RequestCounts{unique_.size(), own.entries};
+    if (HasRoomForRequest(held, settings.requests_max)) return std::nullopt;
+  }
+  return Refusal(OutcomeCode::kRequestTableFull);
+}
+
+std::optional<Outcome> AnsweredRequests::AnswerInSession(const RequestIdentity& request,
+                                                         LogTime now, const Settings& settings) {
+  using Verdict = SessionTable::Verdict;
+  const Outcome* earlier = nullptr;
+  const Verdict verdict = sessions_.Judge(request, now, settings.session_outcomes_max, &earlier);
+  if (verdict == Verdict::kExpired) return Refusal(OutcomeCode::kSessionExpired);
+  std::optional<Outcome> answer;
+  // The replay is copied before Use(), which raises the floor and so moves the kept outcomes.
+  if (verdict == Verdict::kReplay) answer = Replay(*earlier);
+  if (verdict == Verdict::kForgotten) answer = Refusal(OutcomeCode::kOutcomeForgotten);
+  if (verdict == Verdict::kFull) answer = Refusal(OutcomeCode::kRequestTableFull);
+  sessions_.Use(request, now);
+  return answer;
+}
+
+void AnsweredRequests::KeepInSession(const RequestIdentity& request, const Outcome& outcome,
+                                     LogTime now) {
+  // The command may have closed its own session.
+  if (sessions_.IsOpen(request.session, now)) sessions_.Remember(request, outcome);
+}
+
+void AnsweredRequests::KeepUnique(const RequestIdentity& request, RequestShare share,
+                                  const Outcome& outcome, LogTime now) {
+  if (outcome.code == OutcomeCode::kQueueChanged && !MutantIs(Mutant::kChangedQueueRemembered)) {
+    return;
+  }
+  if (MutantIs(Mutant::kSeriesSkipsEmptyCall) && request.in_series() && outcome.items.empty()) {
+    return;
+  }
+  unique_.Remember(DigestIn(request), {outcome, share, request.sequence}, now,
+                   now + request.lifetime);
+}
+
+bool AnsweredRequests::HasAnswer(const RequestIdentity& request, LogTime now,
+                                 const Settings& settings) const {
+  if (!request.has_session()) return Remembers(request, now);
+  const Outcome* earlier = nullptr;
+  return sessions_.Judge(request, now, settings.session_outcomes_max, &earlier) !=
+         SessionTable::Verdict::kExecute;
+}
+
+bool AnsweredRequests::Remembers(const RequestIdentity& request, LogTime now) const {
+  if (!request.has_digest()) return false;
+  const std::optional<uint64_t> earlier = unique_.Find(DigestIn(request), now);
+  return earlier.has_value() && (!request.in_series() || request.sequence <= *earlier);
+}
+
+size_t AnsweredRequests::Collect(LogTime now, size_t limit) {
+  const size_t done = unique_.Collect(now, limit);
+  return done + sessions_.Collect(now, limit - done);
+}
+
+LogTime AnsweredRequests::Earliest() const {
+  return std::min(unique_.Earliest(), sessions_.Earliest());
+}
+
+}  // namespace holdfast

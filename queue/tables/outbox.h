@@ -1,0 +1,117 @@
+// The outbox: jobs on their way from this shard's queues to any queue, exactly once.
+//
+// A job that has left is a *parcel*. It keeps its id, payload and failure records, and waits in a
+// *lane*: a hidden queue for one pair of target and source. There it counts as buried at its
+// *departure*, a time that rises with each parcel. So parcels are stored, paged and listed as
+// other jobs are. Commands cannot name a lane or a parcel.
+//
+//   source shard                                        target shard
+//   parcels ── Deliver(shipment n, parcels) ──────────▶ enqueues them, and keeps the outcome of n
+//   parcels go ◀── Acknowledge(n, what has arrived) ◀── the same answer to every repeat of n
+//
+// Each pair of shards has one shipment under way. A repeat may carry other parcels, because a new
+// leader chooses again. It still gets the first answer, so only the parcels that arrived go.
+//
+// A parcel may require its target (Job::needs_target). If that is missing, the parcel turns back
+// and arrives in its source as it would have in the target. If the source has been deleted too,
+// the parcel ends, as the other jobs of that queue have.
+//
+// Bounds: HasRoom.
+// Thread-safety: thread-compatible.
+
+#ifndef HOLDFAST_QUEUE_TABLES_OUTBOX_H_
+#define HOLDFAST_QUEUE_TABLES_OUTBOX_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "base/types.h"
+#include "queue/model/change_sink.h"
+#include "queue/model/records.h"
+#include "queue/tables/changed_keys.h"
+
+namespace holdfast {
+
+// No valid queue name begins with it.
+inline constexpr char kLaneMark = '>';
+
+struct LaneEnds {
+  std::string_view target;
+  std::string_view source;
+};
+// ">TARGET SOURCE".
+std::string LaneName(const LaneEnds& ends);
+// nullopt unless this is a lane's name, with two valid queue names.
+std::optional<LaneEnds> ParseLaneName(std::string_view name);
+inline uint64_t ParcelsIn(const QueueRecord& lane) {
+  return lane.counts[static_cast<int>(JobState::kBuried)];
+}
+
+class Outbox {
+ public:
+  struct Load {
+    uint64_t jobs = 0;
+    uint64_t bytes = 0;
+  };
+  // The names of the lanes that have parcels, by the shard of their target.
+  using BusyLanes = std::map<ShardId, absl::btree_set<std::string, std::less<>>>;
+
+  Outbox(ShardId shard, uint32_t shards) : shard_(shard), shards_(shards) {}
+
+  ShardId shard() const { return shard_; }
+  uint32_t shards() const { return shards_; }
+  const OutboxRow& row() const { return row_; }
+  bool paused(LogTime now) const { return now < row_.paused_until; }
+  const Load& load() const { return load_; }
+  const BusyLanes& busy_lanes() const { return busy_lanes_; }
+  bool HasParcelsFor(std::string_view target) const { return by_target_.contains(target); }
+  // A target may take a quarter of the room that the others leave, and one command may exceed that.
+  // A target without parcels has room up to twice the limit, so blocked ones do not shut it out.
+  bool HasRoom(std::string_view target) const;
+  // True only if every target has room.
+  bool HasRoomForAll() const {
+    return 4 * load_.jobs < row_.jobs_max && 4 * load_.bytes < row_.bytes_max;
+  }
+  // An empty row if nothing has passed between the two shards.
+  const ChannelRow& channel(ShardId peer) const;
+  // 0 if the outbox was never used.
+  uint64_t hash() const;
+
+  OutboxRow& Change() {
+    changed_ = true;
+    return row_;
+  }
+  // Counts as traffic.
+  void PutChannel(ShardId peer, ChannelRow row);
+  // Parcels have entered or left a lane, whose record counts them already.
+  void Entered(const QueueRecord& lane, const Load& load);
+  void Left(const QueueRecord& lane, const Load& load);
+
+  void Restore(const OutboxRow& row) { row_ = row; }
+  void Restore(ShardId peer, ChannelRow row);
+  void DrainChanges(ChangeSink* sink);
+
+ private:
+  const ShardId shard_;
+  const uint32_t shards_;
+  OutboxRow row_;
+  bool changed_ = false;
+  Load load_;
+  absl::btree_map<std::string, Load, std::less<>> by_target_;
+  BusyLanes busy_lanes_;
+  std::map<ShardId, ChannelRow> channels_;
+  ChangedKeys<ShardId> changed_channels_;
+  uint64_t channels_hash_ = 0;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_TABLES_OUTBOX_H_
