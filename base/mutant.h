@@ -112,12 +112,13 @@ enum class Mutant : uint8_t {
   kEmptyGroupForgetsLimits,  // the hold and the bucket end with the last job
   kGroupsNotReviewed,        // a raised limit does not reach the groups that wait
   // --- the outbox, Complete, dead letters and batches
-  kParcelGoesUnanswered,   // a parcel goes before its outcome is logged
-  kShipmentNumberedAnew,   // a new leader sends its shipment under the next number
-  kRepeatAcknowledgesAll,  // the answer to a repeat counts for the parcels that only the repeat had
-  kRefusalCountsAsArrival,     // a parcel that a full queue refuses is dropped
-  kChannelsNotInSnapshot,      // a restored shard forgets its last shipments
-  kParcelPassesRefused,        // a parcel passes an earlier one that was refused
+  kOutboxEntryGoesUnanswered,  // an outbox entry goes before its outcome is logged
+  kTransferNumberedAnew,       // a new leader sends its transfer under the next number
+  kRepeatAcknowledgesAll,      // the answer to a repeat counts for the outbox entries that only the
+                               // repeat had
+  kRefusalCountsAsArrival,     // an outbox entry that a full queue refuses is dropped
+  kChannelsNotInSnapshot,      // a restored shard forgets its last transfers
+  kOutboxEntryPassesRefused,   // an outbox entry passes an earlier one that was refused
   kBackupWithoutCut,           // a backup ignores the traffic between its shards
   kCompleteWithoutLease,       // follow-ups are added although the lease has ended
   kCompleteIgnoresFullOutbox,  // the lease ends although its follow-ups have no room
@@ -183,20 +184,20 @@ enum class Mutant : uint8_t {
   kSeriesAnswersLateCall,  // a late call gets the answer to a later one
   kSeriesSkipsEmptyCall,   // a call without jobs does not use up its number
   // --- revisions, late leases and rules for letters
-  kRevisionIgnored,          // an enqueue runs although its queue has changed
-  kRevisionComesBack,        // earlier options bring their revision back
-  kChangedQueueRemembered,   // a request id remembers that the queue had changed
-  kEmptyQueueSkipsRevision,  // a reserve that finds no job is not compared
-  kLateLeaseIgnoresToken,    // any earlier token counts as the latest
-  kUndeliveredVoidsToken,    // an undelivered hand-out counts as the latest
-  kLateTouchKeepsFailure,    // a resumed attempt can fail twice
-  kLateReleaseFailsAgain,    // a late release counts another failure
-  kFirstStartMoves,          // each hand-out counts as the first
-  kPurgeKeepsKeys,           // a purge that should forget dedup keys does not
-  kParcelCreatesTarget,      // a parcel creates the target that it requires
-  kParcelWithoutTargetLost,  // a parcel whose target is missing is dropped
-  kChainForgetsFirstJob,     // a second dead letter names only the first letter
-  kRenewedJobKeepsTtl,       // a move that renews a job keeps its ttl
+  kRevisionIgnored,               // an enqueue runs although its queue has changed
+  kRevisionComesBack,             // earlier options bring their revision back
+  kChangedQueueRemembered,        // a request id remembers that the queue had changed
+  kEmptyQueueSkipsRevision,       // a reserve that finds no job is not compared
+  kLateLeaseIgnoresToken,         // any earlier token counts as the latest
+  kUndeliveredVoidsToken,         // an undelivered hand-out counts as the latest
+  kLateTouchKeepsFailure,         // a resumed attempt can fail twice
+  kLateReleaseFailsAgain,         // a late release counts another failure
+  kFirstStartMoves,               // each hand-out counts as the first
+  kPurgeKeepsKeys,                // a purge that should forget dedup keys does not
+  kOutboxEntryCreatesTarget,      // an outbox entry creates the target that it requires
+  kOutboxEntryWithoutTargetLost,  // an outbox entry whose target is missing is dropped
+  kChainForgetsFirstJob,          // a second dead letter names only the first letter
+  kRenewedJobKeepsTtl,            // a move that renews a job keeps its ttl
   // --- faults that never heal
   kSickLeaderStays,         // a leader with a sick disk keeps its shards
   kSickNodeLeadsAgain,      // it gets them back while its disk is sick
@@ -214,26 +215,26 @@ enum class Mutant : uint8_t {
   kDamageForgotten,         // a damaged node serves again after a restart
   kRebuildNeedsNoMajority,  // damaged data is set aside at once
   // --- limits that stay reached
-  kFullDiskStopsPipeline,    // a job that replaces itself is rejected on a nearly full disk
-  kFullDiskStopsDeliveries,  // parcels wait although their source is nearly full too
-  kQuotaStopsPipeline,       // a job that replaces itself is rejected at a quota
-  kFanOutPassesFullDisk,     // any number of follow-ups passes a nearly full disk
-  kOwnFollowUpsWait,         // a queue that feeds itself stops at a full outbox
-  kAllFollowUpsPassCap,      // follow-ups for other queues ignore the caps too
-  kOversizedParcelWaits,     // a job above max_bytes blocks its lane
-  kLettersStayBuried,        // a dead letter that found no room is never sent
-  kCourierMissesRoom,        // a target that was full is never tried again
-  kCourierResendsBodies,     // a full target gets the same bodies again and again
-  kDiscardSkipsFence,        // a parcel is deleted while it may be in a shipment
-  kKickedMemberStaysFailed,  // a strict batch ignores a kick
-  kDuplicateNotAdopted,      // a strict batch does not wait for a duplicate
-  kCancelFreesGroupEarly,    // a cancel ignores CancelMode::kWait
-  kCancelledJobComesBack,    // a cancelled job is retried when its lease expires
-  kMoveForgetsRetry,         // a moved retry no longer holds its group
-  kQueuesTakeNoTurns,        // the older job wins, even with groups
-  kWhyMissesGroups,          // why ignores the waits of groups
-  kWhyMissesCompletes,       // why ignores Completes that wait
-  kWhyMissesTransit,         // why ignores jobs in transit
+  kFullDiskStopsPipeline,      // a job that replaces itself is rejected on a nearly full disk
+  kFullDiskStopsDeliveries,    // outbox entries wait although their source is nearly full too
+  kQuotaStopsPipeline,         // a job that replaces itself is rejected at a quota
+  kFanOutPassesFullDisk,       // any number of follow-ups passes a nearly full disk
+  kOwnFollowUpsWait,           // a queue that feeds itself stops at a full outbox
+  kAllFollowUpsPassCap,        // follow-ups for other queues ignore the caps too
+  kOversizedOutboxEntryWaits,  // a job above max_bytes blocks its lane
+  kLettersStayBuried,          // a dead letter that found no room is never sent
+  kDispatcherMissesRoom,       // a target that was full is never tried again
+  kDispatcherResendsBodies,    // a full target gets the same bodies again and again
+  kDiscardSkipsFence,          // an outbox entry is deleted while it may be in a transfer
+  kKickedMemberStaysFailed,    // a strict batch ignores a kick
+  kDuplicateNotAdopted,        // a strict batch does not wait for a duplicate
+  kCancelFreesGroupEarly,      // a cancel ignores CancelMode::kWait
+  kCancelledJobComesBack,      // a cancelled job is retried when its lease expires
+  kMoveForgetsRetry,           // a moved retry no longer holds its group
+  kQueuesTakeNoTurns,          // the older job wins, even with groups
+  kWhyMissesGroups,            // why ignores the waits of groups
+  kWhyMissesCompletes,         // why ignores Completes that wait
+  kWhyMissesTransit,           // why ignores jobs in transit
   // --- SQS's rules for messages
   kFailingJobStaysFirst,       // a job that keeps failing never goes to the back
   kJobGoesBackEarly,           // it goes there one hand-out too early

@@ -48,27 +48,27 @@ class Rounds {
   // Blocks until a call with `item` has ended. All callers of a key must pass an equivalent `send`.
   Result Run(const std::string& key, const Item& item, Send send) {
     mutex_.Lock();
-    const auto place = lanes_.try_emplace(key).first;
-    Lane& lane = place->second;
-    if (lane.open != nullptr) return Join(&lane, item);
+    const auto place = gatherings_.try_emplace(key).first;
+    Gathering& gathering = place->second;
+    if (gathering.open != nullptr) return Join(&gathering, item);
 
     const auto round = std::make_shared<Round>();
     round->items.push_back(&item);
     std::promise<void> done;
-    ++lane.rounds;
-    if (lane.in_flight >= limits_.alone_max) {
+    ++gathering.rounds;
+    if (gathering.in_flight >= limits_.alone_max) {
       round->done = done.get_future().share();
-      Gather(&lane, round);
+      Gather(&gathering, round);
     }
-    lane.in_flight += round->items.size();
+    gathering.in_flight += round->items.size();
     mutex_.Unlock();
 
     // Also runs if the thread is cancelled or runs out of memory.
     const absl::Cleanup end = [&] {
       {
         const absl::MutexLock lock(&mutex_);
-        lane.in_flight -= round->items.size();
-        if (--lane.rounds == 0) lanes_.erase(place);
+        gathering.in_flight -= round->items.size();
+        if (--gathering.rounds == 0) gatherings_.erase(place);
       }
       done.set_value();
     };
@@ -80,8 +80,8 @@ class Rounds {
   // The callers of `key` whose round has not left yet.
   size_t gathered(const std::string& key) const {
     const absl::MutexLock lock(&mutex_);
-    const auto place = lanes_.find(key);
-    if (place == lanes_.end() || place->second.open == nullptr) return 0;
+    const auto place = gatherings_.find(key);
+    if (place == gatherings_.end() || place->second.open == nullptr) return 0;
     return place->second.open->items.size();
   }
 
@@ -91,27 +91,27 @@ class Rounds {
     std::vector<Result> results;
     std::shared_future<void> done;
   };
-  struct Lane {
+  struct Gathering {
     std::shared_ptr<Round> open;  // nullptr: no round gathers callers
     size_t rounds = 0;            // that gather or are in flight
     size_t in_flight = 0;         // callers
   };
 
-  void Gather(Lane* lane, const std::shared_ptr<Round>& round)
+  void Gather(Gathering* gathering, const std::shared_ptr<Round>& round)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    lane->open = round;
+    gathering->open = round;
     const auto may_leave = [&] {
-      return lane->open != round || lane->in_flight < limits_.alone_max;
+      return gathering->open != round || gathering->in_flight < limits_.alone_max;
     };
     mutex_.AwaitWithTimeout(absl::Condition(&may_leave), limits_.gather_max);
-    if (lane->open == round) lane->open = nullptr;
+    if (gathering->open == round) gathering->open = nullptr;
   }
 
-  Result Join(Lane* lane, const Item& item) ABSL_UNLOCK_FUNCTION(mutex_) {
-    const std::shared_ptr<Round> round = lane->open;
+  Result Join(Gathering* gathering, const Item& item) ABSL_UNLOCK_FUNCTION(mutex_) {
+    const std::shared_ptr<Round> round = gathering->open;
     const size_t index = round->items.size();
     round->items.push_back(&item);
-    if (round->items.size() >= limits_.items_max) lane->open = nullptr;
+    if (round->items.size() >= limits_.items_max) gathering->open = nullptr;
     mutex_.Unlock();
     // A future wakes all its waiters with one system call.
     round->done.wait();
@@ -122,7 +122,7 @@ class Rounds {
 
   const RoundLimits limits_;
   mutable absl::Mutex mutex_;
-  std::map<std::string, Lane> lanes_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Gathering> gatherings_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast

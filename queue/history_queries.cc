@@ -19,8 +19,8 @@ const QueueRecord* HistoryQueries::FindQueueOfFinished(const Job& job) const {
   const Queues& queues = parts_->tables.queues;
   const QueueState* const hidden = job.ending == Ending::kNone ? nullptr : queues.FindOwner(job);
   if (hidden == nullptr) return nullptr;
-  const QueueState* const queue =
-      IsParcel(job) ? FindSourceOf(job, *hidden, queues) : queues.Find(OwnerNameOf(hidden->record));
+  const QueueState* const queue = IsOutboxEntry(job) ? FindSourceOf(job, *hidden, queues)
+                                                     : queues.Find(OwnerNameOf(hidden->record));
   return queue == nullptr ? nullptr : &queue->record;
 }
 

@@ -23,8 +23,8 @@ class HistoryQueries {
 
   // Its records can be listed as buried jobs. nullptr if the queue has no history.
   const QueueRecord* FindHistory(std::string_view queue) const;
-  // The queue that a finished job has left, or a parcel that has an ending. nullptr for other jobs,
-  // loaded or hot, and if the record was purged or the queue is gone.
+  // The queue that a finished job has left, or an outbox entry that has an ending. nullptr for
+  // other jobs, loaded or hot, and if the record was purged or the queue is gone.
   const QueueRecord* FindQueueOfFinished(const Job& job) const;
   // What this replica has counted since its machine was made. REQUIRES: the queue exists.
   uint64_t DoneJobs(QueueId queue) const;

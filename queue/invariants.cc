@@ -33,7 +33,7 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   CHECK_EQ(job.state == JobState::kReserved, job.current_lease > LogDuration());
   CHECK_EQ(job.state == JobState::kBuried, job.buried_reason != BuriedReason::kNone);
   if (job.state != JobState::kReserved) CHECK(job.holder == Holder() && job.charged == LogTime());
-  if (job.needs_target) CHECK(IsParcel(job));
+  if (job.needs_target) CHECK(IsOutboxEntry(job));
   if (job.awaits_outbox) CHECK(job.state == JobState::kBuried && !IsHidden(job));
   if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
     CHECK(job.state == JobState::kReserved && !HoldsKey(job) && !IsBatchMember(job));
@@ -142,7 +142,7 @@ void CheckSchedulesOf(const MachineParts& machine) {
   CHECK_EQ(bytes, machine.schedules.bytes());
 }
 
-// (11) Parcels are in lanes, which hold nothing else, and the outbox counts them.
+// (11) Outbox entries are in lanes, which hold nothing else, and the outbox counts them.
 void CheckOutboxOf(const MachineParts& machine) {
   const Tables& tables = machine.tables;
   Outbox::Load load;
@@ -150,7 +150,7 @@ void CheckOutboxOf(const MachineParts& machine) {
   tables.queues.table().ForEach([&](const QueueState& queue) {
     CHECK_EQ(queue.record.lane.empty(), !ParseLaneName(queue.record.name).has_value());
     if (queue.record.lane.empty()) return;
-    CHECK_EQ(queue.live_jobs(), ParcelsIn(queue.record));
+    CHECK_EQ(queue.live_jobs(), OutboxEntriesIn(queue.record));
     load.jobs += queue.live_jobs();
     load.bytes += queue.record.bytes;
     busy += queue.live_jobs() > 0 ? 1 : 0;
@@ -161,7 +161,7 @@ void CheckOutboxOf(const MachineParts& machine) {
   CHECK_EQ(busy, 0u);
   tables.jobs.ForEach([&](const JobNode& node) {
     const QueueState* queue = tables.queues.FindOwner(node.job);
-    CHECK_EQ(IsParcel(node.job), queue != nullptr && !queue->record.lane.empty());
+    CHECK_EQ(IsOutboxEntry(node.job), queue != nullptr && !queue->record.lane.empty());
   });
 }
 

@@ -216,10 +216,10 @@ Machine::Totals Machine::totals() const {
   totals.requests = parts_->answered.unique().size();
   totals.sessions = parts_->answered.sessions().size();
   totals.finished_jobs = tables.queues.totals().finished;
-  totals.parcels = parts_->outbox.load().jobs;
+  totals.entries = parts_->outbox.load().jobs;
   totals.jobs_by_state[static_cast<int>(JobState::kBuried)] -=
-      totals.parcels + totals.finished_jobs;
-  totals.parcel_bytes = parts_->outbox.load().bytes;
+      totals.entries + totals.finished_jobs;
+  totals.entry_bytes = parts_->outbox.load().bytes;
   totals.outbox_traffic = parts_->outbox.row().traffic;
   totals.running_batches = tables.batches.running().size();
   return totals;

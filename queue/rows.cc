@@ -61,8 +61,8 @@ void Machine::Restore(const QueueRecord& record) {
     PagedSet* set = queue->FindSet(kind);
     if (set->total() > 0) parts_->windows.WantRefill(queue->ref(kind), set);
   }
-  if (!record.lane.empty() && ParcelsIn(record) > 0) {
-    parts_->outbox.Entered(record, {.jobs = ParcelsIn(record), .bytes = record.bytes});
+  if (!record.lane.empty() && OutboxEntriesIn(record) > 0) {
+    parts_->outbox.Entered(record, {.jobs = OutboxEntriesIn(record), .bytes = record.bytes});
   }
   if (record.groups->turns > 0) {
     parts_->windows.WantRefill(queue->ref(SetKind::kTurns), &queue->groups->turns);

@@ -187,8 +187,8 @@ class Runner {
     return true;
   }
 
-  // stats QUEUE | job ID | failures ID | jobs QUEUE | queues | parcels | batches | ended | wakeups
-  // | records | notes | news | totals
+  // stats QUEUE | job ID | failures ID | jobs QUEUE | queues | outbox entries | batches | ended |
+  // wakeups | records | notes | news | totals
   bool Query(const std::vector<std::string>& words, std::string* printed) {
     const std::string& verb = words[0];
     if ((verb == "stats" || verb == "jobs") && words.size() == 2) {
@@ -210,7 +210,7 @@ class Runner {
       *printed = FailuresText(subject_->Failures(id));
     } else if (verb == "queues") {
       for (const std::string& name : subject_->QueueNames()) *printed += name + "\n";
-    } else if (verb == "parcels") {
+    } else if (verb == "entries") {
       *printed = OutboxStateText(subject_->Travels(), Detail::kBrief);
     } else if (verb == "batches") {
       *printed = BatchesText(subject_->Travels());

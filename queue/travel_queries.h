@@ -20,7 +20,8 @@ class TravelQueries {
  public:
   explicit TravelQueries(const Machine& machine) : parts_(machine.parts_.get()) {}
 
-  // Machine::FindQueue finds a lane by its name, so its parcels can be listed as buried jobs.
+  // Machine::FindQueue finds a lane by its name, so its outbox entries can be listed as buried
+  // jobs.
   const Outbox& outbox() const;
   const BatchTable& batches() const;
   // The queues that have QueueFlow::waiting_letters.

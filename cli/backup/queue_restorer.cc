@@ -96,7 +96,7 @@ absl::Status CheckNodeKnowsLevel7(const std::string& queue, const char* feature,
 // A kicked job that its batch has counted as failed would be pending in the restored one. And the
 // cancel of a restored batch would delete the buried jobs that the original's has spared.
 bool RejoinsBatch(const Job& job, const BatchRow& batch) {
-  return IsParcel(job) || IsAwaitedByBatch(job) ||
+  return IsOutboxEntry(job) || IsAwaitedByBatch(job) ||
          (job.state == JobState::kBuried && !batch.cancel_requested);
 }
 
@@ -174,7 +174,7 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
   }
   if (const std::optional<LaneEnds> lane = ParseLaneName(queue->name); lane.has_value()) {
     if (names_.contains(std::string(lane->target)) && !census_->HasArrived(job)) {
-      parcels_[job.id] = {.job = job, .lane = queue->name, .batch = batch};
+      outbox_entries_[job.id] = {.job = job, .lane = queue->name, .batch = batch};
     }
     return absl::OkStatus();
   }
@@ -270,8 +270,8 @@ v1::JobSpec QueueRestorer::ToSpec(const SavedJob& job, const PayloadView& payloa
 }
 
 absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
-  if (const auto parcel = parcels_.find(id); parcel != parcels_.end()) {
-    parcel->second.payload = payload;
+  if (const auto entry = outbox_entries_.find(id); entry != outbox_entries_.end()) {
+    entry->second.payload = payload;
   }
   const SavedJob* const job = Find(id);
   if (job == nullptr) return absl::OkStatus();
@@ -374,19 +374,19 @@ absl::Status QueueRestorer::EndShard() {
   return absl::OkStatus();
 }
 
-absl::Status QueueRestorer::AddParcel(const SavedParcel& parcel) {
-  const LaneEnds lane = ParseLaneName(parcel.lane).value_or(LaneEnds());
+absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
+  const LaneEnds lane = ParseLaneName(entry.lane).value_or(LaneEnds());
   const std::string name(lane.target);
   if (!targets_.contains(name)) RETURN_IF_ERROR(OpenTarget(name).status());
   Target& target = targets_[name];
   const auto now = static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()) - wall_shift_.micros());
   ASSIGN_OR_RETURN(const std::string bytes,
-                   EncodeArrivingJob(parcel.job, lane, parcel.payload,
-                                     std::max(parcel.job.due, LogTime::FromMicros(now))));
+                   EncodeArrivingJob(entry.job, lane, entry.payload,
+                                     std::max(entry.job.due, LogTime::FromMicros(now))));
   ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(job.payload));
   if (LeaveOutIfOversized(target, job.payload.size())) {
-    if (parcel.batch != nullptr) parcel.batch->NoteNotDone();
+    if (entry.batch != nullptr) entry.batch->NoteNotDone();
     return absl::OkStatus();
   }
   v1::JobSpec spec = SpecOfArrival(job.spec, view);
@@ -398,22 +398,23 @@ absl::Status QueueRestorer::AddParcel(const SavedParcel& parcel) {
     *spec.mutable_delay() = ToProto(held->second);
   }
   // A moved job that waits for a retry holds its group from its arrival on.
-  if (parcel.job.travel == Travel::kMove && parcel.job.reserves > 0 && spec.has_delay() &&
+  if (entry.job.travel == Travel::kMove && entry.job.reserves > 0 && spec.has_delay() &&
       !spec.group().empty() && target.queue.group_failure() > v1::GROUP_FAILURE_NEXT) {
     target.held_groups[spec.group()] = FromProto(spec.delay());
   }
-  SetRestoreKey(cluster_id_, absl::StrCat(parcel.job.id.value()), &spec);
-  return Add(std::move(spec), job.payload, &target, parcel.batch, {});
+  SetRestoreKey(cluster_id_, absl::StrCat(entry.job.id.value()), &spec);
+  return Add(std::move(spec), job.payload, &target, entry.batch, {});
 }
 
 absl::Status QueueRestorer::Finish() {
-  std::vector<const SavedParcel*> parcels;
-  parcels.reserve(parcels_.size());
-  for (const auto& [id, parcel] : parcels_) parcels.push_back(&parcel);
-  std::sort(parcels.begin(), parcels.end(), [](const SavedParcel* a, const SavedParcel* b) {
-    return std::tie(a->job.due, a->job.id) < std::tie(b->job.due, b->job.id);
-  });
-  for (const SavedParcel* parcel : parcels) RETURN_IF_ERROR(AddParcel(*parcel));
+  std::vector<const SavedOutboxEntry*> entries;
+  entries.reserve(outbox_entries_.size());
+  for (const auto& [id, entry] : outbox_entries_) entries.push_back(&entry);
+  std::sort(entries.begin(), entries.end(),
+            [](const SavedOutboxEntry* a, const SavedOutboxEntry* b) {
+              return std::tie(a->job.due, a->job.id) < std::tie(b->job.due, b->job.id);
+            });
+  for (const SavedOutboxEntry* entry : entries) RETURN_IF_ERROR(AddOutboxEntry(*entry));
   RETURN_IF_ERROR(SendAll());
   for (const RestoredBatch& batch : batches_) {
     ASSIGN_OR_RETURN(const RestoredBatch::End end, batch.Finish(client_));

@@ -12,9 +12,9 @@
 // Jobs on their way to a chosen queue follow its own jobs, in the order of their departure.
 //
 // Bounds: a shard's job rows come before its payloads, so one SavedJob for each chosen job of the
-// shard is in memory, and one request. So are the chosen queues' batches and parcels, which the
-// shards' own limits bound.
-// Thread-safety: thread-compatible. Ownership: the client, the census and `pushes` outlive it.
+// shard is in memory, and one request. So are the chosen queues' batches and outbox entries, which
+// the shards' own limits bound. Thread-safety: thread-compatible. Ownership: the client, the census
+// and `pushes` outlive it.
 
 #ifndef HOLDFAST_CLI_BACKUP_QUEUE_RESTORER_H_
 #define HOLDFAST_CLI_BACKUP_QUEUE_RESTORER_H_
@@ -95,7 +95,7 @@ class QueueRestorer final : public BackupVisitor {
     std::vector<Losses> losses;                         // for each job in the request
     std::map<std::string, absl::Duration> held_groups;  // with the delay of their jobs
   };
-  struct SavedParcel {
+  struct SavedOutboxEntry {
     Job job = {};
     std::string lane = {};
     RestoredBatch* batch = nullptr;
@@ -134,7 +134,7 @@ class QueueRestorer final : public BackupVisitor {
   void FindHeldGroups();
   absl::Duration DelayOf(const SavedJob& job) const;
   v1::JobSpec ToSpec(const SavedJob& job, const PayloadView& payload) const;
-  absl::Status AddParcel(const SavedParcel& parcel);
+  absl::Status AddOutboxEntry(const SavedOutboxEntry& entry);
   // `payload`: as it is stored.
   absl::Status Add(v1::JobSpec spec, std::string_view payload, Target* target, RestoredBatch* batch,
                    Losses losses);
@@ -150,7 +150,7 @@ class QueueRestorer final : public BackupVisitor {
   Counts counts_;
   std::map<std::string, Target> targets_;
   std::deque<RestoredBatch> batches_;
-  std::map<JobId, SavedParcel> parcels_;
+  std::map<JobId, SavedOutboxEntry> outbox_entries_;
 
   // Of the current shard.
   std::map<QueueId, Target*> shard_targets_;

@@ -42,13 +42,14 @@ void EnterLane(QueueState* lane, JobNode* node, MachineParts* machine) {
   machine->outbox.Entered(lane->record, {.jobs = 1, .bytes = CountedBytesOf(job)});
 }
 
-// May remove the lane. `parcel`: as it was there. `arrived`: for LaneState::arrived.
-void NoteParcelGone(QueueState* lane, const Job& parcel, LogTime arrived, MachineParts* machine) {
-  machine->outbox.Left(lane->record, {.jobs = 1, .bytes = CountedBytesOf(parcel)});
+// May remove the lane. `entry`: as it was there. `arrived`: for LaneState::arrived.
+void NoteOutboxEntryGone(QueueState* lane, const Job& entry, LogTime arrived,
+                         MachineParts* machine) {
+  machine->outbox.Left(lane->record, {.jobs = 1, .bytes = CountedBytesOf(entry)});
   LaneState& state = lane->record.lane.Mutable();
   state = {.waiting_since = machine->now(), .arrived = std::max(state.arrived, arrived)};
   BatchTable& batches = machine->tables.batches;
-  if (BatchNode* batch = batches.Find(parcel.batch); batch != nullptr && batch->row.arriving > 0) {
+  if (BatchNode* batch = batches.Find(entry.batch); batch != nullptr && batch->row.arriving > 0) {
     --batches.Change(batch).arriving;
     batches.Settle(batch, machine->now());
   }
@@ -159,7 +160,7 @@ ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachinePa
   } else if (item.code == OutcomeCode::kQueueFullBytes &&
              IsOversized(queue->record, job.spec.payload_size_bytes) &&
              machine->globals.level() >= kLevelOfDraining &&
-             !MutantIs(Mutant::kOversizedParcelWaits)) {
+             !MutantIs(Mutant::kOversizedOutboxEntryWaits)) {
     item = ArriveOversized(queue, job.spec, terms, machine);
   }
   machine->lifecycle.NoteIdle(queue);
@@ -173,7 +174,7 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
   ItemOutcome item;
   if (ShardOfQueue(job.queue, outbox.shards()) == outbox.shard()) {
     // It must not pass earlier jobs that are still on their way.
-    if (!outbox.HasParcelsFor(job.queue)) {
+    if (!outbox.HasOutboxEntriesFor(job.queue)) {
       const ItemOutcome arrived = Arrive(job, {.batch = batch}, machine);
       if (arrived.code == OutcomeCode::kOk) return arrived;
     }
@@ -182,67 +183,67 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
     return item;
   }
   QueueState* const lane = FindOrCreateLane({.target = job.queue, .source = source}, machine);
-  Job parcel;
-  parcel.id = machine->globals.DrawJobId();
-  parcel.queue = lane->record.id;
-  parcel.travel = Travel::kFollowUp;
-  parcel.token = LeaseToken(predecessor.value());
-  parcel.created = machine->now();
-  parcel.expires = LogTime::Never();
-  parcel.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
-  parcel.payload_digest = job.digest;
+  Job entry;
+  entry.id = machine->globals.DrawJobId();
+  entry.queue = lane->record.id;
+  entry.travel = Travel::kFollowUp;
+  entry.token = LeaseToken(predecessor.value());
+  entry.created = machine->now();
+  entry.expires = LogTime::Never();
+  entry.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
+  entry.payload_digest = job.digest;
   if (batch != nullptr) {
-    parcel.batch = batch->id;
+    entry.batch = batch->id;
     if (!MutantIs(Mutant::kLastMemberAddsLate)) ++machine->tables.batches.Change(batch).arriving;
   }
-  EnterLane(lane, machine->lifecycle.Create(lane, parcel), machine);
-  item.job = parcel.id;
-  item.is_parcel = true;
+  EnterLane(lane, machine->lifecycle.Create(lane, entry), machine);
+  item.job = entry.id;
+  item.is_outbox_entry = true;
   return item;
 }
 
-QueueState* FindSourceOf(const Job& parcel, const QueueState& lane, const Queues& queues) {
+QueueState* FindSourceOf(const Job& entry, const QueueState& lane, const Queues& queues) {
   const std::optional<LaneEnds> ends = ParseLaneName(lane.record.name);
   QueueState* const source = ends ? queues.Find(ends->source) : nullptr;
-  return source != nullptr && source->record.created <= parcel.due ? source : nullptr;
+  return source != nullptr && source->record.created <= entry.due ? source : nullptr;
 }
 
-void RemoveParcel(QueueState* lane, JobNode* node, MachineParts* machine) {
-  const Job parcel = node->job;
+void RemoveOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine) {
+  const Job entry = node->job;
   if (!MutantIs(Mutant::kLetterAlsoBuried) || !BuryLetterAgain(lane, node, machine)) {
-    QueueState* const source = parcel.ending == Ending::kNone
+    QueueState* const source = entry.ending == Ending::kNone
                                    ? nullptr
-                                   : FindSourceOf(parcel, *lane, machine->tables.queues);
-    machine->lifecycle.FinishParcel(lane, node, source);
+                                   : FindSourceOf(entry, *lane, machine->tables.queues);
+    machine->lifecycle.FinishOutboxEntry(lane, node, source);
   }
-  NoteParcelGone(lane, parcel, parcel.due, machine);
+  NoteOutboxEntryGone(lane, entry, entry.due, machine);
 }
 
 // It leaves no record, because that would say that it has gone to its target.
-void DiscardParcel(QueueState* lane, JobNode* node, MachineParts* machine) {
-  const Job parcel = node->job;
-  BatchNode* const batch = machine->tables.batches.Find(parcel.batch);
+void DiscardOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine) {
+  const Job entry = node->job;
+  BatchNode* const batch = machine->tables.batches.Find(entry.batch);
   if (batch != nullptr && batch->row.arriving > 0)
     DropMember(batch, MemberEnd::kCancelled, machine);
-  machine->lifecycle.FinishParcel(lane, node, nullptr);
-  NoteParcelGone(lane, parcel, LogTime(), machine);
+  machine->lifecycle.FinishOutboxEntry(lane, node, nullptr);
+  NoteOutboxEntryGone(lane, entry, LogTime(), machine);
 }
 
-void TurnParcelBack(QueueState* lane, JobNode* node, MachineParts* machine) {
-  const Job parcel = node->job;
-  const QueueState* const source = FindSourceOf(parcel, *lane, machine->tables.queues);
-  if (source == nullptr || MutantIs(Mutant::kParcelWithoutTargetLost)) {
-    return RemoveParcel(lane, node, machine);
+void TurnOutboxEntryBack(QueueState* lane, JobNode* node, MachineParts* machine) {
+  const Job entry = node->job;
+  const QueueState* const source = FindSourceOf(entry, *lane, machine->tables.queues);
+  if (source == nullptr || MutantIs(Mutant::kOutboxEntryWithoutTargetLost)) {
+    return RemoveOutboxEntry(lane, node, machine);
   }
   const std::string& name = source->record.name;
   QueueState* const back = FindOrCreateLane({.target = name, .source = name}, machine);
   if (back == lane) return;
   machine->lifecycle.Transfer(lane, node, back);
   // Its delay counts from its departure, which starts again.
-  const LogTime now = std::max(machine->now(), parcel.due);
-  node->job.delay = std::max(parcel.due + parcel.delay, now) - now;
+  const LogTime now = std::max(machine->now(), entry.due);
+  node->job.delay = std::max(entry.due + entry.delay, now) - now;
   EnterLane(back, node, machine);
-  NoteParcelGone(lane, parcel, parcel.due, machine);
+  NoteOutboxEntryGone(lane, entry, entry.due, machine);
 }
 
 }  // namespace holdfast

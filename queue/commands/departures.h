@@ -29,7 +29,7 @@ struct Journey {
   bool renews = false;
 };
 
-// A job leaves its queue as a parcel. REQUIRES: it is linked and not reserved.
+// A job leaves its queue as an outbox entry. REQUIRES: it is linked and not reserved.
 void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachineParts* machine);
 
 // Turns the jobs that the current command has buried into dead letters, as far as there is room
@@ -50,17 +50,19 @@ struct FollowUpTerms {
   BatchNode* batch = nullptr;
   JobId predecessor = {};  // see PredecessorOf
 };
-// Enqueues a follow-up at once if it can, and otherwise makes it a parcel from the source.
+// Enqueues a follow-up at once if it can, and otherwise makes it an outbox entry from the source.
 // REQUIRES: CanArrive(job).
 ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms, MachineParts* machine);
-// A parcel is deleted, and will not arrive.
-void DiscardParcel(QueueState* lane, JobNode* node, MachineParts* machine);
-// A parcel has arrived.
-void RemoveParcel(QueueState* lane, JobNode* node, MachineParts* machine);
-// The target that a parcel needs is missing: it heads for its source, or ends if that is gone.
-void TurnParcelBack(QueueState* lane, JobNode* node, MachineParts* machine);
-// The queue that the parcel has left; nullptr if that is gone, even if another has its name now.
-QueueState* FindSourceOf(const Job& parcel, const QueueState& lane, const Queues& queues);
+// An outbox entry is deleted, and will not arrive.
+void DiscardOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine);
+// An outbox entry has arrived.
+void RemoveOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine);
+// The target that an outbox entry needs is missing: it heads for its source, or ends if that is
+// gone.
+void TurnOutboxEntryBack(QueueState* lane, JobNode* node, MachineParts* machine);
+// The queue that the outbox entry has left; nullptr if that is gone, even if another has its name
+// now.
+QueueState* FindSourceOf(const Job& entry, const QueueState& lane, const Queues& queues);
 
 }  // namespace holdfast
 

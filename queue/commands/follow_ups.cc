@@ -69,7 +69,7 @@ std::vector<FollowUpSpan> SpansOf(const std::vector<AddressedJob>& jobs,
       span = spans.insert(span, {.queue = std::string(jobs[i].queue)});
     }
     ++span->jobs;
-    if (items[i].is_parcel) continue;
+    if (items[i].is_outbox_entry) continue;
     if (span->first == JobId()) span->first = items[i].job;
     span->last = items[i].job;
   }

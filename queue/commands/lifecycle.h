@@ -125,9 +125,9 @@ class Lifecycle {
   void Finish(QueueState* queue, JobNode* node, const JobExit& exit);
   // As Transfer. If it keeps a record, it gets its ending and its note.
   void Leave(QueueState* queue, JobNode* node, QueueState* to, const JobExit& exit);
-  // A parcel has arrived. It enters the history of `source`, if it has an ending and that is not
-  // nullptr, and is deleted otherwise.
-  void FinishParcel(QueueState* lane, JobNode* node, QueueState* source);
+  // An outbox entry has arrived. It enters the history of `source`, if it has an ending and that is
+  // not nullptr, and is deleted otherwise.
+  void FinishOutboxEntry(QueueState* lane, JobNode* node, QueueState* source);
   // It counts as deleted in its queue, and loses its group, batch and key. It is then an unlinked
   // job of `to`.
   void Transfer(QueueState* queue, JobNode* node, QueueState* to,
@@ -151,7 +151,7 @@ class Lifecycle {
   const JobChanges& changes() const { return changes_; }
 
  private:
-  // An unlinked job ends without a record. For parcels and finished jobs too.
+  // An unlinked job ends without a record. For outbox entries and finished jobs too.
   void Delete(QueueState* queue, JobNode* node, MemberEnd end);
   // A job that is not reserved has no lease and no holder.
   static void SetUnreserved(JobState state, BuriedReason reason, LogTime due, Job* job) {

@@ -75,7 +75,7 @@ void Lifecycle::Leave(QueueState* queue, JobNode* node, QueueState* to, const Jo
   if (job.reserves == 1) job.first_started = job.started;
 }
 
-void Lifecycle::FinishParcel(QueueState* lane, JobNode* node, QueueState* source) {
+void Lifecycle::FinishOutboxEntry(QueueState* lane, JobNode* node, QueueState* source) {
   Job& job = node->job;
   const bool stays =
       job.ending != Ending::kNone && source != nullptr && KeepsRecord(job, source->record.options);

@@ -180,7 +180,7 @@ void NeedFor(const MoveCommand& command, LogTime, const MachineParts& machine, N
 
 void NeedFor(const AcknowledgeCommand& command, LogTime, const MachineParts& machine,
              Needs* needs) {
-  for (const auto& receipt : command.receipts) NeedJob(receipt.parcel.job, machine, needs);
+  for (const auto& receipt : command.receipts) NeedJob(receipt.entry.job, machine, needs);
 }
 
 void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& machine,

@@ -1,5 +1,5 @@
-// Commands that move jobs, deliver and acknowledge shipments, delete parcels, and set the outbox's
-// limits.
+// Commands that move jobs, deliver and acknowledge transfers, delete outbox entries, and set the
+// outbox's limits.
 
 #include <algorithm>
 #include <cstddef>
@@ -37,7 +37,7 @@ ItemOutcome DeliverOne(const Arrival& arrival, ShardId from, MachineParts* machi
     item.code = OutcomeCode::kInvalidArgument;
     return item;
   }
-  if (arrival.existence == Existence::kRequire && !MutantIs(Mutant::kParcelCreatesTarget) &&
+  if (arrival.existence == Existence::kRequire && !MutantIs(Mutant::kOutboxEntryCreatesTarget) &&
       machine->tables.queues.Find(arrival.job.queue) == nullptr) {
     ItemOutcome item;
     item.code = OutcomeCode::kQueueNotFound;
@@ -112,19 +112,20 @@ Outcome Execute(const MoveCommand& command, MachineParts* machine) {
 Outcome Execute(const DeliverCommand& command, MachineParts* machine) {
   Outbox& outbox = machine->outbox;
   machine->last_arrivals.clear();
-  if (command.arrivals.size() > kItemsPerCommandMax || command.shipment == 0 ||
+  if (command.arrivals.size() > kItemsPerCommandMax || command.transfer == 0 ||
       command.to != outbox.shard() || command.from.value() >= outbox.shards()) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
   if (outbox.paused(machine->now())) return Refused(OutcomeCode::kOutboxPaused);
   const ChannelRow& channel = outbox.channel(command.from);
-  if (command.shipment <= channel.received.count) return channel.received;
+  if (command.transfer <= channel.received.count) return channel.received;
   Outcome outcome;
-  outcome.count = command.shipment;
+  outcome.count = command.transfer;
   absl::flat_hash_set<std::string_view, StringHash, StringEqual> refusing;
   for (const Arrival& arrival : command.arrivals) {
     JobId& made = machine->last_arrivals.emplace_back();
-    if (refusing.contains(arrival.job.queue) && !MutantIs(Mutant::kParcelPassesRefused)) continue;
+    if (refusing.contains(arrival.job.queue) && !MutantIs(Mutant::kOutboxEntryPassesRefused))
+      continue;
     const ItemOutcome tried = DeliverOne(arrival, command.from, machine);
     if (tried.code != OutcomeCode::kOk) {
       if (tried.code != OutcomeCode::kQueueNotFound) refusing.insert(arrival.job.queue);
@@ -133,8 +134,8 @@ Outcome Execute(const DeliverCommand& command, MachineParts* machine) {
     }
     ItemOutcome& item = outcome.items.emplace_back();
     item.code = tried.code;
-    item.job = arrival.parcel.job;
-    item.due = arrival.parcel.departure;
+    item.job = arrival.entry.job;
+    item.due = arrival.entry.departure;
   }
   outbox.PutChannel(command.from, {.acknowledged = channel.acknowledged, .received = outcome});
   return outcome;
@@ -142,24 +143,24 @@ Outcome Execute(const DeliverCommand& command, MachineParts* machine) {
 
 Outcome Execute(const AcknowledgeCommand& command, MachineParts* machine) {
   Outbox& outbox = machine->outbox;
-  if (command.receipts.size() > kItemsPerCommandMax || command.answered < command.shipment ||
+  if (command.receipts.size() > kItemsPerCommandMax || command.answered < command.transfer ||
       command.to.value() >= outbox.shards()) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
   if (outbox.paused(machine->now())) return Refused(OutcomeCode::kOutboxPaused);
   const ChannelRow& channel = outbox.channel(command.to);
-  if (command.shipment != channel.acknowledged + 1) return Refused(OutcomeCode::kRecordChanged);
+  if (command.transfer != channel.acknowledged + 1) return Refused(OutcomeCode::kRecordChanged);
   outbox.PutChannel(command.to, {.acknowledged = command.answered, .received = channel.received});
   for (const AcknowledgeCommand::Receipt& receipt : command.receipts) {
-    JobNode* const node = machine->tables.jobs.Find(receipt.parcel.job);
-    if (node == nullptr || !IsParcel(node->job) || node->job.due != receipt.parcel.departure) {
+    JobNode* const node = machine->tables.jobs.Find(receipt.entry.job);
+    if (node == nullptr || !IsOutboxEntry(node->job) || node->job.due != receipt.entry.departure) {
       continue;
     }
     QueueState* const lane = machine->tables.queues.FindOwner(node->job);
     if (receipt.code == OutcomeCode::kOk || MutantIs(Mutant::kRefusalCountsAsArrival)) {
-      RemoveParcel(lane, node, machine);
+      RemoveOutboxEntry(lane, node, machine);
     } else if (receipt.code == OutcomeCode::kQueueNotFound && node->job.needs_target) {
-      TurnParcelBack(lane, node, machine);
+      TurnOutboxEntryBack(lane, node, machine);
     } else {
       machine->tables.queues.MarkChanged(lane);
       lane->record.lane.Mutable().refusal = receipt.code;
@@ -174,13 +175,13 @@ Outcome Execute(const DiscardCommand& command, MachineParts* machine) {
   QueueState* const lane =
       queues.table().FindLane(LaneName({.target = command.target, .source = command.queue}));
   if (lane == nullptr) return Refused(OutcomeCode::kQueueNotFound);
-  // The courier sends no shipment for an empty lane, so its fence would never be passed.
+  // The dispatcher sends no transfer for an empty lane, so its fence would never be passed.
   if (lane->live_jobs() == 0 && !command.jobs.empty()) return Refused(OutcomeCode::kQueueNotFound);
   queues.MarkChanged(lane);
   QueueRecord& record = lane->record;
   Outbox& outbox = machine->outbox;
   LogTime& last_departure = outbox.Change().last_departure;
-  last_departure = last_departure + LogDuration::Micros(1);  // which wakes the courier
+  last_departure = last_departure + LogDuration::Micros(1);  // which wakes the dispatcher
   if (command.jobs.empty()) {
     record.held_until = LogTime();
     machine->lifecycle.NoteIdle(lane);
@@ -194,14 +195,14 @@ Outcome Execute(const DiscardCommand& command, MachineParts* machine) {
   if (acknowledged < record.flow->fence && !MutantIs(Mutant::kDiscardSkipsFence)) {
     return Refused(OutcomeCode::kOutboxPaused);
   }
-  const QueueId lane_id = record.id;  // the lane may go with its last parcel
+  const QueueId lane_id = record.id;  // the lane may go with its last outbox entry
   Outcome outcome;
   for (const JobId id : command.jobs) {
     ItemOutcome& item = outcome.items.emplace_back();
     item.job = id;
     JobNode* const node = machine->tables.jobs.Find(id);
     if (node != nullptr && node->job.queue == lane_id) {
-      DiscardParcel(lane, node, machine);
+      DiscardOutboxEntry(lane, node, machine);
     } else {
       item.code = OutcomeCode::kJobNotFound;
     }

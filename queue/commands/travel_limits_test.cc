@@ -97,7 +97,7 @@ TEST(LaneBounds, FewEmptyLanesLinger) {
     return driver.Apply({{}, body}, kTestOrigin);
   };
   apply(RaiseLevelCommand{kNewestLevel});
-  for (uint64_t shipment = 1; shipment <= 2; ++shipment) {
+  for (uint64_t transfer = 1; transfer <= 2; ++transfer) {
     EnqueueCommand enqueue = {"q", {}};
     enqueue.jobs.resize(kItemsPerCommandMax);
     MoveCommand move = {.queue = "q"};
@@ -107,13 +107,13 @@ TEST(LaneBounds, FewEmptyLanesLinger) {
     ASSERT_EQ(apply(move).code, OutcomeCode::kOk);
     driver.Flush();
     driver.Restart();
-    AcknowledgeCommand acknowledge = {.shipment = shipment, .answered = shipment};
+    AcknowledgeCommand acknowledge = {.transfer = transfer, .answered = transfer};
     for (const MoveCommand::Move& moved : move.moves) {
       acknowledge.receipts.push_back({{moved.job, driver.DepartureOf(moved.job)}});
     }
     ASSERT_EQ(apply(acknowledge).code, OutcomeCode::kOk);
   }
-  EXPECT_EQ(driver.machine().totals().parcels, 0u);
+  EXPECT_EQ(driver.machine().totals().entries, 0u);
   EXPECT_EQ(driver.store().Travels().lanes.size(), 1024u);
   driver.machine().CheckInvariants();
 }

@@ -55,7 +55,7 @@ struct BatchRow {
   BatchState state = BatchState::kOpen;
   bool cancel_requested = false;
   BatchCounts counts = {};
-  uint64_t arriving = 0;  // parcels that will join it. It does not end while there are any
+  uint64_t arriving = 0;  // outbox entries that will join it. It does not end while there are any
   LogTime created = {};
   LogTime ended = {};  // 0: not yet
   LogDuration keep = LogDuration::Seconds(int64_t{24} * 60 * 60);

@@ -134,7 +134,7 @@ struct AddressedJob {
   JobSpec spec = {};
   bool joins_batch = false;       // that of the job which is completed, if it has one
   std::string_view payload = {};  // encoded; the machine does not read it
-  std::string_view bytes = {};    // all of the above, encoded: the payload of its parcel
+  std::string_view bytes = {};    // all of the above, encoded: the payload of its outbox entry
   uint64_t digest = 0;            // of `bytes`
 };
 
@@ -493,9 +493,9 @@ struct CompleteCommand {
   std::string_view worker = {};
 };
 
-// Turns jobs of one queue into parcels, in the order given. Item codes: kJobNotFound unless the job
-// is in that queue and state, and kOutboxFull for the first job without room and all after it.
-// REQUIRES: the state is not kReserved, and each target is a valid name; else kInvalidArgument.
+// Turns jobs of one queue into outbox entries, in the order given. Item codes: kJobNotFound unless
+// the job is in that queue and state, and kOutboxFull for the first job without room and all after
+// it. REQUIRES: the state is not kReserved, and each target is a valid name; else kInvalidArgument.
 struct MoveCommand {
   struct Move {
     JobId job;
@@ -513,16 +513,16 @@ struct MoveCommand {
   bool as_letters = false;
 };
 
-// Names a parcel in its shard. Its departure keeps it apart from a job that reuses the id after a
-// forced recovery.
-struct ParcelRef {
+// Names an outbox entry in its shard. Its departure keeps it apart from a job that reuses the id
+// after a forced recovery.
+struct OutboxEntryRef {
   JobId job = {};
   LogTime departure = {};
 };
 
-// A parcel as its target gets it.
+// An outbox entry as its target gets it.
 struct Arrival {
-  ParcelRef parcel = {};
+  OutboxEntryRef entry = {};
   AddressedJob job = {};
   BatchId batch = {};  // joins it, even if it is closed. Only within one shard
   bool is_letter = false;
@@ -531,39 +531,41 @@ struct Arrival {
   bool is_retry = false;  // it counts as handed out once, so that WaitsForRetry stays true
 };
 
-// Enqueues a shipment from the shard `from`, unless this shard has had one with that number or a
-// higher one. Either way, the outcome describes the latest shipment: its number is the count, and
-// each parcel that it tried has an item with its code, id and departure (`due`). After a refusal,
-// the later parcels for that queue are not tried, unless the queue is missing. Codes without items:
-// kOutboxPaused, kInvalidArgument.
+// Enqueues a transfer from the shard `from`, unless this shard has had one with that number or a
+// higher one. Either way, the outcome describes the latest transfer: its number is the count, and
+// each outbox entry that it tried has an item with its code, id and departure (`due`). After a
+// refusal, the later outbox entries for that queue are not tried, unless the queue is missing.
+// Codes without items: kOutboxPaused, kInvalidArgument.
 struct DeliverCommand {
   ShardId from = {};
   ShardId to = {};
-  uint64_t shipment = 0;  // at least 1
+  uint64_t transfer = 0;  // at least 1
   std::vector<Arrival> arrivals = {};
 };
 
-// Logs the outcome of a DeliverCommand at its source, and removes the parcels that have arrived.
-// Codes: kOutboxPaused, and kRecordChanged unless `shipment` is the next one for that shard.
+// Logs the outcome of a DeliverCommand at its source, and removes the outbox entries that have
+// arrived. Codes: kOutboxPaused, and kRecordChanged unless `transfer` is the next one for that
+// shard.
 struct AcknowledgeCommand {
   struct Receipt {
-    ParcelRef parcel;
+    OutboxEntryRef entry;
     OutcomeCode code = OutcomeCode::kOk;
   };
   ShardId to = {};
-  uint64_t shipment = 0;  // that was sent
+  uint64_t transfer = 0;  // that was sent
   uint64_t answered = 0;  // that the outcome described; higher only after a forced recovery
   std::vector<Receipt> receipts = {};
 };
 
 inline constexpr LogDuration kLaneHold = LogDuration::Seconds(10);
-// Deletes parcels from the lane between two queues, once no shipment can bring them to the target.
+// Deletes outbox entries from the lane between two queues, once no transfer can bring them to the
+// target.
 //
-// The command holds the lane for kLaneHold, and the courier leaves a held lane alone. The shipment
-// that was next when the hold began may still carry parcels. Until that is acknowledged, nothing is
-// deleted and the code is kOutboxPaused. Without jobs, the command only ends the hold.
-// Either way OutboxRow::last_departure rises by 1 us, so that the courier notices.
-// Code: kQueueNotFound if there is no such lane. Item code: kJobNotFound.
+// The command holds the lane for kLaneHold, and the dispatcher leaves a held lane alone. The
+// transfer that was next when the hold began may still carry outbox entries. Until that is
+// acknowledged, nothing is deleted and the code is kOutboxPaused. Without jobs, the command only
+// ends the hold. Either way OutboxRow::last_departure rises by 1 us, so that the dispatcher
+// notices. Code: kQueueNotFound if there is no such lane. Item code: kJobNotFound.
 struct DiscardCommand {
   std::string_view queue = {};  // the source
   std::string_view target = {};

@@ -103,13 +103,13 @@ inline constexpr FeatureLevel kLevelOfTypedPayloads(6);
 inline constexpr FeatureLevel kLevelOfLateLeases(6);
 // A purge can forget dedup keys.
 inline constexpr FeatureLevel kLevelOfForgottenKeys(6);
-// Parcels can require their target, dead letters can go on, and a move can renew its jobs.
+// Outbox entries can require their target, dead letters can go on, and a move can renew its jobs.
 inline constexpr FeatureLevel kLevelOfLetterRules(6);
 // A bulk task is stored in the shard of its queue, and not in shard 0.
 inline constexpr FeatureLevel kLevelOfShardedTasks(7);
 // The outbox drains at every limit (departures.h), and queues count their expired jobs.
 inline constexpr FeatureLevel kLevelOfDraining(7);
-// Parcels can be deleted (DiscardCommand).
+// Outbox entries can be deleted (DiscardCommand).
 inline constexpr FeatureLevel kLevelOfDiscards(7);
 // Buried jobs stay tied to their batch (BatchTie), and a batch can be strict.
 inline constexpr FeatureLevel kLevelOfBatchTies(7);

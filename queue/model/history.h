@@ -4,8 +4,8 @@
 // and failure records, and moves to a hidden queue, "<QUEUE". There it counts as buried at the time
 // of its end, and its ttl is the end of the record. So records are stored, paged, listed and
 // expired as other jobs are. Commands cannot name a history or a finished job. A moved job or a
-// dead letter is a parcel first (outbox.h), and enters the history when it has arrived, if its
-// queue exists.
+// dead letter is an outbox entry first (outbox.h), and enters the history when it has arrived, if
+// its queue exists.
 //
 // A queue stays while it has a history, and its deletion purges that. An empty history lingers as a
 // queue does.

@@ -69,7 +69,7 @@ using GroupId = StrongInt<struct GroupIdTag, uint64_t>;
 // Names a batch (batch_record.h) within its shard. Never reused. 0: none.
 using BatchId = StrongInt<struct BatchIdTag, uint64_t>;
 
-// Why a job is a parcel (outbox.h). The numbers are stored.
+// Why a job is an outbox entry (outbox.h). The numbers are stored.
 enum class Travel : uint8_t {
   kNone = 0,      // it is in a queue
   kFollowUp = 1,  // it has never been in one. Its payload is an encoded AddressedJob
@@ -147,15 +147,16 @@ struct Job {
   // below kLevelOfExactReturns.
   LogTime charged = {};
   GroupId group = {};
-  // See `tie`. The batch may be gone, unless it waits for the job. A parcel joins it on arrival.
+  // See `tie`. The batch may be gone, unless it waits for the job. An outbox entry joins it on
+  // arrival.
   BatchId batch = {};
   // See history.h for most of the rest. ReserveCommand::notes_start also sets the two times.
   uint32_t keep_seconds : 24 = 0;  // that the job itself asks for
-  // Of a finished job, and of a parcel that becomes one when it has arrived.
+  // Of a finished job, and of an outbox entry that becomes one when it has arrived.
   Ending ending : 4 = Ending::kNone;
   // Undelivered hand-outs since a delivered one last ended, up to kUndeliveredMax.
   uint8_t undelivered : 3 = 0;
-  bool needs_target : 1 = false;  // of a parcel (outbox.h)
+  bool needs_target : 1 = false;  // of an outbox entry (outbox.h)
   uint32_t note_bytes = 0;        // BytesOf its note (job_note.h); 0: it has none
   LogTime first_started = {};     // its first hand-out, if it kept a record then; else 0
   // Its last hand-out, if it kept a record then or that lease was renewed; else 0.
@@ -170,7 +171,7 @@ inline bool IsLatestToken(const Job& job, LeaseToken token) {
   return job.attempts > 0 && job.undelivered < kUndeliveredMax &&
          job.token.value() - job.undelivered == token.value();
 }
-// True of a parcel from a MoveCommand that renews its jobs.
+// True of an outbox entry from a MoveCommand that renews its jobs.
 inline bool IsRenewed(const Job& job) {
   return job.travel == Travel::kMove && job.expires == LogTime();
 }
@@ -202,16 +203,18 @@ inline void SetMarks(uint8_t marks, Job* job) {
   job->tie = static_cast<BatchTie>((marks >> 4) & 3);
 }
 
-// For a follow-up's parcel, which has no use for a token: the job that added it, if that job's
-// record lists its follow-ups. Otherwise 0.
-inline JobId PredecessorOf(const Job& parcel) { return JobId(parcel.token.value()); }
+// For a follow-up's outbox entry, which has no use for a token: the job that added it, if that
+// job's record lists its follow-ups. Otherwise 0.
+inline JobId PredecessorOf(const Job& entry) { return JobId(entry.token.value()); }
 
 inline bool HasGroup(const Job& job) { return job.group != GroupId(); }
-inline bool IsParcel(const Job& job) { return job.travel != Travel::kNone; }
+inline bool IsOutboxEntry(const Job& job) { return job.travel != Travel::kNone; }
 // True of the record of a finished job.
-inline bool IsFinished(const Job& job) { return job.ending != Ending::kNone && !IsParcel(job); }
-// True of parcels and finished jobs, which no command can name.
-inline bool IsHidden(const Job& job) { return IsParcel(job) || job.ending != Ending::kNone; }
+inline bool IsFinished(const Job& job) {
+  return job.ending != Ending::kNone && !IsOutboxEntry(job);
+}
+// True of outbox entries and finished jobs, which no command can name.
+inline bool IsHidden(const Job& job) { return IsOutboxEntry(job) || job.ending != Ending::kNone; }
 // False if the fields from `keep_seconds` on are all 0. They are then not stored or hashed.
 inline bool HasHistoryFields(const Job& job) {
   // Compilers turn these tests of adjacent bit-fields into one.
@@ -223,7 +226,7 @@ inline bool HasHistoryFields(const Job& job) {
 inline LogTime StartOfLease(const Job& job) {
   return job.started != LogTime() ? job.started : job.due + (LogDuration() - job.current_lease);
 }
-inline bool IsInBatch(const Job& job) { return job.batch != BatchId() && !IsParcel(job); }
+inline bool IsInBatch(const Job& job) { return job.batch != BatchId() && !IsOutboxEntry(job); }
 
 inline bool IsBatchMember(const Job& job) { return IsInBatch(job) && job.tie <= BatchTie::kFailed; }
 inline bool IsAwaitedByBatch(const Job& job) {

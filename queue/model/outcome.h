@@ -40,7 +40,7 @@ enum class OutcomeCode : uint8_t {
   kTooManySchedules = 21,
   kCatalogFull = 22,
   kTickNotDue = 23,  // log time has not reached the tick
-  kOutboxFull = 24,  // no room for another parcel to that queue
+  kOutboxFull = 24,  // no room for another outbox entry to that queue
   kOutboxPaused = 25,
   kBatchNotFound = 26,
   kBatchClosed = 27,
@@ -59,8 +59,8 @@ struct ItemOutcome {
   bool replaced = false;  // enqueue: `job` took the place of a waiting one with the same key
   // Deduplicated, and `state` is the earlier job's. Never for a plain repeat within a window.
   bool state_known = false;
-  bool is_parcel = false;     // a follow-up that has to travel; `job` is the parcel
-  bool is_cancelled = false;  // touch, delete by id: the job has Job::is_cancelled
+  bool is_outbox_entry = false;  // a follow-up that has to travel; `job` is the outbox entry
+  bool is_cancelled = false;     // touch, delete by id: the job has Job::is_cancelled
 };
 
 // One leased job.

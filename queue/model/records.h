@@ -32,9 +32,9 @@ struct RateBucket {
 
 // What a lane of the outbox (outbox.h) has beyond a queue's record.
 struct LaneState {
-  LogTime waiting_since = {};              // since when it has had parcels without any arriving
-  LogTime arrived = {};                    // the departure of the last parcel that has arrived
-  OutcomeCode refusal = OutcomeCode::kOk;  // of the last parcel that was tried
+  LogTime waiting_since = {};  // since when it has had outbox entries without any arriving
+  LogTime arrived = {};        // the departure of the last outbox entry that has arrived
+  OutcomeCode refusal = OutcomeCode::kOk;  // of the last outbox entry that was tried
 
   bool operator==(const LaneState&) const = default;
 };
@@ -52,7 +52,7 @@ struct QueueFlow {
   uint64_t total_expired = 0;
   uint64_t waiting_letters = 0;  // live jobs with Job::awaits_outbox
   uint64_t oversized_bytes = 0;  // the part of QueueRecord::bytes from jobs with Job::is_oversized
-  // Of a lane that is held: the last shipment that may carry its parcels (DiscardCommand).
+  // Of a lane that is held: the last transfer that may carry its outbox entries (DiscardCommand).
   uint64_t fence = 0;
   bool operator==(const QueueFlow&) const = default;
 };
@@ -288,7 +288,7 @@ struct ScheduleRow {
 };
 // A shard that has never used its outbox has no such row.
 struct OutboxRow {
-  // Parcels, and the bytes of their payloads and failure records (Outbox::HasRoom).
+  // Outbox entries, and the bytes of their payloads and failure records (Outbox::HasRoom).
   uint64_t jobs_max = 100'000;
   uint64_t bytes_max = uint64_t{1} << 30;
   LogTime last_departure = {};
@@ -298,8 +298,8 @@ struct OutboxRow {
   bool operator==(const OutboxRow&) const = default;
 };
 struct ChannelRow {
-  uint64_t acknowledged = 0;  // the last shipment to the peer whose outcome is logged here
-  Outcome received = {};      // of the last shipment from the peer (DeliverCommand)
+  uint64_t acknowledged = 0;  // the last transfer to the peer whose outcome is logged here
+  Outcome received = {};      // of the last transfer from the peer (DeliverCommand)
 };
 using SmallRow = std::variant<GlobalsRow, HolderRow, NodeFloorRow, RequestRow, SessionRow,
                               SessionOutcomeRow, GraveRow, ClusterRecordRow, CatalogRow,

@@ -98,7 +98,7 @@ void AddRetiming(const Retiming& retiming, RecordHash* hash) {
   if (job.losses != 0 || job.last_try) hash.Add(job.losses, job.last_try);
   if (job.charged != LogTime()) hash.Add(Bits(job.charged), 0);
   if (HasGroup(job)) hash.Add(0, job.group.value());
-  if (job.batch != BatchId() || IsParcel(job) || MarksOf(job) != 0) {
+  if (job.batch != BatchId() || IsOutboxEntry(job) || MarksOf(job) != 0) {
     hash.Add(job.batch.value(), Pair(static_cast<uint32_t>(job.travel), 2u + MarksOf(job)));
   }
   const FailureTally& tally = job.failure_records;
@@ -225,7 +225,7 @@ uint64_t HashOf(const Outcome& outcome) {
     const uint64_t flags =
         (static_cast<uint64_t>(item.code) << 16) | (static_cast<uint64_t>(item.state) << 8) |
         (static_cast<uint64_t>(item.is_cancelled) << 4) |
-        (static_cast<uint64_t>(item.is_parcel) << 3) |
+        (static_cast<uint64_t>(item.is_outbox_entry) << 3) |
         (static_cast<uint64_t>(item.state_known) << 2) |
         (static_cast<uint64_t>(item.replaced) << 1) | static_cast<uint64_t>(item.deduplicated);
     hash.Add(flags, item.job.value()).Add(Bits(item.due), 0);

@@ -22,8 +22,8 @@ struct ShardTotals {
   uint64_t holders = 0;
   uint64_t requests = 0;
   uint64_t sessions = 0;
-  uint64_t parcels = 0;  // in none of the counts above but hot_jobs
-  uint64_t parcel_bytes = 0;
+  uint64_t entries = 0;  // in none of the counts above but hot_jobs
+  uint64_t entry_bytes = 0;
   uint64_t outbox_traffic = 0;   // OutboxRow::traffic
   uint64_t running_batches = 0;  // not finished
   uint64_t finished_jobs = 0;    // records; in none of the counts above but hot_jobs

@@ -75,7 +75,8 @@ void Outbox::Entered(const QueueRecord& lane, const Load& load) {
     sum->jobs += load.jobs;
     sum->bytes += load.bytes;
   }
-  if (ParcelsIn(lane) == load.jobs) busy_lanes_[ShardOfQueue(target, shards_)].insert(lane.name);
+  if (OutboxEntriesIn(lane) == load.jobs)
+    busy_lanes_[ShardOfQueue(target, shards_)].insert(lane.name);
 }
 
 void Outbox::Left(const QueueRecord& lane, const Load& load) {
@@ -87,7 +88,7 @@ void Outbox::Left(const QueueRecord& lane, const Load& load) {
     sum->bytes -= load.bytes;
   }
   if (own->second.jobs == 0) by_target_.erase(own);
-  if (ParcelsIn(lane) > 0) return;
+  if (OutboxEntriesIn(lane) > 0) return;
   const auto lanes = busy_lanes_.find(ShardOfQueue(target, shards_));
   lanes->second.erase(lane.name);
   if (lanes->second.empty()) busy_lanes_.erase(lanes);

@@ -1,20 +1,21 @@
 // The outbox: jobs on their way from this shard's queues to any queue, exactly once.
 //
-// A job that has left is a *parcel*. It keeps its id, payload and failure records, and waits in a
-// *lane*: a hidden queue for one pair of target and source. There it counts as buried at its
-// *departure*, a time that rises with each parcel. So parcels are stored, paged and listed as
-// other jobs are. Commands cannot name a lane or a parcel.
+// A job that has left is an *outbox entry*. It keeps its id, payload and failure records, and waits
+// in a *lane*: a hidden queue for one pair of target and source. There it counts as buried at its
+// *departure*, a time that rises with each outbox entry. So outbox entries are stored, paged and
+// listed as other jobs are. Commands cannot name a lane or an outbox entry.
 //
 //   source shard                                        target shard
-//   parcels ── Deliver(shipment n, parcels) ──────────▶ enqueues them, and keeps the outcome of n
-//   parcels go ◀── Acknowledge(n, what has arrived) ◀── the same answer to every repeat of n
+//   entries ── Deliver(transfer n, entries) ──────────▶ enqueues them, and keeps the outcome of n
+//   entries go ◀── Acknowledge(n, what has arrived) ◀── the same answer to every repeat of n
 //
-// Each pair of shards has one shipment under way. A repeat may carry other parcels, because a new
-// leader chooses again. It still gets the first answer, so only the parcels that arrived go.
+// Each pair of shards has one transfer under way. A repeat may carry other outbox entries, because
+// a new leader chooses again. It still gets the first answer, so only the outbox entries that
+// arrived go.
 //
-// A parcel may require its target (Job::needs_target). If that is missing, the parcel turns back
-// and arrives in its source as it would have in the target. If the source has been deleted too,
-// the parcel ends, as the other jobs of that queue have.
+// An outbox entry may require its target (Job::needs_target). If that is missing, the outbox entry
+// turns back and arrives in its source as it would have in the target. If the source has been
+// deleted too, the outbox entry ends, as the other jobs of that queue have.
 //
 // Bounds: HasRoom.
 // Thread-safety: thread-compatible.
@@ -51,7 +52,7 @@ struct LaneEnds {
 std::string LaneName(const LaneEnds& ends);
 // nullopt unless this is a lane's name, with two valid queue names.
 std::optional<LaneEnds> ParseLaneName(std::string_view name);
-inline uint64_t ParcelsIn(const QueueRecord& lane) {
+inline uint64_t OutboxEntriesIn(const QueueRecord& lane) {
   return lane.counts[static_cast<int>(JobState::kBuried)];
 }
 
@@ -61,7 +62,7 @@ class Outbox {
     uint64_t jobs = 0;
     uint64_t bytes = 0;
   };
-  // The names of the lanes that have parcels, by the shard of their target.
+  // The names of the lanes that have outbox entries, by the shard of their target.
   using BusyLanes = std::map<ShardId, absl::btree_set<std::string, std::less<>>>;
 
   Outbox(ShardId shard, uint32_t shards) : shard_(shard), shards_(shards) {}
@@ -72,9 +73,10 @@ class Outbox {
   bool paused(LogTime now) const { return now < row_.paused_until; }
   const Load& load() const { return load_; }
   const BusyLanes& busy_lanes() const { return busy_lanes_; }
-  bool HasParcelsFor(std::string_view target) const { return by_target_.contains(target); }
+  bool HasOutboxEntriesFor(std::string_view target) const { return by_target_.contains(target); }
   // A target may take a quarter of the room that the others leave, and one command may exceed that.
-  // A target without parcels has room up to twice the limit, so blocked ones do not shut it out.
+  // A target without outbox entries has room up to twice the limit, so blocked ones do not shut it
+  // out.
   bool HasRoom(std::string_view target) const;
   // True only if every target has room.
   bool HasRoomForAll() const {
@@ -91,7 +93,7 @@ class Outbox {
   }
   // Counts as traffic.
   void PutChannel(ShardId peer, ChannelRow row);
-  // Parcels have entered or left a lane, whose record counts them already.
+  // Outbox entries have entered or left a lane, whose record counts them already.
   void Entered(const QueueRecord& lane, const Load& load);
   void Left(const QueueRecord& lane, const Load& load);
 

@@ -90,10 +90,10 @@ void UnpackRows(ByteReader* in, Rows* rows, Fill fill) {
 
 // The binding stops compiling when the struct gets another member.
 ItemWords WordsOfItem(const ItemOutcome& item) {
-  const auto& [code, state, deduplicated, job, due, replaced, state_known, is_parcel,
+  const auto& [code, state, deduplicated, job, due, replaced, state_known, is_outbox_entry,
                is_cancelled] = item;
   uint64_t flags = static_cast<uint64_t>(state) << 8 | static_cast<uint64_t>(code);
-  for (const bool flag : {deduplicated, replaced, state_known, is_parcel, is_cancelled}) {
+  for (const bool flag : {deduplicated, replaced, state_known, is_outbox_entry, is_cancelled}) {
     flags = flags << 1 | static_cast<uint64_t>(flag);
   }
   return {flags, job.value(), due.micros()};
@@ -101,7 +101,7 @@ ItemWords WordsOfItem(const ItemOutcome& item) {
 
 void FillItemFromWords(const ItemWords& words, ItemOutcome* item) {
   uint64_t flags = words[0];
-  for (bool* const flag : {&item->is_cancelled, &item->is_parcel, &item->state_known,
+  for (bool* const flag : {&item->is_cancelled, &item->is_outbox_entry, &item->state_known,
                            &item->replaced, &item->deduplicated}) {
     *flag = (flags & 1) != 0;
     flags >>= 1;

@@ -21,7 +21,7 @@ namespace {
 
 auto FieldsOfItem(const ItemOutcome& item) {
   return std::tie(item.code, item.state, item.deduplicated, item.job, item.due, item.replaced,
-                  item.state_known, item.is_parcel, item.is_cancelled);
+                  item.state_known, item.is_outbox_entry, item.is_cancelled);
 }
 
 void ExpectUnpacksTo(const PackedOutcome& packed, const Outcome& outcome) {

@@ -198,7 +198,7 @@ class OraclePair {
       return OutboxStateText(state, Detail::kFull) + BatchesText(state);
     };
     std::string wrong = Both("travels", text(oracle_.travel()), text(driver_.store().Travels()));
-    for (const auto& [id, parcel] : oracle_.travel().parcels) {
+    for (const auto& [id, entry] : oracle_.travel().entries) {
       if (wrong.empty()) wrong = CompareFailures(id);
     }
     return wrong;
@@ -281,7 +281,7 @@ class OraclePair {
     for (const auto& [queue, records] : oracle_.history().records) finished += records.size();
     if (totals.finished_jobs != finished) return "total of finished jobs differs";
     const Outbox::Load load = oracle_.LoadOf({});
-    if (totals.parcels != load.jobs || totals.parcel_bytes != load.bytes ||
+    if (totals.entries != load.jobs || totals.entry_bytes != load.bytes ||
         totals.outbox_traffic != oracle_.travel().outbox.traffic) {
       return "totals of the outbox differ\n" + CompareTravels();
     }

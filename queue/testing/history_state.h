@@ -16,7 +16,7 @@ struct HistoryState {
   // By the name of the queue, including the empty histories that linger. The ids of histories are
   // left open, so `queue` is 0 in each record.
   std::map<std::string, std::map<JobId, Job>> records = {};
-  std::map<JobId, JobNote> notes = {};  // of live jobs and parcels too
+  std::map<JobId, JobNote> notes = {};  // of live jobs and outbox entries too
 };
 
 }  // namespace holdfast

@@ -167,7 +167,7 @@ const Job* MachineDriver::FindRow(JobId id) const {
 
 LogTime MachineDriver::DepartureOf(JobId id) const {
   const Job* found = FindRow(id);
-  return found != nullptr && IsParcel(*found) ? found->due : LogTime::Never();
+  return found != nullptr && IsOutboxEntry(*found) ? found->due : LogTime::Never();
 }
 
 bool MachineDriver::FindJob(JobId id, Job* job) const {

@@ -64,7 +64,7 @@ class MachineDriver {
   const MemoryColdStore& store() const { return store_; }
   // The job wherever it is; false if there is none or it has been ended.
   bool FindJob(JobId id, Job* job) const;
-  // Never() unless the job is a parcel.
+  // Never() unless the job is an outbox entry.
   LogTime DepartureOf(JobId id) const;
   bool HasRow(JobId id) const { return FindRow(id) != nullptr; }
   // Drains, and CHECKs that each history counts its records and their bytes.

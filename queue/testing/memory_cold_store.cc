@@ -274,7 +274,7 @@ TravelState MemoryColdStore::Travels() const {
     }
   }
   for (const Job& job : Jobs()) {
-    if (IsParcel(job)) state.parcels[job.id] = job;
+    if (IsOutboxEntry(job)) state.entries[job.id] = job;
   }
   return state;
 }

@@ -47,7 +47,8 @@ class Oracle {
   struct Report {
     Outcome outcome;
     std::set<std::string, std::less<>> queues_with_groups;  // before a reserve, after an expire
-    // The order of one command's dead letters is open too. Never() unless the job is a parcel.
+    // The order of one command's dead letters is open too. Never() unless the job is an outbox
+    // entry.
     std::function<LogTime(JobId)> departure_of;
     // So are the ids of histories, and the exact time at which a history is trimmed or stops
     // keeping its queue. These tell of the machine after the command.
@@ -85,7 +86,7 @@ class Oracle {
   enum class Records : uint8_t { kAll, kOfEarlierCommands };
   HistoryTotals TotalsOfRecords(const std::string& queue, Records which = Records::kAll) const;
   ChannelRow Channel(ShardId peer) const;
-  // The parcels for one queue, or all if `target` is empty.
+  // The outbox entries for one queue, or all if `target` is empty.
   Outbox::Load LoadOf(std::string_view target) const;
   ShardId shard() const { return shard_; }
   uint32_t shards() const { return shards_; }
@@ -203,17 +204,17 @@ class Oracle {
   bool OutboxHasRoom(std::string_view target) const;
   bool IsLaneEmpty(QueueId lane) const;
   bool HasLingered(const TravelState::Lane& lane, LogTime now) const;
-  void AddParcel(Job parcel, const LaneEnds& ends);
-  // Returns the parcel.
+  void AddOutboxEntry(Job outbox_entry, const LaneEnds& ends);
+  // Returns the outbox entry.
   Job& Depart(JobId id, std::string_view target, Travel travel);
-  void Acknowledge(Job parcel, OutcomeCode code);
+  void Acknowledge(Job outbox_entry, OutcomeCode code);
   void SendLetters();
   // REQUIRES: the job's queue has a dead letter queue.
   void SendLetter(JobId id);
   OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move);
   // nullptr: there is none.
   TravelState::Lane* FindLane(const LaneEnds& ends);
-  void DiscardParcel(JobId id);
+  void DiscardOutboxEntry(JobId id);
   static bool CanTravel(const AddressedJob& job);
   static bool AreValidFollowUps(const std::vector<AddressedJob>& jobs, size_t most);
   // Those for the queue `exempt` need none.

@@ -154,8 +154,8 @@ void Oracle::EndBatches() {
   if (travel_.batches.empty()) return;
   CountTies();
   for (auto& [id, batch] : travel_.batches) batch.arriving = 0;
-  for (const auto& [id, parcel] : travel_.parcels) {
-    if (BatchRow* const batch = FindBatch(parcel.batch)) ++batch->arriving;
+  for (const auto& [id, outbox_entry] : travel_.entries) {
+    if (BatchRow* const batch = FindBatch(outbox_entry.batch)) ++batch->arriving;
   }
   for (auto& [id, batch] : travel_.batches) {
     const BatchCounts& counts = batch.counts;

@@ -70,18 +70,18 @@ ItemOutcome Oracle::FollowUp(const AddressedJob& job, std::string_view source, B
     const ItemOutcome item = Arrive(job, {batch});
     if (item.code == OutcomeCode::kOk) return item;
   }
-  Job parcel;
-  parcel.id = JobId(next_sequence_++ * shards_ + shard_.value());
-  parcel.travel = Travel::kFollowUp;
-  parcel.created = now_;
-  parcel.expires = LogTime::Never();
-  parcel.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
-  parcel.payload_digest = job.digest;
-  parcel.batch = batch;
-  AddParcel(parcel, {job.queue, source});
+  Job outbox_entry;
+  outbox_entry.id = JobId(next_sequence_++ * shards_ + shard_.value());
+  outbox_entry.travel = Travel::kFollowUp;
+  outbox_entry.created = now_;
+  outbox_entry.expires = LogTime::Never();
+  outbox_entry.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
+  outbox_entry.payload_digest = job.digest;
+  outbox_entry.batch = batch;
+  AddOutboxEntry(outbox_entry, {job.queue, source});
   ItemOutcome item;
-  item.job = parcel.id;
-  item.is_parcel = true;
+  item.job = outbox_entry.id;
+  item.is_outbox_entry = true;
   return item;
 }
 

@@ -151,13 +151,13 @@ void Oracle::NoteFollowUps(const CompleteCommand& command, std::string_view sour
     const ItemOutcome& item = outcome.items[i + 1];
     const std::string queue(command.follow_ups[i].queue);
     if (item.deduplicated) continue;
-    Use(item.is_parcel ? "parcel names its predecessor" : "record lists a follow-up");
-    if (item.is_parcel) travel_.parcels.at(item.job).token = LeaseToken(id.value());
+    Use(item.is_outbox_entry ? "outbox entry names its predecessor" : "record lists a follow-up");
+    if (item.is_outbox_entry) travel_.entries.at(item.job).token = LeaseToken(id.value());
     auto span = std::ranges::find(spans, queue, &FollowUpSpan::queue);
     if (span == spans.end() && spans.size() == 32) continue;
     if (span == spans.end()) span = spans.insert(span, {.queue = queue});
     ++span->jobs;
-    if (item.is_parcel) continue;
+    if (item.is_outbox_entry) continue;
     if (span->first == JobId()) span->first = item.job;
     span->last = item.job;
   }

@@ -1,4 +1,4 @@
-// The oracle's outbox: moves, dead letters, discards and shipments.
+// The oracle's outbox: moves, dead letters, discards and transfers.
 
 #include <algorithm>
 #include <cstdint>
@@ -27,19 +27,20 @@ bool AreRecordsOfOneJob(const std::vector<FailureRecord>& records) {
 
 }  // namespace
 
-// --- Parcels.
+// --- Outbox entries.
 
 Outbox::Load Oracle::LoadOf(std::string_view target) const {
   Outbox::Load load;
-  for (const auto& [id, parcel] : travel_.parcels) {
-    if (!target.empty() && travel_.lanes.at(parcel.queue).target != target) continue;
+  for (const auto& [id, outbox_entry] : travel_.entries) {
+    if (!target.empty() && travel_.lanes.at(outbox_entry.queue).target != target) continue;
     ++load.jobs;
-    load.bytes += BytesOfJob(parcel);
+    load.bytes += BytesOfJob(outbox_entry);
   }
   return load;
 }
 
-// A target may take a quarter of the room that the others leave. One without parcels has a reserve.
+// A target may take a quarter of the room that the others leave. One without outbox entries has a
+// reserve.
 bool Oracle::OutboxHasRoom(std::string_view target) const {
   const auto fits = [](uint64_t own, uint64_t all, uint64_t most) {
     const uint64_t others = all - own;
@@ -55,11 +56,11 @@ bool Oracle::OutboxHasRoom(std::string_view target) const {
 }
 
 bool Oracle::IsLaneEmpty(QueueId lane) const {
-  return std::ranges::none_of(travel_.parcels,
+  return std::ranges::none_of(travel_.entries,
                               [lane](const auto& entry) { return entry.second.queue == lane; });
 }
 
-// The last parcel's arrival has set `waiting_since`.
+// The last outbox entry's arrival has set `waiting_since`.
 bool Oracle::HasLingered(const TravelState::Lane& lane, LogTime now) const {
   return lane.state.waiting_since + settings_.idle_queue_linger <= now && lane.held_until <= now &&
          IsLaneEmpty(lane.id);
@@ -84,33 +85,34 @@ TravelState::Lane* Oracle::FindLane(const LaneEnds& ends) {
   return nullptr;
 }
 
-void Oracle::AddParcel(Job parcel, const LaneEnds& ends) {
+void Oracle::AddOutboxEntry(Job outbox_entry, const LaneEnds& ends) {
   if (const TravelState::Lane* const lane = FindLane(ends)) {
-    parcel.queue = lane->id;
+    outbox_entry.queue = lane->id;
   } else {
-    parcel.queue = DrawQueueId();
-    travel_.lanes[parcel.queue] = {parcel.queue, std::string(ends.target),
-                                   std::string(ends.source)};
+    outbox_entry.queue = DrawQueueId();
+    travel_.lanes[outbox_entry.queue] = {outbox_entry.queue, std::string(ends.target),
+                                         std::string(ends.source)};
   }
-  if (IsLaneEmpty(parcel.queue)) travel_.lanes[parcel.queue].state.waiting_since = now_;
+  if (IsLaneEmpty(outbox_entry.queue)) travel_.lanes[outbox_entry.queue].state.waiting_since = now_;
   LogTime& last = travel_.outbox.last_departure;
   last = last < now_ ? now_ : last + LogDuration::Micros(1);
-  parcel.state = JobState::kBuried;
-  parcel.due = last;
-  if (parcel.travel != Travel::kLetter) parcel.buried_reason = BuriedReason::kByWorker;
-  travel_.parcels[parcel.id] = parcel;
+  outbox_entry.state = JobState::kBuried;
+  outbox_entry.due = last;
+  if (outbox_entry.travel != Travel::kLetter) outbox_entry.buried_reason = BuriedReason::kByWorker;
+  travel_.entries[outbox_entry.id] = outbox_entry;
 }
 
 Job& Oracle::Depart(JobId id, std::string_view target, Travel travel) {
   const LaneEnds ends = {target, QueueOf(*Find(id))->name};
   JobNote note = {.target = std::string(target)};
   if (id == pushed_) note.statuses = history_.notes.at(id).statuses;
-  Job parcel = TakeOut(id, travel == Travel::kMove ? Ending::kMoved : Ending::kLetter, note);
-  parcel.travel = travel;
-  parcel.delay = parcel.state == JobState::kDelayed ? parcel.due - now_ : LogDuration();
-  if (parcel.expires <= now_) parcel.expires = LogTime::Never();
-  AddParcel(parcel, ends);
-  return travel_.parcels.at(id);
+  Job outbox_entry = TakeOut(id, travel == Travel::kMove ? Ending::kMoved : Ending::kLetter, note);
+  outbox_entry.travel = travel;
+  outbox_entry.delay =
+      outbox_entry.state == JobState::kDelayed ? outbox_entry.due - now_ : LogDuration();
+  if (outbox_entry.expires <= now_) outbox_entry.expires = LogTime::Never();
+  AddOutboxEntry(outbox_entry, ends);
+  return travel_.entries.at(id);
 }
 
 // Room only shrinks here. So if the machine has passed over a letter, that one comes last and must
@@ -165,10 +167,10 @@ OutcomeCode Oracle::MoveOne(const MoveCommand& command, const MoveCommand::Move&
     return OutcomeCode::kOk;
   }
   if (!OutboxHasRoom(move.target)) return OutcomeCode::kOutboxFull;
-  Job& parcel = Depart(move.job, move.target, Travel::kMove);
-  parcel.needs_target = command.existence == Existence::kRequire;
-  if (parcel.needs_target) queue->has_options = true;
-  if (command.renews) parcel.expires = LogTime();
+  Job& outbox_entry = Depart(move.job, move.target, Travel::kMove);
+  outbox_entry.needs_target = command.existence == Existence::kRequire;
+  if (outbox_entry.needs_target) queue->has_options = true;
+  if (command.renews) outbox_entry.expires = LogTime();
   return OutcomeCode::kOk;
 }
 
@@ -189,15 +191,15 @@ Outcome Oracle::Do(const MoveCommand& command) {
   return Summed(std::move(outcome));
 }
 
-void Oracle::DiscardParcel(JobId id) {
-  const Job parcel = travel_.parcels.at(id);
-  Use("parcel is discarded");
-  LaneState& lane = travel_.lanes.at(parcel.queue).state;
+void Oracle::DiscardOutboxEntry(JobId id) {
+  const Job outbox_entry = travel_.entries.at(id);
+  Use("outbox entry is discarded");
+  LaneState& lane = travel_.lanes.at(outbox_entry.queue).state;
   lane.waiting_since = now_;
   lane.refusal = OutcomeCode::kOk;
-  travel_.parcels.erase(id);
+  travel_.entries.erase(id);
   Forget(id);
-  if (BatchRow* const batch = FindBatch(parcel.batch)) {
+  if (BatchRow* const batch = FindBatch(outbox_entry.batch)) {
     ++batch->counts.total;
     ++batch->counts.cancelled;
   }
@@ -205,7 +207,7 @@ void Oracle::DiscardParcel(JobId id) {
 
 Outcome Oracle::Do(const DiscardCommand& command) {
   TravelState::Lane* const lane = FindLane({command.target, command.queue});
-  // No shipment leaves an empty lane, so a hold would never be passed.
+  // No transfer leaves an empty lane, so a hold would never be passed.
   if (lane == nullptr || (IsLaneEmpty(lane->id) && !command.jobs.empty())) {
     return Just(OutcomeCode::kQueueNotFound);
   }
@@ -221,14 +223,14 @@ Outcome Oracle::Do(const DiscardCommand& command) {
   if (acknowledged < lane->fence) return Just(OutcomeCode::kOutboxPaused);
   Outcome outcome;
   for (const JobId id : command.jobs) {
-    const bool is_there = travel_.parcels.contains(id) && travel_.parcels.at(id).queue == lane->id;
-    if (is_there) DiscardParcel(id);
+    const bool is_there = travel_.entries.contains(id) && travel_.entries.at(id).queue == lane->id;
+    if (is_there) DiscardOutboxEntry(id);
     outcome.items.push_back(Refused(id, is_there ? OutcomeCode::kOk : OutcomeCode::kJobNotFound));
   }
   return Summed(std::move(outcome));
 }
 
-// --- Shipments.
+// --- Transfers.
 
 OutcomeCode Oracle::Receive(const Arrival& arrival, ShardId from) {
   if (!CanTravel(arrival.job) || !AreRecordsOfOneJob(arrival.failures) ||
@@ -245,20 +247,20 @@ OutcomeCode Oracle::Receive(const Arrival& arrival, ShardId from) {
 }
 
 Outcome Oracle::Do(const DeliverCommand& command) {
-  if (command.shipment == 0 || command.to != shard_ || command.from.value() >= shards_) {
+  if (command.transfer == 0 || command.to != shard_ || command.from.value() >= shards_) {
     return Just(OutcomeCode::kInvalidArgument);
   }
   if (now_ < travel_.outbox.paused_until) return Just(OutcomeCode::kOutboxPaused);
   Outcome& latest = travel_.channels[command.from].received;
-  if (command.shipment <= latest.count) return latest;
+  if (command.transfer <= latest.count) return latest;
   ++travel_.outbox.traffic;
   latest = Outcome();
-  latest.count = command.shipment;
+  latest.count = command.transfer;
   std::set<std::string_view> refusing;
   for (const Arrival& arrival : command.arrivals) {
     if (refusing.contains(arrival.job.queue)) continue;
-    ItemOutcome item = Refused(arrival.parcel.job, Receive(arrival, command.from));
-    item.due = arrival.parcel.departure;
+    ItemOutcome item = Refused(arrival.entry.job, Receive(arrival, command.from));
+    item.due = arrival.entry.departure;
     if (item.code != OutcomeCode::kOk && item.code != OutcomeCode::kQueueNotFound) {
       refusing.insert(arrival.job.queue);
     }
@@ -267,36 +269,37 @@ Outcome Oracle::Do(const DeliverCommand& command) {
   return latest;
 }
 
-void Oracle::Acknowledge(Job parcel, OutcomeCode code) {
-  TravelState::Lane& lane = travel_.lanes.at(parcel.queue);
+void Oracle::Acknowledge(Job outbox_entry, OutcomeCode code) {
+  TravelState::Lane& lane = travel_.lanes.at(outbox_entry.queue);
   const QueueRecord* source = Queue(lane.source);
-  if (source != nullptr && source->created > parcel.due) source = nullptr;
-  const bool lacks_target = code == OutcomeCode::kQueueNotFound && parcel.needs_target;
+  if (source != nullptr && source->created > outbox_entry.due) source = nullptr;
+  const bool lacks_target = code == OutcomeCode::kQueueNotFound && outbox_entry.needs_target;
   const bool turns_back = lacks_target && source != nullptr;
   if (turns_back && lane.target == lane.source) return;
   lane.state.refusal = lacks_target ? OutcomeCode::kOk : code;
   if (lane.state.refusal != OutcomeCode::kOk) return;
   lane.state.waiting_since = now_;
-  lane.state.arrived = std::max(lane.state.arrived, parcel.due);
-  travel_.parcels.erase(parcel.id);
-  if (!turns_back) return KeepRecord(parcel, source);
-  if (parcel.due < now_) parcel.delay = std::max(LogDuration(), parcel.delay - (now_ - parcel.due));
-  AddParcel(parcel, {lane.source, lane.source});
+  lane.state.arrived = std::max(lane.state.arrived, outbox_entry.due);
+  travel_.entries.erase(outbox_entry.id);
+  if (!turns_back) return KeepRecord(outbox_entry, source);
+  if (outbox_entry.due < now_)
+    outbox_entry.delay = std::max(LogDuration(), outbox_entry.delay - (now_ - outbox_entry.due));
+  AddOutboxEntry(outbox_entry, {lane.source, lane.source});
 }
 
 Outcome Oracle::Do(const AcknowledgeCommand& command) {
-  if (command.answered < command.shipment || command.to.value() >= shards_) {
+  if (command.answered < command.transfer || command.to.value() >= shards_) {
     return Just(OutcomeCode::kInvalidArgument);
   }
   if (now_ < travel_.outbox.paused_until) return Just(OutcomeCode::kOutboxPaused);
-  if (command.shipment != Channel(command.to).acknowledged + 1) {
+  if (command.transfer != Channel(command.to).acknowledged + 1) {
     return Just(OutcomeCode::kRecordChanged);
   }
   ++travel_.outbox.traffic;
   travel_.channels[command.to].acknowledged = command.answered;
-  for (const auto& [parcel, code] : command.receipts) {
-    const auto found = travel_.parcels.find(parcel.job);
-    if (found == travel_.parcels.end() || found->second.due != parcel.departure) continue;
+  for (const auto& [outbox_entry, code] : command.receipts) {
+    const auto found = travel_.entries.find(outbox_entry.job);
+    if (found == travel_.entries.end() || found->second.due != outbox_entry.departure) continue;
     Acknowledge(found->second, code);
   }
   return Outcome();

@@ -96,7 +96,7 @@ class Generator {
     const bool upgrades_early =
         groups_ > 0 || travels_ || pushes_ || (records_ && prng_.Chance(2, 3));
     const size_t level6_at = upgrades_early ? length / 10 : length * 2 / 3;
-    // Some streams leave jobs, batches and parcels of level 6 to level 7.
+    // Some streams leave jobs, batches and outbox entries of level 6 to level 7.
     const size_t level7_at = level6_at + (prng_.Chance(1, 3) ? length / 4 : 0);
     for (size_t i = 0; i < length; ++i) {
       if (i % 250 == 0) NextPhase();

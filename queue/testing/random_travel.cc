@@ -215,7 +215,7 @@ CommandBody RandomTravel::Discard(const TravelState::Lane* lane) {
   if (lane != nullptr) {
     const ShardId to = ShardOfQueue(lane->target, oracle_.shards());
     if (oracle_.Channel(to).acknowledged < lane->fence && prng_.Chance(4, 5)) {
-      return AcknowledgeCommand{.to = to, .shipment = lane->fence, .answered = lane->fence};
+      return AcknowledgeCommand{.to = to, .transfer = lane->fence, .answered = lane->fence};
     }
   } else if (travel.lanes.empty() || prng_.Chance(1, 20)) {
     return DiscardCommand{draws_.queue(), Target(), {draws_.id()}};
@@ -225,38 +225,38 @@ CommandBody RandomTravel::Discard(const TravelState::Lane* lane) {
   }
   DiscardCommand discard = {.queue = Intern(lane->source), .target = Intern(lane->target)};
   if (prng_.Chance(1, 5)) return discard;
-  for (const auto& [id, parcel] : travel.parcels) {
-    if (prng_.Chance(parcel.queue == lane->id ? 20 : 1, 40)) discard.jobs.push_back(id);
+  for (const auto& [id, entry] : travel.entries) {
+    if (prng_.Chance(entry.queue == lane->id ? 20 : 1, 40)) discard.jobs.push_back(id);
   }
   discard.jobs.resize(std::min<size_t>(discard.jobs.size(), 30));
   if (prng_.Chance(1, 2)) discard.jobs.push_back(draws_.id());
   return discard;
 }
 
-std::vector<Job> RandomTravel::OldestParcelsFor(ShardId to) {
+std::vector<Job> RandomTravel::OldestOutboxEntriesFor(ShardId to) {
   const TravelState& travel = oracle_.travel();
-  std::vector<Job> parcels;
-  for (const auto& [id, parcel] : travel.parcels) {
-    const std::string& target = travel.lanes.at(parcel.queue).target;
-    if (ShardOfQueue(target, oracle_.shards()) == to) parcels.push_back(parcel);
+  std::vector<Job> entries;
+  for (const auto& [id, entry] : travel.entries) {
+    const std::string& target = travel.lanes.at(entry.queue).target;
+    if (ShardOfQueue(target, oracle_.shards()) == to) entries.push_back(entry);
   }
-  std::ranges::sort(parcels, {}, &Job::due);
-  parcels.resize(std::min<size_t>(parcels.size(), prng_.Between(1, 40)));
-  return parcels;
+  std::ranges::sort(entries, {}, &Job::due);
+  entries.resize(std::min<size_t>(entries.size(), prng_.Between(1, 40)));
+  return entries;
 }
 
 CommandBody RandomTravel::Ship() {
   const ShardId own = oracle_.shard();
   const ShardId to = prng_.Chance(1, 2) ? own : Peer();
   const ChannelRow channel = oracle_.Channel(to);
-  const uint64_t shipment = channel.acknowledged + (prng_.Chance(1, 12) ? prng_.Below(4) : 1);
-  AcknowledgeCommand acknowledge = {.to = to, .shipment = shipment, .answered = shipment};
+  const uint64_t transfer = channel.acknowledged + (prng_.Chance(1, 12) ? prng_.Below(4) : 1);
+  AcknowledgeCommand acknowledge = {.to = to, .transfer = transfer, .answered = transfer};
   if (to != own) {
-    if (prng_.Chance(1, 20)) acknowledge.answered = shipment + prng_.Below(4) - 1;
-    for (const Job& parcel : OldestParcelsFor(to)) {
+    if (prng_.Chance(1, 20)) acknowledge.answered = transfer + prng_.Below(4) - 1;
+    for (const Job& entry : OldestOutboxEntriesFor(to)) {
       OutcomeCode code = prng_.Chance(1, 8) ? OutcomeCode::kQueueFullJobs : OutcomeCode::kOk;
-      if (prng_.Chance(1, parcel.needs_target ? 2 : 30)) code = OutcomeCode::kQueueNotFound;
-      acknowledge.receipts.push_back({{parcel.id, parcel.due}, code});
+      if (prng_.Chance(1, entry.needs_target ? 2 : 30)) code = OutcomeCode::kQueueNotFound;
+      acknowledge.receipts.push_back({{entry.id, entry.due}, code});
     }
     if (prng_.Chance(1, 4)) acknowledge.receipts.push_back({{draws_.id(), oracle_.now()}});
     return acknowledge;
@@ -268,26 +268,26 @@ CommandBody RandomTravel::Ship() {
     }
     return acknowledge;
   }
-  DeliverCommand deliver = {.from = own, .to = own, .shipment = shipment};
-  for (const Job& parcel : OldestParcelsFor(own)) {
-    const std::string& target = oracle_.travel().lanes.at(parcel.queue).target;
-    deliver.arrivals.push_back({.parcel = {parcel.id, parcel.due},
+  DeliverCommand deliver = {.from = own, .to = own, .transfer = transfer};
+  for (const Job& entry : OldestOutboxEntriesFor(own)) {
+    const std::string& target = oracle_.travel().lanes.at(entry.queue).target;
+    deliver.arrivals.push_back({.entry = {entry.id, entry.due},
                                 .job = Addressed(Intern(target)),
-                                .batch = parcel.batch,
-                                .is_letter = parcel.travel == Travel::kLetter,
-                                .failures = oracle_.Failures(parcel.id)});
+                                .batch = entry.batch,
+                                .is_letter = entry.travel == Travel::kLetter,
+                                .failures = oracle_.Failures(entry.id)});
     deliver.arrivals.back().is_retry = level7_ && prng_.Chance(1, 4);
-    if (parcel.needs_target) deliver.arrivals.back().existence = Existence::kRequire;
+    if (entry.needs_target) deliver.arrivals.back().existence = Existence::kRequire;
   }
   return deliver;
 }
 
 CommandBody RandomTravel::DeliverForeign() {
   DeliverCommand deliver = {.from = Peer(), .to = prng_.Chance(1, 20) ? Peer() : oracle_.shard()};
-  deliver.shipment = oracle_.Channel(deliver.from).received.count + prng_.Below(3);
+  deliver.transfer = oracle_.Channel(deliver.from).received.count + prng_.Below(3);
   for (uint64_t n = prng_.Below(6); n > 0; --n) {
     Arrival& arrival = deliver.arrivals.emplace_back();
-    arrival.parcel = {draws_.id(), oracle_.now()};
+    arrival.entry = {draws_.id(), oracle_.now()};
     arrival.job = Addressed(Target());
     if (prng_.Chance(1, 4)) arrival.batch = Batch(BatchState::kClosed).id;
     arrival.is_letter = prng_.Chance(1, 2);

@@ -1,7 +1,7 @@
 // Random commands for the outbox, Complete and batches, as a part of a random stream.
 //
-// It plays the courier and the other shards. Most shipments are faithful to the oracle's parcels,
-// but some are repeats, come late, or name parcels and batches that never were.
+// It plays the dispatcher and the other shards. Most transfers are faithful to the oracle's outbox
+// entries, but some are repeats, come late, or name outbox entries and batches that never were.
 //
 // Thread-safety: thread-compatible.
 
@@ -63,7 +63,7 @@ class RandomTravel {
   const Job* JobToWorkOn();
   // Any job for which `fits` is true; nullptr if there is none.
   const Job* JobThat(bool (*fits)(const Job&));
-  std::vector<Job> OldestParcelsFor(ShardId to);
+  std::vector<Job> OldestOutboxEntriesFor(ShardId to);
 
   CommandBody EnqueueInBatch();
   CommandBody Complete();
@@ -77,7 +77,7 @@ class RandomTravel {
   const TravelState::Lane* HeldLane() const;
   // The next step of a discard. `lane`: one that is held, or nullptr.
   CommandBody Discard(const TravelState::Lane* lane);
-  // The courier's next step.
+  // The dispatcher's next step.
   CommandBody Ship();
   CommandBody DeliverForeign();
 

@@ -105,8 +105,8 @@ void AppendItem(std::ostringstream& out, const CommandBody& body, const ItemOutc
     return;
   }
   out << " " << item.job.value();
-  if (item.is_parcel) {
-    out << " parcel";
+  if (item.is_outbox_entry) {
+    out << " entry";
   } else if (item.deduplicated) {
     out << " deduplicated";
     if (item.state_known) out << " " << StateText(item.state);
@@ -213,7 +213,7 @@ std::string JobText(const Job& job, Detail detail) {
   if (job.attempts != 0) out << " attempts=" << job.attempts;
   if (job.failures != 0) out << " failures=" << job.failures;
   if (job.losses != 0) out << " losses=" << job.losses;
-  if (IsParcel(job)) out << " travel=" << kTravelTexts[static_cast<int>(job.travel)];
+  if (IsOutboxEntry(job)) out << " travel=" << kTravelTexts[static_cast<int>(job.travel)];
   if (job.ending != Ending::kNone) out << " ending=" << EndingText(job.ending);
   if (job.keep_seconds != 0) out << " keep=" << job.keep_seconds << "s";
   if (job.needs_target) out << " needs_target";
@@ -341,7 +341,7 @@ std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail 
   if (outcome.replayed) out << " replayed";
   const bool moved_jobs = ShowsCount(body) && outcome.items.empty() && outcome.grants.empty();
   if (moved_jobs && outcome.code == OutcomeCode::kOk) out << " count=" << outcome.count;
-  if (std::holds_alternative<DeliverCommand>(body)) out << " shipment=" << outcome.count;
+  if (std::holds_alternative<DeliverCommand>(body)) out << " transfer=" << outcome.count;
   const auto* enqueue = std::get_if<EnqueueCommand>(&body);
   if (enqueue != nullptr && enqueue->batch.has_value() &&
       (outcome.code == OutcomeCode::kOk || !outcome.items.empty())) {

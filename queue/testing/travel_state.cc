@@ -17,13 +17,13 @@ std::string OutboxStateText(const TravelState& state, Detail detail) {
     if (lane.fence != 0) out << " fence=" << lane.fence;
     if (detail == Detail::kFull) out << " id=" << id.value();
     out << "\n";
-    for (const auto& [parcel_id, parcel] : state.parcels) {
-      if (parcel.queue == id) out << "  " << JobText(parcel, detail) << "\n";
+    for (const auto& [entry_id, entry] : state.entries) {
+      if (entry.queue == id) out << "  " << JobText(entry, detail) << "\n";
     }
   }
   if (detail == Detail::kBrief) return out.str();
   const OutboxRow& row = state.outbox;
-  out << state.parcels.size() << " parcels jobs_max=" << row.jobs_max
+  out << state.entries.size() << " entries jobs_max=" << row.jobs_max
       << " bytes_max=" << row.bytes_max << " last_departure=" << TimeText(row.last_departure)
       << " paused_until=" << TimeText(row.paused_until) << " traffic=" << row.traffic << "\n";
   for (const auto& [peer, channel] : state.channels) {

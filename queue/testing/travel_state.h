@@ -27,11 +27,12 @@ struct TravelState {
   OutboxRow outbox = {};
   std::map<ShardId, ChannelRow> channels = {};
   std::map<QueueId, Lane> lanes = {};  // including the empty ones that linger
-  std::map<JobId, Job> parcels = {};
+  std::map<JobId, Job> entries = {};
   std::map<BatchId, BatchRow> batches = {};
 };
 
-// A line for each lane, followed by its parcels. kFull adds the outbox's row and the channels.
+// A line for each lane, followed by its outbox entries. kFull adds the outbox's row and the
+// channels.
 std::string OutboxStateText(const TravelState& state, Detail detail);
 // A line for each batch.
 std::string BatchesText(const TravelState& state);

@@ -23,8 +23,8 @@ constexpr std::array kPushStepWords = {"note", "await", "retry", "give-up", "don
 
 std::string AddressedWords(const AddressedJob& job) {
   return " , " + std::string(job.queue) + (job.joins_batch ? " joins" : "") + SpecText(job.spec) +
-         WordIf(!job.bytes.empty(), "parcel_bytes", std::to_string(job.bytes.size())) +
-         WordIf(job.digest != 0, "parcel_digest", std::to_string(job.digest));
+         WordIf(!job.bytes.empty(), "entry_bytes", std::to_string(job.bytes.size())) +
+         WordIf(job.digest != 0, "entry_digest", std::to_string(job.digest));
 }
 
 std::string FollowUpWords(const std::vector<AddressedJob>& jobs) {
@@ -38,23 +38,22 @@ AddressedJob ReadAddressedJob(CommandWords* words) {
   job.queue = Intern(words->Next());
   job.joins_batch = words->Flag("joins");
   job.spec = ReadSpec(words);
-  job.bytes = Intern(std::string(words->Number("parcel_bytes", 0), 'x'));
-  job.digest = words->Number("parcel_digest", 0);
+  job.bytes = Intern(std::string(words->Number("entry_bytes", 0), 'x'));
+  job.digest = words->Number("entry_digest", 0);
   return job;
 }
 
-ParcelRef ReadParcelRef(CommandWords* words) {
-  return {JobId(words->Number("parcel", 0)), words->Time("departure")};
+OutboxEntryRef ReadOutboxEntryRef(CommandWords* words) {
+  return {JobId(words->Number("entry", 0)), words->Time("departure")};
 }
 
-std::string ParcelWords(const ParcelRef& parcel) {
-  return " parcel=" + std::to_string(parcel.job.value()) +
-         " departure=" + TimeText(parcel.departure);
+std::string OutboxEntryWords(const OutboxEntryRef& entry) {
+  return " entry=" + std::to_string(entry.job.value()) + " departure=" + TimeText(entry.departure);
 }
 
 // Of a failure record, only the number and the size of the text are written.
 Arrival ReadArrival(CommandWords* words) {
-  Arrival arrival = {.parcel = ReadParcelRef(words), .job = ReadAddressedJob(words)};
+  Arrival arrival = {.entry = ReadOutboxEntryRef(words), .job = ReadAddressedJob(words)};
   arrival.batch = BatchId(words->Number("batch", 0));
   arrival.is_letter = words->Flag("letter");
   arrival.is_retry = words->Flag("retry");
@@ -70,14 +69,14 @@ Arrival ReadArrival(CommandWords* words) {
 }
 
 AcknowledgeCommand::Receipt ReadReceipt(CommandWords* words) {
-  const ParcelRef parcel = ReadParcelRef(words);
+  const OutboxEntryRef entry = ReadOutboxEntryRef(words);
   const std::string word = words->Next();
   for (int i = 0; i <= static_cast<int>(OutcomeCode::kInOtherBatch); ++i) {
     const auto code = static_cast<OutcomeCode>(i);
-    if (word == CodeText(code)) return {parcel, code};
+    if (word == CodeText(code)) return {entry, code};
   }
   words->Fail("not a code: " + word);
-  return {parcel};
+  return {entry};
 }
 
 // Reads what follows each comma of the line, N times if it ends in "xN".
@@ -225,9 +224,9 @@ std::string TravelText(const MoveCommand& c) {
 std::string TravelText(const DeliverCommand& c) {
   std::string text = "deliver from=" + std::to_string(c.from.value()) +
                      " to=" + std::to_string(c.to.value()) +
-                     " shipment=" + std::to_string(c.shipment);
+                     " transfer=" + std::to_string(c.transfer);
   for (const Arrival& arrival : c.arrivals) {
-    text += AddressedWords(arrival.job) + ParcelWords(arrival.parcel) +
+    text += AddressedWords(arrival.job) + OutboxEntryWords(arrival.entry) +
             WordIf(arrival.batch != BatchId(), "batch", std::to_string(arrival.batch.value())) +
             (arrival.is_letter ? " letter" : "") + (arrival.is_retry ? " retry" : "") +
             (arrival.existence == Existence::kRequire ? " existing" : "");
@@ -242,10 +241,10 @@ std::string TravelText(const DeliverCommand& c) {
 
 std::string TravelText(const AcknowledgeCommand& c) {
   std::string text = "acknowledge to=" + std::to_string(c.to.value()) +
-                     " shipment=" + std::to_string(c.shipment) +
-                     WordIf(c.answered != c.shipment, "answered", std::to_string(c.answered));
+                     " transfer=" + std::to_string(c.transfer) +
+                     WordIf(c.answered != c.transfer, "answered", std::to_string(c.answered));
   for (const AcknowledgeCommand::Receipt& receipt : c.receipts) {
-    text += std::string(" , ") + CodeText(receipt.code) + ParcelWords(receipt.parcel);
+    text += std::string(" , ") + CodeText(receipt.code) + OutboxEntryWords(receipt.entry);
   }
   return text;
 }
@@ -279,13 +278,13 @@ std::optional<CommandBody> ReadTravelCommand(std::string_view line, CommandWords
   if (words->Flag("move")) return ReadMove(words);
   if (words->Flag("deliver")) {
     return DeliverCommand{ReadShardId("from", words), ReadShardId("to", words),
-                          words->Number("shipment", 0),
+                          words->Number("transfer", 0),
                           ReadAfterCommas<std::vector<Arrival>>(line, ReadArrival, words)};
   }
   if (words->Flag("acknowledge")) {
-    const uint64_t shipment = words->Number("shipment", 0);
+    const uint64_t transfer = words->Number("transfer", 0);
     return AcknowledgeCommand{
-        ReadShardId("to", words), shipment, words->Number("answered", shipment),
+        ReadShardId("to", words), transfer, words->Number("answered", transfer),
         ReadAfterCommas<std::vector<AcknowledgeCommand::Receipt>>(line, ReadReceipt, words)};
   }
   if (words->Flag("discard")) return ReadDiscard(words);

@@ -60,34 +60,34 @@ class SendQueue::FrameBuilder {
 };
 
 bool SendQueue::Push(Record&& record) {
-  CHECK_LT(record.shard.value(), lanes_.size());
+  CHECK_LT(record.shard.value(), fifos_.size());
   CHECK_LE(record.header.size(), kRecordHeaderBytesMax);
   CHECK_LE(record.parts.size(), kRecordPartsMax);
   const size_t bytes = record.size_bytes();
   if (records_ >= limits_.records_max) return false;
   if (bytes_ > 0 && bytes_ + bytes > limits_.bytes_max) return false;
   if (bytes_ > 0 && !limits_.may_exceed_budget && !IsInBudget(bytes_ + bytes)) return false;
-  Lane& lane = lanes_[record.shard.value()];
-  if (lane.records.empty()) turns_.push_back(record.shard.value());
+  Fifo& fifo = fifos_[record.shard.value()];
+  if (fifo.records.empty()) turns_.push_back(record.shard.value());
   const size_t part_bytes = record.part_bytes();
-  lane.records.push_back({std::move(record), bytes, part_bytes});
+  fifo.records.push_back({std::move(record), bytes, part_bytes});
   ++records_;
   SetBytes(bytes_ + bytes);
   return true;
 }
 
 bool SendQueue::DropOldest(ShardId shard, uint64_t tag) {
-  CHECK_LT(shard.value(), lanes_.size());
-  Lane& lane = lanes_[shard.value()];
-  const bool front_begun = begun_.has_value() && begun_->lane == shard.value();
-  for (size_t i = lane.begin + (front_begun ? 1 : 0); i < lane.records.size(); ++i) {
-    if (lane.records[i].record.tag != tag) continue;
-    SetBytes(bytes_ - lane.records[i].size_bytes);
+  CHECK_LT(shard.value(), fifos_.size());
+  Fifo& fifo = fifos_[shard.value()];
+  const bool front_begun = begun_.has_value() && begun_->fifo == shard.value();
+  for (size_t i = fifo.begin + (front_begun ? 1 : 0); i < fifo.records.size(); ++i) {
+    if (fifo.records[i].record.tag != tag) continue;
+    SetBytes(bytes_ - fifo.records[i].size_bytes);
     --records_;
-    lane.records.erase(lane.records.begin() + static_cast<std::ptrdiff_t>(i));
-    if (lane.begin == lane.records.size()) {
-      lane.records.clear();
-      lane.begin = 0;
+    fifo.records.erase(fifo.records.begin() + static_cast<std::ptrdiff_t>(i));
+    if (fifo.begin == fifo.records.size()) {
+      fifo.records.clear();
+      fifo.begin = 0;
       turns_.erase(std::find(turns_.begin(), turns_.end(), shard.value()));
     }
     return true;
@@ -96,31 +96,31 @@ bool SendQueue::DropOldest(ShardId shard, uint64_t tag) {
 }
 
 void SendQueue::PopFront(uint32_t index) {
-  // A lane that is never empty does not grow for ever: what has left is cut off now and then.
+  // A fifo that is never empty does not grow for ever: what has left is cut off now and then.
   constexpr size_t kLeftMax = 256;
-  Lane& lane = lanes_[index];
+  Fifo& fifo = fifos_[index];
   --records_;
-  lane.records[lane.begin] = Waiting();
-  ++lane.begin;
-  if (lane.begin == lane.records.size()) {
-    lane.records.clear();
-    if (lane.records.capacity() > kLeftMax) lane.records.shrink_to_fit();
-    lane.begin = 0;
-  } else if (lane.begin >= kLeftMax && lane.begin * 2 >= lane.records.size()) {
-    lane.records.erase(lane.records.begin(),
-                       lane.records.begin() + static_cast<std::ptrdiff_t>(lane.begin));
-    lane.begin = 0;
+  fifo.records[fifo.begin] = Waiting();
+  ++fifo.begin;
+  if (fifo.begin == fifo.records.size()) {
+    fifo.records.clear();
+    if (fifo.records.capacity() > kLeftMax) fifo.records.shrink_to_fit();
+    fifo.begin = 0;
+  } else if (fifo.begin >= kLeftMax && fifo.begin * 2 >= fifo.records.size()) {
+    fifo.records.erase(fifo.records.begin(),
+                       fifo.records.begin() + static_cast<std::ptrdiff_t>(fifo.begin));
+    fifo.begin = 0;
   }
 }
 
 void SendQueue::PackWhole(FrameBuilder* builder) {
-  // Ends after a round in which every lane had to stand back for its record in pieces.
+  // Ends after a round in which every fifo had to stand back for its record in pieces.
   for (size_t stood_back = 0; stood_back < turns_.size();) {
     const uint32_t index = turns_.front();
     const Waiting& front = Front(index);
     if (front.part_bytes > limits_.frame_bytes_max) {
       if (!begun_) {
-        begun_ = Begun{.lane = index, .rest = front.part_bytes};
+        begun_ = Begun{.fifo = index, .rest = front.part_bytes};
         SetBytes(bytes_ - front.size_bytes);
       }
       turns_.pop_front();
@@ -135,14 +135,14 @@ void SendQueue::PackWhole(FrameBuilder* builder) {
     SetBytes(bytes_ - front.size_bytes);
     PopFront(index);
     turns_.pop_front();
-    if (!lanes_[index].records.empty()) turns_.push_back(index);
+    if (!fifos_[index].records.empty()) turns_.push_back(index);
     stood_back = 0;
   }
 }
 
 void SendQueue::PackPiece(FrameBuilder* builder) {
   Begun& begun = *begun_;
-  const Record& record = Front(begun.lane).record;
+  const Record& record = Front(begun.fifo).record;
   const bool first = begun.part == 0 && begun.offset == 0;
   const size_t room =
       limits_.frame_bytes_max - std::min(limits_.frame_bytes_max, builder->size_bytes());
@@ -161,10 +161,10 @@ void SendQueue::PackPiece(FrameBuilder* builder) {
     }
   }
   if (begun.rest > 0) return;
-  const uint32_t index = begun.lane;
+  const uint32_t index = begun.fifo;
   begun_.reset();
   PopFront(index);
-  if (lanes_[index].records.empty()) turns_.erase(std::find(turns_.begin(), turns_.end(), index));
+  if (fifos_[index].records.empty()) turns_.erase(std::find(turns_.begin(), turns_.end(), index));
 }
 
 bool SendQueue::Next(OutFrame* frame) {
@@ -179,14 +179,14 @@ bool SendQueue::Next(OutFrame* frame) {
 std::vector<uint64_t> SendQueue::Clear() {
   std::vector<uint64_t> tags;
   tags.reserve(records_);
-  for (size_t i = 0; i < lanes_.size(); ++i) {
-    Lane& lane = lanes_[i];
+  for (size_t i = 0; i < fifos_.size(); ++i) {
+    Fifo& fifo = fifos_[i];
     const bool front_begun =
-        begun_.has_value() && begun_->lane == i && begun_->part + begun_->offset > 0;
-    for (size_t j = lane.begin + (front_begun ? 1 : 0); j < lane.records.size(); ++j) {
-      tags.push_back(lane.records[j].record.tag);
+        begun_.has_value() && begun_->fifo == i && begun_->part + begun_->offset > 0;
+    for (size_t j = fifo.begin + (front_begun ? 1 : 0); j < fifo.records.size(); ++j) {
+      tags.push_back(fifo.records[j].record.tag);
     }
-    lane = Lane();
+    fifo = Fifo();
   }
   turns_.clear();
   begun_.reset();

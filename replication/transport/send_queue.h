@@ -39,7 +39,7 @@ class SendQueue {
     bool may_exceed_budget = false;                // the owner bounds the queue by is_over_budget()
   };
 
-  SendQueue(const Limits& limits, uint32_t shards) : limits_(limits), lanes_(shards) {}
+  SendQueue(const Limits& limits, uint32_t shards) : limits_(limits), fifos_(shards) {}
   ~SendQueue() { SetBytes(0); }
   SendQueue(const SendQueue&) = delete;
   SendQueue& operator=(const SendQueue&) = delete;
@@ -68,20 +68,20 @@ class SendQueue {
     size_t part_bytes = 0;
   };
   // One shard's records, from `begin` on.
-  struct Lane {
+  struct Fifo {
     std::vector<Waiting> records;
     size_t begin = 0;
   };
-  // The record that is on its way in pieces: the front of its lane.
+  // The record that is on its way in pieces: the front of its fifo.
   struct Begun {
-    uint32_t lane = 0;
+    uint32_t fifo = 0;
     size_t part = 0;  // what goes next: this byte of this part
     size_t offset = 0;
     size_t rest = 0;  // bytes that are not in a frame yet
   };
   class FrameBuilder;
 
-  const Waiting& Front(uint32_t lane) const { return lanes_[lane].records[lanes_[lane].begin]; }
+  const Waiting& Front(uint32_t fifo) const { return fifos_[fifo].records[fifos_[fifo].begin]; }
   bool IsInBudget(size_t bytes) const {
     return limits_.budget == nullptr ||
            limits_.budget->Allows({.from_bytes = bytes_, .to_bytes = bytes});
@@ -92,11 +92,11 @@ class SendQueue {
   }
   void PackWhole(FrameBuilder* builder);
   void PackPiece(FrameBuilder* builder);
-  void PopFront(uint32_t lane);
+  void PopFront(uint32_t fifo);
 
   const Limits limits_;
-  std::vector<Lane> lanes_;
-  std::deque<uint32_t> turns_;  // the lanes that have records, the next one to be served first
+  std::vector<Fifo> fifos_;
+  std::deque<uint32_t> turns_;  // the fifos that have records, the next one to be served first
   std::optional<Begun> begun_;
   size_t records_ = 0;
   size_t bytes_ = 0;

@@ -46,7 +46,7 @@ void StorageSurvey::AddOutbox() {
   const auto add = [this](const QueryResult& result) {
     for (const LaneView& lane : result.lanes) {
       if (!callers_.back()->May(Permission::kEnqueue, lane.target)) continue;
-      found_.jobs += lane.parcels;
+      found_.jobs += lane.entries;
       found_.bytes += lane.bytes;
     }
     AddPage("");

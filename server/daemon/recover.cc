@@ -165,7 +165,7 @@ std::vector<std::pair<ShardId, ShardFinding>> RecoverCommand::FindLivingShards(
   if (is_dry_run()) {
     const RecoveryStakes stakes = CountStakes(node_, shards, survey_, dialer());
     report_.AddStakes(stakes);
-    if (!config_.shard.has_value()) report_.AddLostShipments(stakes.lost);
+    if (!config_.shard.has_value()) report_.AddLostTransfers(stakes.lost);
   }
   return living;
 }
@@ -213,7 +213,7 @@ absl::Status RecoverCommand::RunForNode() {
     for (const ShardId shard : report_.shards()) {
       RETURN_IF_ERROR(inventory.Add(shard, *node_.state->Snapshot()));
     }
-    report_.AddLostShipments(inventory.Lost());
+    report_.AddLostTransfers(inventory.Lost());
     report_.Say(WhatNextForNode(node_, generation));
     for (const auto& [shard, status] : unreadable) {
       report_.Warn(absl::StrCat("shard ", shard.value(),

@@ -134,16 +134,16 @@ void RecoverReport::AddStakes(const RecoveryStakes& stakes) {
   Set("queues", std::move(listed));
 }
 
-void RecoverReport::AddLostShipments(const std::vector<LostShipments>& lost) {
+void RecoverReport::AddLostTransfers(const std::vector<LostTransfers>& lost) {
   nlohmann::json listed = nlohmann::json::array();
-  for (const LostShipments& gap : lost) {
+  for (const LostTransfers& gap : lost) {
     listed.push_back(
-        {{"from_shard", gap.from.value()}, {"to_shard", gap.to.value()}, {"shipments", gap.count}});
+        {{"from_shard", gap.from.value()}, {"to_shard", gap.to.value()}, {"transfers", gap.count}});
     Warn(absl::StrCat("moved jobs, dead letters or follow-ups are lost: they left shard ",
                       gap.from.value(), ", and this node's copy of shard ", gap.to.value(),
-                      " lacks their arrival (shipments: ", gap.count, ")"));
+                      " lacks their arrival (transfers: ", gap.count, ")"));
   }
-  Set("lost_shipments", std::move(listed));
+  Set("lost_transfers", std::move(listed));
 }
 
 void RecoverReport::Say(const std::string& lines) const {

@@ -28,7 +28,7 @@ class RecoverReport {
   // The nodes that have a copy of one of the shards.
   void AddCopies(const RecoverySurvey& survey);
   void AddStakes(const RecoveryStakes& stakes);
-  void AddLostShipments(const std::vector<LostShipments>& lost);
+  void AddLostTransfers(const std::vector<LostTransfers>& lost);
 
   void Say(const std::string& lines) const;         // only as text
   void Set(const char* key, nlohmann::json value);  // only as JSON

@@ -19,7 +19,7 @@ namespace holdfast {
 struct RecoveryStakes {
   NodeId counted_on = {};  // 0: no copy could be read
   std::vector<InventoryQueue> queues = {};
-  std::vector<LostShipments> lost = {};
+  std::vector<LostTransfers> lost = {};
   std::string caveat = {};  // why the counts are incomplete; "": they are not
 };
 

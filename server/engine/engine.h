@@ -136,9 +136,9 @@ struct JobQuery {
   bool with_finished = false;
   bool with_note = false;
   bool with_payload = true;
-  // Also finds a parcel, whose view has the name of its lane. In a placed cluster, an older node
-  // rejects this with INVALID_ARGUMENT.
-  bool with_parcel = false;
+  // Also finds an outbox entry, whose view has the name of its lane. In a placed cluster, an older
+  // node rejects this with INVALID_ARGUMENT.
+  bool with_outbox_entry = false;
 };
 // The jobs of one queue in one state, in their set's order, after `after` (exclusive).
 // Default-constructed `after`: from the first.
@@ -233,7 +233,7 @@ struct BatchListQuery {
   bool stale = false;
   bool partial = false;
 };
-// The outbox's lanes that have parcels, those that have waited longest first.
+// The outbox's lanes that have outbox entries, those that have waited longest first.
 struct LaneListQuery {
   std::string source = {};  // empty: of all queues
   uint32_t limit = 1000;    // [1, 1000]
@@ -267,7 +267,7 @@ inline uint64_t ProgressVersionOf(const JobNote& note) {
 }
 
 // With an ending, `job.due` is the time of its end, `job.expires` that of its record (0: it has
-// none), and the job is no parcel. Its group and batch are set if its note was asked for.
+// none), and the job is no outbox entry. Its group and batch are set if its note was asked for.
 struct JobView {
   Job job;
   std::string queue;
@@ -281,7 +281,7 @@ struct JobView {
 struct LaneView {
   std::string target = {};
   std::string source = {};
-  uint64_t parcels = 0;
+  uint64_t entries = 0;
   uint64_t bytes = 0;
   LaneState state = {};
   LogDuration waited = {};  // since state.waiting_since

@@ -103,7 +103,7 @@ class Whole(Case):
         first, second, third = self.cluster()
         self.lab.back_up(first, "backup")
         self.lose(first, [second, third], steps=0)
-        self.assertEqual(self.recover(first)["lost_shipments"], [])
+        self.assertEqual(self.recover(first)["lost_transfers"], [])
         self.expect_leases_ended(self.alone(first))
 
         joined = []
@@ -134,7 +134,7 @@ class Whole(Case):
                                                        node.data, code=1)[1])
         self.assertEqual(len(node.start().wait_ready().jobs("mail")), 1)
 
-    def test_lost_shipments_are_named(self) -> None:
+    def test_lost_transfers_are_named(self) -> None:
         nodes = self.cluster("--replicas", "3")
         first = nodes[0]
         first.cli("cluster", "placement", "--wait", "--wait-timeout", PATIENCE_S)
@@ -152,8 +152,8 @@ class Whole(Case):
         shown = self.lab.ask("cluster", "recover", "--dry-run", "--data-dir", first.data)
         self.assertRegex("\n".join(shown["warnings"]),
                          "shard 1 continues from an earlier recover --shard.*prepared/1")
-        self.assertEqual(self.recover(first)["lost_shipments"],
-                         [{"from_shard": 0, "to_shard": 1, "shipments": 2}])
+        self.assertEqual(self.recover(first)["lost_transfers"],
+                         [{"from_shard": 0, "to_shard": 1, "transfers": 2}])
         self.assertEqual(len(self.alone(first).jobs(self.queues[1])), 1)
 
     def test_damaged_survivor_keeps_its_other_jobs_and_issues_new_ids(self) -> None:

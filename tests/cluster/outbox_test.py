@@ -26,7 +26,7 @@ RELEASED = os.environ.get("HOLDFAST_RELEASED", "")
 HOUR = {"seconds": 3600}
 DAY_S = 86_400
 FLAGS = ("--shards=2", "--max-hot-jobs=1000")
-FOLLOW_UPS = 1500  # More than fit in memory, or in one shipment.
+FOLLOW_UPS = 1500  # More than fit in memory, or in one transfer.
 MOVED = 20
 
 

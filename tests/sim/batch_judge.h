@@ -47,7 +47,7 @@ class BatchJudge {
   };
   // How one job belongs to a batch. At most one of the two pointers is set.
   struct Member {
-    Batch* awaited_by = nullptr;  // a parcel joins it on arrival
+    Batch* awaited_by = nullptr;  // an outbox entry joins it on arrival
     Batch* failed_in = nullptr;
     bool follows_cancel = false;  // of `failed_in`
 

@@ -11,7 +11,7 @@
 #include "server/engine/codec/entry_time.h"
 #include "server/engine/routing/forward/forward_server.h"
 #include "server/services/outbox/batch_finisher.h"
-#include "server/services/outbox/courier.h"
+#include "server/services/outbox/outbox_dispatcher.h"
 #include "server/services/schedule/ticker.h"
 #include "tests/sim/engine_node.h"
 #include "tests/sim/ledger.h"
@@ -195,7 +195,7 @@ struct EngineReplica::Run {
   ForwardServer forward_server;
   Ticker ticker;
   BatchFinisher finisher;
-  std::optional<Courier> courier;  // needs the router, which is made later
+  std::optional<OutboxDispatcher> dispatcher;  // needs the router, which is made later
   std::shared_ptr<void> further_work;
 };
 
@@ -283,7 +283,7 @@ void EngineReplica::Start() {
     const Setup& setup = *around_.setup;
     if (setup.shards == 1 && setup.history_per_100 == 0 && !setup.pushes) return;
     run_->finisher.Start();
-    run_->courier.emplace(run_->shard.works(), &node_->engine()).Start();
+    run_->dispatcher.emplace(run_->shard.works(), &node_->engine()).Start();
   });
 }
 

@@ -46,21 +46,21 @@ bool WasAlwaysRecord(const JobLife& life, LogIndex since) {
 
 // True if a query that asks for records may find nothing at `now`.
 bool MayBeMissing(const JobVersion& version, LogTime now) {
-  if (version.stage == JobStage::kParcel) return !version.keeps_record || version.lost_queue;
+  if (version.stage == JobStage::kOutboxEntry) return !version.keeps_record || version.lost_queue;
   return IsRecordVersion(version) ? version.expires <= now : version.stage != JobStage::kQueued;
 }
 
 // REQUIRES: the view was asked for with its note.
 bool ShowsVersion(const JobView& view, const JobLife& life, const JobVersion& version) {
   const Job& job = view.job;
-  if (view.queue != life.queue || view.group != life.group || IsParcel(job) ||
+  if (view.queue != life.queue || view.group != life.group || IsOutboxEntry(job) ||
       job.ending != version.ending || view.note.value_or(JobNote()) != version.note ||
       job.token != version.row.token || job.attempts != version.row.attempts) {
     return false;
   }
   if (version.stage == JobStage::kQueued) return job.state == version.row.state;
   if (job.due != version.ended) return false;
-  if (version.stage == JobStage::kParcel) return version.keeps_record;
+  if (version.stage == JobStage::kOutboxEntry) return version.keeps_record;
   return IsRecordVersion(version) && job.expires == version.expires;
 }
 

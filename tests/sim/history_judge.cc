@@ -280,7 +280,7 @@ void HistoryJudge::On(const DeleteQueueCommand& command) {
   On(PurgeQueueCommand{.queue = command.queue, .states = 0xf | kPurgeFinished});
   queue->second = {};
   for (auto& [id, life] : lives_) {
-    if (life.queue != command.queue || life.now.stage != Stage::kParcel) continue;
+    if (life.queue != command.queue || life.now.stage != Stage::kOutboxEntry) continue;
     life.now.lost_queue = true;
     touched_.insert(id);
   }
@@ -319,7 +319,7 @@ void HistoryJudge::Leave(Ending ending, JobNote note, Life* life) {
   note.batch = life->batch;
   version.note = version.keeps_record ? std::move(note) : JobNote();
   if (ending == Ending::kMoved || ending == Ending::kLetter) {
-    version.stage = Stage::kParcel;
+    version.stage = Stage::kOutboxEntry;
   } else {
     Keep(life);
   }
@@ -356,9 +356,10 @@ void HistoryJudge::Follow(const AppliedCommand::JobChange& change, Life* life) {
   Version& version = life->now;
   if (version.stage == Stage::kQueued && (!after.has_value() || IsHidden(*after))) {
     EndByTime(after, life);
-  } else if (version.stage == Stage::kParcel && (!after.has_value() || !IsParcel(*after))) {
+  } else if (version.stage == Stage::kOutboxEntry &&
+             (!after.has_value() || !IsOutboxEntry(*after))) {
     Expect(std::holds_alternative<AcknowledgeCommand>(applied_->decoded.command.body),
-           "a parcel stays until it has arrived", *life);
+           "an outbox entry stays until it has arrived", *life);
     Keep(life);
   }
   if (!after.has_value()) {
@@ -367,8 +368,8 @@ void HistoryJudge::Follow(const AppliedCommand::JobChange& change, Life* life) {
     return;
   }
   version.row = *after;
-  // Parcels that leave together get departures that are a microsecond apart.
-  if (version.stage == Stage::kParcel && after->due >= now_ &&
+  // Outbox entries that leave together get departures that are a microsecond apart.
+  if (version.stage == Stage::kOutboxEntry && after->due >= now_ &&
       after->due < now_ + LogDuration::Millis(1)) {
     version.ended = after->due;
   }
@@ -382,7 +383,7 @@ void HistoryJudge::JudgeRow(const AppliedCommand::JobChange& change, const Life&
   if (version.stage == Stage::kQueued) {
     Expect(row.keep_seconds == life.keep_seconds && row.created == life.created,
            "a job keeps what its enqueues asked for", life);
-  } else if (version.stage == Stage::kParcel) {
+  } else if (version.stage == Stage::kOutboxEntry) {
     Expect(row.ending == (version.keeps_record ? version.ending : Ending::kNone), kRecordIsKept,
            life, "travels with the wrong ending");
   } else {

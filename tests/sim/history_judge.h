@@ -37,7 +37,7 @@ class HistoryJudge {
  public:
   enum class Stage : uint8_t {
     kQueued,
-    kParcel,
+    kOutboxEntry,
     kRecord,
     kPurged,  // its row waits to be collected
     kGone,
@@ -53,7 +53,7 @@ class HistoryJudge {
     LogTime expires = {};  // of its record; 0: it has had none
     JobNote note = {};     // JobNote(): none
     bool keeps_record = false;
-    bool lost_queue = false;  // its queue was deleted while it was a parcel
+    bool lost_queue = false;  // its queue was deleted while it was an outbox entry
   };
   struct Life {
     std::string queue = {};

@@ -81,7 +81,7 @@ const char* HistoryTrial::Missing(bool are_waiters_due) {
       return are_waiters_due ? "no waiter is lost" : nullptr;
     case Phase::kRemoval:
       if (!any_job(has_row)) return are_waiters_due ? "no waiter is lost" : nullptr;
-      // A parcel may have arrived since.
+      // An outbox entry may have arrived since.
       workload_.EndAll();
       return "purged jobs and records are removed";
     case Phase::kFlush:

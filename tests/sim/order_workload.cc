@@ -16,7 +16,7 @@ constexpr char kOrderedQueue[] = "ordered";
 constexpr SimTime kBurstsWithin{250'000};
 constexpr SimTime kMessagesWithin{6'000};
 constexpr uint64_t kBurstMessagesMax = 12;
-// Large enough for the bulk lane and for parts, at the sizes that simulated shards use.
+// Large enough for the bulk scheduler and for parts, at the sizes that simulated shards use.
 constexpr uint64_t kOrderedBodyBytesMax = 1500;
 
 }  // namespace

@@ -101,7 +101,7 @@ void PipelineJudge::JudgeDisk(const AppliedCommand& command) const {
   if (deliver == nullptr || parts_.limits->IsFull(deliver->from)) return;
   for (const Arrival& arrival : deliver->arrivals) {
     parts_.client->Expect(!IsLatePayload(arrival.job.payload), kOnlyExchanges,
-                          "a shipment from a shard with room is logged");
+                          "a transfer from a shard with room is logged");
   }
 }
 
@@ -143,7 +143,7 @@ void PipelineJudge::CountRejections(const AppliedCommand& command) {
   const auto* const deliver = std::get_if<DeliverCommand>(&body);
   if (deliver == nullptr) return;
   for (const Arrival& arrival : deliver->arrivals) {
-    arrival_bytes_[arrival.parcel.job] = arrival.job.payload.size();
+    arrival_bytes_[arrival.entry.job] = arrival.job.payload.size();
   }
   for (const ItemOutcome& item : command.outcome.items) {
     if (item.code != OutcomeCode::kOk) count(item.job);
@@ -206,17 +206,17 @@ bool PipelineJudge::IsCompleteBlocked(const PipelineWorkers::Task& task) const {
          });
 }
 
-bool PipelineJudge::IsLaneBlocked(const Place& parcel) const {
-  // It may have arrived already: a full disk also rejects the repeat of a shipment.
-  if (IsDiskFull(parcel.target) && !IsDiskFull(parcel.queue)) return true;
-  const Place* first = &parcel;
+bool PipelineJudge::IsLaneBlocked(const Place& outbox_entry) const {
+  // It may have arrived already: a full disk also rejects the repeat of a transfer.
+  if (IsDiskFull(outbox_entry.target) && !IsDiskFull(outbox_entry.queue)) return true;
+  const Place* first = &outbox_entry;
   for (const auto& [id, other] : parts_.travel->places()) {
-    const bool is_beside = other.queue == parcel.queue && other.target == parcel.target;
+    const bool is_beside = other.queue == outbox_entry.queue && other.target == outbox_entry.target;
     if (is_beside && other.departure < first->departure) first = &other;
   }
-  if (parcel.is_spent || first->is_spent || first->member.is_batch_cancelled()) return false;
-  const QueueOptions& options = parts_.travel->OptionsOf(parcel.target);
-  const Load load = LoadOf(parcel.target);
+  if (outbox_entry.is_spent || first->is_spent || first->member.is_batch_cancelled()) return false;
+  const QueueOptions& options = parts_.travel->OptionsOf(outbox_entry.target);
+  const Load load = LoadOf(outbox_entry.target);
   if (options.max_jobs != 0 && load.jobs >= options.max_jobs) return true;
   // No run reaches the allowance for oversized jobs.
   const auto bytes = arrival_bytes_.find(first->row.id);

@@ -4,9 +4,10 @@
 // A wait is *lasting* if the limit directly in front of the job is really reached:
 //
 //   a buried job       always, unless it waits to become a dead letter and the outbox has room
-//   a parcel           its target is full for the lane's first job, or only the target's disk is
-//   a Complete         it needs more room on a full disk or at a quota than its job frees, or the
-//                      outbox has no room for another queue, to which parcels are waiting
+//   an outbox entry           its target is full for the lane's first job, or only the target's
+//   disk is a Complete         it needs more room on a full disk or at a quota than its job frees,
+//   or the
+//                      outbox has no room for another queue, to which outbox entries are waiting
 //   a ready job        its group or max_reserved is taken, or every worker skips its queue
 //
 // If all jobs are in such waits, each depends on a fan-out at a disk or quota, on buried jobs, on a
@@ -47,7 +48,7 @@ class PipelineJudge {
 
   // Also shows the command to the TravelJudge.
   void Judge(const AppliedCommand& command);
-  // Elections repeat shipments, so resent bodies count only from here on.
+  // Elections repeat transfers, so resent bodies count only from here on.
   void Heal() { is_healed_ = true; }
 
   // Rises with each command that changes a job, except for a renewed lease.
@@ -74,7 +75,7 @@ class PipelineJudge {
   // Whether the job's group keeps it from running.
   bool WaitsForGroup(const Place& job) const;
   bool IsLastingWait(const Place& place) const;
-  bool IsLaneBlocked(const Place& parcel) const;
+  bool IsLaneBlocked(const Place& entry) const;
   bool IsCompleteBlocked(const PipelineWorkers::Task& task) const;
   bool IsOutboxBlocked(const std::string& queue, std::string_view target) const;
   bool IsDiskFull(std::string_view queue) const;
@@ -82,8 +83,8 @@ class PipelineJudge {
   const Parts parts_;
   uint64_t changes_ = 0;
   bool is_healed_ = false;
-  std::map<JobId, uint64_t> arrival_bytes_;  // by parcel, once it has been sent
-  std::map<JobId, int> rejections_;          // by parcel or held job, since the last change
+  std::map<JobId, uint64_t> arrival_bytes_;  // by outbox entry, once it has been sent
+  std::map<JobId, int> rejections_;          // by outbox entry or held job, since the last change
 };
 
 }  // namespace holdfast::sim

@@ -33,7 +33,8 @@ namespace holdfast::sim {
 namespace {
 
 constexpr SimTime kPipelineLookEvery{50'000};
-// Longer than a courier's rests at all lanes of a full target, and than a forgotten hold of a lane.
+// Longer than a dispatcher's rests at all lanes of a full target, and than a forgotten hold of a
+// lane.
 constexpr SimTime kPipelineMovesWithin{30'000'000};
 // Most runs watch their lasting waits only briefly, and then add the minute to what they read.
 constexpr SimTime kStandsBriefly{600'000};
@@ -225,17 +226,17 @@ class PipelineRun {
   void JudgeLastingWait(WaitFacts facts, SimTime stood) {
     if (!facts.job.has_value()) return;
     const JobId job = facts.job->job.id;
-    const bool is_parcel = IsParcel(facts.job->job);
+    const bool is_outbox_entry = IsOutboxEntry(facts.job->job);
     const LogDuration waited = facts.lanes.empty() ? LogDuration() : facts.lanes[0].view.waited;
     // Clocks drift, and log time loses the length of an election.
     const LogDuration due =
         stood >= kStandsUntilStuck ? kLaneIsStuckAfter : LogDuration::Micros(stood.count() / 2);
-    if (is_parcel &&
+    if (is_outbox_entry &&
         !client_.Expect(waited > due, "a lasting wait raises a problem",
                         absl::StrCat(DescribeCauses(facts), ", for ", waited.micros(), " us"))) {
       return;
     }
-    if (is_parcel && waited > kLaneIsStuckAfter) ++stats_.stuck_lanes;
+    if (is_outbox_entry && waited > kLaneIsStuckAfter) ++stats_.stuck_lanes;
     for (LaneFacts& lane : facts.lanes) {
       if (stood < kStandsUntilStuck) lane.view.waited = lane.view.waited + kLaneIsStuckAfter + due;
     }

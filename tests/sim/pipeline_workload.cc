@@ -157,13 +157,13 @@ void PipelineWorkload::Move() {
                    .moves = {{job->row.id, AnyStage()}}});
 }
 
-// The parcel may have arrived already, or be in the shipment that is under way.
+// The outbox entry may have arrived already, or be in the transfer that is under way.
 void PipelineWorkload::Discard() {
-  const Place* const parcel = PickJob([](const Place& place) { return !place.target.empty(); });
-  if (parcel == nullptr) return;
-  TryDiscard({.queue = workers_->Keep(parcel->queue),
-              .target = workers_->Keep(parcel->target),
-              .jobs = {parcel->row.id}},
+  const Place* const entry = PickJob([](const Place& place) { return !place.target.empty(); });
+  if (entry == nullptr) return;
+  TryDiscard({.queue = workers_->Keep(entry->queue),
+              .target = workers_->Keep(entry->target),
+              .jobs = {entry->row.id}},
              random_.Chance(1, 4) ? kFewDiscardTries : kDiscardTriesMax);
 }
 

@@ -50,13 +50,13 @@ struct RunStats {
   uint64_t letters = 0;
   uint64_t buried_letters = 0;
   uint64_t arrivals = 0;
-  uint64_t refused_parcels = 0;
+  uint64_t refused_entries = 0;
   uint64_t blocked_targets = 0;
   uint64_t batches = 0;
   uint64_t batch_follow_ups = 0;
   uint64_t backups = 0;
   uint64_t backed_up_jobs = 0;
-  uint64_t backed_up_parcels = 0;
+  uint64_t backed_up_entries = 0;
   uint64_t waiting_letters = 0;
   uint64_t oversized_arrivals = 0;
   uint64_t own_follow_ups = 0;

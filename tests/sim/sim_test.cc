@@ -47,7 +47,7 @@ void ExpectTravel(const RunStats& stats) {
   }
   for (const uint64_t rare :
        {stats.late_completes, stats.repeated_completes, stats.outbox_refusals, stats.buried_letters,
-        stats.refused_parcels, stats.blocked_targets, stats.backed_up_parcels, stats.snapshots}) {
+        stats.refused_entries, stats.blocked_targets, stats.backed_up_entries, stats.snapshots}) {
     EXPECT_GT(rare, 0u);
   }
 }
@@ -55,7 +55,7 @@ void ExpectTravel(const RunStats& stats) {
 // What the judges of pipelines have seen.
 void ExpectPipelines(const RunStats& stats) {
   for (const uint64_t common :
-       {stats.completes, stats.arrivals, stats.letters, stats.refused_parcels,
+       {stats.completes, stats.arrivals, stats.letters, stats.refused_entries,
         stats.waiting_letters, stats.lasting_waits, stats.explained_waits}) {
     EXPECT_GT(common, stats.runs);
   }
@@ -159,9 +159,10 @@ constexpr Found kFound[] = {
     // A job that was handed out right after a change of settings was copied by the old ones.
     {"push", 117},
     {"push", 188},
-    // A held lane ended the rest of a full target, so the courier read it in a busy loop.
+    // A held lane ended the rest of a full target, so the dispatcher read it in a busy loop.
     {"pipelines", 82},
-    // No parcel could be deleted while the target's disk was full and another lane had parcels.
+    // No outbox entry could be deleted while the target's disk was full and another lane had outbox
+    // entries.
     {"pipelines", 429},
 };
 

@@ -156,8 +156,8 @@ void BeginLetterStory(Story* story) {
   story->Check(KeepsLineage);
 }
 
-void ExpectParcelBack(Story* story) {
-  story->Rule("a parcel without its target comes back");
+void ExpectOutboxEntryBack(Story* story) {
+  story->Rule("an outbox entry without its target comes back");
   story->Await(story->Queue("b"), JobState::kReady);
   story->Check(KeepsLineage);
   story->ReadRevision(story->Queue("c"));
@@ -168,7 +168,7 @@ void WriteChainStory(Story* story) {
   BeginLetterStory(story);
   story->Take(story->Queue("b"));
   FailInStory(story);
-  ExpectParcelBack(story);
+  ExpectOutboxEntryBack(story);
   story->Rule("a chain keeps its lineage");
   story->Do(StoryOptions(story->Queue("c"), 1));
   story->Take(story->Queue("b"));
@@ -201,7 +201,7 @@ void WriteMoveStory(Story* story) {
   };
   BeginLetterStory(story);
   move("b", "c", /*renews=*/true);
-  ExpectParcelBack(story);
+  ExpectOutboxEntryBack(story);
   story->Rule("a letter that returns has its origin's ttl");
   move("b", "a", /*renews=*/false);
   story->Await(story->Queue("a"), JobState::kReady);

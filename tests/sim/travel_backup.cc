@@ -80,7 +80,7 @@ class BackupRows {
                                    absl::StrCat("job ", job.id.value(), " of ", queue.name));
     }
     if (const std::optional<LaneEnds> lane = ParseLaneName(queue.name)) {
-      ++judges_.stats->backed_up_parcels;
+      ++judges_.stats->backed_up_entries;
       if (HasArrived(shard, job, lane->target)) return;
     }
     const std::string_view payload =
@@ -88,13 +88,13 @@ class BackupRows {
     ++copies_[std::string(DecodePayload(payload).value().body)];
   }
 
-  // True if the restored source would send the next shipment, and learn that it has arrived.
-  bool HasArrived(ShardId source, const Job& parcel, std::string_view target) const {
+  // True if the restored source would send the next transfer, and learn that it has arrived.
+  bool HasArrived(ShardId source, const Job& entry, std::string_view target) const {
     const ShardId to = ShardOfQueue(target, judges_.shards);
     const Outcome received = Channel(to, {source}).received;
     if (received.count != Channel(source, {to}).acknowledged + 1) return false;
     return std::any_of(received.items.begin(), received.items.end(), [&](const ItemOutcome& item) {
-      return item.code == OutcomeCode::kOk && item.job == parcel.id && item.due == parcel.due;
+      return item.code == OutcomeCode::kOk && item.job == entry.id && item.due == entry.due;
     });
   }
 

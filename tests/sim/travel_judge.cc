@@ -252,10 +252,10 @@ void TravelJudge::AddFollowUp(const AddressedJob& job, const std::string& source
                               BatchJudge::Batch* batch, Order order) {
   if (const JobChange* const row = FindNewRow(job.digest)) {
     Expect(order == Order::kKept, "Complete needs room in the outbox", source);
-    Place* const parcel = Begin(*row, job.payload, job.spec.priority);
-    parcel->queue = source;
-    Depart(parcel, job.queue);
-    parcel->member.awaited_by = batch;
+    Place* const outbox_entry = Begin(*row, job.payload, job.spec.priority);
+    outbox_entry->queue = source;
+    Depart(outbox_entry, job.queue);
+    outbox_entry->member.awaited_by = batch;
     if (batch != nullptr) ++batch->arriving;
   } else if (const JobChange* const queued = FindNewRow(job.spec.payload_digest)) {
     if (order == Order::kKept) JudgeOrder(source, job.queue, UINT64_MAX);
@@ -335,7 +335,8 @@ void TravelJudge::On(const DiscardCommand& command) {
     const bool waits = found != places_.end() && found->second.is_travelling() &&
                        found->second.queue == command.queue &&
                        found->second.target == command.target;
-    if (!Expect(waits, "a deleted parcel never arrives", absl::StrCat("job ", item.job.value())))
+    if (!Expect(waits, "a deleted outbox entry never arrives",
+                absl::StrCat("job ", item.job.value())))
       return;
     CountAsCancelled(found->second.member.awaited_by);
     End(&found->second);
@@ -349,14 +350,14 @@ void TravelJudge::On(const DeliverCommand& command) {
       Arrive(arrival, *row);
   }
   for (const ItemOutcome& item : applied_->outcome.items) {
-    if (item.code != OutcomeCode::kOk) ++stats_->refused_parcels;
+    if (item.code != OutcomeCode::kOk) ++stats_->refused_entries;
     const auto found = places_.find(item.job);
     if (item.code != OutcomeCode::kOk || found == places_.end()) continue;
     // A member that reaches a cancelled batch counts there, and gets no row.
-    Place& parcel = found->second;
-    if (!parcel.is_travelling() || !parcel.member.is_batch_cancelled()) continue;
-    CountAsCancelled(parcel.member.awaited_by);
-    End(&parcel);
+    Place& outbox_entry = found->second;
+    if (!outbox_entry.is_travelling() || !outbox_entry.member.is_batch_cancelled()) continue;
+    CountAsCancelled(outbox_entry.member.awaited_by);
+    End(&outbox_entry);
   }
 }
 
@@ -373,39 +374,39 @@ void TravelJudge::JudgeOrder(const std::string& source, std::string_view target,
 void TravelJudge::Arrive(const Arrival& arrival, const JobChange& row) {
   const PayloadView payload = DecodePayload(arrival.job.payload).value();
   const std::string body(payload.body);
-  const auto found = places_.find(arrival.parcel.job);
+  const auto found = places_.find(arrival.entry.job);
   const bool is_due = found != places_.end() && found->second.is_travelling();
   if (!Expect(is_due, kOnePlace, body + " arrives again")) return;
-  Place& parcel = found->second;
-  JudgeOrder(parcel.queue, parcel.target, parcel.departure);
+  Place& outbox_entry = found->second;
+  JudgeOrder(outbox_entry.queue, outbox_entry.target, outbox_entry.departure);
   const Job job = row.after.value_or(Job());
-  Expect(row.queue == parcel.target, "a job arrives in its target", body);
-  Expect(body == parcel.body && payload.group == parcel.group && job.priority == parcel.priority &&
-             HasGroup(job) == !parcel.group.empty(),
+  Expect(row.queue == outbox_entry.target, "a job arrives in its target", body);
+  Expect(body == outbox_entry.body && payload.group == outbox_entry.group &&
+             job.priority == outbox_entry.priority && HasGroup(job) == !outbox_entry.group.empty(),
          "a job arrives as it left", body);
   Expect(job.attempts == 0 && job.failures == 0, "a job arrives without attempts", body);
-  Expect(OriginOf(payload) == parcel.origin, "a job has the right origin", body);
+  Expect(OriginOf(payload) == outbox_entry.origin, "a job has the right origin", body);
   std::map<uint32_t, FailureRecord> failures;
   for (const AppliedCommand::NewFailure& failure : applied_->failures) {
     if (failure.job == row.id) failures[FailureSlotOf(failure.record.number)] = failure.record;
   }
-  if (!parcel.is_letter) parcel.failures.clear();
+  if (!outbox_entry.is_letter) outbox_entry.failures.clear();
   if (job.is_oversized) {
     const uint32_t slot = FailureSlotOf(job.failure_records.count);
     Expect(failures[slot].type == "JobTooLarge", "an oversized job has a failure record", body);
-    parcel.failures[slot] = failures[slot];
+    outbox_entry.failures[slot] = failures[slot];
   }
-  if (parcel.is_retry && job.state == JobState::kDelayed) {
+  if (outbox_entry.is_retry && job.state == JobState::kDelayed) {
     Expect(WaitsForRetry(job), "a moved retry holds its group", body);
     ++stats_->moved_retries;
   }
-  Expect(failures == parcel.failures, "only a letter keeps its failure records", body);
-  Place& place = places_[row.id] = parcel;
+  Expect(failures == outbox_entry.failures, "only a letter keeps its failure records", body);
+  Place& place = places_[row.id] = outbox_entry;
   place.queue = std::exchange(place.target, "");
   place.row = job;
   place.is_retry = false;
-  place.member.Join(parcel.member.awaited_by);
-  parcel.is_spent = true;
+  place.member.Join(outbox_entry.member.awaited_by);
+  outbox_entry.is_spent = true;
   ++stats_->arrivals;
 }
 

@@ -52,13 +52,13 @@ class TravelJudge {
     std::string group = {};
     std::string dedup_key = {};
     uint32_t priority = 0;
-    std::string queue = {};   // of a parcel: its source
-    std::string target = {};  // empty unless it is a parcel
-    uint64_t departure = 0;   // of a parcel: its number among all departures
+    std::string queue = {};   // of an outbox entry: its source
+    std::string target = {};  // empty unless it is an outbox entry
+    uint64_t departure = 0;   // of an outbox entry: its number among all departures
     Job row = {};
     BatchJudge::Member member = {};
     bool is_letter = false;
-    bool is_retry = false;      // of a parcel: it was moved while its group waited for it
+    bool is_retry = false;      // of an outbox entry: it was moved while its group waited for it
     bool is_cancelled = false;  // it is reserved, and must end with its lease
     Origin origin = {};
     std::map<uint32_t, FailureRecord> failures = {};  // by slot

@@ -51,7 +51,8 @@ void WaitModel::Apply(const AppliedCommand& command, const Machine& machine) {
   for (const AppliedCommand::JobChange& change : command.jobs) {
     const auto found = jobs_.find(change.id);
     const Job after = change.after.value_or(Job());
-    const bool is_live = change.after.has_value() && (IsParcel(after) || machine.IsAlive(after));
+    const bool is_live =
+        change.after.has_value() && (IsOutboxEntry(after) || machine.IsAlive(after));
     if (found == jobs_.end() || !is_live || StandingOf(found->second.row) != StandingOf(after)) {
       if (found != jobs_.end()) ++versions_[found->second.queue];
       ++versions_[change.queue];
@@ -69,7 +70,7 @@ void WaitModel::Apply(const AppliedCommand& command, const Machine& machine) {
   ++shared_version_;
   std::erase_if(jobs_, [](const auto& entry) {
     const Entry& job = entry.second;
-    return !IsParcel(job.row) && !job.machine->IsAlive(job.row);
+    return !IsOutboxEntry(job.row) && !job.machine->IsAlive(job.row);
   });
 }
 
@@ -115,7 +116,7 @@ std::vector<const Job*> WaitModel::JobsIn(const std::string& queue) const {
 WaitModel::Verdict WaitModel::Explain(const Entry& job, const WorkerFacts& workers,
                                       const Span& span) const {
   const Job& row = job.row;
-  if (IsParcel(row)) return ExplainParcel(job);
+  if (IsOutboxEntry(row)) return ExplainOutboxEntry(job);
   if (row.state == JobState::kReady) return ExplainReady(job, workers, span);
   Verdict verdict;
   if (row.state == JobState::kBuried) {
@@ -225,15 +226,15 @@ void WaitModel::ExplainWorkers(const Entry& job, const WorkerFacts& workers,
 }
 
 // A lane remembers its last rejection, which stays the cause until the next try.
-WaitModel::Verdict WaitModel::ExplainParcel(const Entry& parcel) const {
-  const std::string target(ParseLaneName(parcel.queue).value_or(LaneEnds()).target);
+WaitModel::Verdict WaitModel::ExplainOutboxEntry(const Entry& outbox_entry) const {
+  const std::string target(ParseLaneName(outbox_entry.queue).value_or(LaneEnds()).target);
   const auto machine =
       machines_.find(ShardOfQueue(target, static_cast<uint32_t>(machines_.size())));
   const QueueRecord* const queue = machine->second->FindQueue(target);
   const QueueOptions options = queue == nullptr ? QueueOptions() : queue->options;
   const bool is_at_max_jobs = options.max_jobs != 0 && JobsIn(target).size() >= options.max_jobs;
   const bool was_rejected =
-      parcel.machine->FindQueue(parcel.queue)->lane->refusal != OutcomeCode::kOk;
+      outbox_entry.machine->FindQueue(outbox_entry.queue)->lane->refusal != OutcomeCode::kOk;
   Verdict verdict;
   if (is_at_max_jobs || was_rejected) {
     verdict.Require({kTargetFull});

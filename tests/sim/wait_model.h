@@ -62,7 +62,7 @@ class WaitModel {
                     Verdict* verdict) const;
   void ExplainWorkers(const Entry& job, const WorkerFacts& workers, Verdict* verdict) const;
   Verdict ExplainReady(const Entry& job, const WorkerFacts& workers, const Span& span) const;
-  Verdict ExplainParcel(const Entry& parcel) const;
+  Verdict ExplainOutboxEntry(const Entry& entry) const;
   std::vector<const Job*> JobsIn(const std::string& queue) const;
 
   std::map<JobId, Entry> jobs_;

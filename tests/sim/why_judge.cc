@@ -80,14 +80,14 @@ void WhyJudge::Ask(const WaitModel::Entry& job, Replicas replicas, const OnFacts
 }
 
 void WhyJudge::Judge(const Question& question, const WaitFacts& facts) const {
-  const bool is_parcel = IsParcel(question.job.row);
-  // The read of a parcel may fail without failing the call.
-  if (is_parcel && question.replicas == Replicas::kAny && !HasSubject(facts)) return;
+  const bool is_outbox_entry = IsOutboxEntry(question.job.row);
+  // The read of an outbox entry may fail without failing the call.
+  if (is_outbox_entry && question.replicas == Replicas::kAny && !HasSubject(facts)) return;
   if (!HasSubject(facts) || AllCausesOf(facts).empty()) {
     return around_.checker->Fail("each wait has a cause",
                                  absl::StrCat("job ", facts.subject.job.value()));
   }
-  if (is_parcel && question.replicas == Replicas::kAny) return;
+  if (is_outbox_entry && question.replicas == Replicas::kAny) return;
   WaitModel::Kinds given;
   for (const WaitCause& cause : AllCausesOf(facts)) given.insert(cause.kind);
   const WaitModel::Verdict verdict =

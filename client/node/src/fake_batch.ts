@@ -15,7 +15,7 @@ import {
 export type MemberEnd = 'done' | 'failed' | 'cancelled';
 
 /** A job in the outbox. */
-export interface Parcel {
+export interface OutboxEntry {
   queue: string;
   spec: JobSpec;
   joins?: FakeBatch | undefined;
@@ -69,7 +69,7 @@ export class FakeBatch {
   }
 
   /** Puts its follow-ups into the outbox. */
-  endIfDue(outbox: Parcel[], now: number): void {
+  endIfDue(outbox: OutboxEntry[], now: number): void {
     const { total, pending, done } = this.counts;
     if (this.state !== BatchState.CLOSED || pending > 0n) return;
     if (outbox.some(({ joins }) => joins === this)) return;

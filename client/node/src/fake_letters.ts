@@ -1,10 +1,10 @@
 // What a job of the fake takes along to its dead letter queue.
 
 import { toDuration, toTimestamp } from './duration';
-import type { Parcel } from './fake_batch';
+import type { OutboxEntry } from './fake_batch';
 import type { StoredJob } from './fake_records';
 
-export function toLetter(job: StoredJob, queue: string, now: number): Parcel {
+export function toLetter(job: StoredJob, queue: string, now: number): OutboxEntry {
   const { spec, group, priority, attempts, failures, failureRecords } = job;
   const origin = {
     queue: job.queue,

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fromDuration } from './duration';
 import { withReservedLabels } from './fake_attributes';
-import type { FakeBatch, Parcel } from './fake_batch';
+import type { FakeBatch, OutboxEntry } from './fake_batch';
 import { FakeBucket } from './fake_bucket';
 import { FakeGroups } from './fake_groups';
 import { toFakeTime } from './fake_times';
@@ -45,7 +45,7 @@ export interface StoredJob {
   batch?: FakeBatch | undefined;
   /** The batch that has counted its burial. */
   failedIn?: FakeBatch | undefined;
-  facts?: Parcel['facts'];
+  facts?: OutboxEntry['facts'];
   /** How long its record is kept, whatever its queue says. */
   keepMs: number;
   firstStartedAt?: number;

@@ -2,7 +2,7 @@
 // failures, retry policies, ttl, rates and deduplication.
 
 import { fromDuration, toTimestamp } from './duration';
-import type { MemberEnd, Parcel } from './fake_batch';
+import type { MemberEnd, OutboxEntry } from './fake_batch';
 import { type QueueView, jobsIn } from './fake_groups';
 import { FakeHistory } from './fake_history';
 import { toLetter } from './fake_letters';
@@ -31,7 +31,7 @@ export class FakeState {
   now = Date.UTC(2030, 0, 1);
   readonly jobs = new Map<number, StoredJob>();
   readonly queues = new Map<string, StoredQueue>();
-  readonly outbox: Parcel[] = [];
+  readonly outbox: OutboxEntry[] = [];
   readonly history = new FakeHistory();
   /** Waits that want to hear of the next change. */
   readonly sleepers = new Set<() => void>();

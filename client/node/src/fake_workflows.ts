@@ -4,7 +4,7 @@
 
 import { fromDuration } from './duration';
 import { fromStatus } from './errors';
-import { FakeBatch, type Parcel } from './fake_batch';
+import { FakeBatch, type OutboxEntry } from './fake_batch';
 import { invalid, refusal } from './fake_errors';
 import type { StoredJob } from './fake_records';
 import type { FakeState } from './fake_state';
@@ -59,13 +59,13 @@ export class FakeWorkflows {
   /** REQUIRES: the request has the job's lease. */
   complete(job: StoredJob, request: CompleteRequest): void {
     const { followUps = [], mode, failure, delay, result, worker } = request;
-    const parcels = followUps.map(({ queue = '', job: spec = {}, joinBatch }) => {
+    const entries = followUps.map(({ queue = '', job: spec = {}, joinBatch }) => {
       const joins = joinBatch ? job.batch : undefined;
       if (joins === undefined || queue === job.queue) return { queue, spec, joins };
       throw invalid('follow_ups', 'has a job with join_batch for another queue');
     });
     const { state } = this;
-    state.outbox.push(...parcels);
+    state.outbox.push(...entries);
     if (mode === CompleteMode.FAIL) state.failByWorker(job, failure, delay && fromDuration(delay));
     else if (mode === CompleteMode.BURY) state.buryByWorker(job, failure);
     else state.delete(job, { outcome: JobOutcome.DONE, result, worker });
@@ -100,7 +100,7 @@ export class FakeWorkflows {
   /** The batches of a deleted queue go without their follow-ups. */
   forget(queue: string): void {
     for (const [key, batch] of this.batches) if (batch.queue === queue) this.batches.delete(key);
-    for (const parcel of this.state.outbox) if (parcel.queue === queue) parcel.joins = undefined;
+    for (const entry of this.state.outbox) if (entry.queue === queue) entry.joins = undefined;
   }
 
   /** Ends the batches that are due and empties the outbox, until nothing more can happen. */
@@ -111,19 +111,19 @@ export class FakeWorkflows {
         if (batch.goneAt <= now) this.batches.delete(key);
         else batch.endIfDue(outbox, now);
       }
-      const parcels = outbox.splice(0);
+      const entries = outbox.splice(0);
       // A queue gets its jobs in order.
       const full = new Set<string>();
-      for (const parcel of parcels) {
-        if (!full.has(parcel.queue) && this.arrive(parcel).error === undefined) continue;
-        full.add(parcel.queue);
-        outbox.push(parcel);
+      for (const entry of entries) {
+        if (!full.has(entry.queue) && this.arrive(entry).error === undefined) continue;
+        full.add(entry.queue);
+        outbox.push(entry);
       }
-      if (outbox.length === parcels.length) return;
+      if (outbox.length === entries.length) return;
     }
   }
 
-  private arrive({ queue, spec, joins, facts, failureRecords = [] }: Parcel): EnqueueResult {
+  private arrive({ queue, spec, joins, facts, failureRecords = [] }: OutboxEntry): EnqueueResult {
     const result = this.add(queue, spec);
     const job = result.deduplicated ? undefined : this.state.jobs.get(Number(result.jobId));
     if (job === undefined) return result;

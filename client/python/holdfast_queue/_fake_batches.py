@@ -12,7 +12,7 @@ _KEEP_S = 86400.0
 
 
 @dataclass(eq=False)
-class Parcel:
+class OutboxEntry:
     """A job in the outbox. facts: the Job's `origin` or `ended_batch`."""
 
     queue: str
@@ -47,7 +47,7 @@ class FakeBatch:
         self.info.pending -= 1
         setattr(self.info, end, getattr(self.info, end) + 1)
 
-    def end_if_due(self, outbox: list[Parcel], now: float) -> None:
+    def end_if_due(self, outbox: list[OutboxEntry], now: float) -> None:
         """Puts its follow-ups into the outbox."""
         info = self.info
         if info.state != BATCH_CLOSED or info.pending or any(one.joins is self for one in outbox):
@@ -57,4 +57,4 @@ class FakeBatch:
         succeeded = info.done == info.total and not info.cancel_requested
         for name in ("on_success", "on_end") if succeeded else ("on_end",):
             if (one := self._follow_ups.get(name)) is not None:
-                outbox.append(Parcel(one.queue, one.job, facts={"ended_batch": info}))
+                outbox.append(OutboxEntry(one.queue, one.job, facts={"ended_batch": info}))

@@ -12,7 +12,7 @@ from typing import Any, Callable
 
 from ._durations import from_proto, to_proto
 from ._failures import CAUSE_LEASE_EXPIRED
-from ._fake_batches import FakeBatch, Parcel
+from ._fake_batches import FakeBatch, OutboxEntry
 from ._fake_groups import Bucket, FakeGroups
 from ._fake_history import FakeHistory
 from ._protocol import (
@@ -57,7 +57,7 @@ class Stored:
     failure_records: list[dict[str, Any]] = field(default_factory=list)
     batch: FakeBatch | None = None  # the one that waits for it
     failed_in: FakeBatch | None = None  # the one that has counted its burial
-    facts: dict[str, Any] = field(default_factory=dict)  # see Parcel
+    facts: dict[str, Any] = field(default_factory=dict)  # see OutboxEntry
     keep: float = 0.0  # how long its record is kept, whatever its queue says
     first_started_at: float | None = None
     started_at: float | None = None
@@ -93,7 +93,7 @@ class FakeState:
         self.queues: dict[str, Queue] = {}
         self.default_retry = messages.RetryPolicy()  # of queues without a policy
         self.batches: dict[tuple[str, str], FakeBatch] = {}  # by queue and name
-        self.outbox: list[Parcel] = []
+        self.outbox: list[OutboxEntry] = []
         self.run_workflows: Callable[[], None] = lambda: None  # lets the outbox and batches go on
         self.history = FakeHistory()
         self.sleepers: set[Alarm] = set()  # waits that want to hear of the next change
@@ -294,7 +294,7 @@ class FakeState:
             lease=to_proto(job.lease),
         )
         facts = {**job.facts, "origin": origin}
-        self.outbox.append(Parcel(target, spec, None, facts, list(job.failure_records)))
+        self.outbox.append(OutboxEntry(target, spec, None, facts, list(job.failure_records)))
         self.delete(job, OUTCOME_DEAD_LETTER, target_queue=target)
 
     def _leave_batch(self, job: Stored, end: str) -> None:

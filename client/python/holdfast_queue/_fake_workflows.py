@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from ._errors import HoldfastError
-from ._fake_batches import FakeBatch, Parcel
+from ._fake_batches import FakeBatch, OutboxEntry
 from ._fake_rules import invalid
 from ._fake_schedules import SchedulingFakeServer
 from ._fake_state import BURIED, FakeState, Stored
@@ -41,20 +41,20 @@ class WorkflowFakeServer(SchedulingFakeServer):
         while True:
             for batch in self._batches():
                 batch.end_if_due(state.outbox, state.now)
-            parcels, state.outbox = state.outbox, []
+            entries, state.outbox = state.outbox, []
             full: set[str] = set()  # A queue gets its jobs in order.
-            for parcel in parcels:
-                if parcel.queue in full or not self._arrive(parcel):
-                    full.add(parcel.queue)
-                    state.outbox.append(parcel)
-            if len(state.outbox) == len(parcels):
+            for entry in entries:
+                if entry.queue in full or not self._arrive(entry):
+                    full.add(entry.queue)
+                    state.outbox.append(entry)
+            if len(state.outbox) == len(entries):
                 return
 
-    def _arrive(self, parcel: Parcel) -> bool:
-        result = self._add_to(parcel.joins, parcel.queue, parcel.spec)
+    def _arrive(self, entry: OutboxEntry) -> bool:
+        result = self._add_to(entry.joins, entry.queue, entry.spec)
         if result.get("deduplicated") is False:
             job = self._state.jobs[result["job_id"]]
-            job.facts, job.failure_records = parcel.facts, parcel.failure_records
+            job.facts, job.failure_records = entry.facts, entry.failure_records
             if job.batch is not None and job.batch.info.cancel_requested:
                 self._state.delete(job)
         return "error" not in result
@@ -68,13 +68,13 @@ class WorkflowFakeServer(SchedulingFakeServer):
 
     def _Complete(self, request: Any) -> dict[str, Any]:
         def complete(job: Stored) -> None:
-            parcels = []
+            entries = []
             for one in request.follow_ups:
                 joins = job.batch if one.join_batch else None
                 if joins is not None and one.queue != job.queue:
                     raise invalid("follow_ups", "has a job with join_batch for another queue")
-                parcels.append(Parcel(one.queue, one.job, joins))
-            self._state.outbox += parcels
+                entries.append(OutboxEntry(one.queue, one.job, joins))
+            self._state.outbox += entries
             fields = {field.name: value for field, value in request.ListFields()}
             rest = {name: fields.get(name) for name in ("failure", "delay") if name in fields}
             leases = [request.lease]
@@ -142,7 +142,7 @@ class WorkflowFakeServer(SchedulingFakeServer):
         deleted = super()._DeleteQueue(request)
         for key in [key for key in self._state.batches if key[0] == request.name]:
             del self._state.batches[key]
-        for parcel in self._state.outbox:
-            if parcel.queue == request.name:
-                parcel.joins = None
+        for entry in self._state.outbox:
+            if entry.queue == request.name:
+                entry.joins = None
         return deleted

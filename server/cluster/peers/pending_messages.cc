@@ -23,24 +23,24 @@ bool Covers(const PeerEnvelope& later, const PeerEnvelope& earlier) {
 }  // namespace
 
 bool PeerOutbox::Add(NodeId to, PeerEnvelope envelope) {
-  Lane& lane = lanes_[to];
-  if (lane.waiting > 0) {
-    lane.waiting -= std::erase_if(lane.messages, [&](const PeerEnvelope& earlier) {
+  Mailbox& mailbox = mailboxes_[to];
+  if (mailbox.waiting > 0) {
+    mailbox.waiting -= std::erase_if(mailbox.messages, [&](const PeerEnvelope& earlier) {
       return earlier.message.may_wait && Covers(envelope, earlier);
     });
   }
   const bool may_wait = envelope.message.may_wait;
-  if (may_wait) ++lane.waiting;
-  lane.messages.push_back(std::move(envelope));
+  if (may_wait) ++mailbox.waiting;
+  mailbox.messages.push_back(std::move(envelope));
   return !may_wait;
 }
 
 void PeerOutbox::Take(Which which, Sink sink) {
-  for (auto& [to, lane] : lanes_) {
-    const size_t urgent = lane.messages.size() - lane.waiting;
-    if (lane.messages.empty() || (which == Which::kUrgent && urgent == 0)) continue;
-    lane.waiting = 0;
-    sink(to, std::exchange(lane.messages, {}));
+  for (auto& [to, mailbox] : mailboxes_) {
+    const size_t urgent = mailbox.messages.size() - mailbox.waiting;
+    if (mailbox.messages.empty() || (which == Which::kUrgent && urgent == 0)) continue;
+    mailbox.waiting = 0;
+    sink(to, std::exchange(mailbox.messages, {}));
   }
 }
 

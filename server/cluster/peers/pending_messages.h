@@ -33,11 +33,11 @@ class PeerOutbox {
   void Take(Which which, Sink sink);
 
  private:
-  struct Lane {
+  struct Mailbox {
     std::vector<PeerEnvelope> messages;
     size_t waiting = 0;  // of messages, those that may wait
   };
-  std::map<NodeId, Lane> lanes_;
+  std::map<NodeId, Mailbox> mailboxes_;
 };
 
 }  // namespace holdfast

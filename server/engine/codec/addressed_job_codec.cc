@@ -20,7 +20,7 @@ namespace {
 // Enough for all but the names, the key and the payload.
 constexpr size_t kAddressedHeadBytes = 128;
 
-// The whole is bounded like a payload, since it becomes one in a parcel.
+// The whole is bounded like a payload, since it becomes one in an outbox entry.
 bool ReadAddressedJob(std::string_view bytes, AddressedJob* job) {
   ByteReader in(bytes);
   uint8_t joins = 0;

@@ -1,5 +1,5 @@
-// A new job together with its queue, as bytes: a follow-up in a command, in a batch's row or in a
-// parcel's payload, and each job of a shipment. Layout: FORMAT.md, "Command".
+// A new job together with its queue, as bytes: a follow-up in a command, in a batch's row or in an
+// outbox entry's payload, and each job of a transfer. Layout: FORMAT.md, "Command".
 //
 // Thread-safety: functions without state.
 

@@ -431,9 +431,9 @@ Lines OutboxCommands() {
   const FailureText text = {"Timeout", "no answer", "send:12", "host:7"};
   FailureRecord record = {1, FailureCause::kFailed, kNow, 3, NodeId(1)};
   record.SetText(text);
-  const ParcelRef parcel = {JobId(35), kNow};
-  const Arrival arrival = {parcel, job, BatchId(19), true, {record}};
-  const AcknowledgeCommand::Receipt receipt = {parcel, OutcomeCode::kQueueFullJobs};
+  const OutboxEntryRef entry = {JobId(35), kNow};
+  const Arrival arrival = {entry, job, BatchId(19), true, {record}};
+  const AcknowledgeCommand::Receipt receipt = {entry, OutcomeCode::kQueueFullJobs};
   const LeaseRef held = {JobId(35), LeaseToken(9)};
   const auto bytes = [](CommandBody body) { return EncodeCommand({{}, std::move(body)}); };
   return {
@@ -458,14 +458,14 @@ Lines OutboxRows() {
   Job member = GoldenJob();
   member.batch = id;
   member.is_letter = true;
-  Job parcel = GoldenJob();
-  parcel.travel = Travel::kMove;
+  Job entry = GoldenJob();
+  entry.travel = Travel::kMove;
   QueueRecord lane;
   lane.name = ">sms mail";
   lane.lane.Mutable() = {at(1), at(2), OutcomeCode::kQueueFullJobs};
   Outcome outcome;
   outcome.code = OutcomeCode::kTooManyBatches;
-  outcome.items.emplace_back().is_parcel = true;
+  outcome.items.emplace_back().is_outbox_entry = true;
   outcome.grants = {{member, "mail", "june"}};
   const BatchRow batch = {"mail", "june", BatchState::kEnded,     true,      {10, 5, 3, 2}, 1,
                           at(6),  at(7),  LogDuration::Micros(8), "success", "end"};
@@ -475,7 +475,7 @@ Lines OutboxRows() {
       {"key.batch", SmallRowKeyBytes(kShard, BatchKey{id})},
       {"key.index.batch", IndexKey(kShard, {.kind = SetKind::kBatch, .batch = id}, {0, 35})},
       {"row.job_batch", EncodeJobRow(member)},
-      {"row.job_parcel", EncodeJobRow(parcel)},
+      {"row.job_parcel", EncodeJobRow(entry)},
       {"row.queue_lane", EncodeQueueRow(lane)},
       {"row.outbox", EncodeSmallRow(OutboxRow{1, 2, at(3), at(4), 5})},
       {"row.channel", EncodeSmallRow(ChannelRow{300, Outcome()})},

@@ -83,11 +83,11 @@ bool ReadListItem(ByteReader* in, MoveCommand::Move* move) {
 }
 
 void PutListItem(std::string* out, const AcknowledgeCommand::Receipt& receipt) {
-  PutEach(out, receipt.parcel.job, receipt.parcel.departure);
+  PutEach(out, receipt.entry.job, receipt.entry.departure);
   PutEnum(out, receipt.code);
 }
 bool ReadListItem(ByteReader* in, AcknowledgeCommand::Receipt* receipt) {
-  return ReadEach(in, &receipt->parcel.job, &receipt->parcel.departure) &&
+  return ReadEach(in, &receipt->entry.job, &receipt->entry.departure) &&
          ReadEnum(in, kLastOutcomeCode, &receipt->code);
 }
 
@@ -110,7 +110,7 @@ bool ReadItemList(ByteReader* in, size_t bound, std::vector<Item>* items) {
 }
 
 void PutListItem(std::string* out, const Arrival& arrival) {
-  PutEach(out, arrival.parcel.job, arrival.parcel.departure, arrival.batch);
+  PutEach(out, arrival.entry.job, arrival.entry.departure, arrival.batch);
   PutFixed8(out, static_cast<uint8_t>(
                      (arrival.is_letter ? kArrivalIsLetter : 0) |
                      (arrival.is_retry ? kArrivalIsRetry : 0) |
@@ -120,7 +120,7 @@ void PutListItem(std::string* out, const Arrival& arrival) {
 }
 bool ReadListItem(ByteReader* in, Arrival* arrival) {
   uint8_t flags = 0;
-  if (!ReadEach(in, &arrival->parcel.job, &arrival->parcel.departure, &arrival->batch) ||
+  if (!ReadEach(in, &arrival->entry.job, &arrival->entry.departure, &arrival->batch) ||
       !ReadFlags(in, kArrivalIsLetter | kArrivalNeedsQueue | kArrivalIsRetry, &flags)) {
     return false;
   }
@@ -238,20 +238,20 @@ bool ReadBody(ByteReader* in, MoveCommand* body) {
 }
 
 void PutBody(std::string* out, const DeliverCommand& body) {
-  PutEach(out, body.from, body.to, body.shipment);
+  PutEach(out, body.from, body.to, body.transfer);
   PutItemList(out, body.arrivals, kItemsPerCommandMax);
 }
 bool ReadBody(ByteReader* in, DeliverCommand* body) {
   return ReadShardNumber(in, &body->from) && ReadShardNumber(in, &body->to) &&
-         Read(in, &body->shipment) && ReadItemList(in, kItemsPerCommandMax, &body->arrivals);
+         Read(in, &body->transfer) && ReadItemList(in, kItemsPerCommandMax, &body->arrivals);
 }
 
 void PutBody(std::string* out, const AcknowledgeCommand& body) {
-  PutEach(out, body.to, body.shipment, body.answered);
+  PutEach(out, body.to, body.transfer, body.answered);
   PutItemList(out, body.receipts, kItemsPerCommandMax);
 }
 bool ReadBody(ByteReader* in, AcknowledgeCommand* body) {
-  return ReadShardNumber(in, &body->to) && ReadEach(in, &body->shipment, &body->answered) &&
+  return ReadShardNumber(in, &body->to) && ReadEach(in, &body->transfer, &body->answered) &&
          ReadItemList(in, kItemsPerCommandMax, &body->receipts);
 }
 

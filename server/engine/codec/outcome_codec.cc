@@ -22,7 +22,7 @@ enum ItemOutcomeFlag : uint8_t {
   kDeduplicated = 1,
   kItemReplaced = 2,
   kItemStateKnown = 4,
-  kItemIsParcel = 8,
+  kItemIsOutboxEntry = 8,
   kItemIsCancelled = 16,
 };
 // Code, state, flags, job, due.
@@ -34,15 +34,16 @@ bool ReadItem(ByteReader* in, ItemOutcome* item) {
   uint8_t flags = 0;
   if (!ReadEnum(in, kLastOutcomeCode, &item->code) ||
       !ReadEnum(in, JobState::kBuried, &item->state) ||
-      !ReadFlags(in,
-                 kDeduplicated | kItemReplaced | kItemStateKnown | kItemIsParcel | kItemIsCancelled,
-                 &flags)) {
+      !ReadFlags(
+          in,
+          kDeduplicated | kItemReplaced | kItemStateKnown | kItemIsOutboxEntry | kItemIsCancelled,
+          &flags)) {
     return false;
   }
   item->deduplicated = (flags & kDeduplicated) != 0;
   item->replaced = (flags & kItemReplaced) != 0;
   item->state_known = (flags & kItemStateKnown) != 0;
-  item->is_parcel = (flags & kItemIsParcel) != 0;
+  item->is_outbox_entry = (flags & kItemIsOutboxEntry) != 0;
   item->is_cancelled = (flags & kItemIsCancelled) != 0;
   return Read(in, &item->job) && Read(in, &item->due);
 }
@@ -106,7 +107,7 @@ void AppendOutcome(std::string* out, const Outcome& outcome) {
     PutFixed8(out, static_cast<uint8_t>((item.deduplicated ? kDeduplicated : 0) |
                                         (item.replaced ? kItemReplaced : 0) |
                                         (item.state_known ? kItemStateKnown : 0) |
-                                        (item.is_parcel ? kItemIsParcel : 0) |
+                                        (item.is_outbox_entry ? kItemIsOutboxEntry : 0) |
                                         (item.is_cancelled ? kItemIsCancelled : 0)));
     Put(out, item.job);
     Put(out, item.due);

@@ -38,7 +38,7 @@ constexpr uint8_t kJobRowVersion4 = 4;
 constexpr uint8_t kJobRowVersion5 = 5;
 // A job with a group.
 constexpr uint8_t kJobRowVersion6 = 6;
-// A parcel, a dead letter, or a job of a batch.
+// An outbox entry, a dead letter, or a job of a batch.
 constexpr uint8_t kJobRowVersion7 = 7;
 // A job that HasHistoryFields.
 constexpr uint8_t kJobRowVersion8 = 8;
@@ -151,7 +151,7 @@ char* WriteHistoryFields(char* out, const Job& job) {
 // The oldest version that can hold the job.
 uint8_t RowVersionOf(const Job& job) {
   if (HasHistoryFields(job)) return kJobRowVersion8;
-  if (job.batch != BatchId() || IsParcel(job) || MarksOf(job) != 0) return kJobRowVersion7;
+  if (job.batch != BatchId() || IsOutboxEntry(job) || MarksOf(job) != 0) return kJobRowVersion7;
   if (HasGroup(job)) return kJobRowVersion6;
   if (job.charged != LogTime()) return kJobRowVersion5;
   if (HoldsKey(job)) return kJobRowVersion4;

@@ -25,7 +25,7 @@ Shard::Options ShardOptions(const NodeEngine::Options& node, uint32_t shard) {
   options.machine.hot_jobs_max = std::max<uint64_t>(node.hot_jobs_max / node.shards, 1024);
   options.backing = node.backing;
   // With one shard, a beanstalkd connection pipelines commands for different tubes.
-  if (node.shards == 1) options.proposer.bulk_bytes = BulkLane::kOff;
+  if (node.shards == 1) options.proposer.bulk_bytes = BulkScheduler::kOff;
   options.new_default_retry = node.new_default_retry;
   options.overlay_bytes_max =
       node.backing == Backing::kStore ? node.unflushed_bytes_max : UINT64_MAX;

@@ -12,10 +12,11 @@
 // Options::wait_micros is answered: UNAVAILABLE if it was certainly not executed, else UNKNOWN.
 // While this node leads, commands go to the shard as they are, without a session.
 //
-// In order. Commands are executed in the order of Submit, apart from what the shard's bulk lane
-// lets pass. When one must be tried again, nothing more is sent until all that are in flight have
-// an answer; then the client goes on from the oldest. Those in flight cannot overtake it: the local
-// shard gives them back too, and another leader finds them out of turn (forward/forward_chains.h).
+// In order. Commands are executed in the order of Submit, apart from what the shard's bulk
+// scheduler lets pass. When one must be tried again, nothing more is sent until all that are in
+// flight have an answer; then the client goes on from the oldest. Those in flight cannot overtake
+// it: the local shard gives them back too, and another leader finds them out of turn
+// (forward/forward_chains.h).
 //
 // A reserve that finds nothing waits on this node for an offer; then it asks the leader again. The
 // offer comes from the local replica, which learns of every job.

@@ -445,7 +445,7 @@ TEST_F(LeaderOrderTest, FailedTransferKeepsTheOrderOfSmallAndLargeCommands) {
   LeadHere();
   here_.log().RefuseProposals(absl::UnavailableError("leadership is changing"));
   Send();
-  Send(200 << 10);  // waits in the bulk lane
+  Send(200 << 10);  // waits in the bulk scheduler
   Send();
   here_.events().RunUntilIdle();
   here_.log().RefuseProposals(absl::OkStatus());

@@ -62,10 +62,10 @@ class OutboxRoutes : public ::testing::Test {
   ExecuteResult Follow(const std::string& source, std::vector<AddressedJob> jobs) {
     return Do(CompleteCommand{.held = Hold(source), .follow_ups = std::move(jobs)});
   }
-  DeliverCommand ShipmentOf(uint64_t number, const Texts& bodies) {
-    DeliverCommand deliver = {.from = ShardId(0), .to = ShardId(1), .shipment = number};
+  DeliverCommand TransferOf(uint64_t number, const Texts& bodies) {
+    DeliverCommand deliver = {.from = ShardId(0), .to = ShardId(1), .transfer = number};
     for (const std::string& body : bodies) {
-      deliver.arrivals.push_back({.parcel = {.job = JobId(3)}, .job = JobFor(In(1), body)});
+      deliver.arrivals.push_back({.entry = {.job = JobId(3)}, .job = JobFor(In(1), body)});
     }
     return deliver;
   }
@@ -99,8 +99,8 @@ class OutboxRoutes : public ::testing::Test {
     JobListQuery query = ListOf(LaneName(ends), JobState::kBuried, 3);
     for (int pages = 0; pages < 100; ++pages) {
       const QueryResult page = Ask(query);
-      for (const JobView& parcel : page.jobs) {
-        bodies.emplace_back(DecodePayload(DecodeAddressedJob(parcel.payload.bytes)->payload)->body);
+      for (const JobView& entry : page.jobs) {
+        bodies.emplace_back(DecodePayload(DecodeAddressedJob(entry.payload.bytes)->payload)->body);
       }
       if (!page.more) break;
       query.after = page.last;
@@ -138,7 +138,7 @@ TEST_F(OutboxRoutes, FollowUpsKeepTheirPayloadsInMemoryAndInTheStore) {
   ASSERT_EQ(Do(complete, request).outcome.items.size(), 23U);
   for (int restarts = 0; restarts < 2; ++restarts) {
     const Outcome repeat = Do(complete, request).outcome;
-    EXPECT_TRUE(repeat.replayed && repeat.items.at(2).is_parcel);
+    EXPECT_TRUE(repeat.replayed && repeat.items.at(2).is_outbox_entry);
     EXPECT_EQ(ReadyIn(near), Texts({"first", "last"}));
     EXPECT_EQ(OnTheirWay({In(1), In(2)}), far);
     Restart();
@@ -147,9 +147,9 @@ TEST_F(OutboxRoutes, FollowUpsKeepTheirPayloadsInMemoryAndInTheStore) {
 
 TEST_F(OutboxRoutes, OnlyAListOfItsJobsShowsALane) {
   const std::string lane = LaneName({In(1), In(0)});
-  const JobId parcel = Follow(In(0), {JobFor(In(1), "x")}).outcome.items.at(1).job;
+  const JobId entry = Follow(In(0), {JobFor(In(1), "x")}).outcome.items.at(1).job;
   for (int restarts = 0; restarts < 2; ++restarts) {
-    EXPECT_EQ(Ask(JobQuery{parcel}).code, OutcomeCode::kJobNotFound);
+    EXPECT_EQ(Ask(JobQuery{entry}).code, OutcomeCode::kJobNotFound);
     EXPECT_TRUE(Ask(QueueListQuery{.after = "", .prefix = lane}).queues.empty());
     for (const Query& query : {Query(QueueQuery{lane}), Query(GroupListQuery{.queue = lane})}) {
       const Answer<QueryResult> answer;
@@ -175,25 +175,25 @@ TEST_F(OutboxRoutes, MovedJobIsListedWithItsPayloadAndFailures) {
   }
 }
 
-TEST_F(OutboxRoutes, ShipmentArrivesOnceAndWakesAReserve) {
+TEST_F(OutboxRoutes, TransferArrivesOnceAndWakesAReserve) {
   const auto reserve = node().Reserve(In(1), absl::Seconds(30));
   node().events().RunUntilIdle();
-  ASSERT_EQ(Do(ShipmentOf(1, {"a", "b", "c"})).outcome.items.size(), 3U);
+  ASSERT_EQ(Do(TransferOf(1, {"a", "b", "c"})).outcome.items.size(), 3U);
   EXPECT_EQ(DecodePayload(reserve->payloads.at(0).bytes)->body, "a");
-  EXPECT_EQ(Do(ShipmentOf(2, {"late"}), {.session = SessionId(9), .sequence = 1}).outcome.code,
+  EXPECT_EQ(Do(TransferOf(2, {"late"}), {.session = SessionId(9), .sequence = 1}).outcome.code,
             OutcomeCode::kSessionExpired);
   for (int restarts = 0; restarts < 2; ++restarts) {
-    EXPECT_EQ(Do(ShipmentOf(1, {"other"})).outcome.items.size(), 3U);
+    EXPECT_EQ(Do(TransferOf(1, {"other"})).outcome.items.size(), 3U);
     EXPECT_EQ(ReadyIn(In(1)), Texts({"b", "c"}));
     Restart();
   }
   EXPECT_TRUE(absl::IsInvalidArgument(Do(DeliverCommand{.to = ShardId(kShardCount)}).status));
 }
 
-TEST_F(OutboxRoutes, LargeFollowUpsAndShipmentsAreLoggedInParts) {
+TEST_F(OutboxRoutes, LargeFollowUpsAndTransfersAreLoggedInParts) {
   const std::string body(2 << 20, 'x');
   const CompleteCommand complete = {.held = Hold(In(1, 1)), .follow_ups = {JobFor(In(1), body)}};
-  for (const CommandBody& command : {CommandBody(complete), CommandBody(ShipmentOf(1, {body}))}) {
+  for (const CommandBody& command : {CommandBody(complete), CommandBody(TransferOf(1, {body}))}) {
     node().Enqueued(node().Enqueue(In(1, 1), "a small job"));
     const uint64_t before = node().log(1).last().value();
     const auto answer = node().Execute(command);
@@ -213,7 +213,7 @@ TEST_F(OutboxRoutes, NearlyFullDiskAcceptsWhatNeedsNoMoreRoom) {
   EXPECT_TRUE(absl::IsResourceExhausted(complete({JobFor(In(1), "x"), JobFor(In(1), "y")})));
   EXPECT_TRUE(absl::IsResourceExhausted(complete({JobFor(In(1), std::string(2000, 'x'))})));
   EXPECT_TRUE(complete({JobFor(In(1), "x")}).ok());
-  EXPECT_TRUE(Do(ShipmentOf(1, {"x"})).status.ok());
+  EXPECT_TRUE(Do(TransferOf(1, {"x"})).status.ok());
 }
 
 TEST_F(OutboxRoutes, FullDiskRefusesOnlyWhatAddsJobs) {
@@ -223,7 +223,7 @@ TEST_F(OutboxRoutes, FullDiskRefusesOnlyWhatAddsJobs) {
   node().enqueue_gate().Set(EnqueueGate::Keeper::kReserve, absl::ResourceExhaustedError("full"));
   const CompleteCommand adding = {.held = held, .follow_ups = {JobFor(In(1), "x")}};
   EXPECT_TRUE(absl::IsResourceExhausted(Do(adding).status));
-  EXPECT_TRUE(absl::IsResourceExhausted(Do(ShipmentOf(1, {"x"})).status));
+  EXPECT_TRUE(absl::IsResourceExhausted(Do(TransferOf(1, {"x"})).status));
   EXPECT_TRUE(absl::IsResourceExhausted(AddToBatch(In(2), {.name = "b"}, 1).status));
   const BatchChange with_follow_up = {.name = "c", .on_end = JobFor(In(1), "x").bytes};
   EXPECT_TRUE(absl::IsResourceExhausted(AddToBatch(In(2), with_follow_up, 0).status));
@@ -247,10 +247,10 @@ TEST_F(OutboxRoutes, LanesAreListedLongestWaitFirst) {
   const QueryResult one = Ask(LaneListQuery{.source = In(2)});
   ASSERT_EQ(one.lanes.size(), 1U);
   EXPECT_EQ(one.lanes[0].target, In(0));
-  EXPECT_EQ(one.lanes[0].parcels, 2U);
+  EXPECT_EQ(one.lanes[0].entries, 2U);
   EXPECT_GT(one.last_departure, one.lanes[0].state.arrived);
   EXPECT_TRUE(Ask(LaneListQuery{.source = In(2, 1)}).lanes.empty());
-  EXPECT_EQ(Ask(TotalsQuery()).totals.parcels, 6U);
+  EXPECT_EQ(Ask(TotalsQuery()).totals.entries, 6U);
 }
 
 TEST_F(OutboxRoutes, BatchesAreListedInOrderOverAllShards) {

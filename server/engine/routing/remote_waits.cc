@@ -99,12 +99,12 @@ void RemoteWaits::Pump() {
   if (!is_updating_ && !cancelled_.empty()) {
     const size_t kept = cancelled_.size() - std::min(cancelled_.size(), kReadItemsMax);
     const auto first = cancelled_.begin() + static_cast<std::ptrdiff_t>(kept);
-    Send(Lane::kUpdate, CancelWaits{session, std::vector<WaitId>(first, cancelled_.end())});
+    Send(Purpose::kUpdate, CancelWaits{session, std::vector<WaitId>(first, cancelled_.end())});
     cancelled_.resize(kept);
   } else if (!is_updating_ && !unsent_.empty()) {
-    Send(Lane::kUpdate, AddWaits{session, TakeUnsent()});
+    Send(Purpose::kUpdate, AddWaits{session, TakeUnsent()});
   }
-  if (session_ != 0 && !is_polling_) Send(Lane::kPoll, AddWaits{.session = session});
+  if (session_ != 0 && !is_polling_) Send(Purpose::kPoll, AddWaits{.session = session});
 }
 
 std::vector<PeerWait> RemoteWaits::TakeUnsent() {
@@ -117,24 +117,24 @@ std::vector<PeerWait> RemoteWaits::TakeUnsent() {
   return taken;
 }
 
-void RemoteWaits::Send(Lane lane, const ReadRequest& request) {
-  (lane == Lane::kPoll ? is_polling_ : is_updating_) = true;
+void RemoteWaits::Send(Purpose purpose, const ReadRequest& request) {
+  (purpose == Purpose::kPoll ? is_polling_ : is_updating_) = true;
   forwarder_->Forward(
       route_->leader, route_->shard,
       std::make_shared<const std::string>(EncodeReadRequest(request)),
-      [this, lane, round = round_](Forwarder::Result result,
-                                   const std::shared_ptr<const std::string>& bytes) {
+      [this, purpose, round = round_](Forwarder::Result result,
+                                      const std::shared_ptr<const std::string>& bytes) {
         if (round != round_) return;
         if (result != Forwarder::Result::kReplied) return OnFailure();
         absl::StatusOr<WaitReply> reply = DecodeWaitReply(*bytes);
         if (!reply.ok()) return OnFailure();
-        OnReply(lane, *std::move(reply));
+        OnReply(purpose, *std::move(reply));
       });
 }
 
-void RemoteWaits::OnReply(Lane lane, WaitReply reply) {
+void RemoteWaits::OnReply(Purpose purpose, WaitReply reply) {
   session_ = reply.session;
-  if (lane == Lane::kUpdate) {
+  if (purpose == Purpose::kUpdate) {
     is_updating_ = false;
     return Pump();
   }

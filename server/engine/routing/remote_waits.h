@@ -51,13 +51,13 @@ class RemoteWaits {
     int64_t deadline_micros = 0;
   };
   using Waits = std::map<WaitId, Wait>;
-  enum class Lane : uint8_t { kUpdate, kPoll };
+  enum class Purpose : uint8_t { kUpdate, kPoll };
 
   void PumpSoon();
   void Pump();
   std::vector<PeerWait> TakeUnsent();
-  void Send(Lane lane, const ReadRequest& request);
-  void OnReply(Lane lane, WaitReply reply);
+  void Send(Purpose purpose, const ReadRequest& request);
+  void OnReply(Purpose purpose, WaitReply reply);
   void OnNews(WaitNews news);
   void OnFailure();
   void ForgetSession();

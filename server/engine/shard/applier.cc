@@ -26,7 +26,7 @@ constexpr size_t kCommandsAheadMax = 256;
 
 bool HasColdJobs(const Machine& machine) {
   const Machine::Totals totals = machine.totals();
-  uint64_t jobs = totals.garbage_jobs + totals.parcels + totals.finished_jobs;
+  uint64_t jobs = totals.garbage_jobs + totals.entries + totals.finished_jobs;
   for (const uint64_t count : totals.jobs_by_state) jobs += count;
   return jobs > totals.hot_jobs;
 }
@@ -199,7 +199,7 @@ void Applier::ApplyOne() {
   if (std::holds_alternative<MarkStateCommand>(body)) {
     current.marks_state = true;
   } else if (std::holds_alternative<ExpireCommand>(body) ||
-             BulkLane::TakesAsKick(body, parts_.bulk_bytes)) {
+             BulkScheduler::TakesAsKick(body, parts_.bulk_bytes)) {
     current.work.bulk_jobs += outcome.count;
   } else {
     current.work.client_jobs += std::max<size_t>(outcome.items.size() + outcome.grants.size(), 1);
@@ -222,7 +222,7 @@ void Applier::KeepNewPayloads(const Outcome& outcome) {
     for (size_t i = 0; i < jobs.size(); ++i) {
       if (!is_new(first_place + i)) continue;
       const ItemOutcome& item = outcome.items[first_place + i];
-      keep(item.job, item.is_parcel ? jobs[i].bytes : jobs[i].payload);
+      keep(item.job, item.is_outbox_entry ? jobs[i].bytes : jobs[i].payload);
     }
   };
   const CommandBody& body = current.command.command.body;
@@ -243,8 +243,8 @@ void Applier::KeepNewPayloads(const Outcome& outcome) {
   } else if (const auto* finish = std::get_if<FinishBatchCommand>(&body)) {
     keep_follow_ups(finish->follow_ups, 0);
   } else if (outcome.code == OutcomeCode::kOk) {
-    // The outcome names parcels, and may be that of an earlier shipment. After a refusal, such as
-    // that of an ended session, the last arrivals may be those of an earlier command.
+    // The outcome names outbox entries, and may be that of an earlier transfer. After a refusal,
+    // such as that of an ended session, the last arrivals may be those of an earlier command.
     const std::vector<Arrival>& arrivals = std::get<DeliverCommand>(body).arrivals;
     const TravelQueries travel(*parts_.machine);
     const std::vector<JobId>& jobs = travel.last_arrivals();

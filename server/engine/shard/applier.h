@@ -36,8 +36,8 @@
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 #include "server/engine/shard/overlay/dirty_overlay.h"
-#include "server/engine/shard/pacing/bulk_lane.h"
 #include "server/engine/shard/pacing/bulk_pace.h"
+#include "server/engine/shard/pacing/bulk_scheduler.h"
 #include "storage/state_store.h"
 
 namespace holdfast {
@@ -52,7 +52,7 @@ class Applier {
     const StateStore* store = nullptr;
     ShardId shard;
     std::function<void()> on_backlog_refilled = nullptr;  // refills_backlog() has become false
-    size_t bulk_bytes = BulkLane::kOff;                   // that of the shard's BulkLane
+    size_t bulk_bytes = BulkScheduler::kOff;              // that of the shard's BulkScheduler
   };
   // What came of an entry: one outcome a command. Only for entries of EntryType::kCommands.
   struct Applied {

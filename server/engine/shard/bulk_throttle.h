@@ -45,7 +45,7 @@ class BulkThrottle {
   explicit BulkThrottle(const Parts& parts)
       : parts_(parts), mass_(&parts.node->clients_seen_micros), large_(&parts.node->large) {}
 
-  // What the proposer may take from its bulk lane.
+  // What the proposer may take from its bulk scheduler.
   Proposer::BulkTerms TermsAt(int64_t now_micros) const {
     // Bulk work leaves room for small commands until the flush ends. It also waits for its rows
     // outside the log, where it does not block later entries.

@@ -20,7 +20,7 @@ namespace holdfast {
 
 enum class DiskPass : uint8_t {
   kNo,
-  kYes,     // a shipment from a shard that is nearly full too, and so gains what the target loses
+  kYes,     // a transfer from a shard that is nearly full too, and so gains what the target loses
   kIfFits,  // an exchange: see FitsOnFullDisk
 };
 

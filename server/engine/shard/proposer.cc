@@ -107,7 +107,7 @@ void Proposer::Add(Submission submission) {
 
 bool Proposer::IsBulkReady() const {
   if (bulk_.empty()) return false;
-  const BulkLane::Item& next = bulk_.Front();
+  const BulkScheduler::Item& next = bulk_.Front();
   // An earlier small command may be for the same queue.
   if (pending_ever_ - pending_.size() < next.after) return false;
   if (!next.is_bulk) return true;
@@ -126,7 +126,7 @@ bool Proposer::IsBulkReady() const {
 size_t Proposer::PartBytes() const { return std::min(terms_.entry_bytes, options_.part_bytes_max); }
 
 bool Proposer::Splits() const {
-  const BulkLane::Item& next = bulk_.Front();
+  const BulkScheduler::Item& next = bulk_.Front();
   const size_t bytes = next.submission.command.size();
   return split_bytes_ > 0 || (terms_.may_split && next.is_bulk && !FitsIn(bytes, PartBytes()) &&
                               bytes <= kSplitCommandBytesMax);
@@ -153,7 +153,7 @@ void Proposer::AdvanceSplit(InFlight* part) {
   part->slots.push_back(SlotOf(&submission));
 }
 
-bool Proposer::FillFromLane() {
+bool Proposer::FillFromScheduler() {
   bool is_bulk = false;
   while (IsBulkReady()) {
     const size_t bytes = bulk_.Front().submission.command.size();
@@ -195,7 +195,7 @@ Proposer::Entry Proposer::BuildEntry(LogTime now) {
   if (IsBulkReady() && internal_.empty() && (bulk_was_passed_ || !HasSmallWork())) {
     bulk_was_passed_ = false;
     if (Splits()) return BuildPart(now);
-    if (FillFromLane()) entry.bulk = Bulk::kCommands;
+    if (FillFromScheduler()) entry.bulk = Bulk::kCommands;
   } else {
     FillWithSmall();
     bulk_was_passed_ = IsBulkReady();
@@ -261,7 +261,7 @@ Proposer::Pending Proposer::TakePending() {
 std::deque<Submission> Proposer::TakeUnproposed() {
   std::optional<Submission> begun;
   if (split_bytes_ > 0) begun = bulk_.Pop();
-  // A queue's commands in the lane are later than its others.
+  // A queue's commands in the scheduler are later than its others.
   while (!bulk_.empty()) pending_.push_back(bulk_.Pop());
   if (begun.has_value()) {
     const bool is_back = bulk_.Offer(&*begun, 0);

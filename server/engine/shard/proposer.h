@@ -9,9 +9,9 @@
 // An entry is everything that waits at the moment, up to a bound on its bytes; nothing waits on
 // a timer to fill it.
 //
-// Bulk commands (bulk_lane.h) get separate entries, one in flight at a time. Small commands go
+// Bulk commands (bulk_scheduler.h) get separate entries, one in flight at a time. Small commands go
 // first, but a bulk entry that is ready lets only one of their entries pass. A command that is too
-// large for one such entry is proposed in parts. It stays in the lane until its last part is.
+// large for one such entry is proposed in parts. It stays in the scheduler until its last part is.
 //
 // Bounds: what is pending is bounded by Admission, waiters by waiters_max.
 // Thread-safety: loop-bound with its shard. Pure but for the waiters' callbacks it carries.
@@ -34,13 +34,13 @@
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/pacing/admission.h"
-#include "server/engine/shard/pacing/bulk_lane.h"
+#include "server/engine/shard/pacing/bulk_scheduler.h"
 #include "server/engine/shard/pacing/submission.h"
 #include "server/engine/shard/waiter_table.h"
 
 namespace holdfast {
 
-// Whether bulk work may go on: the commands of BulkLane, and a backlog of deadlines.
+// Whether bulk work may go on: the commands of BulkScheduler, and a backlog of deadlines.
 // kRests also holds up the deadlines that are no backlog yet (bulk_pace.h).
 enum class BulkWork : uint8_t { kGoesOn, kWaits, kRests };
 
@@ -50,7 +50,7 @@ class Proposer {
     size_t entry_bytes_max = 1 << 20;  // but at least one command
     size_t entry_commands_max = 16384;
     size_t entries_in_flight_max = 4;
-    size_t bulk_bytes = 128 << 10;  // BulkLane::kOff: all commands keep their order
+    size_t bulk_bytes = 128 << 10;  // BulkScheduler::kOff: all commands keep their order
     // The limit while the entries in flight are small. Each entry costs every replica a sync and
     // two messages, so it pays to let commands gather.
     size_t small_entries_in_flight_max = entries_in_flight_max;
@@ -64,9 +64,9 @@ class Proposer {
     bool from_peer = false;
     uint64_t ticket = 0;
   };
-  // What an entry takes from the lane.
+  // What an entry takes from the scheduler.
   enum class Bulk : uint8_t { kNothing, kCommands, kPart };
-  // What the shard allows the lane for now.
+  // What the shard allows the scheduler for now.
   struct BulkTerms {
     BulkWork work = BulkWork::kGoesOn;
     // If set, large commands that arrived later than this rest.
@@ -145,12 +145,12 @@ class Proposer {
   bool HasSmallWork() const { return !pending_.empty() || !trying_.empty() || !internal_.empty(); }
   bool IsBulkReady() const;
   size_t PartBytes() const;
-  // Whether the first command of the lane goes in parts.
+  // Whether the first command of the scheduler goes in parts.
   bool Splits() const;
   void AdvanceSplit(InFlight* part);
   void FillWithSmall();
-  // False if the lane gave only small commands.
-  bool FillFromLane();
+  // False if the scheduler gave only small commands.
+  bool FillFromScheduler();
   void Add(Submission submission);
   void ForgetReserves(const InFlight& entry);
   bool IsFull(size_t next_bytes) const;
@@ -166,9 +166,9 @@ class Proposer {
   std::deque<InFlight> in_flight_;
   absl::flat_hash_map<ReserveId, Waiter*> reserves_;  // those of trying_ and in_flight_
 
-  BulkLane bulk_;
+  BulkScheduler bulk_;
   BulkTerms terms_;
-  size_t split_bytes_ = 0;     // how much of the lane's first command was proposed in parts
+  size_t split_bytes_ = 0;     // how much of the scheduler's first command was proposed in parts
   uint64_t pending_ever_ = 0;  // how many commands have entered pending_
   bool bulk_was_passed_ = false;
   size_t last_bulk_bytes_ = 0;

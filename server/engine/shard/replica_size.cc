@@ -8,8 +8,8 @@ namespace holdfast {
 
 uint64_t EstimateReplicaBytes(const Machine& machine) {
   const Machine::Totals totals = machine.totals();
-  uint64_t bytes = totals.parcel_bytes;
-  uint64_t records = totals.garbage_jobs + totals.finished_jobs + totals.parcels + totals.requests;
+  uint64_t bytes = totals.entry_bytes;
+  uint64_t records = totals.garbage_jobs + totals.finished_jobs + totals.entries + totals.requests;
   for (const uint64_t jobs : totals.jobs_by_state) records += jobs;
   const HistoryQueries histories(machine);
   for (const std::string& name : machine.ListQueues("", SIZE_MAX)) {

@@ -50,12 +50,13 @@ void AddQueueWithHistory(const Machine& machine, const QueueRecord& queue, Query
   }
 }
 
-// False unless the job has a record at `now`. A parcel becomes the record that it will leave.
+// False unless the job has a record at `now`. An outbox entry becomes the record that it will
+// leave.
 bool ShowAsFinished(const Machine& machine, LogTime now, JobView* view) {
   Job& job = view->job;
   const QueueRecord* queue = HistoryQueries(machine).FindQueueOfFinished(job);
   if (queue == nullptr) return false;
-  if (!IsParcel(job)) return now < job.expires;
+  if (!IsOutboxEntry(job)) return now < job.expires;
   job.travel = Travel::kNone;
   job.batch = {};
   job.expires = EndOfRecord(std::max(now, job.due), KeepOf(job, queue->options));
@@ -232,7 +233,7 @@ void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
 
 void ShardQueries::AnswerJob(const JobQuery& query, JobView job, QueryDone done) {
   QueryResult result = ResultNow();
-  if (!machine_->IsAlive(job.job) && !(query.with_parcel && IsParcel(job.job)) &&
+  if (!machine_->IsAlive(job.job) && !(query.with_outbox_entry && IsOutboxEntry(job.job)) &&
       !(query.with_finished && ShowAsFinished(*machine_, result.now, &job))) {
     return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
   }

@@ -148,7 +148,7 @@ TEST_F(RecordQueries, ProgressDoesNotShortenAnExtendedLease) {
   EXPECT_LT(due(), extended);
 }
 
-TEST_F(RecordQueries, ParcelShowsAsFinishedIfItKeepsARecord) {
+TEST_F(RecordQueries, OutboxEntryShowsAsFinishedIfItKeepsARecord) {
   const JobId kept = Add();
   const JobId plain = Add(0);
   Execute(MoveCommand{.queue = "q", .moves = {{kept, "other"}, {plain, "other"}}});

@@ -63,7 +63,7 @@ class Neighbourhood {
     Set(&move->target);
   }
   void Set(Arrival* arrival) { Set(&arrival->batch); }
-  void Set(AcknowledgeCommand::Receipt* receipt) { Set(&receipt->parcel.job); }
+  void Set(AcknowledgeCommand::Receipt* receipt) { Set(&receipt->entry.job); }
   void Set(RequestIdentity* request) {
     if (prng_->Chance(1, 2)) *request = RequestIdentity();
     if (request->has_session()) {
@@ -134,16 +134,16 @@ class Neighbourhood {
     if constexpr (requires { body->held; }) Set(&body->held);
     if constexpr (requires { body->batch; }) Set(&body->batch);
     if constexpr (requires { body->moves; }) SetAll(&body->moves);
-    if constexpr (requires { body->shipment; }) {
+    if constexpr (requires { body->transfer; }) {
       Set(&body->to);
-      if (IsNear()) body->shipment = 1 + prng_->Below(3);
+      if (IsNear()) body->transfer = 1 + prng_->Below(3);
     }
     if constexpr (std::is_same_v<Body, DeliverCommand>) {
       Set(&body->from);
       SetAll(&body->arrivals);
     }
     if constexpr (std::is_same_v<Body, AcknowledgeCommand>) {
-      if (IsNear()) body->answered = body->shipment;
+      if (IsNear()) body->answered = body->transfer;
       SetAll(&body->receipts);
     }
     if constexpr (std::is_same_v<Body, CancelBatchCommand>) Set(&body->name);

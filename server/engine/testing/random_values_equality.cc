@@ -35,7 +35,7 @@ auto Fields(const Job& v) {
 }
 auto Fields(const ItemOutcome& v) {
   return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known,
-                  v.is_parcel, v.is_cancelled);
+                  v.is_outbox_entry, v.is_cancelled);
 }
 auto Fields(const DedupRecord& v) { return std::tie(v.queue, v.key, v.job, v.expires); }
 auto Fields(const PushRow& v) { return std::tie(v.version, v.settings, v.hash); }
@@ -56,11 +56,11 @@ auto Fields(const AddressedJob& v) {
 }
 auto Fields(const MoveCommand::Move& v) { return std::tie(v.job, v.target); }
 auto Fields(const Arrival& v) {
-  return std::tuple_cat(Fields(v.job), std::tie(v.parcel.job, v.parcel.departure, v.batch,
+  return std::tuple_cat(Fields(v.job), std::tie(v.entry.job, v.entry.departure, v.batch,
                                                 v.is_letter, v.failures, v.existence, v.is_retry));
 }
 auto Fields(const AcknowledgeCommand::Receipt& v) {
-  return std::tie(v.parcel.job, v.parcel.departure, v.code);
+  return std::tie(v.entry.job, v.entry.departure, v.code);
 }
 
 template <class T>
@@ -178,11 +178,11 @@ bool SameBody(const MoveCommand& a, const MoveCommand& b) {
          a.renews == b.renews && a.as_letters == b.as_letters && a.existence == b.existence;
 }
 bool SameBody(const DeliverCommand& a, const DeliverCommand& b) {
-  return a.from == b.from && a.to == b.to && a.shipment == b.shipment &&
+  return a.from == b.from && a.to == b.to && a.transfer == b.transfer &&
          SameLists(a.arrivals, b.arrivals);
 }
 bool SameBody(const AcknowledgeCommand& a, const AcknowledgeCommand& b) {
-  return a.to == b.to && a.shipment == b.shipment && a.answered == b.answered &&
+  return a.to == b.to && a.transfer == b.transfer && a.answered == b.answered &&
          SameLists(a.receipts, b.receipts);
 }
 bool SameBody(const DiscardCommand& a, const DiscardCommand& b) {

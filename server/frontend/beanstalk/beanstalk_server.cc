@@ -21,7 +21,7 @@ beanstalk::BufferLimits BufferLimitsOf(const BeanstalkServerOptions& options) {
 }
 
 template <class Step>
-void RunOnLane(EventLoop* loop, Step step) {
+void RunOnReactor(EventLoop* loop, Step step) {
   absl::Notification done;
   loop->Post([&] {
     step();
@@ -49,40 +49,40 @@ BeanstalkServer::BeanstalkServer(const BeanstalkServerOptions& options, int list
              .gatekeeper = options.gatekeeper,
              .workers = options.workers}) {
   CHECK_GE(options.loops, 1u);
-  if (options.loop != nullptr) AddLane(options.loop, nullptr);
+  if (options.loop != nullptr) AddReactor(options.loop, nullptr);
   for (uint32_t i = 0; options.loop == nullptr && i < options.loops; ++i) {
     auto own = std::make_unique<EventLoop>(absl::StrCat("beanstalk/", i));
     EventLoop* const loop = own.get();
-    AddLane(loop, std::move(own));
+    AddReactor(loop, std::move(own));
   }
-  EventLoop* const first = lanes_.front()->loop;
+  EventLoop* const first = reactors_.front()->loop;
   listener_ =
       std::make_unique<Listener>(first, listening_fd, [this](int accepted) { Accept(accepted); });
   first->Post([listener = listener_.get()] { listener->Start(); });
 }
 
-void BeanstalkServer::AddLane(EventLoop* loop, std::unique_ptr<EventLoop> own) {
-  auto lane = std::make_shared<Lane>();
-  lane->loop = loop;
-  lane->own = std::move(own);
-  lane->sweeper = std::make_shared<Sweeper<Session>>(
-      loop, VanishedPeer::kLookEveryMicros, &Session::LookForPeer, [weak = std::weak_ptr(lane)] {
+void BeanstalkServer::AddReactor(EventLoop* loop, std::unique_ptr<EventLoop> own) {
+  auto reactor = std::make_shared<Reactor>();
+  reactor->loop = loop;
+  reactor->own = std::move(own);
+  reactor->sweeper = std::make_shared<Sweeper<Session>>(
+      loop, VanishedPeer::kLookEveryMicros, &Session::LookForPeer, [weak = std::weak_ptr(reactor)] {
         Sweeper<Session>::Items sessions;
-        if (const std::shared_ptr<Lane> alive = weak.lock()) {
+        if (const std::shared_ptr<Reactor> alive = weak.lock()) {
           for (const auto& entry : alive->sessions) sessions.push_back(entry.second);
         }
         return sessions;
       });
-  lanes_.push_back(std::move(lane));
+  reactors_.push_back(std::move(reactor));
 }
 
 BeanstalkServer::~BeanstalkServer() { Stop(); }
 
 void BeanstalkServer::Accept(int fd) {
   if (connections_ != nullptr && !connections_->Take()) return Refuse(fd);
-  const std::shared_ptr<Lane>& lane = lanes_[next_lane_++ % lanes_.size()];
-  if (lane->loop->IsCurrent()) return Begin(lane, fd);
-  lane->loop->Post([this, lane, fd] { Begin(lane, fd); });
+  const std::shared_ptr<Reactor>& reactor = reactors_[next_reactor_++ % reactors_.size()];
+  if (reactor->loop->IsCurrent()) return Begin(reactor, fd);
+  reactor->loop->Post([this, reactor, fd] { Begin(reactor, fd); });
 }
 
 // The client reads it as the answer to its first command.
@@ -91,19 +91,19 @@ void BeanstalkServer::Refuse(int fd) {
   Linger::Options options;
   beanstalk::AppendWord(&options.last_bytes, "OUT_OF_MEMORY");
   refused_[next_refused_++ % refused_.size()] =
-      std::make_unique<Linger>(lanes_.front()->loop, fd, std::move(options));
+      std::make_unique<Linger>(reactors_.front()->loop, fd, std::move(options));
 }
 
-void BeanstalkServer::Begin(const std::shared_ptr<Lane>& lane, int fd) {
+void BeanstalkServer::Begin(const std::shared_ptr<Reactor>& reactor, int fd) {
   if (dismissed_) {
     close(fd);
     if (connections_ != nullptr) connections_->Return();
     return;
   }
-  const auto ended = [this, lane = lane.get()](Session* session) {
+  const auto ended = [this, reactor = reactor.get()](Session* session) {
     if (connections_ != nullptr) connections_->Return();
     // Later: it is calling.
-    lane->loop->Post([lane, session] { lane->sessions.erase(session); });
+    reactor->loop->Post([reactor, session] { reactor->sessions.erase(session); });
     const absl::MutexLock lock(&mutex_);
     --open_sessions_;
   };
@@ -111,19 +111,19 @@ void BeanstalkServer::Begin(const std::shared_ptr<Lane>& lane, int fd) {
     const absl::MutexLock lock(&mutex_);
     ++open_sessions_;
   }
-  auto session = std::make_shared<Session>(&node_, lane->loop, fd, ended);
+  auto session = std::make_shared<Session>(&node_, reactor->loop, fd, ended);
   Session* const started = session.get();
-  lane->sessions.emplace(started, std::move(session));
-  lane->sweeper->Start();
+  reactor->sessions.emplace(started, std::move(session));
+  reactor->sweeper->Start();
   started->Start();
 }
 
 void BeanstalkServer::Dismiss() {
   if (dismissed_.exchange(true)) return;
-  RunOnLane(lanes_.front()->loop, [this] { listener_.reset(); });
-  for (const auto& lane : lanes_) {
-    RunOnLane(lane->loop, [&lane] {
-      for (const auto& [session, held] : lane->sessions) session->Dismiss();
+  RunOnReactor(reactors_.front()->loop, [this] { listener_.reset(); });
+  for (const auto& reactor : reactors_) {
+    RunOnReactor(reactor->loop, [&reactor] {
+      for (const auto& [session, held] : reactor->sessions) session->Dismiss();
     });
   }
 }
@@ -137,12 +137,12 @@ void BeanstalkServer::Stop(MonotonicTime deadline) {
     const absl::MutexLock lock(&mutex_);
     mutex_.AwaitWithTimeout(absl::Condition(&none), deadline - MonotonicTime::Now());
   }
-  RunOnLane(lanes_.front()->loop, [this] { refused_ = {}; });
-  for (const auto& lane : lanes_) {
-    RunOnLane(lane->loop, [&lane] {
-      for (const auto& [session, held] : lane->sessions) session->End();
+  RunOnReactor(reactors_.front()->loop, [this] { refused_ = {}; });
+  for (const auto& reactor : reactors_) {
+    RunOnReactor(reactor->loop, [&reactor] {
+      for (const auto& [session, held] : reactor->sessions) session->End();
     });
-    if (lane->own != nullptr) lane->own->Stop();
+    if (reactor->own != nullptr) reactor->own->Stop();
   }
   node_.returns.Close();
 }

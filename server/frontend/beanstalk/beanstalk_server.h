@@ -69,25 +69,25 @@ class BeanstalkServer {
 
  private:
   // A loop and the connections on it.
-  struct Lane {
+  struct Reactor {
     std::unique_ptr<EventLoop> own;  // nullptr: another's
     EventLoop* loop = nullptr;
     absl::flat_hash_map<beanstalk::Session*, std::shared_ptr<beanstalk::Session>> sessions;
     std::shared_ptr<Sweeper<beanstalk::Session>> sweeper;  // looks for peers that have vanished
   };
 
-  void AddLane(EventLoop* loop, std::unique_ptr<EventLoop> own);
+  void AddReactor(EventLoop* loop, std::unique_ptr<EventLoop> own);
   void Accept(int fd);
-  void Begin(const std::shared_ptr<Lane>& lane, int fd);
+  void Begin(const std::shared_ptr<Reactor>& reactor, int fd);
   void Refuse(int fd);
 
   const std::string address_;
   ConnectionLimit* const connections_;
   beanstalk::NodeView node_;
-  std::vector<std::shared_ptr<Lane>> lanes_;
-  std::unique_ptr<Listener> listener_;  // on the first lane
-  size_t next_lane_ = 0;                // that lane's own
-  // The latest connections beyond the limit, on that lane too.
+  std::vector<std::shared_ptr<Reactor>> reactors_;
+  std::unique_ptr<Listener> listener_;  // on the first reactor
+  size_t next_reactor_ = 0;             // that reactor's own
+  // The latest connections beyond the limit, on that reactor too.
   std::array<std::unique_ptr<Linger>, 8> refused_;
   size_t next_refused_ = 0;
   std::atomic<bool> dismissed_{false};

@@ -49,7 +49,7 @@ Manner MannerOf(const Request& request) {
 }
 
 // Names the shard of a command. The shard of a tube is not known here: its name stands for it.
-uint64_t LaneOf(const Request& request, std::string_view used, uint32_t shards) {
+uint64_t StrandOf(const Request& request, std::string_view used, uint32_t shards) {
   switch (request.verb) {
     case Verb::kPut:
     case Verb::kKick:
@@ -182,8 +182,8 @@ void Session::Take(const Request& request) {
   const Manner manner = MannerOf(request);
   bool must_wait = manner == Manner::kAlone;
   if (manner == Manner::kCommand && node_->shards > 1) {
-    const uint64_t lane = LaneOf(request, tubes_.used(), node_->shards);
-    must_wait = std::exchange(lane_, lane) != lane;
+    const uint64_t strand = StrandOf(request, tubes_.used(), node_->shards);
+    must_wait = std::exchange(strand_, strand) != strand;
   }
   if (must_wait && replies_.awaited() > 0) {
     held_ = std::make_unique<HeldRequest>(request);

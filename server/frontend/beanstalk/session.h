@@ -197,7 +197,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   bool socket_closed_ = false;
   LeasesAtClose at_close_ = LeasesAtClose::kExpire;  // set by Leave
   Pace pace_ = Pace::kPipelined;
-  uint64_t lane_ = 0;  // of the last command
+  uint64_t strand_ = 0;  // of the last command
   std::unique_ptr<HeldRequest> held_;
 
   ReplyQueue replies_;

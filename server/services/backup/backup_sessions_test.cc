@@ -84,9 +84,9 @@ class Sessions : public testing::Test {
     RETURN_IF_ERROR(response.status());
     return response->chunk();
   }
-  OutcomeCode Deliver() { return shard_.Apply(DeliverCommand{.shipment = ++shipments_}).code; }
+  OutcomeCode Deliver() { return shard_.Apply(DeliverCommand{.transfer = ++transfers_}).code; }
   // Begins a backup, which then waits for a flush.
-  void BeginWithParcel() {
+  void BeginWithOutboxEntry() {
     const JobId job = shard_.Enqueue("q", {"moves"}).items[0].job;
     shard_.Apply(MoveCommand{.queue = "q", .moves = {{.job = job, .target = "other"}}});
     EXPECT_FALSE(Begin(1).value());
@@ -105,7 +105,7 @@ class Sessions : public testing::Test {
   MemoryStateStore store_;
   SampleShard shard_{&store_, ShardId(0), 1};
   OneShardEngine engine_{&shard_};
-  uint64_t shipments_ = 0;
+  uint64_t transfers_ = 0;
   bool flush_wanted_ = false;
   bool has_room_ = true;
   BackupSessions sessions_{MakeParts()};
@@ -137,14 +137,14 @@ TEST_F(Sessions, TrafficAfterTheBarrierCausesAnotherTryWithAPause) {
 }
 
 TEST_F(Sessions, AbandonedBackupEndsItsPause) {
-  BeginWithParcel();
+  BeginWithOutboxEntry();
   EXPECT_EQ(Deliver(), OutcomeCode::kOutboxPaused);
   sessions_.End(1);
   EXPECT_EQ(Deliver(), OutcomeCode::kOk);
 }
 
 TEST_F(Sessions, PauseGrowsIfATryOutlastsIt) {
-  BeginWithParcel();
+  BeginWithOutboxEntry();
   Pass(CutSearch::kFirstPause.micros());
   shard_.Apply(PutOutboxCommand{.pause = LogDuration()});
   Deliver();
@@ -155,7 +155,7 @@ TEST_F(Sessions, PauseGrowsIfATryOutlastsIt) {
 }
 
 TEST_F(Sessions, BackupFailsIfOthersKeepEndingItsPause) {
-  BeginWithParcel();
+  BeginWithOutboxEntry();
   absl::StatusOr<bool> ready = false;
   for (int i = 0; i < CutSearch::kTriesMax && ready.ok(); ++i) {
     shard_.Apply(PutOutboxCommand{.pause = LogDuration()});

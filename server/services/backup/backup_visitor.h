@@ -26,8 +26,8 @@ class BackupVisitor {
   virtual ~BackupVisitor() = default;
 
   virtual absl::Status BeginShard(const ShardSnapshotDescriptor&) { return absl::OkStatus(); }
-  // Also for the outbox's lanes (queue/tables/outbox.h), whose jobs are parcels, and for histories
-  // (queue/model/history.h), whose jobs are finished.
+  // Also for the outbox's lanes (queue/tables/outbox.h), whose jobs are outbox entries, and for
+  // histories (queue/model/history.h), whose jobs are finished.
   virtual absl::Status OnQueue(const QueueRecord&) { return absl::OkStatus(); }
   // These two rows also go to OnOtherRow.
   virtual absl::Status OnChannel(const ChannelRow&) { return absl::OkStatus(); }

@@ -84,7 +84,7 @@ class PlacedBackup : public testing::Test, private Engine, private BackupPeers {
     return DecodeChunk(response->chunk())->descriptor.value().index;
   }
   OutcomeCode DeliverToShard1() {
-    return shards_[1].Apply(DeliverCommand{.to = ShardId(1), .shipment = ++shipments_}).code;
+    return shards_[1].Apply(DeliverCommand{.to = ShardId(1), .transfer = ++transfers_}).code;
   }
   void Pass(int64_t micros) {
     events_.RunFor(micros);
@@ -146,7 +146,7 @@ class PlacedBackup : public testing::Test, private Engine, private BackupPeers {
   EngineInfo Info() const override { return {}; }
 
   std::deque<std::function<void()>> calls_;
-  uint64_t shipments_ = 0;
+  uint64_t transfers_ = 0;
 };
 
 TEST_F(PlacedBackup, DeliveryBetweenTwoNodesPinsCausesAnotherTry) {

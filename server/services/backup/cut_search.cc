@@ -82,7 +82,7 @@ absl::StatusOr<bool> CutSearch::TakeAnswer() {
   if (step_ == Step::kPause) {
     pause_end_micros_ = clocks_->MonotonicMicros() + pause_.micros();
     AskForTraffic();
-  } else if (totals.parcels > 0 && pause_end_micros_ == 0) {
+  } else if (totals.entries > 0 && pause_end_micros_ == 0) {
     RETURN_IF_ERROR(Pause());
   } else {
     traffic_ = totals.outbox_traffic;

@@ -1,7 +1,7 @@
 // Finds a consistent cut of all shards, so that each job on its way between two shards is in
 // exactly one place.
 //
-//             ┌───────────────── parcels exist ◀─┐
+//             ┌───────────────── outbox entries exist ◀─┐
 //             ▼                                  │
 //   ┌─▶ pause the outboxes ─▶ ask for the traffic ─▶ read barriers ─▶ flush ─▶ pin ─▶ a cut
 //   │                          ▲ first try                                      │

@@ -17,16 +17,16 @@ absl::Status OutboxCensus::OnChannel(const ChannelRow& channel) {
 absl::Status OutboxCensus::OnJob(const Job& job, const QueueRecord* queue) {
   if (queue == nullptr) return absl::OkStatus();
   if (const std::optional<LaneEnds> lane = ParseLaneName(queue->name); lane.has_value()) {
-    parcels_[std::string(lane->target)].emplace_back(job.id, job.due);
+    outbox_entries_[std::string(lane->target)].emplace_back(job.id, job.due);
   }
   return absl::OkStatus();
 }
 
 std::map<std::string, uint64_t> OutboxCensus::ByTarget() const {
   std::map<std::string, uint64_t> counts;
-  for (const auto& [target, parcels] : parcels_) {
-    for (const Parcel& parcel : parcels) {
-      if (!arrived_.contains(parcel)) ++counts[target];
+  for (const auto& [target, entries] : outbox_entries_) {
+    for (const OutboxEntry& entry : entries) {
+      if (!arrived_.contains(entry)) ++counts[target];
     }
   }
   return counts;

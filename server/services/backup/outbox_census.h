@@ -1,9 +1,10 @@
 // Finds the jobs of a backup that are on their way to a queue.
 //
-// A parcel stays in its source until its arrival is acknowledged there. If the target shard's
-// channel lists it as arrived, the job is already in its queue, and the parcel does not count.
+// An outbox entry stays in its source until its arrival is acknowledged there. If the target
+// shard's channel lists it as arrived, the job is already in its queue, and the outbox entry does
+// not count.
 //
-// Bounds: a few words for each parcel, and for each item of a channel's last shipment.
+// Bounds: a few words for each outbox entry, and for each item of a channel's last transfer.
 // Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BACKUP_OUTBOX_CENSUS_H_
@@ -30,16 +31,16 @@ class OutboxCensus : public BackupVisitor {
   absl::Status OnJob(const Job& job, const QueueRecord* queue) final;
 
   // --- After the last shard.
-  bool HasArrived(const Job& parcel) const { return arrived_.contains({parcel.id, parcel.due}); }
+  bool HasArrived(const Job& entry) const { return arrived_.contains({entry.id, entry.due}); }
   // The number of jobs on their way, for each target queue that has any.
   std::map<std::string, uint64_t> ByTarget() const;
   uint64_t Total() const;
 
  private:
-  using Parcel = std::pair<JobId, LogTime>;  // as in ParcelRef. An id includes its shard
+  using OutboxEntry = std::pair<JobId, LogTime>;  // as in OutboxEntryRef. An id includes its shard
 
-  std::map<std::string, std::vector<Parcel>> parcels_;  // by target
-  std::set<Parcel> arrived_;
+  std::map<std::string, std::vector<OutboxEntry>> outbox_entries_;  // by target
+  std::set<OutboxEntry> arrived_;
 };
 
 }  // namespace holdfast

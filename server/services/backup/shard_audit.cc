@@ -197,7 +197,7 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
     return visitor_->OnJob(job, nullptr);
   }
   AuditedQueue& queue = found->second;
-  if (IsParcel(job) != queue.is_lane || IsFinished(job) != IsHistory(queue.record) ||
+  if (IsOutboxEntry(job) != queue.is_lane || IsFinished(job) != IsHistory(queue.record) ||
       ((IsHidden(job) || job.awaits_outbox) && job.state != JobState::kBuried) ||
       (job.is_cancelled && job.state != JobState::kReserved)) {
     return absl::DataLossError(

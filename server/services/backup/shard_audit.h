@@ -1,8 +1,8 @@
 // Decodes the rows of one shard and checks that they fit together: each queue has exactly the jobs
 // that its counts and hashes stand for, and each job has its payload, its note and its places in
-// the index. Parcels are in lanes and finished jobs in histories, and nowhere else. Each history
-// has its queue, and each batch has the jobs that it counts.
-// Checksums only prove that a backup is what the node sent. This checks what the node sent.
+// the index. Outbox entries are in lanes and finished jobs in histories, and nowhere else. Each
+// history has its queue, and each batch has the jobs that it counts. Checksums only prove that a
+// backup is what the node sent. This checks what the node sent.
 //
 // Bounds: the shard's queues and three counts for each batch are in memory, its jobs and groups are
 // not. Thread-safety: thread-compatible. Ownership: the visitor outlives it.

@@ -28,8 +28,8 @@ absl::Status ShardInventory::Add(ShardId shard, const StateSnapshot& rows) {
       });
 }
 
-std::vector<LostShipments> ShardInventory::Lost() const {
-  std::vector<LostShipments> lost;
+std::vector<LostTransfers> ShardInventory::Lost() const {
+  std::vector<LostTransfers> lost;
   for (const auto& [ends, acknowledged] : acknowledged_) {
     const auto target = received_.find(ends.second);
     if (target == received_.end()) continue;

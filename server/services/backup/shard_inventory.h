@@ -26,12 +26,12 @@ struct InventoryQueue {
   std::array<uint64_t, kJobStates> jobs = {};  // by JobState
 };
 
-// Shipments whose source has let its jobs go, although the target's copy lacks them.
-struct LostShipments {
+// Transfers whose source has let its jobs go, although the target's copy lacks them.
+struct LostTransfers {
   ShardId from = {};
   ShardId to = {};
   uint64_t count = 0;
-  bool operator==(const LostShipments&) const = default;
+  bool operator==(const LostTransfers&) const = default;
 };
 
 class ShardInventory {
@@ -42,7 +42,7 @@ class ShardInventory {
   // Without the outbox's lanes and the histories.
   const std::vector<InventoryQueue>& queues() const { return queues_; }
   // Between shards that were both added, ascending.
-  std::vector<LostShipments> Lost() const;
+  std::vector<LostTransfers> Lost() const;
 
  private:
   using Ends = std::pair<ShardId, ShardId>;  // from, to

@@ -11,8 +11,8 @@
 // Ids and tokens advance by exactly kRestoreStep for each generation since the source's. More would
 // reach into the ids of a later generation that comes from an older source.
 //
-// The outbox's channels need no repair: a target answers an old shipment with its last outcome,
-// from which the source learns the next number, and only parcels that this outcome names are
+// The outbox's channels need no repair: a target answers an old transfer with its last outcome,
+// from which the source learns the next number, and only outbox entries that this outcome names are
 // removed.
 //
 // Bounds: the disk needs room for three copies of the shard. Thread-safety: functions without

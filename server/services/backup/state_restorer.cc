@@ -103,7 +103,7 @@ absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord* queue) {
       ended_keys_[IndexKey(shard_, keys, KeyPlaceOf(job.id))] = job.queue;
     }
   }
-  // The token of a follow-up's parcel is its predecessor.
+  // The token of a follow-up's outbox entry is its predecessor.
   if (job.travel != Travel::kFollowUp) {
     restored.token = LeaseToken(job.token.value() + advance_);
   }

@@ -8,7 +8,8 @@
 //   sessions, answers that granted jobs,
 //   the placement table                   dropped: they belong to the old cluster
 //   the term                              moved to generation 0 (placement_table.h)
-//   the outbox's pause                    ended. Its parcels and channels stay, so a shipment that
+//   the outbox's pause                    ended. Its outbox entries and channels stay, so a
+//   transfer that
 //                                         was under way is repeated under its old number
 //   lanes that are held                   stay so, with their fence, until the hold runs out
 //   push queues with URLs                 paused, if the options say so. Statuses stay

@@ -286,24 +286,24 @@ class RestoreOutbox : public Restore {
         EncodeAddressedJob(target_, spec, {.attributes = {}, .dedup_key = "key", .body = ""});
   }
 
-  ParcelRef Depart(SampleShard* shard) {
+  OutboxEntryRef Depart(SampleShard* shard) {
     const JobId job = shard->Enqueue("source", {"moves"}).items[0].job;
     shard->Apply(MoveCommand{.queue = "source", .moves = {{.job = job, .target = target_}}});
     return {.job = job, .departure = OutboxOf(shard).row().last_departure};
   }
-  Outcome Deliver(SampleShard* shard, uint64_t shipment, ParcelRef parcel) {
-    const Arrival arrival = {.parcel = parcel, .job = DecodeAddressedJob(arriving_).value()};
+  Outcome Deliver(SampleShard* shard, uint64_t transfer, OutboxEntryRef entry) {
+    const Arrival arrival = {.entry = entry, .job = DecodeAddressedJob(arriving_).value()};
     return shard->Apply(
-        DeliverCommand{.from = kShard, .to = kShard, .shipment = shipment, .arrivals = {arrival}});
+        DeliverCommand{.from = kShard, .to = kShard, .transfer = transfer, .arrivals = {arrival}});
   }
-  // Sends the parcel with the next number, as the leader of `source` does.
-  void Ship(SampleShard* source, ParcelRef parcel, SampleShard* target) {
+  // Sends the outbox entry with the next number, as the leader of `source` does.
+  void Ship(SampleShard* source, OutboxEntryRef entry, SampleShard* target) {
     AcknowledgeCommand command = {.to = kShard};
-    command.shipment = OutboxOf(source).channel(kShard).acknowledged + 1;
-    const Outcome delivered = Deliver(target, command.shipment, parcel);
+    command.transfer = OutboxOf(source).channel(kShard).acknowledged + 1;
+    const Outcome delivered = Deliver(target, command.transfer, entry);
     command.answered = delivered.count;
     for (const ItemOutcome& item : delivered.items) {
-      command.receipts.push_back({.parcel = {item.job, item.due}, .code = item.code});
+      command.receipts.push_back({.entry = {item.job, item.due}, .code = item.code});
     }
     EXPECT_EQ(source->Apply(command).code, OutcomeCode::kOk);
   }
@@ -315,9 +315,9 @@ class RestoreOutbox : public Restore {
   std::string arriving_;
 };
 
-TEST_F(RestoreOutbox, EndsThePauseAndRepeatsTheShipmentThatWasUnderWay) {
-  const ParcelRef arrived = Depart(&old_);
-  const ParcelRef waiting = Depart(&old_);
+TEST_F(RestoreOutbox, EndsThePauseAndRepeatsTheTransferThatWasUnderWay) {
+  const OutboxEntryRef arrived = Depart(&old_);
+  const OutboxEntryRef waiting = Depart(&old_);
   Deliver(&old_, 1, arrived);
   old_.Apply(PutOutboxCommand{.pause = kOutboxPauseMax});
   ASSERT_EQ(Copy(), absl::OkStatus());
@@ -339,7 +339,7 @@ TEST_F(RestoreOutbox, EndsThePauseAndRepeatsTheShipmentThatWasUnderWay) {
 
 TEST_F(RestoreOutbox, HeldLaneKeepsItsFence) {
   old_.Apply(RaiseLevelCommand{kLevelOfDiscards});
-  const ParcelRef under_way = Depart(&old_);
+  const OutboxEntryRef under_way = Depart(&old_);
   const DiscardCommand discard = {"source", target_, {under_way.job, Depart(&old_).job}};
   Deliver(&old_, 1, under_way);
   ASSERT_EQ(old_.Apply(discard).code, OutcomeCode::kOutboxPaused);
@@ -356,16 +356,16 @@ TEST_F(RestoreOutbox, HeldLaneKeepsItsFence) {
 }
 
 // After a forced recovery or with a stale backup, either end of a channel can be behind the other.
-TEST_F(RestoreOutbox, ShardThatLostShipmentsNeitherDropsNorBlocksLaterOnes) {
+TEST_F(RestoreOutbox, ShardThatLostTransfersNeitherDropsNorBlocksLaterOnes) {
   ASSERT_TRUE(old_.Flush().ok());
   SampleShard behind_source(&old_store_, kShard, kShards);
   SampleShard behind_target(&old_store_, kShard, kShards);
   Ship(&old_, Depart(&old_), &old_);
-  const ParcelRef last = Depart(&old_);
+  const OutboxEntryRef last = Depart(&old_);
   Ship(&old_, last, &old_);
 
   Depart(&behind_source);
-  const ParcelRef same_id = Depart(&behind_source);
+  const OutboxEntryRef same_id = Depart(&behind_source);
   ASSERT_EQ(same_id.job, last.job);
   Ship(&behind_source, same_id, &old_);
   EXPECT_EQ(OutboxOf(&behind_source).load().jobs, 2u);

@@ -95,7 +95,7 @@ void EnqueueStreamCall::OnRead(const rpc::Received* received) {
     if (finished_) return;  // drained while this was on its way: it is not acknowledged
     ++acting_;
     if (ok) {
-      number = order_.Begin(message.lanes);
+      number = order_.Begin(message.strands);
       bytes_in_flight_ += message.bytes;
     }
   }
@@ -132,7 +132,7 @@ EnqueueStreamCall::Message EnqueueStreamCall::Parse(const rpc::Received& receive
   if (violation != nullptr) message.refused = FailureOf(*violation).ToGrpc();
   // One that names no queue stays behind all earlier ones.
   if (violation == nullptr || violation->field != "queue") {
-    message.lanes = LaneOf(std::hash<std::string_view>()(message.queue));
+    message.strands = StrandOf(std::hash<std::string_view>()(message.queue));
   }
   return message;
 }

@@ -52,7 +52,7 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
     std::string_view queue = {};  // until the next read
     uint32_t jobs = 0;
     bool has_batch = false;
-    Lanes lanes = kAllLanes;
+    Strands strands = kAllStrands;
     grpc::Status refused = {};
     std::optional<EnqueueEncoder> command = {};
   };

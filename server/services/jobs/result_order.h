@@ -1,12 +1,12 @@
 // Puts the results of a stream's requests into the order in which the requests came, where that
-// order is promised: among requests that share a lane.
+// order is promised: among requests that share a strand.
 //
-//   lanes      1     2     1     2           A result leaves as soon as no earlier request on one
-//   requests   a ... b ... c ... d           of its lanes is without a result: here b and d may
+//   strands      1     2     1     2           A result leaves as soon as no earlier request on one
+//   requests   a ... b ... c ... d           of its strands is without a result: here b and d may
 //   done       no    yes   yes   yes         leave, and c waits for a.
 //
-// A lane is a queue or a shard. So one that is slow holds up nobody else's results. Keys that share
-// a lane by chance are kept in order, too.
+// A strand is a queue or a shard. So one that is slow holds up nobody else's results. Keys that
+// share a strand by chance are kept in order, too.
 //
 // Bounds: the caller's: it holds what was begun and has not left. Thread-safety: thread-compatible.
 
@@ -24,17 +24,17 @@
 
 namespace holdfast {
 
-// A set of lanes, one bit each.
-using Lanes = uint64_t;
-inline constexpr Lanes kAllLanes = ~Lanes{0};
-constexpr Lanes LaneOf(uint64_t key) { return Lanes{1} << (key % 64); }
+// A set of strands, one bit each.
+using Strands = uint64_t;
+inline constexpr Strands kAllStrands = ~Strands{0};
+constexpr Strands StrandOf(uint64_t key) { return Strands{1} << (key % 64); }
 
 template <class Result>
 class ResultOrder {
  public:
   // The number of a request, in the order in which they came.
-  uint64_t Begin(Lanes lanes) {
-    requests_.push_back({.lanes = lanes});
+  uint64_t Begin(Strands strands) {
+    requests_.push_back({.strands = strands});
     return first_ + requests_.size() - 1;
   }
 
@@ -54,18 +54,18 @@ class ResultOrder {
 
  private:
   struct Request {
-    Lanes lanes = 0;
+    Strands strands = 0;
     bool done = false;
     std::optional<Result> result = {};  // done and empty: it has left
   };
 
   void Release(std::vector<Result>* out) {
-    Lanes blocked = 0;
+    Strands blocked = 0;
     for (Request& request : requests_) {
-      if (held_back_ == 0 || blocked == kAllLanes) break;
+      if (held_back_ == 0 || blocked == kAllStrands) break;
       if (request.done && !request.result.has_value()) continue;
-      if (!request.done || (request.lanes & blocked) != 0) {
-        blocked |= request.lanes;
+      if (!request.done || (request.strands & blocked) != 0) {
+        blocked |= request.strands;
         continue;
       }
       out->push_back(*std::move(request.result));

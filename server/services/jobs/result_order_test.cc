@@ -11,11 +11,11 @@ namespace {
 
 using Results = std::vector<std::string>;
 
-TEST(ResultOrder, ResultsOfOneLaneLeaveAsTheirRequestsCame) {
+TEST(ResultOrder, ResultsOfOneStrandLeaveAsTheirRequestsCame) {
   ResultOrder<std::string> order;
-  const uint64_t a = order.Begin(LaneOf(1));
-  const uint64_t b = order.Begin(LaneOf(1));
-  const uint64_t c = order.Begin(LaneOf(1));
+  const uint64_t a = order.Begin(StrandOf(1));
+  const uint64_t b = order.Begin(StrandOf(1));
+  const uint64_t c = order.Begin(StrandOf(1));
   Results out;
   order.Finish(c, "c", &out);
   order.Finish(b, "b", &out);
@@ -26,12 +26,12 @@ TEST(ResultOrder, ResultsOfOneLaneLeaveAsTheirRequestsCame) {
   EXPECT_EQ(order.size(), 0u);
 }
 
-TEST(ResultOrder, ASlowLaneHoldsUpNoOther) {
+TEST(ResultOrder, ASlowStrandHoldsUpNoOther) {
   ResultOrder<std::string> order;
-  const uint64_t slow = order.Begin(LaneOf(1));
-  const uint64_t fast = order.Begin(LaneOf(2));
-  const uint64_t behind_slow = order.Begin(LaneOf(1));
-  const uint64_t fast_too = order.Begin(LaneOf(2));
+  const uint64_t slow = order.Begin(StrandOf(1));
+  const uint64_t fast = order.Begin(StrandOf(2));
+  const uint64_t behind_slow = order.Begin(StrandOf(1));
+  const uint64_t fast_too = order.Begin(StrandOf(2));
   Results out;
   order.Finish(behind_slow, "behind slow", &out);
   order.Finish(fast_too, "fast too", &out);
@@ -42,11 +42,11 @@ TEST(ResultOrder, ASlowLaneHoldsUpNoOther) {
   EXPECT_EQ(out, Results({"fast", "fast too", "slow", "behind slow"}));
 }
 
-TEST(ResultOrder, AResultOfAllLanesWaitsForAllAndHoldsUpAll) {
+TEST(ResultOrder, AResultOfAllStrandsWaitsForAllAndHoldsUpAll) {
   ResultOrder<std::string> order;
-  const uint64_t one = order.Begin(LaneOf(1));
-  const uint64_t all = order.Begin(kAllLanes);
-  const uint64_t two = order.Begin(LaneOf(2));
+  const uint64_t one = order.Begin(StrandOf(1));
+  const uint64_t all = order.Begin(kAllStrands);
+  const uint64_t two = order.Begin(StrandOf(2));
   Results out;
   order.Finish(all, "all", &out);
   order.Finish(two, "two", &out);
@@ -55,22 +55,22 @@ TEST(ResultOrder, AResultOfAllLanesWaitsForAllAndHoldsUpAll) {
   EXPECT_EQ(out, Results({"one", "all", "two"}));
 }
 
-// Against the rule itself: no result leaves before one that came earlier on the same lane, and each
-// leaves as soon as that allows.
+// Against the rule itself: no result leaves before one that came earlier on the same strand, and
+// each leaves as soon as that allows.
 TEST(ResultOrder, KeepsTheOrderWhateverIsFinishedFirst) {
   Prng random(7);
   for (int round = 0; round < 200; ++round) {
     ResultOrder<size_t> order;
-    std::vector<Lanes> lanes;
+    std::vector<Strands> strands;
     std::vector<size_t> open;
     std::vector<bool> done;
     std::vector<size_t> out;
     while (out.size() < 100) {
-      if (lanes.size() < 100 && (open.empty() || random.Below(2) == 0)) {
-        lanes.push_back(LaneOf(random.Below(3)) | LaneOf(random.Below(3)));
-        open.push_back(lanes.size() - 1);
+      if (strands.size() < 100 && (open.empty() || random.Below(2) == 0)) {
+        strands.push_back(StrandOf(random.Below(3)) | StrandOf(random.Below(3)));
+        open.push_back(strands.size() - 1);
         done.push_back(false);
-        ASSERT_EQ(order.Begin(lanes.back()), lanes.size() - 1);
+        ASSERT_EQ(order.Begin(strands.back()), strands.size() - 1);
         continue;
       }
       const size_t at = random.Below(open.size());
@@ -78,19 +78,20 @@ TEST(ResultOrder, KeepsTheOrderWhateverIsFinishedFirst) {
       open.erase(open.begin() + static_cast<std::ptrdiff_t>(at));
       done[request] = true;
       order.Finish(request, request, &out);
-      std::vector<bool> left(lanes.size());
+      std::vector<bool> left(strands.size());
       for (const size_t result : out) {
         for (size_t i = 0; i < result; ++i) {
-          ASSERT_TRUE(left[i] || (lanes[i] & lanes[result]) == 0) << result << " overtook " << i;
+          ASSERT_TRUE(left[i] || (strands[i] & strands[result]) == 0)
+              << result << " overtook " << i;
         }
         left[result] = true;
       }
-      for (size_t i = 0; i < lanes.size(); ++i) {
+      for (size_t i = 0; i < strands.size(); ++i) {
         bool free = done[i];
-        for (size_t j = 0; j < i; ++j) free = free && (left[j] || (lanes[i] & lanes[j]) == 0);
+        for (size_t j = 0; j < i; ++j) free = free && (left[j] || (strands[i] & strands[j]) == 0);
         ASSERT_EQ(left[i], free) << i;
       }
-      ASSERT_EQ(order.size(), lanes.size() - out.size());
+      ASSERT_EQ(order.size(), strands.size() - out.size());
     }
   }
 }

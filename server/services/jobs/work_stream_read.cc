@@ -232,9 +232,9 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
   } else {
     violation = ToCommand(settlement, &command, &settling.kind, &settling.leases);
   }
-  Lanes lanes = 0;
+  Strands strands = 0;
   for (const v1::Lease& lease : LeasesOf(settlement)) {
-    lanes |= LaneOf(lease.job_id() % shards_);
+    strands |= StrandOf(lease.job_id() % shards_);
     if (held_jobs_max_ > 0 && violation == nullptr) {
       settling.known.push_back({JobId(lease.job_id()), LeaseToken(lease.token())});
     }
@@ -243,7 +243,7 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
   uint64_t number = 0;
   {
     absl::MutexLock lock(&mutex_);
-    number = order_.Begin(lanes == 0 ? kAllLanes : lanes);
+    number = order_.Begin(strands == 0 ? kAllStrands : strands);
     if (deletion != nullptr && (has_recorded_jobs_ || !deletion->results.empty()) &&
         deletion->worker.empty()) {
       deletion->worker = worker_;
@@ -274,7 +274,7 @@ void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& requ
   uint64_t number = 0;
   {
     absl::MutexLock lock(&mutex_);
-    number = order_.Begin(request.has_lease() ? LaneOf(lease.job_id() % shards_) : kAllLanes);
+    number = order_.Begin(request.has_lease() ? StrandOf(lease.job_id() % shards_) : kAllStrands);
     auto& complete = std::get<CompleteCommand>(command.body);
     if ((has_recorded_jobs_ || request.has_result()) && complete.mode == CompleteMode::kDelete &&
         complete.worker.empty()) {

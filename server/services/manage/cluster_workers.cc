@@ -127,14 +127,14 @@ ClusterWorkers::ClusterWorkers(Parts parts)
 }
 
 void ClusterWorkers::Stop() {
-  lane_.Stop();
+  thread_.Stop();
   absl::MutexLock lock(&mutex_);
   mutex_.Await(absl::Condition(
       +[](size_t* rounds) { return *rounds == 0; }, &rounds_));
 }
 
 void ClusterWorkers::ListNodeWorkers(rpc::Call* call, const Request* request, Response* response) {
-  lane_.Answer(call, [this, request, response]() -> std::optional<Failure> {
+  thread_.Answer(call, [this, request, response]() -> std::optional<Failure> {
     if (request->cluster_id() != parts_.cluster_id) {
       return FailureOf(absl::FailedPreconditionError("The node belongs to another cluster."));
     }
@@ -285,7 +285,7 @@ void ClusterWorkers::List(rpc::Call* call, const manage::v1::ListWorkersRequest*
       response->set_truncated(true);
     }
   };
-  lane_.Run(call, [this, call, question, merge] { AskNodes(call, question, merge); });
+  thread_.Run(call, [this, call, question, merge] { AskNodes(call, question, merge); });
 }
 
 void ClusterWorkers::AskAbout(const std::string& queue, JobId job, FactsDone done) {
@@ -310,7 +310,7 @@ void ClusterWorkers::AskAbout(const std::string& queue, JobId job, FactsDone don
   const auto ask = [this, question, merge, give_up] {
     BeginRound() ? StartRound(question, merge) : give_up({});
   };
-  lane_.Run("why", ask, give_up);
+  thread_.Run("why", ask, give_up);
 }
 
 WorkerTrouble ClusterWorkers::Trouble() {
@@ -337,7 +337,7 @@ WorkerTrouble ClusterWorkers::TroubleHere() const {
 }
 
 void ClusterWorkers::NameHolders(rpc::Call* call, std::vector<Inspector::HeldJob> jobs) {
-  lane_.Run(call, [this, call, jobs = std::move(jobs)] {
+  thread_.Run(call, [this, call, jobs = std::move(jobs)] {
     Request question;
     for (const Inspector::HeldJob& job : jobs) {
       manage::v1::HeldLease* const held = question.add_leases();

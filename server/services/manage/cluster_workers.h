@@ -22,7 +22,7 @@
 #include "rpc/service.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/peers/node_channel.h"
-#include "server/services/manage/call_lane.h"
+#include "server/services/manage/call_thread.h"
 #include "server/services/manage/inspector.h"
 #include "server/services/manage/problem_finder.h"
 #include "server/services/manage/worker_registry.h"
@@ -70,7 +70,7 @@ class ClusterWorkers final : public rpc::Service {
   Response AnswerLocally(const Request& request) const;
   // Counts a round in rounds_, unless there are too many.
   bool BeginRound();
-  // On the lane. Calls `merge` on any thread, and then finishes the call.
+  // On the thread. Calls `merge` on any thread, and then finishes the call.
   void AskNodes(rpc::Call* call, Request request, std::function<void(Answers&)> merge);
   // Calls `done` on any thread. REQUIRES: the round is counted in rounds_.
   void StartRound(Request request, std::function<void(Answers&)> done);
@@ -83,7 +83,7 @@ class ClusterWorkers final : public rpc::Service {
   std::map<NodeId, NodeLine> lines_ ABSL_GUARDED_BY(lines_mutex_);
   absl::Mutex mutex_;
   size_t rounds_ ABSL_GUARDED_BY(mutex_) = 0;
-  CallLane lane_{"workers"};
+  CallThread thread_{"workers"};
 };
 
 }  // namespace holdfast

@@ -17,7 +17,7 @@
 #include "server/auth/caller.h"
 #include "server/cluster/members/membership.h"
 #include "server/engine/node/node_engine.h"
-#include "server/services/manage/call_lane.h"
+#include "server/services/manage/call_thread.h"
 #include "server/services/manage/cluster_queues.h"
 #include "server/services/manage/cluster_workers.h"
 #include "server/services/manage/failure_groups.h"
@@ -58,8 +58,8 @@ bool RefusesQueue(rpc::Call* call, const std::string& queue) {
 
 }  // namespace
 
-// Checks permissions and passes each call to a lane. The lanes are separate so that the overview
-// still works without a quorum, and a long scan cannot delay a cancellation.
+// Checks permissions and passes each call to a thread. The threads are separate so that the
+// overview still works without a quorum, and a long scan cannot delay a cancellation.
 class ManageService final : public rpc::Service, public Inspector {
  public:
   explicit ManageService(const Manager::Options& options)
@@ -121,8 +121,8 @@ class ManageService final : public rpc::Service, public Inspector {
     if (std::exchange(stopped_, true)) return;
     engine_.Cancel();
     node_queues_.Stop();
-    for (CallLane* const lane : {&view_lane_, &scan_lane_, &task_lane_, &transit_lane_})
-      lane->Stop();
+    for (CallThread* const thread : {&view_thread_, &scan_thread_, &task_thread_, &transit_thread_})
+      thread->Stop();
     collector_->CountAlso(nullptr);
     for (ProblemFinder* const finder : {&finder_, &placed_finder_, &own_finder_}) finder->Stop();
     runner_.Stop();
@@ -131,16 +131,18 @@ class ManageService final : public rpc::Service, public Inspector {
 
   void FindJobs(rpc::Call* call, const v1::ListJobsRequest* request, JobListQuery query,
                 Found found) override {
-    scan_lane_.Run(call, [this, call, request, query = std::move(query), found = std::move(found)] {
-      JobMatcher matcher;
-      uint32_t scan_limit = 0;
-      Violation violation = CheckScanLimit(request->scan_limit(), &scan_limit);
-      if (violation == nullptr)
-        violation = JobMatcher::ParseForList(request->filter(), query, &matcher);
-      if (violation != nullptr) return call->Finish(FailureOf(*violation).ToGrpc());
-      const JobScan scan = CollectJobs(&engine_, query, matcher, scan_limit);
-      found(scan.page, scan.scanned);
-    });
+    scan_thread_.Run(call,
+                     [this, call, request, query = std::move(query), found = std::move(found)] {
+                       JobMatcher matcher;
+                       uint32_t scan_limit = 0;
+                       Violation violation = CheckScanLimit(request->scan_limit(), &scan_limit);
+                       if (violation == nullptr)
+                         violation = JobMatcher::ParseForList(request->filter(), query, &matcher);
+                       if (violation != nullptr)
+                         return call->Finish(FailureOf(*violation).ToGrpc());
+                       const JobScan scan = CollectJobs(&engine_, query, matcher, scan_limit);
+                       found(scan.page, scan.scanned);
+                     });
   }
 
   void NameHolders(rpc::Call* call, std::vector<HeldJob> jobs) override {
@@ -149,7 +151,7 @@ class ManageService final : public rpc::Service, public Inspector {
 
   void RankQueues(rpc::Call* call, const v1::ListQueuesRequest* request,
                   v1::ListQueuesResponse* response) override {
-    view_lane_.Answer(call, [=, this]() -> Result {
+    view_thread_.Answer(call, [=, this]() -> Result {
       MonitorSnapshot snapshot;
       if (auto failure = Look(&snapshot)) return failure;
       return overviews_.Rank(auth::CallerOf(call), snapshot, *request, response);
@@ -186,7 +188,7 @@ class ManageService final : public rpc::Service, public Inspector {
   void GetOverview(rpc::Call* call, const manage::v1::GetOverviewRequest* request,
                    manage::v1::Overview* response) {
     if (RefusesQueue(call, request->queue())) return;
-    view_lane_.Answer(call, [=, this]() -> Result {
+    view_thread_.Answer(call, [=, this]() -> Result {
       if (auto violation =
               CheckAtMost("max_problems", request->max_problems(), kOverviewProblemsMax))
         return FailureOf(*violation);
@@ -210,7 +212,7 @@ class ManageService final : public rpc::Service, public Inspector {
   void GroupFailures(rpc::Call* call, const manage::v1::GroupFailuresRequest* request,
                      manage::v1::GroupFailuresResponse* response) {
     if (RefusesQueue(call, request->queue())) return;
-    scan_lane_.Answer(call, [=, this]() -> Result {
+    scan_thread_.Answer(call, [=, this]() -> Result {
       MonitorSnapshot snapshot;
       if (auto failure = request->queue().empty() ? Look(&snapshot) : std::nullopt) return failure;
       return failures_.Group(auth::CallerOf(call), *snapshot.trends, *request, response);
@@ -221,7 +223,8 @@ class ManageService final : public rpc::Service, public Inspector {
                  manage::v1::CountJobsResponse* response) {
     if (auto failure = CheckMayInspect(call, request->queue()))
       return call->Finish(failure->ToGrpc());
-    scan_lane_.Answer(call, [=, this] { return CountMatchingJobs(&engine_, *request, response); });
+    scan_thread_.Answer(call,
+                        [=, this] { return CountMatchingJobs(&engine_, *request, response); });
   }
 
   void GetDemand(rpc::Call* call, const manage::v1::GetDemandRequest* request,
@@ -239,45 +242,45 @@ class ManageService final : public rpc::Service, public Inspector {
   void ListTransit(rpc::Call* call, const manage::v1::ListTransitRequest* request,
                    manage::v1::ListTransitResponse* response) {
     if (RefusesQueue(call, request->queue())) return;
-    transit_lane_.Answer(call, [=, this] {
+    transit_thread_.Answer(call, [=, this] {
       return ListTransitPairs(&engine_, auth::CallerOf(call), *request, response);
     });
   }
 
   void ListTransitJobs(rpc::Call* call, const manage::v1::ListTransitJobsRequest* request,
                        manage::v1::ListTransitJobsResponse* response) {
-    transit_lane_.Answer(call, [=, this] {
+    transit_thread_.Answer(call, [=, this] {
       return ListJobsInTransit(&engine_, auth::CallerOf(call), *request, response);
     });
   }
 
   void DeleteTransitJobs(rpc::Call* call, const manage::v1::DeleteTransitJobsRequest* request,
                          manage::v1::DeleteTransitJobsResponse* response) {
-    transit_lane_.Answer(call, [=, this] {
+    transit_thread_.Answer(call, [=, this] {
       return DeleteJobsInTransit(&engine_, auth::CallerOf(call), *request, response);
     });
   }
 
   void StartTask(rpc::Call* call, const manage::v1::StartTaskRequest* request, Task* task) {
-    task_lane_.Answer(call, [=, this] {
+    task_thread_.Answer(call, [=, this] {
       return tasks_.Start(auth::CallerOf(call), call->connection().peer, *request, task);
     });
   }
 
   void GetTask(rpc::Call* call, const manage::v1::GetTaskRequest* request, Task* task) {
-    task_lane_.Answer(call,
-                      [=, this] { return tasks_.Get(auth::CallerOf(call), request->id(), task); });
+    task_thread_.Answer(
+        call, [=, this] { return tasks_.Get(auth::CallerOf(call), request->id(), task); });
   }
 
   void ListTasks(rpc::Call* call, const manage::v1::ListTasksRequest* request,
                  manage::v1::ListTasksResponse* response) {
-    (request->stale() ? view_lane_ : task_lane_).Answer(call, [=, this] {
+    (request->stale() ? view_thread_ : task_thread_).Answer(call, [=, this] {
       return tasks_.List(auth::CallerOf(call), *request, response);
     });
   }
 
   void CancelTask(rpc::Call* call, const manage::v1::CancelTaskRequest* request, Task* task) {
-    task_lane_.Answer(
+    task_thread_.Answer(
         call, [=, this] { return tasks_.Cancel(auth::CallerOf(call), request->id(), task); });
   }
 
@@ -285,8 +288,8 @@ class ManageService final : public rpc::Service, public Inspector {
   MetricsCollector* const collector_;
   const Membership* const membership_;
   BlockingEngine engine_;
-  Overviews overviews_{&engine_, node_->leaders()};  // on view_lane_
-  FailureGroups failures_{&engine_};                 // on scan_lane_
+  Overviews overviews_{&engine_, node_->leaders()};  // on view_thread_
+  FailureGroups failures_{&engine_};                 // on scan_thread_
   ClusterWorkers workers_;
   NodeQueues node_queues_;
   ClusterQueues cluster_queues_;
@@ -298,12 +301,12 @@ class ManageService final : public rpc::Service, public Inspector {
                             [this] { return workers_.TroubleHere(); }};
   TaskRunner runner_;
   TaskCalls tasks_{&engine_, membership_};
-  CallLane view_lane_{"overview"};
-  CallLane scan_lane_{"scans"};
-  CallLane task_lane_{"task-calls"};
-  CallLane transit_lane_{"transit"};
+  CallThread view_thread_{"overview"};
+  CallThread scan_thread_{"scans"};
+  CallThread task_thread_{"task-calls"};
+  CallThread transit_thread_{"transit"};
   WhyCalls why_{node_->router(), &workers_};
-  MoveCalls moves_{&engine_, &tasks_, &task_lane_};
+  MoveCalls moves_{&engine_, &tasks_, &task_thread_};
   bool stopped_ = false;
 };
 

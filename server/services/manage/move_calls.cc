@@ -56,7 +56,7 @@ bool IsMoveOutOf(const QueueRecord& queue, const manage::v1::TaskSpec& spec) {
 }  // namespace
 
 void MoveCalls::Run(const Requester& requester, const Done& done, std::function<Reply()> work) {
-  lane_->Run(
+  thread_->Run(
       requester.caller->name(), [done, work = std::move(work)] { done(work()); },
       [done](const Failure& failure) { done({.failure = failure}); });
 }

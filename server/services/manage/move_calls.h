@@ -1,6 +1,6 @@
-// Implements MoveTasks by running TaskCalls on a lane.
+// Implements MoveTasks by running TaskCalls on a thread.
 //
-// Thread-safety: thread-safe. Ownership: stop the lane before destroying this.
+// Thread-safety: thread-safe. Ownership: stop the thread before destroying this.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_MOVE_CALLS_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_MOVE_CALLS_H_
@@ -9,7 +9,7 @@
 #include <string>
 
 #include "server/services/manage/blocking_engine.h"
-#include "server/services/manage/call_lane.h"
+#include "server/services/manage/call_thread.h"
 #include "server/services/manage/move_tasks.h"
 #include "server/services/manage/task_calls.h"
 
@@ -17,8 +17,8 @@ namespace holdfast {
 
 class MoveCalls final : public MoveTasks {
  public:
-  MoveCalls(BlockingEngine* engine, TaskCalls* tasks, CallLane* lane)
-      : engine_(engine), tasks_(tasks), lane_(lane) {}
+  MoveCalls(BlockingEngine* engine, TaskCalls* tasks, CallThread* thread)
+      : engine_(engine), tasks_(tasks), thread_(thread) {}
 
   void Start(Requester requester, MoveOrder order, Done done) override;
   void List(Requester requester, std::string source, Done done) override;
@@ -29,7 +29,7 @@ class MoveCalls final : public MoveTasks {
 
   BlockingEngine* const engine_;
   TaskCalls* const tasks_;
-  CallLane* const lane_;
+  CallThread* const thread_;
 };
 
 }  // namespace holdfast

@@ -3,7 +3,7 @@
 // They are ordinary tasks with as_new, exclusive and strict (manage.proto), and need the same
 // permissions. Each method checks these, but writes nothing to the audit log.
 //
-// Bounds: those of CallLane and TaskStore.
+// Bounds: those of CallThread and TaskStore.
 // Thread-safety: thread-safe. No method blocks. `done` runs exactly once, on any thread, and
 // possibly before the method returns. Ownership: the caller must live until then.
 

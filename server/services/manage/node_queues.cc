@@ -36,11 +36,11 @@ NodeQueues::NodeQueues(Parts parts)
 
 void NodeQueues::Stop() {
   stopped_ = true;
-  lane_.Stop();
+  thread_.Stop();
 }
 
 void NodeQueues::SummarizeQueues(rpc::Call* call, const Request* request, Response* response) {
-  lane_.Answer(call, [this, request, response]() -> std::optional<Failure> {
+  thread_.Answer(call, [this, request, response]() -> std::optional<Failure> {
     if (request->cluster_id() != parts_.cluster_id) {
       return FailureOf(absl::FailedPreconditionError("The node belongs to another cluster."));
     }

@@ -16,7 +16,7 @@
 #include "rpc/service.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/peers/node_channel.h"
-#include "server/services/manage/call_lane.h"
+#include "server/services/manage/call_thread.h"
 #include "server/services/manage/cluster_queues.h"
 #include "server/services/metrics/metrics_collector.h"
 
@@ -48,7 +48,7 @@ class NodeQueues final : public rpc::Service {
   std::atomic<bool> stopped_{false};
   absl::Mutex mutex_;
   std::map<NodeId, NodeLine> lines_ ABSL_GUARDED_BY(mutex_);
-  CallLane lane_{"summaries"};
+  CallThread thread_{"summaries"};
 };
 
 }  // namespace holdfast

@@ -92,7 +92,7 @@ FoundProblem ProblemOfStuckLane(const LaneFacts& facts) {
                           "with holdfast transit delete");
   }
   const auto message = [&](const std::string& source, const std::string& target) {
-    return absl::StrCat(lane.parcels, lane.parcels == 1 ? " job" : " jobs", " from ", source,
+    return absl::StrCat(lane.entries, lane.entries == 1 ? " job" : " jobs", " from ", source,
                         " cannot enter ", target, ": ", advice);
   };
   const std::string source = absl::StrCat("queue '", lane.source, "'");
@@ -202,7 +202,7 @@ LaneFacts ProblemFinder::ReadDetails(LaneView lane) {
   if (engine == nullptr) return facts;
   QueryResult target = engine->Ask(QueueQuery{.queue = facts.view.target, .stale = true});
   if (!target.queues.empty()) facts.target = std::move(target.queues.front());
-  const QueryResult first = engine->Ask(FirstParcelQuery(facts.view));
+  const QueryResult first = engine->Ask(FirstOutboxEntryQuery(facts.view));
   if (!first.jobs.empty()) facts.first = first.jobs.front().job;
   return facts;
 }

@@ -104,10 +104,10 @@ TEST(ProblemFinderTest, StuckOutboxNamesOnlyQueuesThatTheCallerMayInspect) {
   OldSchedules engine;
   engine.lanes = {{.target = "b",
                    .source = "a",
-                   .parcels = 7,
+                   .entries = 7,
                    .state = {.refusal = OutcomeCode::kQueueFullJobs},
                    .waited = LogDuration::Seconds(61)},
-                  {.target = "c", .source = "a", .parcels = 1, .waited = LogDuration::Seconds(59)}};
+                  {.target = "c", .source = "a", .entries = 1, .waited = LogDuration::Seconds(59)}};
   BlockingEngine blocking(&engine);
   const ProblemFinder::Problems found =
       ProblemFinder(&blocking, TwoStuckWorkers).Find(absl::Minutes(1));
@@ -178,7 +178,7 @@ TEST(ProblemFinderTest, StuckOutboxNamesTheSizeOfAJobThatCanNeverFit) {
       if (std::holds_alternative<LaneListQuery>(query)) {
         result.lanes = {{.target = "b",
                          .source = "a",
-                         .parcels = 2,
+                         .entries = 2,
                          .state = {.refusal = OutcomeCode::kQueueFullBytes},
                          .waited = LogDuration::Seconds(61)}};
       } else if (const auto* const target = std::get_if<QueueQuery>(&query)) {

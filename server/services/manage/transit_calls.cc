@@ -42,7 +42,7 @@ std::optional<Failure> CheckLaneAccess(const auth::Caller& caller, auth::Permiss
 }
 
 template <class Request>
-JobListQuery ParcelQueryOf(const Request& request) {
+JobListQuery OutboxEntryQueryOf(const Request& request) {
   return {.queue = LaneName({.target = request.target_queue(), .source = request.source_queue()}),
           .state = JobState::kBuried,
           .after = {},
@@ -66,10 +66,10 @@ absl::Status FillTransitJob(const JobView& view, LogDuration shift, manage::v1::
   return absl::OkStatus();
 }
 
-// Repeats the command until no shipment can carry its parcels any more.
-std::optional<Failure> DiscardParcels(BlockingEngine* engine, const DiscardCommand& command,
-                                      MonotonicTime deadline,
-                                      manage::v1::DeleteTransitJobsResponse* response) {
+// Repeats the command until no transfer can carry its outbox entries any more.
+std::optional<Failure> DiscardOutboxEntries(BlockingEngine* engine, const DiscardCommand& command,
+                                            MonotonicTime deadline,
+                                            manage::v1::DeleteTransitJobsResponse* response) {
   ExecuteResult result = engine->Execute({.request = {}, .body = command});
   while (result.status.ok() && result.outcome.code == OutcomeCode::kOutboxPaused) {
     if (MonotonicTime::Now() >= deadline || !engine->Pause(kDiscardRetryAfter)) {
@@ -108,7 +108,7 @@ std::optional<Failure> DiscardLane(BlockingEngine* engine, DiscardCommand comman
       if (view.job.due <= outbox.last_departure) command.jobs.push_back(view.job.id);
     }
     if (command.jobs.empty()) break;
-    if (auto failure = DiscardParcels(engine, command, deadline, response)) return failure;
+    if (auto failure = DiscardOutboxEntries(engine, command, deadline, response)) return failure;
     response->clear_missing_job_ids();
     more = page.more;
     query.after = page.last;
@@ -134,7 +134,7 @@ std::optional<Failure> ListTransitPairs(BlockingEngine* engine, const auth::Call
     manage::v1::Transit* const transit = response->add_transits();
     transit->set_source_queue(shown(lane.source));
     transit->set_target_queue(shown(lane.target));
-    transit->set_jobs(lane.parcels);
+    transit->set_jobs(lane.entries);
     transit->set_bytes(lane.bytes);
     FillWallTime(MonotonicTime::Now() - absl::Microseconds(lane.waited.micros()),
                  transit->mutable_since());
@@ -147,7 +147,7 @@ std::optional<Failure> ListJobsInTransit(BlockingEngine* engine, const auth::Cal
                                          const manage::v1::ListTransitJobsRequest& request,
                                          manage::v1::ListTransitJobsResponse* response) {
   if (auto failure = CheckLaneAccess(caller, auth::Permission::kInspect, request)) return failure;
-  JobListQuery query = ParcelQueryOf(request);
+  JobListQuery query = OutboxEntryQueryOf(request);
   query.payload_bytes_max = kTransitPageBytesMax;
   Violation violation = CheckPageSize(request.page_size(), &query.limit);
   if (violation == nullptr) {
@@ -176,9 +176,9 @@ std::optional<Failure> DeleteJobsInTransit(BlockingEngine* engine, const auth::C
     return FailureOf(*violation);
   }
   std::optional<Failure> failure =
-      request.all()
-          ? DiscardLane(engine, command, ParcelQueryOf(request), response)
-          : DiscardParcels(engine, command, MonotonicTime::Now() + kDiscardPatience, response);
+      request.all() ? DiscardLane(engine, command, OutboxEntryQueryOf(request), response)
+                    : DiscardOutboxEntries(engine, command, MonotonicTime::Now() + kDiscardPatience,
+                                           response);
   // The hold would also end by itself.
   command.jobs.clear();
   if (!failure.has_value()) engine->Execute({.request = {}, .body = command});

@@ -1,7 +1,7 @@
 // Lists and deletes the jobs in the outbox (queue/tables/outbox.h) for a caller, whose permissions
 // it checks. manage.proto has the contract of each call.
 //
-// Thread-safety: functions without state. They block, so they run on a CallLane.
+// Thread-safety: functions without state. They block, so they run on a CallThread.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_TRANSIT_CALLS_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_TRANSIT_CALLS_H_

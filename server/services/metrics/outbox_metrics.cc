@@ -20,29 +20,29 @@ void WriteOutboxMetrics(NodeEngine* node, const MonitorSnapshot& snapshot, Metri
   }
   const std::vector<QueryResult> results = AskEachShard(node, shards, TotalsQuery{.stale = true});
   uint64_t batches = 0;
-  uint64_t parcels = 0;
+  uint64_t entries = 0;
   uint64_t bytes = 0;
   uint64_t led_batches = 0;
-  uint64_t led_parcels = 0;
+  uint64_t led_entries = 0;
   std::vector<ShardId> sending;
   for (size_t i = 0; i < results.size(); ++i) {
     if (!results[i].status.ok()) return;
     const ShardTotals& totals = results[i].totals;
     batches += totals.running_batches;
-    parcels += totals.parcels;
-    bytes += totals.parcel_bytes;
-    if (totals.parcels > 0) sending.push_back(shards[i]);
+    entries += totals.entries;
+    bytes += totals.entry_bytes;
+    if (totals.entries > 0) sending.push_back(shards[i]);
     if (node->leaders()->NodeOf(shards[i]) != node->options().node) continue;
     led_batches += totals.running_batches;
-    led_parcels += totals.parcels;
+    led_entries += totals.entries;
   }
   text->Gauge("holdfast_batches_running", "Batches that have not ended.").Value(batches);
-  text->Gauge("holdfast_outbox_jobs", "Jobs on their way to a queue.").Value(parcels);
+  text->Gauge("holdfast_outbox_jobs", "Jobs on their way to a queue.").Value(entries);
   text->Gauge("holdfast_outbox_bytes", "Size of those jobs.").Value(bytes);
   text->Gauge("holdfast_batches_running_led", "Running batches in the shards that this node leads.")
       .Value(led_batches);
   text->Gauge("holdfast_outbox_jobs_led", "Jobs on their way from the shards that this node leads.")
-      .Value(led_parcels);
+      .Value(led_entries);
   LogDuration longest;
   for (const QueryResult& first :
        AskEachShard(node, sending, LaneListQuery{.limit = 1, .stale = true})) {

@@ -29,66 +29,67 @@ std::string AddressWith(const Provenance& provenance, std::string_view queue, co
 }
 
 // Its delay and its ttl keep running while it travels.
-LogDuration DelayOfMovedJob(const Job& parcel, LogTime now) {
-  const LogTime ready = parcel.due + parcel.delay;
-  return ready > now ? std::min(ready - now, parcel.delay) : LogDuration();
+LogDuration DelayOfMovedJob(const Job& entry, LogTime now) {
+  const LogTime ready = entry.due + entry.delay;
+  return ready > now ? std::min(ready - now, entry.delay) : LogDuration();
 }
-LogDuration TtlOfMovedJob(const Job& parcel, LogTime now) {
-  if (parcel.expires == LogTime::Never()) return LogDuration::Max();
-  return parcel.expires > now ? parcel.expires - now : LogDuration::Micros(1);
+LogDuration TtlOfMovedJob(const Job& entry, LogTime now) {
+  if (entry.expires == LogTime::Never()) return LogDuration::Max();
+  return entry.expires > now ? entry.expires - now : LogDuration::Micros(1);
 }
 
-absl::StatusOr<std::string> EncodeArrivingFollowUp(const Job& parcel, std::string_view bytes) {
-  // A restore by version 0.2.0 has advanced the token of each parcel, from 0 to a multiple of 2^32.
-  if (PredecessorOf(parcel).value() % (uint64_t{1} << 32) == 0) return std::string(bytes);
+absl::StatusOr<std::string> EncodeArrivingFollowUp(const Job& entry, std::string_view bytes) {
+  // A restore by version 0.2.0 has advanced the token of each outbox entry, from 0 to a multiple of
+  // 2^32.
+  if (PredecessorOf(entry).value() % (uint64_t{1} << 32) == 0) return std::string(bytes);
   ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
   ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(job.payload));
   ASSIGN_OR_RETURN(Provenance provenance, ProvenanceIn(payload));
-  provenance.predecessor = PredecessorOf(parcel);
+  provenance.predecessor = PredecessorOf(entry);
   return AddressWith(provenance, job.queue, job.spec, payload);
 }
 
-JobOrigin OriginOfLetter(const Job& parcel, std::string_view source,
+JobOrigin OriginOfLetter(const Job& entry, std::string_view source,
                          const std::optional<JobOrigin>& earlier) {
-  const JobLineage lineage = LineageOf(parcel, earlier);
+  const JobLineage lineage = LineageOf(entry, earlier);
   JobOrigin origin = {.queue = source,
-                      .job = parcel.id,
-                      .created = parcel.created,
-                      .left = parcel.due,
-                      .reason = parcel.buried_reason,
-                      .attempts = parcel.attempts,
-                      .failures = parcel.failures + parcel.losses,
+                      .job = entry.id,
+                      .created = entry.created,
+                      .left = entry.due,
+                      .reason = entry.buried_reason,
+                      .attempts = entry.attempts,
+                      .failures = entry.failures + entry.losses,
                       .first_started = lineage.first_started};
   if (!earlier.has_value() || MutantIs(Mutant::kChainForgetsFirstJob)) return origin;
   origin.first_job = lineage.job;
   origin.first_created = lineage.created;
-  origin.earlier_attempts = lineage.attempts - parcel.attempts;
+  origin.earlier_attempts = lineage.attempts - entry.attempts;
   return origin;
 }
 
 }  // namespace
 
-absl::StatusOr<std::string> EncodeArrivingJob(const Job& parcel, const LaneEnds& lane,
+absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& lane,
                                               std::string_view payload, LogTime now) {
-  if (parcel.travel == Travel::kFollowUp) return EncodeArrivingFollowUp(parcel, payload);
+  if (entry.travel == Travel::kFollowUp) return EncodeArrivingFollowUp(entry, payload);
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
   ASSIGN_OR_RETURN(Provenance provenance, ProvenanceIn(view));
   JobSpec spec;
-  spec.priority = parcel.priority;
-  spec.lease = parcel.lease;
+  spec.priority = entry.priority;
+  spec.lease = entry.lease;
   spec.group = view.group;
-  const bool has_turned_back = parcel.needs_target && lane.target == lane.source;
-  if (parcel.travel == Travel::kLetter) {
+  const bool has_turned_back = entry.needs_target && lane.target == lane.source;
+  if (entry.travel == Travel::kLetter) {
     // The workers of its own queue must not get a job whose ttl has ended.
-    spec.buried = has_turned_back && parcel.buried_reason == BuriedReason::kExpired;
-    provenance.origin = OriginOfLetter(parcel, lane.source, provenance.origin);
+    spec.buried = has_turned_back && entry.buried_reason == BuriedReason::kExpired;
+    provenance.origin = OriginOfLetter(entry, lane.source, provenance.origin);
   } else {
-    spec.delay = DelayOfMovedJob(parcel, now);
+    spec.delay = DelayOfMovedJob(entry, now);
     // A letter that returns starts again as a job of its origin, with that queue's ttl.
     const bool is_home = !has_turned_back && provenance.origin.has_value() &&
                          provenance.origin->queue == lane.target;
-    if (!is_home && !IsRenewed(parcel)) spec.ttl = TtlOfMovedJob(parcel, now);
-    if (is_home || (!has_turned_back && IsRenewed(parcel))) provenance.origin.reset();
+    if (!is_home && !IsRenewed(entry)) spec.ttl = TtlOfMovedJob(entry, now);
+    if (is_home || (!has_turned_back && IsRenewed(entry))) provenance.origin.reset();
   }
   return AddressWith(provenance, lane.target, spec, view);
 }

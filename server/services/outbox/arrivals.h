@@ -1,4 +1,4 @@
-// What parcels and ended batches become in their target queues.
+// What outbox entries and ended batches become in their target queues.
 //
 // Thread-safety: functions without state.
 
@@ -17,9 +17,9 @@
 
 namespace holdfast {
 
-// The bytes of the AddressedJob that a parcel becomes if it arrives at `now`, a log time of its own
-// shard. `payload` is the parcel's. DataLoss if that is malformed.
-absl::StatusOr<std::string> EncodeArrivingJob(const Job& parcel, const LaneEnds& lane,
+// The bytes of the AddressedJob that an outbox entry becomes if it arrives at `now`, a log time of
+// its own shard. `payload` is the outbox entry's. DataLoss if that is malformed.
+absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& lane,
                                               std::string_view payload, LogTime now);
 
 // The bytes of each AddressedJob that follows a batch, with the counts in its payload.

@@ -1,4 +1,4 @@
-// The courier and the batch finisher of one shard.
+// The dispatcher and the batch finisher of one shard.
 //
 // Thread-safety: loop-bound with its shard, except for the constructor.
 // Ownership: as for both of them.
@@ -11,32 +11,32 @@
 #include "server/engine/shard/leader_work.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 #include "server/services/outbox/batch_finisher.h"
-#include "server/services/outbox/courier.h"
+#include "server/services/outbox/outbox_dispatcher.h"
 
 namespace holdfast {
 
 class OutboxWorks {
  public:
   OutboxWorks(LeaderWorkHost* host, Engine* engine, const EnqueueGate* gate)
-      : loop_(host->loop()), courier_(host, engine), finisher_(host, gate) {}
+      : loop_(host->loop()), dispatcher_(host, engine), finisher_(host, gate) {}
 
   // These two may be called from any thread. They take effect on the loop, in order.
   void Start() {
     loop_->Post([this] {
-      courier_.Start();
+      dispatcher_.Start();
       finisher_.Start();
     });
   }
   void Stop() {
     loop_->Post([this] {
-      courier_.Stop();
+      dispatcher_.Stop();
       finisher_.Stop();
     });
   }
 
  private:
   Executor* const loop_;
-  Courier courier_;
+  OutboxDispatcher dispatcher_;
   BatchFinisher finisher_;
 };
 

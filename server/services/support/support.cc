@@ -17,7 +17,7 @@
 #include "proto/holdfast/manage/v1/support.pb.h"
 #include "server/api/failure.h"
 #include "server/cluster/members/membership.h"
-#include "server/services/manage/call_lane.h"
+#include "server/services/manage/call_thread.h"
 #include "server/services/support/member_calls.h"
 #include "server/services/support/own_diagnostics.h"
 #include "server/services/support/runtime_settings.h"
@@ -54,7 +54,7 @@ class NodeSupportService final : public rpc::Service {
 
   void Stop() {
     diagnostics_.Stop();
-    lane_.Stop();
+    thread_.Stop();
   }
 
  private:
@@ -70,7 +70,7 @@ class NodeSupportService final : public rpc::Service {
   void DiagnoseNode(rpc::Call* call, const manage::v1::NodeSupportRequest* request,
                     manage::v1::NodeDiagnostics* response) {
     if (RejectsStray(call, *request)) return;
-    lane_.Answer(call, [this, response]() -> std::optional<Failure> {
+    thread_.Answer(call, [this, response]() -> std::optional<Failure> {
       Diagnose(response);
       return std::nullopt;
     });
@@ -88,8 +88,8 @@ class NodeSupportService final : public rpc::Service {
 
   const Support::Parts parts_;
   OwnDiagnostics diagnostics_{parts_};
-  // Separate from the lanes that wait for other nodes, or two nodes could wait for each other.
-  CallLane lane_{"diagnose"};
+  // Separate from the threads that wait for other nodes, or two nodes could wait for each other.
+  CallThread thread_{"diagnose"};
 };
 
 class SupportService final : public rpc::Service {
@@ -106,7 +106,8 @@ class SupportService final : public rpc::Service {
   void Stop() {
     members_.Stop();
     own_.Stop();
-    for (CallLane* const lane : {&bundle_lane_, &read_lane_, &update_lane_}) lane->Stop();
+    for (CallThread* const thread : {&bundle_thread_, &read_thread_, &update_thread_})
+      thread->Stop();
   }
 
  private:
@@ -138,7 +139,7 @@ class SupportService final : public rpc::Service {
 
   void GetDiagnostics(rpc::Call* call, const manage::v1::GetDiagnosticsRequest* request,
                       manage::v1::GetDiagnosticsResponse* response) {
-    bundle_lane_.Answer(call, [=, this]() -> Result {
+    bundle_thread_.Answer(call, [=, this]() -> Result {
       if (request->node_ids_size() > kDiagnosedNodesMax) {
         return FailureOf(*MakeViolation(
             "node_ids", absl::StrCat("has ", request->node_ids_size(), " nodes, and at most ",
@@ -161,12 +162,12 @@ class SupportService final : public rpc::Service {
 
   void GetRuntimeSettings(rpc::Call* call, const manage::v1::GetRuntimeSettingsRequest* request,
                           manage::v1::RuntimeSettingsResponse* response) {
-    read_lane_.Answer(call, [=, this] { return TuneNodes(request->node_id(), {}, response); });
+    read_thread_.Answer(call, [=, this] { return TuneNodes(request->node_id(), {}, response); });
   }
 
   void UpdateRuntimeSettings(rpc::Call* call, const RuntimeSettings::Change* request,
                              manage::v1::RuntimeSettingsResponse* response) {
-    update_lane_.Answer(call, [=, this]() -> Result {
+    update_thread_.Answer(call, [=, this]() -> Result {
       if (const Violation wrong = RuntimeSettings::Check(*request)) return FailureOf(*wrong);
       manage::v1::NodeSupportRequest relayed;
       *relayed.mutable_change() = *request;
@@ -195,9 +196,9 @@ class SupportService final : public rpc::Service {
   NodeSupportService own_{parts_};
   MemberCalls members_{parts_};
   // Separate, so that a change never waits behind reads that wait for a silent node.
-  CallLane bundle_lane_{"bundle"};
-  CallLane read_lane_{"get-settings"};
-  CallLane update_lane_{"set-settings"};
+  CallThread bundle_thread_{"bundle"};
+  CallThread read_thread_{"get-settings"};
+  CallThread update_thread_{"set-settings"};
 };
 
 Support::Support(const Parts& parts) : service_(std::make_unique<SupportService>(parts)) {}

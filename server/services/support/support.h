@@ -3,7 +3,7 @@
 // No call needs a quorum or the disk. A call that waits for other nodes runs on a separate thread,
 // which its first use starts.
 //
-// Bounds: those of CallLane. A call for diagnostics holds 3 MiB for each of at most 4 nodes.
+// Bounds: those of CallThread. A call for diagnostics holds 3 MiB for each of at most 4 nodes.
 // Thread-safety: Stop from one thread; the rest is thread-safe.
 // Ownership: the parts run until Stop has returned. It outlives the servers that use its services.
 

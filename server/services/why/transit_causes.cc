@@ -17,7 +17,7 @@
 namespace holdfast {
 namespace {
 
-// A shipment takes a few milliseconds.
+// A transfer takes a few milliseconds.
 constexpr LogDuration kLaneIsSlowAfter = LogDuration::Seconds(5);
 
 LogTime TimeBefore(LogTime now, LogDuration span) {
@@ -47,7 +47,7 @@ bool IsStandingStill(const QueueRecord& queue) {
 }
 
 // An oversized job only waits once the allowance is used up, or below kLevelOfDraining, where even
-// an empty target rejects it. A follow-up's parcel is a little larger than the job itself.
+// an empty target rejects it. A follow-up's outbox entry is a little larger than the job itself.
 bool IsTooLarge(const LaneFacts& lane, const QueueRecord& target, uint64_t bytes) {
   return IsOversized(target, bytes) &&
          (!HasRoomForOversized(target, bytes) ||
@@ -58,12 +58,12 @@ void DescribeFullTarget(const LaneFacts& lane, const QueueRecord& target, WaitCa
   const QueueOptions& options = target.options;
   const uint64_t first_bytes = lane.first.value_or(Job()).payload_size_bytes;
   std::string flags;
-  if (options.max_jobs != 0 && LiveJobsOf(target) + lane.view.parcels > options.max_jobs) {
-    flags = absl::StrCat("--max-jobs ", LiveJobsOf(target) + lane.view.parcels);
+  if (options.max_jobs != 0 && LiveJobsOf(target) + lane.view.entries > options.max_jobs) {
+    flags = absl::StrCat("--max-jobs ", LiveJobsOf(target) + lane.view.entries);
   }
   // A job gains a little on its way: a dead letter, for example, its origin.
   constexpr uint64_t kGrowthBytesMax = 512;
-  const uint64_t bytes = target.bytes + lane.view.bytes + kGrowthBytesMax * lane.view.parcels;
+  const uint64_t bytes = target.bytes + lane.view.bytes + kGrowthBytesMax * lane.view.entries;
   if (options.max_bytes != 0 && bytes > options.max_bytes) {
     absl::StrAppend(&flags, flags.empty() ? "" : " ", "--max-bytes ", bytes);
   }
@@ -148,7 +148,7 @@ WaitCause CauseOfTransit(const LaneFacts& lane, const WaitFacts& facts,
   const bool leaves = view.source == facts.queue_name;
   const std::string& other = leaves ? view.target : view.source;
   cause.other_queue = may_inspect(other) ? other : "";
-  cause.message = absl::StrCat(CountOf(view.parcels, "job"), view.parcels == 1 ? " is" : " are",
+  cause.message = absl::StrCat(CountOf(view.entries, "job"), view.entries == 1 ? " is" : " are",
                                " in transit ", leaves ? "to " : "from ",
                                QueueOrAnother(other, may_inspect), ", and ", cause.message);
   return cause;

@@ -115,7 +115,7 @@ void AddCausesOfBatches(const WaitFacts& facts, std::vector<WaitCause>* causes) 
 void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
                     std::vector<WaitCause>* causes) {
   const Job& job = facts.job->job;
-  if (IsParcel(job)) {
+  if (IsOutboxEntry(job)) {
     // Its lane may be beyond those that a list returns, or the job may just have arrived.
     const LaneEnds ends = ParseLaneName(facts.job->queue).value_or(LaneEnds());
     const LaneFacts unknown = {.view = {.target = std::string(ends.target)}};
@@ -182,7 +182,7 @@ std::string SummaryOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect
     return text + (facts.queue_name.empty() ? "" : " in " + facts.queue_name) + " may be waiting";
   }
   const Job& job = facts.job->job;
-  if (IsParcel(job)) {
+  if (IsOutboxEntry(job)) {
     const std::string_view target = ParseLaneName(facts.job->queue).value_or(LaneEnds()).target;
     return absl::StrCat(text, " is in transit from ", facts.queue_name, " to ",
                         may_inspect(target) ? std::string(target) : "another queue");

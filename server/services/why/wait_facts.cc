@@ -77,19 +77,21 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
         .job = facts_.subject.job, .with_finished = true, .with_note = true, .with_payload = false};
     Plan(query, [this](QueryResult& result) {
       facts_.now = result.now;
-      if (result.jobs.empty()) return PlanParcel();
+      if (result.jobs.empty()) return PlanOutboxEntry();
       const JobView& view = facts_.job.emplace(std::move(result.jobs.front()));
       facts_.queue_name = view.queue;
       if (view.job.ending == Ending::kNone) return PlanQueue();
-      if (view.job.ending == Ending::kMoved || view.job.ending == Ending::kLetter) PlanParcel();
+      if (view.job.ending == Ending::kMoved || view.job.ending == Ending::kLetter)
+        PlanOutboxEntry();
       if (!view.batch.empty()) PlanBatches({.queue = view.queue, .name = view.batch});
     });
   }
 
-  void PlanParcel() {
-    const JobQuery query = {.job = facts_.subject.job, .with_payload = false, .with_parcel = true};
+  void PlanOutboxEntry() {
+    const JobQuery query = {
+        .job = facts_.subject.job, .with_payload = false, .with_outbox_entry = true};
     PlanAny(query, [this](QueryResult& result) {
-      if (result.jobs.empty() || !IsParcel(result.jobs.front().job)) return;
+      if (result.jobs.empty() || !IsOutboxEntry(result.jobs.front().job)) return;
       facts_.now = result.now;
       const JobView& view = facts_.job.emplace(std::move(result.jobs.front()));
       const LaneEnds ends = ParseLaneName(view.queue).value_or(LaneEnds());
@@ -249,7 +251,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
     PlanAny(QueueQuery{.queue = lane->view.target, .stale = true}, [lane](QueryResult& result) {
       if (!result.queues.empty()) lane->target = std::move(result.queues.front());
     });
-    PlanFirst(FirstParcelQuery(lane->view), &lane->first);
+    PlanFirst(FirstOutboxEntryQuery(lane->view), &lane->first);
   }
 
   const WaitSources sources_;
@@ -260,8 +262,8 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
 }  // namespace
 
-JobListQuery FirstParcelQuery(const LaneView& lane) {
-  // Storage still has the tombstones of the parcels that have arrived.
+JobListQuery FirstOutboxEntryQuery(const LaneView& lane) {
+  // Storage still has the tombstones of the outbox entries that have arrived.
   return {.queue = LaneName({.target = lane.target, .source = lane.source}),
           .state = JobState::kBuried,
           .after = {lane.state.arrived.micros(), kJobIdEnd},

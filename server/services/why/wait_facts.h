@@ -73,11 +73,11 @@ struct GroupFacts {
 struct LaneFacts {
   LaneView view = {};
   std::optional<QueueRecord> target = std::nullopt;
-  std::optional<Job> first = std::nullopt;  // the parcel that goes next
+  std::optional<Job> first = std::nullopt;  // the outbox entry that goes next
 };
 
 // Lists LaneFacts::first.
-JobListQuery FirstParcelQuery(const LaneView& lane);
+JobListQuery FirstOutboxEntryQuery(const LaneView& lane);
 
 // The groups and lanes that an answer describes one by one.
 inline constexpr size_t kWaitDetailsMax = 8;
@@ -88,9 +88,9 @@ struct WaitFacts {
   WaitSubject subject = {};
   // Why the subject's shard could not be read. If it is not OK, only `queue_name` may be set.
   absl::Status status = {};
-  std::string queue_name = {};  // for a parcel: its source. Empty: unknown, or no such job
+  std::string queue_name = {};  // for an outbox entry: its source. Empty: unknown, or no such job
   LogTime now = {};
-  std::optional<JobView> job = std::nullopt;  // also a parcel or a record
+  std::optional<JobView> job = std::nullopt;  // also an outbox entry or a record
   std::optional<QueueRecord> queue = std::nullopt;
   std::vector<Job> ready = {};  // the first of them
   // Only for a queue.

@@ -184,10 +184,10 @@ class OutboxTest(unittest.TestCase):
         node.call("UpdateQueue", queue={"name": "to", "max_jobs": 1})
         (blocker,) = self.leases("to")
         self.complete(*self.leases("from"), to("to", LARGE))
-        # The courier tries again six times before this job is ready.
+        # The dispatcher tries again six times before this job is ready.
         node.call("Enqueue", queue="clock", jobs=[{"delay": "1500ms"}])
         node.call("Reserve", queues=["clock"], wait="60s")
-        self.assertEqual(self.copies_in_log(LARGE), 2)  # the Complete and the first shipment
+        self.assertEqual(self.copies_in_log(LARGE), 2)  # the Complete and the first transfer
         node.call("Delete", leases=[blocker])
         self.await_ready("to", 1)
 

@@ -13,7 +13,7 @@ void QueuedJobs::Apply(const AppliedCommand& command) {
     Change change = ChangeOf(row.id).value_or(Change{.queue = row.queue});
     if (!is_queued && !change.before.has_value()) continue;
     change.after = is_queued ? row.after : std::nullopt;
-    change.has_departed = row.after.has_value() && IsParcel(*row.after);
+    change.has_departed = row.after.has_value() && IsOutboxEntry(*row.after);
     if (is_queued) {
       queues_[change.queue][row.id] = *row.after;
     } else {

@@ -1,5 +1,6 @@
 // The jobs in each queue, as the committed commands have left them, and what the latest command
-// has changed. A parcel is in no queue. The judges of this folder read it after each command.
+// has changed. An outbox entry is in no queue. The judges of this folder read it after each
+// command.
 //
 // Thread-safety: thread-compatible. Ownership: the checker and the stats outlive it.
 
@@ -27,7 +28,7 @@ class QueuedJobs {
     std::string queue = {};
     std::optional<Job> before = std::nullopt;  // nullopt: the job is new in the queue
     std::optional<Job> after = std::nullopt;   // nullopt: it has left
-    bool has_departed = false;                 // it has left as a parcel
+    bool has_departed = false;                 // it has left as an outbox entry
   };
 
   QueuedJobs(RaftChecker* checker, RunStats* stats) : checker_(checker), stats_(stats) {}

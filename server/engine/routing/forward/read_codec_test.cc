@@ -28,7 +28,7 @@ namespace {
 
 auto ReadTie(const JobQuery& v) {
   return std::tie(v.job, v.stale, v.failures_max, v.with_finished, v.with_note, v.with_payload,
-                  v.with_parcel);
+                  v.with_outbox_entry);
 }
 auto ReadTie(const JobListQuery& v) {
   return std::tie(v.queue, v.state, v.after, v.limit, v.payload_bytes_max, v.stale, v.failures_max,
@@ -58,7 +58,7 @@ auto ReadTie(const JobGroupView& v) {
   return std::tie(v.name, v.counts, v.wait, v.wait_end, v.holding_job, v.next_job, v.next_created);
 }
 auto ReadTie(const LaneView& v) {
-  return std::tie(v.target, v.source, v.parcels, v.bytes, v.state, v.waited);
+  return std::tie(v.target, v.source, v.entries, v.bytes, v.state, v.waited);
 }
 auto ReadTie(const QueryResult& v) {
   return std::tie(v.status, v.code, v.more, v.last, v.cluster_record.version,

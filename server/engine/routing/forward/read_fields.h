@@ -51,9 +51,10 @@ void FlagPair(auto& io, Flag& first, Later& later) {
 // --- Queries.
 
 void Fields(auto& io, Is<JobQuery> auto& value) {
-  auto& [job, stale, failures_max, with_finished, with_note, with_payload, with_parcel] = value;
+  auto& [job, stale, failures_max, with_finished, with_note, with_payload, with_outbox_entry] =
+      value;
   io(job, stale, failures_max, with_finished, with_note);
-  FlagPair(io, with_payload, with_parcel);
+  FlagPair(io, with_payload, with_outbox_entry);
 }
 
 void Fields(auto& io, Is<SetKey> auto& value) {
@@ -276,10 +277,10 @@ void Fields(auto& io, Is<QueueRecord> auto& value) {
 
 void Fields(auto& io, Is<ShardTotals> auto& value) {
   auto& [jobs_by_state, urgent_jobs, enqueued, timeouts, queues, hot_jobs, garbage_jobs, holders,
-         requests, sessions, parcels, parcel_bytes, outbox_traffic, running_batches,
-         finished_jobs] = value;
+         requests, sessions, entries, entry_bytes, outbox_traffic, running_batches, finished_jobs] =
+      value;
   io(jobs_by_state, urgent_jobs, enqueued, timeouts, queues, hot_jobs, garbage_jobs, holders,
-     requests, sessions, parcels, parcel_bytes, outbox_traffic, running_batches, finished_jobs);
+     requests, sessions, entries, entry_bytes, outbox_traffic, running_batches, finished_jobs);
 }
 
 void Fields(auto& io, Is<ReplicaView> auto& value) {
@@ -328,8 +329,8 @@ void Fields(auto& io, Is<BatchRow> auto& value) {
   io.Require(has_ties == value.has_ties());
 }
 void Fields(auto& io, Is<LaneView> auto& value) {
-  auto& [target, source, parcels, bytes, state, waited] = value;
-  io(target, source, parcels, bytes, state, waited);
+  auto& [target, source, entries, bytes, state, waited] = value;
+  io(target, source, entries, bytes, state, waited);
 }
 
 // The status is in the head of the reply.

@@ -107,11 +107,11 @@ TEST(ReadFields, ProspectHasItsTurnsBesideAFlagOfLevel6) {
   EXPECT_FALSE(DecodeProspectReply(absl::HexStringToBytes("000004")).ok());
 }
 
-TEST(ReadFields, JobQueryHasItsParcelsBesideAFlagOfLevel6) {
+TEST(ReadFields, JobQueryHasItsOutboxEntriesBesideAFlagOfLevel6) {
   const std::string head = "100100ac0200000000";
   for (const int flags : {0, 1, 2, 3}) {
     const JobQuery sent = {
-        .job = JobId(300), .with_payload = (flags & 1) != 0, .with_parcel = (flags & 2) != 0};
+        .job = JobId(300), .with_payload = (flags & 1) != 0, .with_outbox_entry = (flags & 2) != 0};
     EXPECT_EQ(absl::BytesToHexString(EncodeReadRequest(Query(sent))),
               head + "0" + std::to_string(flags));
   }

@@ -7,8 +7,8 @@
 // frontends rely on for these commands.
 // Bounds: those of Admission. Thread-safety: loop-bound with its shard.
 
-#ifndef HOLDFAST_SERVER_ENGINE_SHARD_PACING_BULK_LANE_H_
-#define HOLDFAST_SERVER_ENGINE_SHARD_PACING_BULK_LANE_H_
+#ifndef HOLDFAST_SERVER_ENGINE_SHARD_PACING_BULK_SCHEDULER_H_
+#define HOLDFAST_SERVER_ENGINE_SHARD_PACING_BULK_SCHEDULER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -22,7 +22,7 @@
 
 namespace holdfast {
 
-class BulkLane {
+class BulkScheduler {
  public:
   static constexpr size_t kOff = SIZE_MAX;
 
@@ -32,17 +32,17 @@ class BulkLane {
     uint64_t after = 0;    // as given to Offer
   };
 
-  // Commands of at least `bulk_bytes` are large. kOff: the lane takes nothing.
-  explicit BulkLane(size_t bulk_bytes) : bulk_bytes_(bulk_bytes) {}
+  // Commands of at least `bulk_bytes` are large. kOff: the scheduler takes nothing.
+  explicit BulkScheduler(size_t bulk_bytes) : bulk_bytes_(bulk_bytes) {}
 
-  // Whether a lane of `bulk_bytes` takes the command as a step of a mass kick.
+  // Whether a scheduler of `bulk_bytes` takes the command as a step of a mass kick.
   static bool TakesAsKick(const CommandBody& command, size_t bulk_bytes) {
     const auto* const kick = std::get_if<KickCommand>(&command);
     return kick != nullptr && kick->bound >= kKickMax && bulk_bytes != kOff;
   }
 
   // Takes the submission if it belongs here; false: it is untouched. `after`: how many commands
-  // outside the lane came before it.
+  // outside the scheduler came before it.
   bool Offer(Submission* submission, uint64_t after);
 
   bool empty() const { return turns_.empty(); }
@@ -58,4 +58,4 @@ class BulkLane {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_ENGINE_SHARD_PACING_BULK_LANE_H_
+#endif  // HOLDFAST_SERVER_ENGINE_SHARD_PACING_BULK_SCHEDULER_H_

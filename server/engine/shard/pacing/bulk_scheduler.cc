@@ -1,4 +1,4 @@
-#include "server/engine/shard/pacing/bulk_lane.h"
+#include "server/engine/shard/pacing/bulk_scheduler.h"
 
 #include <string>
 #include <utility>
@@ -30,7 +30,7 @@ std::string QueueNamedBy(const CommandBody& command) {
 
 }  // namespace
 
-bool BulkLane::Offer(Submission* submission, uint64_t after) {
+bool BulkScheduler::Offer(Submission* submission, uint64_t after) {
   if (bulk_bytes_ == kOff) return false;
   const std::string& bytes = submission->command;
   const bool is_large = bytes.size() >= bulk_bytes_;
@@ -48,7 +48,7 @@ bool BulkLane::Offer(Submission* submission, uint64_t after) {
   return true;
 }
 
-Submission BulkLane::Pop() {
+Submission BulkScheduler::Pop() {
   const auto queue = queues_.find(turns_.front());
   Submission submission = std::move(queue->second.front().submission);
   queue->second.pop_front();

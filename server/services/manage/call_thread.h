@@ -6,8 +6,8 @@
 // waited for 10 s, get OVERLOADED.
 // Thread-safety: thread-safe.
 
-#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_CALL_LANE_H_
-#define HOLDFAST_SERVER_SERVICES_MANAGE_CALL_LANE_H_
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_CALL_THREAD_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_CALL_THREAD_H_
 
 #include <atomic>
 #include <cstddef>
@@ -26,10 +26,10 @@
 
 namespace holdfast {
 
-class CallLane {
+class CallThread {
  public:
   // `name`: of the thread, at most 15 characters.
-  explicit CallLane(const char* name) : name_(name) {}
+  explicit CallThread(const char* name) : name_(name) {}
 
   // Either runs `work`, which must finish the call sooner or later, or refuses the call.
   void Run(rpc::Call* call, std::function<void()> work);
@@ -59,4 +59,4 @@ class CallLane {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_CALL_LANE_H_
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_CALL_THREAD_H_

@@ -1,22 +1,22 @@
-// Takes a shard's parcels to their targets while this node leads it (queue/tables/outbox.h).
+// Takes a shard's outbox entries to their targets while this node leads it (queue/tables/outbox.h).
 //
-//   for each target shard:  read parcels ─▶ Deliver there ─▶ Acknowledge here ─▶ again
+//   for each target shard:  read outbox entries ─▶ Deliver there ─▶ Acknowledge here ─▶ again
 //
-// Correctness does not depend on the courier's memory: the shipment's number is in the log, so a
+// Correctness does not depend on the dispatcher's memory: the transfer's number is in the log, so a
 // repeat, or a command of a former leader, changes nothing. It reaches a target only through
 // Engine::Execute, so the target's shard needs no replica on this node.
 //
-// A parcel that a full queue has rejected is not sent again until a read shows room for it, so a
-// wait writes nothing. Dead letters that wait for the outbox come from its LetterSender.
+// An outbox entry that a full queue has rejected is not sent again until a read shows room for it,
+// so a wait writes nothing. Dead letters that wait for the outbox come from its LetterSender.
 //
-// Bounds: one shipment for each target shard, of 1000 parcels and about 1 MiB, or one larger
-// parcel. Without parcels it never sets a timer.
+// Bounds: one transfer for each target shard, of 1000 outbox entries and about 1 MiB, or one larger
+// outbox entry. Without outbox entries it never sets a timer.
 // Thread-safety: loop-bound with its shard, except for the constructor.
 // Ownership: the engine and the loop must have run or dropped all callbacks and tasks before the
-// courier is destroyed.
+// dispatcher is destroyed.
 
-#ifndef HOLDFAST_SERVER_SERVICES_OUTBOX_COURIER_H_
-#define HOLDFAST_SERVER_SERVICES_OUTBOX_COURIER_H_
+#ifndef HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_DISPATCHER_H_
+#define HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_DISPATCHER_H_
 
 #include <cstdint>
 #include <map>
@@ -34,73 +34,73 @@
 
 namespace holdfast {
 
-class Courier final : private LeaderWork {
+class OutboxDispatcher final : private LeaderWork {
  public:
-  // `engine` reads the lanes of the host's shard, and sends the shipments.
-  Courier(LeaderWorkHost* host, Engine* engine)
+  // `engine` reads the lanes of the host's shard, and sends the transfers.
+  OutboxDispatcher(LeaderWorkHost* host, Engine* engine)
       : host_(host), loop_(host->loop()), engine_(engine), letters_(host, engine) {}
 
   void Start() {
     host_->Add(this);
     letters_.Start();
   }
-  // No further shipment begins. REQUIRES: Start was called.
+  // No further transfer begins. REQUIRES: Start was called.
   void Stop() {
     host_->Remove(this);
     letters_.Stop();
   }
 
  private:
-  // After a refusal, a target queue rests, and then gets few parcels at first. Otherwise a full
-  // queue would fill its shard's log with bodies that it refuses.
+  // After a refusal, a target queue rests, and then gets few outbox entries at first. Otherwise a
+  // full queue would fill its shard's log with bodies that it refuses.
   struct Backoff {
     int64_t rest_micros = 0;
     int64_t until_micros = 0;  // monotonic
-    uint32_t parcels_max = 1;
+    uint32_t entries_max = 1;
     // While others take the room that the target frees, it is read without a longer rest.
     uint64_t target_enqueued = 0;  // its total_enqueued at the last read; 0 after a delivery
     int64_t contended_until_micros = 0;
     // The target tries nothing after a refusal, so the lanes after this one come first next time.
     std::string refused_lane;
   };
-  // The parcel of a lane that was rejected last.
+  // The outbox entry of a lane that was rejected last.
   struct Rejected {
     uint64_t payload_bytes = 0;
     BatchId batch = {};
   };
   struct Channel {
     bool is_busy = false;
-    int64_t rest_micros = 0;                              // after a shipment has failed as a whole
+    int64_t rest_micros = 0;                              // after a transfer has failed as a whole
     int64_t until_micros = 0;                             // monotonic
     std::string last_lane;                                // the lanes take turns
     absl::flat_hash_map<std::string, Backoff> backoffs;   // by target queue
     absl::flat_hash_map<std::string, Rejected> rejected;  // by lane
   };
-  struct Shipment;
-  using ShipmentPtr = std::shared_ptr<Shipment>;
+  struct Transfer;
+  using TransferPtr = std::shared_ptr<Transfer>;
 
   void OnLeaderStart() override;
   void OnApplied() override;
   void OnLeaderStop() override { outbox_ = nullptr; }
 
-  bool IsCurrent(const Shipment& shipment) const;
-  // A callback for any thread. It calls `then` on the loop, unless the shipment's term has ended.
+  bool IsCurrent(const Transfer& transfer) const;
+  // A callback for any thread. It calls `then` on the loop, unless the transfer's term has ended.
   template <class Then>
-  auto OnLoop(const ShipmentPtr& shipment, Then then);
+  auto OnLoop(const TransferPtr& transfer, Then then);
 
   void LookIn(int64_t micros);
   void Look();
   void Begin(ShardId to, Channel* channel);
-  void ReadNextLane(const ShipmentPtr& shipment);
-  // nullptr unless the lane's first parcel can only enter once its target has room.
+  void ReadNextLane(const TransferPtr& transfer);
+  // nullptr unless the lane's first outbox entry can only enter once its target has room.
   const Rejected* FindWaitForRoom(const Channel& channel, const std::string& lane) const;
-  void ReadLaneIfRoom(const ShipmentPtr& shipment, const JobListQuery& query,
+  void ReadLaneIfRoom(const TransferPtr& transfer, const JobListQuery& query,
                       uint64_t payload_bytes);
-  void ReadLane(const ShipmentPtr& shipment, const JobListQuery& query);
-  void Send(const ShipmentPtr& shipment);
-  void Acknowledge(const ShipmentPtr& shipment, const Outcome& delivered);
-  void NoteRefusals(const Shipment& shipment, const Outcome& delivered);
-  void End(const Shipment& shipment, bool has_failed);
+  void ReadLane(const TransferPtr& transfer, const JobListQuery& query);
+  void Send(const TransferPtr& transfer);
+  void Acknowledge(const TransferPtr& transfer, const Outcome& delivered);
+  void NoteRefusals(const Transfer& transfer, const Outcome& delivered);
+  void End(const Transfer& transfer, bool has_failed);
 
   LeaderWorkHost* const host_;
   Executor* const loop_;
@@ -116,4 +116,4 @@ class Courier final : private LeaderWork {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_OUTBOX_COURIER_H_
+#endif  // HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_DISPATCHER_H_

@@ -1,4 +1,4 @@
-#include "server/services/manage/call_lane.h"
+#include "server/services/manage/call_thread.h"
 
 #include <cstddef>
 #include <functional>
@@ -16,41 +16,41 @@
 namespace holdfast {
 namespace {
 
-constexpr size_t kLaneCallsMax = 1024;
-constexpr size_t kLaneCallsPerIdentityMax = 64;
-constexpr absl::Duration kLaneWaitMax = absl::Seconds(10);
+constexpr size_t kThreadCallsMax = 1024;
+constexpr size_t kThreadCallsPerIdentityMax = 64;
+constexpr absl::Duration kThreadWaitMax = absl::Seconds(10);
 
-Failure BusyLaneFailure() {
+Failure BusyThreadFailure() {
   return FailureOf(absl::ResourceExhaustedError("The node is busy with other management requests."),
                    absl::Seconds(1));
 }
 
 }  // namespace
 
-void CallLane::Run(rpc::Call* call, std::function<void()> work) {
+void CallThread::Run(rpc::Call* call, std::function<void()> work) {
   Run(auth::CallerOf(call).name(), std::move(work),
       [call](const Failure& failure) { call->Finish(failure.ToGrpc()); });
 }
 
-void CallLane::Run(const std::string& identity, std::function<void()> work,
-                   std::function<void(const Failure&)> refuse) {
+void CallThread::Run(const std::string& identity, std::function<void()> work,
+                     std::function<void(const Failure&)> refuse) {
   absl::ReleasableMutexLock lock(&mutex_);
-  if (stopped_ || waiting_.size() >= kLaneCallsMax ||
-      waiting_.count(identity) >= kLaneCallsPerIdentityMax) {
+  if (stopped_ || waiting_.size() >= kThreadCallsMax ||
+      waiting_.count(identity) >= kThreadCallsPerIdentityMax) {
     lock.Release();
-    return refuse(stopped_ ? DrainingFailure() : BusyLaneFailure());
+    return refuse(stopped_ ? DrainingFailure() : BusyThreadFailure());
   }
   waiting_.emplace(identity, Waiting{std::move(work), std::move(refuse), MonotonicTime::Now()});
   if (loop_ == nullptr) loop_ = std::make_unique<EventLoop>(name_);
   loop_->Post([this] {
     const Waiting next = TakeNext();
     if (stopped_) return next.refuse(DrainingFailure());
-    if (MonotonicTime::Now() - next.since > kLaneWaitMax) return next.refuse(BusyLaneFailure());
+    if (MonotonicTime::Now() - next.since > kThreadWaitMax) return next.refuse(BusyThreadFailure());
     next.work();
   });
 }
 
-CallLane::Waiting CallLane::TakeNext() {
+CallThread::Waiting CallThread::TakeNext() {
   absl::MutexLock lock(&mutex_);
   auto next = waiting_.upper_bound(last_served_);
   if (next == waiting_.end()) next = waiting_.begin();
@@ -58,14 +58,14 @@ CallLane::Waiting CallLane::TakeNext() {
   return std::move(waiting_.extract(next).mapped());
 }
 
-void CallLane::Answer(rpc::Call* call, std::function<std::optional<Failure>()> work) {
+void CallThread::Answer(rpc::Call* call, std::function<std::optional<Failure>()> work) {
   Run(call, [call, work = std::move(work)] {
     const std::optional<Failure> failure = work();
     call->Finish(failure.has_value() ? failure->ToGrpc() : grpc::Status::OK);
   });
 }
 
-void CallLane::Stop() {
+void CallThread::Stop() {
   std::unique_ptr<EventLoop> loop;
   {
     absl::MutexLock lock(&mutex_);

@@ -1,4 +1,4 @@
-#include "server/services/outbox/courier.h"
+#include "server/services/outbox/outbox_dispatcher.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -27,14 +27,14 @@
 namespace holdfast {
 namespace {
 
-constexpr uint64_t kShipmentBytesMax = 1 << 20;
-constexpr size_t kShipmentLanesMax = 256;
-constexpr int64_t kCourierRestMicrosMin = 20'000;
-// After a failure of the whole shipment, and after a refusal by one queue.
+constexpr uint64_t kTransferBytesMax = 1 << 20;
+constexpr size_t kTransferLanesMax = 256;
+constexpr int64_t kDispatcherRestMicrosMin = 20'000;
+// After a failure of the whole transfer, and after a refusal by one queue.
 constexpr int64_t kChannelRestMicrosMax = 1'000'000;
 constexpr int64_t kTargetRestMicrosMax = 5'000'000;
-// No read tells when a rejection other than that of a full queue ends, so the parcel is sent again.
-// A large one rests longer in between.
+// No read tells when a rejection other than that of a full queue ends, so the outbox entry is sent
+// again. A large one rests longer in between.
 constexpr int64_t kTargetRestMicrosPerByte = 1000;
 constexpr int64_t kLongerRestMicrosMax = 60'000'000;
 
@@ -44,13 +44,13 @@ bool IsRejectedAsFull(OutcomeCode code) {
 
 // `level`: that of the source, which the target has too except for a moment during an upgrade.
 bool MayEnter(const QueueRecord& target, uint64_t payload_bytes, FeatureLevel level) {
-  if (!HasRoomForJob(target) || MutantIs(Mutant::kCourierMissesRoom)) return false;
+  if (!HasRoomForJob(target) || MutantIs(Mutant::kDispatcherMissesRoom)) return false;
   if (!IsOversized(target, payload_bytes)) return HasRoomForBytes(target, payload_bytes);
   return level >= kLevelOfDraining && HasRoomForOversized(target, payload_bytes);
 }
 
 int64_t LongerRest(int64_t micros, int64_t micros_max) {
-  return std::clamp(2 * micros, kCourierRestMicrosMin, micros_max);
+  return std::clamp(2 * micros, kDispatcherRestMicrosMin, micros_max);
 }
 
 LaneEnds EndsOfLane(std::string_view name) {
@@ -61,9 +61,9 @@ LaneEnds EndsOfLane(std::string_view name) {
 
 }  // namespace
 
-struct Courier::Shipment {
+struct OutboxDispatcher::Transfer {
   uint64_t term = 0;
-  uint64_t number = 0;  // the channel's next one when the shipment began
+  uint64_t number = 0;  // the channel's next one when the transfer began
   FeatureLevel level;
   std::deque<std::string> lanes;  // yet to be read
   DeliverCommand command;
@@ -71,58 +71,58 @@ struct Courier::Shipment {
   std::vector<std::pair<std::string, size_t>> packed;  // each lane, and where its arrivals end
   uint64_t bytes = 0;
   bool is_full = false;
-  bool passes_fence = false;  // a held lane waits for this shipment, even if it is empty
+  bool passes_fence = false;  // a held lane waits for this transfer, even if it is empty
   bool has_left_out = false;  // a lane whose target has no room
 
-  // Adds the page's parcels, as many as fit.
+  // Adds the page's outbox entries, as many as fit.
   absl::Status Pack(const LaneEnds& lane, QueryResult page) {
     for (JobView& view : page.jobs) {
-      const Job& parcel = view.job;
-      is_full = !jobs.empty() && bytes + CountedBytesOf(parcel) > kShipmentBytesMax;
+      const Job& outbox_entry = view.job;
+      is_full = !jobs.empty() && bytes + CountedBytesOf(outbox_entry) > kTransferBytesMax;
       if (is_full) break;
-      bytes += CountedBytesOf(parcel);
+      bytes += CountedBytesOf(outbox_entry);
       ASSIGN_OR_RETURN(std::string job,
-                       EncodeArrivingJob(parcel, lane, view.payload.bytes, page.now));
-      Arrival arrival = {.parcel = {.job = parcel.id, .departure = parcel.due},
-                         .batch = parcel.batch,
-                         .is_letter = parcel.travel == Travel::kLetter};
+                       EncodeArrivingJob(outbox_entry, lane, view.payload.bytes, page.now));
+      Arrival arrival = {.entry = {.job = outbox_entry.id, .departure = outbox_entry.due},
+                         .batch = outbox_entry.batch,
+                         .is_letter = outbox_entry.travel == Travel::kLetter};
       ASSIGN_OR_RETURN(arrival.job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
-      if (parcel.needs_target) arrival.existence = Existence::kRequire;
-      arrival.is_retry = level >= kLevelOfDraining && parcel.travel == Travel::kMove &&
-                         parcel.reserves > 0 && arrival.job.spec.delay > LogDuration() &&
+      if (outbox_entry.needs_target) arrival.existence = Existence::kRequire;
+      arrival.is_retry = level >= kLevelOfDraining && outbox_entry.travel == Travel::kMove &&
+                         outbox_entry.reserves > 0 && arrival.job.spec.delay > LogDuration() &&
                          !arrival.job.spec.group.empty();
       if (arrival.is_letter) arrival.failures = std::move(view.failures);
       command.arrivals.push_back(std::move(arrival));
     }
-    is_full |= bytes >= kShipmentBytesMax || jobs.size() == kItemsPerCommandMax;
+    is_full |= bytes >= kTransferBytesMax || jobs.size() == kItemsPerCommandMax;
     return absl::OkStatus();
   }
 
   // The mutants take this for the answer.
   Outcome AllArrived() const {
     Outcome outcome;
-    outcome.count = command.shipment;
+    outcome.count = command.transfer;
     for (const Arrival& arrival : command.arrivals) {
-      outcome.items.push_back({.job = arrival.parcel.job, .due = arrival.parcel.departure});
+      outcome.items.push_back({.job = arrival.entry.job, .due = arrival.entry.departure});
     }
     return outcome;
   }
 };
 
-bool Courier::IsCurrent(const Shipment& shipment) const {
-  return outbox_ != nullptr && shipment.term == terms_;
+bool OutboxDispatcher::IsCurrent(const Transfer& transfer) const {
+  return outbox_ != nullptr && transfer.term == terms_;
 }
 
 template <class Then>
-auto Courier::OnLoop(const ShipmentPtr& shipment, Then then) {
-  return [this, loop = loop_, shipment, then = std::move(then)](auto result) mutable {
-    loop->Post([this, shipment, then = std::move(then), result = std::move(result)]() mutable {
-      if (IsCurrent(*shipment)) then(shipment, std::move(result));
+auto OutboxDispatcher::OnLoop(const TransferPtr& transfer, Then then) {
+  return [this, loop = loop_, transfer, then = std::move(then)](auto result) mutable {
+    loop->Post([this, transfer, then = std::move(then), result = std::move(result)]() mutable {
+      if (IsCurrent(*transfer)) then(transfer, std::move(result));
     });
   };
 }
 
-void Courier::OnLeaderStart() {
+void OutboxDispatcher::OnLeaderStart() {
   outbox_ = &TravelQueries(host_->machine()).outbox();
   ++terms_;
   channels_.clear();
@@ -130,12 +130,12 @@ void Courier::OnLeaderStart() {
   LookIn(0);
 }
 
-void Courier::OnApplied() {
+void OutboxDispatcher::OnApplied() {
   const LogTime last = outbox_->row().last_departure;
   if (std::exchange(last_departure_, last) != last) LookIn(0);
 }
 
-void Courier::LookIn(int64_t micros) {
+void OutboxDispatcher::LookIn(int64_t micros) {
   if (outbox_->busy_lanes().empty()) return;
   const int64_t at = loop_->MonotonicMicros() + micros;
   if (at >= timer_micros_) return;
@@ -147,8 +147,8 @@ void Courier::LookIn(int64_t micros) {
   });
 }
 
-void Courier::Look() {
-  if (outbox_->paused(host_->Now())) return LookIn(kCourierRestMicrosMin);
+void OutboxDispatcher::Look() {
+  if (outbox_->paused(host_->Now())) return LookIn(kDispatcherRestMicrosMin);
   const int64_t now = loop_->MonotonicMicros();
   // Beginning only asks a query, so the lanes do not change during the loop.
   for (const auto& [to, lanes] : outbox_->busy_lanes()) {
@@ -162,7 +162,7 @@ void Courier::Look() {
   }
 }
 
-void Courier::Begin(ShardId to, Channel* channel) {
+void OutboxDispatcher::Begin(ShardId to, Channel* channel) {
   const int64_t now = loop_->MonotonicMicros();
   const auto& busy = outbox_->busy_lanes().find(to)->second;
   std::deque<std::string> lanes;
@@ -170,12 +170,13 @@ void Courier::Begin(ShardId to, Channel* channel) {
   const uint64_t number = outbox_->channel(to).acknowledged + 1;
   bool passes_fence = false;
   auto lane = busy.upper_bound(channel->last_lane);
-  for (size_t left = busy.size(); left > 0 && lanes.size() < kShipmentLanesMax; --left, ++lane) {
+  for (size_t left = busy.size(); left > 0 && lanes.size() < kTransferLanesMax; --left, ++lane) {
     if (lane == busy.end()) lane = busy.begin();
     // Only the log ends a hold: the next leader's clock may be behind this one's.
     if (const QueueRecord& record = *host_->machine().FindQueue(*lane);
         record.held_until != LogTime()) {
-      // The rejected parcel may be deleted. Only once, or the target's other lanes would not rest.
+      // The rejected outbox entry may be deleted. Only once, or the target's other lanes would not
+      // rest.
       if (channel->rejected.erase(*lane) > 0) {
         channel->backoffs.erase(std::string(EndsOfLane(*lane).target));
       }
@@ -196,52 +197,53 @@ void Courier::Begin(ShardId to, Channel* channel) {
     }
   }
   std::sort(last_lanes.begin(), last_lanes.end());
-  last_lanes.resize(std::min(last_lanes.size(), kShipmentLanesMax - lanes.size()));
+  last_lanes.resize(std::min(last_lanes.size(), kTransferLanesMax - lanes.size()));
   lanes.insert(lanes.end(), last_lanes.begin(), last_lanes.end());
   if (lanes.empty() && !passes_fence) return;
-  // A shard with a full disk accepts only an empty shipment.
+  // A shard with a full disk accepts only an empty transfer.
   if (passes_fence && channel->rest_micros > 0) lanes.clear();
-  const auto shipment = std::make_shared<Shipment>();
-  shipment->term = terms_;
-  shipment->number = number;
-  shipment->level = host_->machine().level();
-  shipment->passes_fence = passes_fence;
-  shipment->lanes = std::move(lanes);
-  shipment->command = {.from = outbox_->shard(), .to = to, .shipment = shipment->number};
-  if (MutantIs(Mutant::kShipmentNumberedAnew) && channel->last_lane.empty()) {
-    ++shipment->command.shipment;
+  const auto transfer = std::make_shared<Transfer>();
+  transfer->term = terms_;
+  transfer->number = number;
+  transfer->level = host_->machine().level();
+  transfer->passes_fence = passes_fence;
+  transfer->lanes = std::move(lanes);
+  transfer->command = {.from = outbox_->shard(), .to = to, .transfer = transfer->number};
+  if (MutantIs(Mutant::kTransferNumberedAnew) && channel->last_lane.empty()) {
+    ++transfer->command.transfer;
   }
   channel->is_busy = true;
-  ReadNextLane(shipment);
+  ReadNextLane(transfer);
 }
 
-void Courier::ReadNextLane(const ShipmentPtr& shipment) {
-  if (shipment->is_full || shipment->lanes.empty()) return Send(shipment);
+void OutboxDispatcher::ReadNextLane(const TransferPtr& transfer) {
+  if (transfer->is_full || transfer->lanes.empty()) return Send(transfer);
   JobListQuery query;
-  query.queue = std::move(shipment->lanes.front());
-  shipment->lanes.pop_front();
+  query.queue = std::move(transfer->lanes.front());
+  transfer->lanes.pop_front();
   query.state = JobState::kBuried;
-  // Storage still has the tombstones of the parcels before that.
+  // Storage still has the tombstones of the outbox entries before that.
   if (const QueueRecord* lane = host_->machine().FindQueue(query.queue)) {
     query.after = {lane->lane->arrived.micros(), kJobIdEnd};
   }
-  query.limit = static_cast<uint32_t>(kItemsPerCommandMax - shipment->jobs.size());
-  const auto& backoffs = channels_[shipment->command.to].backoffs;
+  query.limit = static_cast<uint32_t>(kItemsPerCommandMax - transfer->jobs.size());
+  const auto& backoffs = channels_[transfer->command.to].backoffs;
   const auto backoff = backoffs.find(std::string(EndsOfLane(query.queue).target));
-  if (backoff != backoffs.end()) query.limit = std::min(query.limit, backoff->second.parcels_max);
-  query.payload_bytes_max = kShipmentBytesMax - shipment->bytes;
+  if (backoff != backoffs.end()) query.limit = std::min(query.limit, backoff->second.entries_max);
+  query.payload_bytes_max = kTransferBytesMax - transfer->bytes;
   query.failures_max = kFailureSlots;
   query.stale = true;
-  const Rejected* const rejected = FindWaitForRoom(channels_[shipment->command.to], query.queue);
-  if (rejected == nullptr) return ReadLane(shipment, query);
-  ReadLaneIfRoom(shipment, query, rejected->payload_bytes);
+  const Rejected* const rejected = FindWaitForRoom(channels_[transfer->command.to], query.queue);
+  if (rejected == nullptr) return ReadLane(transfer, query);
+  ReadLaneIfRoom(transfer, query, rejected->payload_bytes);
 }
 
-// The lane's refusal ends when any parcel leaves it. A member of a cancelled batch needs no room.
-const Courier::Rejected* Courier::FindWaitForRoom(const Channel& channel,
-                                                  const std::string& lane) const {
+// The lane's refusal ends when any outbox entry leaves it. A member of a cancelled batch needs no
+// room.
+const OutboxDispatcher::Rejected* OutboxDispatcher::FindWaitForRoom(const Channel& channel,
+                                                                    const std::string& lane) const {
   const auto found = channel.rejected.find(lane);
-  if (found == channel.rejected.end() || MutantIs(Mutant::kCourierResendsBodies)) return nullptr;
+  if (found == channel.rejected.end() || MutantIs(Mutant::kDispatcherResendsBodies)) return nullptr;
   const QueueRecord* const record = host_->machine().FindQueue(lane);
   if (record == nullptr || !IsRejectedAsFull(record->lane->refusal)) return nullptr;
   const BatchNode* const batch =
@@ -249,10 +251,10 @@ const Courier::Rejected* Courier::FindWaitForRoom(const Channel& channel,
   return batch != nullptr && batch->row.cancel_requested ? nullptr : &found->second;
 }
 
-void Courier::ReadLaneIfRoom(const ShipmentPtr& shipment, const JobListQuery& query,
-                             uint64_t payload_bytes) {
+void OutboxDispatcher::ReadLaneIfRoom(const TransferPtr& transfer, const JobListQuery& query,
+                                      uint64_t payload_bytes) {
   const std::string target(EndsOfLane(query.queue).target);
-  const auto judge = [=, this](const ShipmentPtr& own, const QueryResult& found) {
+  const auto judge = [=, this](const TransferPtr& own, const QueryResult& found) {
     if (!found.status.ok()) return End(*own, /*has_failed=*/true);
     if (found.queues.empty() ||
         MayEnter(found.queues.front(), payload_bytes, host_->machine().level())) {
@@ -273,14 +275,14 @@ void Courier::ReadLaneIfRoom(const ShipmentPtr& shipment, const JobListQuery& qu
     own->has_left_out = true;
     ReadNextLane(own);
   };
-  engine_->Ask(QueueQuery{.queue = target}, OnLoop(shipment, judge));
+  engine_->Ask(QueueQuery{.queue = target}, OnLoop(transfer, judge));
 }
 
-void Courier::ReadLane(const ShipmentPtr& shipment, const JobListQuery& query) {
-  const auto pack = [this, query](const ShipmentPtr& own, QueryResult page) {
+void OutboxDispatcher::ReadLane(const TransferPtr& transfer, const JobListQuery& query) {
+  const auto pack = [this, query](const TransferPtr& own, QueryResult page) {
     if (!page.status.ok()) return End(*own, /*has_failed=*/true);
     if (page.jobs.empty() && query.after != SetKey()) {
-      // After a forced recovery, a parcel can remain although a later one has arrived.
+      // After a forced recovery, an outbox entry can remain although a later one has arrived.
       JobListQuery whole = query;
       whole.after = {};
       return ReadLane(own, whole);
@@ -288,21 +290,21 @@ void Courier::ReadLane(const ShipmentPtr& shipment, const JobListQuery& query) {
     const size_t before = own->jobs.size();
     const absl::Status packed = own->Pack(EndsOfLane(query.queue), std::move(page));
     own->packed.emplace_back(query.queue, own->command.arrivals.size());
-    // A lane whose first parcel did not fit comes first next time.
+    // A lane whose first outbox entry did not fit comes first next time.
     if (own->jobs.size() > before || !own->is_full)
       channels_[own->command.to].last_lane = query.queue;
     packed.ok() ? ReadNextLane(own) : End(*own, /*has_failed=*/true);
   };
-  engine_->Ask(query, OnLoop(shipment, pack));
+  engine_->Ask(query, OnLoop(transfer, pack));
 }
 
-void Courier::Send(const ShipmentPtr& shipment) {
-  if (shipment->command.arrivals.empty() && !shipment->passes_fence) {
-    return End(*shipment, /*has_failed=*/!shipment->has_left_out);
+void OutboxDispatcher::Send(const TransferPtr& transfer) {
+  if (transfer->command.arrivals.empty() && !transfer->passes_fence) {
+    return End(*transfer, /*has_failed=*/!transfer->has_left_out);
   }
-  const auto answered = [this](const ShipmentPtr& own, const ExecuteResult& result) {
+  const auto answered = [this](const TransferPtr& own, const ExecuteResult& result) {
     const bool is_known = result.status.ok() && result.outcome.code == OutcomeCode::kOk;
-    if (MutantIs(is_known ? Mutant::kRepeatAcknowledgesAll : Mutant::kParcelGoesUnanswered)) {
+    if (MutantIs(is_known ? Mutant::kRepeatAcknowledgesAll : Mutant::kOutboxEntryGoesUnanswered)) {
       const auto& items = result.outcome.items;
       const auto refused = [](const ItemOutcome& item) { return item.code != OutcomeCode::kOk; };
       if (std::none_of(items.begin(), items.end(), refused)) {
@@ -313,14 +315,14 @@ void Courier::Send(const ShipmentPtr& shipment) {
     NoteRefusals(*own, result.outcome);
     Acknowledge(own, result.outcome);
   };
-  engine_->Execute({.request = {}, .body = shipment->command}, OnLoop(shipment, answered),
+  engine_->Execute({.request = {}, .body = transfer->command}, OnLoop(transfer, answered),
                    kNoClient);
 }
 
-void Courier::NoteRefusals(const Shipment& shipment, const Outcome& delivered) {
-  Channel& channel = channels_[shipment.command.to];
+void OutboxDispatcher::NoteRefusals(const Transfer& transfer, const Outcome& delivered) {
+  Channel& channel = channels_[transfer.command.to];
   auto& backoffs = channel.backoffs;
-  // A parcel whose target is missing leaves its lane too, so the others need not wait.
+  // An outbox entry whose target is missing leaves its lane too, so the others need not wait.
   const auto arrived = [](const ItemOutcome& item) {
     return item.code == OutcomeCode::kOk || item.code == OutcomeCode::kQueueNotFound;
   };
@@ -329,17 +331,18 @@ void Courier::NoteRefusals(const Shipment& shipment, const Outcome& delivered) {
   }
   absl::flat_hash_map<JobId, std::pair<std::string_view, const Arrival*>> sent;
   size_t place = 0;
-  for (const auto& [lane, end] : shipment.packed) {
+  for (const auto& [lane, end] : transfer.packed) {
     for (; place < end; ++place) {
-      const Arrival& arrival = shipment.command.arrivals[place];
-      sent[arrival.parcel.job] = {lane, &arrival};
+      const Arrival& arrival = transfer.command.arrivals[place];
+      sent[arrival.entry.job] = {lane, &arrival};
     }
   }
   const int64_t now = loop_->MonotonicMicros();
   for (const ItemOutcome& item : delivered.items) {
     const auto found = sent.find(item.job);
     if (found == sent.end()) {
-      // It was in an earlier try of this shipment, and may be another lane's new first parcel.
+      // It was in an earlier try of this transfer, and may be another lane's new first outbox
+      // entry.
       if (!arrived(item)) channel.rejected.clear();
       continue;
     }
@@ -354,38 +357,38 @@ void Courier::NoteRefusals(const Shipment& shipment, const Outcome& delivered) {
                                  : std::min(bytes * kTargetRestMicrosPerByte, kLongerRestMicrosMax);
       backoff.rest_micros = LongerRest(backoff.rest_micros, kTargetRestMicrosMax + longer);
       backoff.until_micros = now + backoff.rest_micros;
-      backoff.parcels_max = backoff.parcels_max / 2 + 1;
+      backoff.entries_max = backoff.entries_max / 2 + 1;
       backoff.refused_lane = lane;
     } else if (const auto backoff = backoffs.find(name); backoff != backoffs.end()) {
       backoff->second.rest_micros = 0;
       backoff->second.target_enqueued = 0;
-      if (++backoff->second.parcels_max >= kItemsPerCommandMax) backoffs.erase(backoff);
+      if (++backoff->second.entries_max >= kItemsPerCommandMax) backoffs.erase(backoff);
     }
   }
 }
 
-void Courier::Acknowledge(const ShipmentPtr& shipment, const Outcome& delivered) {
+void OutboxDispatcher::Acknowledge(const TransferPtr& transfer, const Outcome& delivered) {
   AcknowledgeCommand command = {
-      .to = shipment->command.to, .shipment = shipment->number, .answered = delivered.count};
+      .to = transfer->command.to, .transfer = transfer->number, .answered = delivered.count};
   command.receipts.reserve(delivered.items.size());
   for (const ItemOutcome& item : delivered.items) {
     command.receipts.push_back({{.job = item.job, .departure = item.due}, item.code});
   }
   Submission submission;
   submission.command = EncodeCommand({.request = {}, .body = std::move(command)});
-  submission.done = OnLoop(shipment, [this](const ShipmentPtr& own, const ExecuteResult& result) {
+  submission.done = OnLoop(transfer, [this](const TransferPtr& own, const ExecuteResult& result) {
     End(*own, !result.status.ok() || result.outcome.code != OutcomeCode::kOk);
   });
   host_->Submit(std::move(submission));
 }
 
-void Courier::End(const Shipment& shipment, bool has_failed) {
-  Channel& channel = channels_[shipment.command.to];
+void OutboxDispatcher::End(const Transfer& transfer, bool has_failed) {
+  Channel& channel = channels_[transfer.command.to];
   channel.is_busy = false;
   channel.rest_micros = has_failed ? LongerRest(channel.rest_micros, kChannelRestMicrosMax) : 0;
   channel.until_micros = loop_->MonotonicMicros() + channel.rest_micros;
   absl::erase_if(channel.backoffs,
-                 [this](const auto& entry) { return !outbox_->HasParcelsFor(entry.first); });
+                 [this](const auto& entry) { return !outbox_->HasOutboxEntriesFor(entry.first); });
   absl::erase_if(channel.rejected, [this](const auto& entry) {
     const QueueRecord* const lane = host_->machine().FindQueue(entry.first);
     return lane == nullptr || lane->lane->refusal == OutcomeCode::kOk;
