@@ -24,8 +24,8 @@ import (
 const (
 	messageBytesMax = 128 << 20
 	windowBytes     = 4 << 20
-	pollsPerLane    = 5000
-	lanesMax        = 20
+	pollsPerConn    = 5000
+	pollConnsMax    = 20
 	probeTimeout    = 3 * time.Second
 )
 
@@ -38,13 +38,13 @@ type node struct {
 	stream   enqueueStream
 	level    atomic.Int32 // The feature level that checkVersion has found the node to know.
 
-	mu     sync.Mutex
-	lanes  []*lane
-	closed bool
+	mu        sync.Mutex
+	pollConns []*pollConn
+	closed    bool
 }
 
-// A lane is a connection for long polls, which would use up the calls of the main connection.
-type lane struct {
+// A pollConn carries long polls, which would use up the calls of the main connection.
+type pollConn struct {
 	conn  *grpc.ClientConn
 	polls atomic.Int32
 }
@@ -81,35 +81,36 @@ func (n *node) dial() (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+url.PathEscape(n.address), options...)
 }
 
-// enterLane counts one more poll in a lane that has room. It returns nil if there is none.
-func (n *node) enterLane() *lane {
+// enterPollConn counts one more poll on a connection that has room. It returns nil if none has.
+func (n *node) enterPollConn() *pollConn {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	i := slices.IndexFunc(n.lanes, func(l *lane) bool { return l.polls.Load() < pollsPerLane })
+	hasRoom := func(p *pollConn) bool { return p.polls.Load() < pollsPerConn }
+	i := slices.IndexFunc(n.pollConns, hasRoom)
 	if i < 0 {
-		if n.closed || len(n.lanes) == lanesMax {
+		if n.closed || len(n.pollConns) == pollConnsMax {
 			return nil
 		}
 		conn, err := n.dial()
 		if err != nil {
 			return nil
 		}
-		i, n.lanes = len(n.lanes), append(n.lanes, &lane{conn: conn})
+		i, n.pollConns = len(n.pollConns), append(n.pollConns, &pollConn{conn: conn})
 	}
-	n.lanes[i].polls.Add(1)
-	return n.lanes[i]
+	n.pollConns[i].polls.Add(1)
+	return n.pollConns[i]
 }
 
 // send makes one attempt of a call, and returns the headers of the response.
 func (n *node) send(ctx context.Context, call *call) (header metadata.MD, _ *Error) {
 	conn := n.conn
 	if call.wait > 0 {
-		lane := n.enterLane()
-		if lane == nil {
+		p := n.enterPollConn()
+		if p == nil {
 			return nil, &Error{Code: codes.Unavailable, Message: "too many waits", transient: true}
 		}
-		defer lane.polls.Add(-1)
-		conn = lane.conn
+		defer p.polls.Add(-1)
+		conn = p.conn
 	}
 	var reached peer.Peer
 	options := append(slices.Clip(call.options), grpc.Header(&header), grpc.Peer(&reached))
@@ -139,7 +140,7 @@ func (n *node) close() {
 	defer n.mu.Unlock()
 	n.closed = true
 	n.conn.Close()
-	for _, lane := range n.lanes {
-		lane.conn.Close()
+	for _, p := range n.pollConns {
+		p.conn.Close()
 	}
 }

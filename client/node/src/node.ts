@@ -36,7 +36,7 @@ export type WorkCall = ClientDuplexStream<WorkRequest, WorkResponse>;
 const FAILURES_MAX = 3;
 
 interface NodeOptions {
-  /** A lane has none, because its thousands of calls fail together. */
+  /** A poll connection has none, because its thousands of calls fail together. */
   failuresMax?: number;
   /** Gets the hints in its responses. */
   routes?: Routes | undefined;
@@ -70,7 +70,7 @@ export class Node {
   private readonly failuresMax: number;
   private channel: Channel | undefined;
   private failures = 0;
-  private readonly lanes: Node[] = [];
+  private readonly pollConnections: Node[] = [];
   /** For each open attempt, what gives it up. */
   private readonly attempts = new Deadlines<() => void>((giveUp) => giveUp());
   private enqueues: EnqueueStream | undefined;
@@ -90,8 +90,8 @@ export class Node {
   }
 
   /** The same node over another connection, for long polls. */
-  lane(number: number): Node {
-    return (this.lanes[number] ??= new Node(this.endpoint, this.credentials, {
+  pollConnection(number: number): Node {
+    return (this.pollConnections[number] ??= new Node(this.endpoint, this.credentials, {
       failuresMax: Infinity,
     }));
   }
@@ -171,7 +171,7 @@ export class Node {
 
   close(): void {
     this.hints.close();
-    for (const node of [this, ...Object.values(this.lanes)]) node.reset();
+    for (const node of [this, ...Object.values(this.pollConnections)]) node.reset();
   }
 
   /** Sends the request. Returns what cancels it. */

@@ -1,7 +1,7 @@
 // Watches jobs with long polls, at whatever node is in use.
 //
-// A server limits the calls of a connection. So polls have connections of their own, called lanes,
-// and never hold up the client's other calls.
+// A server limits the calls of a connection. So polls have separate connections, and never hold
+// up the client's other calls.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, toDuration } from './duration';
@@ -13,8 +13,9 @@ import type { Question, Watch } from './waits';
 
 /** How much later than its timeout a wait may end, if no node answers. */
 export const LATE_MS = 2_000;
-const WAITS_PER_LANE = 5_000;
-const LANES_MAX = 20;
+const WAITS_PER_CONNECTION = 5_000;
+const CONNECTIONS_MAX = 20;
+const WAITS_MAX = CONNECTIONS_MAX * WAITS_PER_CONNECTION;
 /** A crowd of polls that start at once would block the event loop for seconds. */
 const POLLS_PER_TURN = 32;
 /** Until a node has answered, it may be a silent one. */
@@ -30,8 +31,8 @@ const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1_000;
 
 export class Polls {
-  /** How many waits each lane has. */
-  private readonly lanes = new Array<number>(LANES_MAX).fill(0);
+  /** How many waits each connection has. */
+  private readonly loads = new Array<number>(CONNECTIONS_MAX).fill(0);
   private readonly turns = new Turns(POLLS_PER_TURN);
 
   /** `timeoutMs`: the client's. */
@@ -41,33 +42,33 @@ export class Polls {
   ) {}
 
   private get size(): number {
-    return this.lanes.reduce((a, b) => a + b);
+    return this.loads.reduce((a, b) => a + b);
   }
 
   watch(): Watch {
-    const { lanes } = this;
-    const lane = lanes.findIndex((waits) => waits < WAITS_PER_LANE);
-    if (lane < 0) {
-      const message = `a client can have at most ${LANES_MAX * WAITS_PER_LANE} waits at once`;
+    const { loads } = this;
+    const connection = loads.findIndex((waits) => waits < WAITS_PER_CONNECTION);
+    if (connection < 0) {
+      const message = `a client can have at most ${WAITS_MAX} waits at once`;
       const facts = { reason: 'OVERLOADED', code: 'RESOURCE_EXHAUSTED', retryable: true };
       throw new Unavailable(message, facts);
     }
-    lanes[lane] = (lanes[lane] ?? 0) + 1;
+    loads[connection] = (loads[connection] ?? 0) + 1;
     let answered = false;
     return {
       now: () => performance.now(),
       next: async (question) => {
-        const job = await this.next(question, lane, answered);
+        const job = await this.next(question, connection, answered);
         answered = true;
         return job;
       },
-      close: () => (lanes[lane] = (lanes[lane] ?? 1) - 1),
+      close: () => (loads[connection] = (loads[connection] ?? 1) - 1),
     };
   }
 
   private async next(
     { id, seen, knownProgress, deadline, signal }: Question,
-    lane: number,
+    connection: number,
     answered: boolean,
   ): Promise<JobMessage | undefined> {
     const { nodes } = this;
@@ -92,7 +93,8 @@ export class Polls {
       const answerMs = ANSWER_MS * Math.min(rounds + 1, 6) + this.size * CROWD_MS;
       const limitMs = Math.min(waitMs + answerMs, Math.max(0, leftMs) + LATE_MS);
       try {
-        return (await node.lane(lane).call('waitForJob', request, limitMs, signal)).job ?? {};
+        const poller = node.pollConnection(connection);
+        return (await poller.call('waitForJob', request, limitMs, signal)).job ?? {};
       } catch (error) {
         if (!(error instanceof HoldfastError)) throw error;
         // The server ends a call when its token expires. The next call may have a fresh one.

@@ -146,7 +146,7 @@ test('a stream does not keep a program from ending', LIMIT, async (t) => {
 test('a crowd of waits starts a few polls in each turn of the event loop', LIMIT, async (t) => {
   const hf = connect(t);
   const id = await hf.enqueue('crowd', 0, { keepFinished: '1h' });
-  const { mock } = t.mock.method(hf.service.current.lane(0), 'call');
+  const { mock } = t.mock.method(hf.service.current.pollConnection(0), 'call');
   const waits = Array.from({ length: 300 }, () => hf.waitForJob(id));
   await nextTurn();
   assert.ok(mock.callCount() < 100, `${mock.callCount()} polls`);

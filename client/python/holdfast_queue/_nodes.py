@@ -35,16 +35,16 @@ class Node:
         self._calls: dict[str, Any] = {}
         self._failures = 0
         self._closed = False
-        self._lanes: dict[int, Node] = {}
+        self._poll_connections: dict[int, Node] = {}
 
-    def lane(self, number: int) -> Node:
+    def poll_connection(self, number: int) -> Node:
         """The same node over another connection, for long polls."""
         with self._lock:
             if self._closed:
                 raise closed()
-            if number not in self._lanes:
-                self._lanes[number] = Node(self.endpoint, self._options)
-            return self._lanes[number]
+            if number not in self._poll_connections:
+                self._poll_connections[number] = Node(self.endpoint, self._options)
+            return self._poll_connections[number]
 
     def method(self, method: Method, stream: bool = False) -> Any:
         """The callable of gRPC, for unary calls or for streams in both directions.
@@ -95,8 +95,8 @@ class Node:
         with self._lock:
             self._closed = True
         self.disconnect()
-        for lane in self._lanes.values():
-            lane.close()
+        for node in self._poll_connections.values():
+            node.close()
 
 
 class Nodes:

@@ -1,7 +1,7 @@
 """Watches jobs with long polls, at whatever node is in use. A poll holds no thread.
 
-A server limits the calls of a connection. So polls have connections of their own, called lanes,
-and never hold up the client's other calls.
+A server limits the calls of a connection. So polls have separate connections, and never hold
+up the client's other calls.
 """
 
 from __future__ import annotations
@@ -25,8 +25,9 @@ from ._turns import TURN
 from ._wait import Wait
 
 LATE_S = 2.0  # how much later than its timeout a wait may end, if no node answers
-_POLLS_PER_LANE = 5000
-_LANES_MAX = 20
+_POLLS_PER_CONNECTION = 5000
+_CONNECTIONS_MAX = 20
+_POLLS_MAX = _CONNECTIONS_MAX * _POLLS_PER_CONNECTION
 _FIRST_POLL_S = 3.0  # Until a node has answered, it may be a silent one.
 _POLL_S = 55.0  # Proxies commonly end a call after 60 s of silence.
 _ANSWER_S = 5.0
@@ -53,7 +54,7 @@ class Polls:
         self._has_token_function = has_token_function
         # Reentrant, because the garbage collector may end a wait of a closed event loop anywhere.
         self._lock = threading.RLock()
-        self._lanes = [0] * _LANES_MAX  # how many polls each has
+        self._loads = [0] * _CONNECTIONS_MAX  # how many polls each connection has
         self._alarms: set[Alarm] = set()
         self._closed = False
 
@@ -70,13 +71,13 @@ class Polls:
     def next(self, wait: Wait) -> Steps[Any]:
         give_up = wait.deadline if wait.seen else min(self.now() + self._timeout, wait.deadline)
         tries, cause = 0, Cause()
-        with self._lane() as lane:
+        with self._connection() as number:
             while True:
                 yield TURN  # A crowd of polls would block an event loop for many seconds.
                 node, rounds = self._nodes.current, min(tries // len(self._nodes), 10)
                 tries += 1
                 try:
-                    job = yield from self._poll(node.lane(lane), wait, rounds)
+                    job = yield from self._poll(node.poll_connection(number), wait, rounds)
                 except HoldfastError as failure:
                     error = failure
                 else:
@@ -106,11 +107,11 @@ class Polls:
                     yield from self._sleep(Alarm(), min(pause, wait.deadline - now))
 
     def _crowd(self) -> float:
-        return sum(self._lanes) * _CROWD_S
+        return sum(self._loads) * _CROWD_S
 
     def _backoff(self, rounds: int) -> float:
         """In a long outage, all waits together try about a thousand times a second at most."""
-        longest = max(_PAUSE_MAX_S, sum(self._lanes) / 1000)
+        longest = max(_PAUSE_MAX_S, sum(self._loads) / 1000)
         return min(longest, _PAUSE_MIN_S * 2.0**rounds) * random.uniform(0.5, 1)
 
     def _poll(self, node: Node, wait: Wait, rounds: int) -> Steps[Any]:
@@ -164,17 +165,17 @@ class Polls:
             raise closed()
 
     @contextlib.contextmanager
-    def _lane(self) -> Iterator[int]:
+    def _connection(self) -> Iterator[int]:
         with self._lock:
-            lane = next((i for i, polls in enumerate(self._lanes) if polls < _POLLS_PER_LANE), None)
-            if lane is None:
-                message = f"a client can have at most {_LANES_MAX * _POLLS_PER_LANE} waits at once"
+            number = next((i for i, n in enumerate(self._loads) if n < _POLLS_PER_CONNECTION), None)
+            if number is None:
+                message = f"a client can have at most {_POLLS_MAX} waits at once"
                 raise Unavailable(
                     message, reason="OVERLOADED", code="RESOURCE_EXHAUSTED", retryable=True
                 )
-            self._lanes[lane] += 1
+            self._loads[number] += 1
         try:
-            yield lane
+            yield number
         finally:
             with self._lock:
-                self._lanes[lane] -= 1
+                self._loads[number] -= 1

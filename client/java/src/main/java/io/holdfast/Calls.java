@@ -31,16 +31,16 @@ final class Calls {
    *
    * @param total the time for all attempts, in addition to the request's own wait
    * @param attempt how long a node may take before the next one is asked; doubles with each round
-   * @param lane see {@link Node}
+   * @param connection its number; see {@link Node}
    * @param endsAtLimit whether the caller waits for room itself, so that it can report the wait
    */
-  record Limits(Duration total, Duration attempt, int lane, boolean endsAtLimit) {
-    Limits(Duration total, Duration attempt, int lane) {
-      this(total, attempt, lane, false);
+  record Limits(Duration total, Duration attempt, int connection, boolean endsAtLimit) {
+    Limits(Duration total, Duration attempt, int connection) {
+      this(total, attempt, connection, false);
     }
 
-    static Limits of(Duration total, int lane) {
-      return new Limits(total, Times.clamp(total.dividedBy(3), PAUSE_MIN, ATTEMPT_MAX), lane);
+    static Limits of(Duration total, int connection) {
+      return new Limits(total, Times.clamp(total.dividedBy(3), PAUSE_MIN, ATTEMPT_MAX), connection);
     }
   }
 
@@ -142,7 +142,8 @@ final class Calls {
       CompletableFuture<Void> checked = node.knownLevel >= level
           ? CompletableFuture.completedFuture(null) : requireLevel(node, level, limitAt(node));
       checked
-          .thenCompose(ok -> node.call(method, sent, limits.lane, limitAt(node), new Metadata()))
+          .thenCompose(
+              ok -> node.call(method, sent, limits.connection, limitAt(node), new Metadata()))
           .whenComplete((reply, thrown) -> {
             if (thrown == null) {
               nodes.routes.learn(key, reply.headers());

@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The connections to one node. Thread-safe.
  *
- * <p>A server limits the calls of a connection. So ordinary calls use lane 0, and waits use the
- * other lanes. Each lane connects at its first call.
+ * <p>A server limits the calls of a connection. So ordinary calls use connection 0, and waits use
+ * the others. Each connects at its first call.
  */
 final class Node {
   private static final Metadata.Key<String> QUEUE = header("holdfast-queue");
@@ -49,7 +49,7 @@ final class Node {
   private final ChannelCredentials tls;
   private final String serverName;
   private final CallOptions options;
-  private final Map<Integer, ManagedChannel> lanes = new HashMap<>();
+  private final Map<Integer, ManagedChannel> connections = new HashMap<>();
   private boolean closed;
 
   /** All but the address may be null. */
@@ -74,11 +74,11 @@ final class Node {
   }
 
   /** Creates a call. A timeout of null means none. */
-  <Q, R> ClientCall<Q, R> open(MethodDescriptor<Q, R> method, int lane, Duration timeout) {
+  <Q, R> ClientCall<Q, R> open(MethodDescriptor<Q, R> method, int connection, Duration timeout) {
     // If the caller serves a gRPC request, its cancellation must not hit calls that others share.
     Context callers = Context.ROOT.attach();
     try {
-      return channel(lane).newCall(
+      return channel(connection).newCall(
           method,
           timeout == null
               ? options : options.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS));
@@ -91,10 +91,14 @@ final class Node {
 
   /** Makes one attempt. */
   <Q, R> CompletableFuture<Reply<R>> call(
-      MethodDescriptor<Q, R> method, Q request, int lane, Duration timeout, Metadata headers) {
+      MethodDescriptor<Q, R> method,
+      Q request,
+      int connection,
+      Duration timeout,
+      Metadata headers) {
     var listener = new ReplyListener<R>();
     try {
-      ClientCall<Q, R> call = open(method, lane, timeout);
+      ClientCall<Q, R> call = open(method, connection, timeout);
       call.start(listener, headers);
       call.request(2);
       call.sendMessage(request);
@@ -116,16 +120,16 @@ final class Node {
 
   /** Without this, gRPC waits up to two minutes before it tries a node again. */
   synchronized void reconnect() {
-    lanes.values().forEach(ManagedChannel::resetConnectBackoff);
+    connections.values().forEach(ManagedChannel::resetConnectBackoff);
   }
 
   synchronized void close() {
     closed = true;
-    lanes.values().forEach(ManagedChannel::shutdownNow);
+    connections.values().forEach(ManagedChannel::shutdownNow);
   }
 
-  private synchronized ManagedChannel channel(int lane) {
-    ManagedChannel channel = lanes.computeIfAbsent(lane, unused -> connect());
+  private synchronized ManagedChannel channel(int connection) {
+    ManagedChannel channel = connections.computeIfAbsent(connection, unused -> connect());
     return closed ? channel.shutdownNow() : channel;
   }
 

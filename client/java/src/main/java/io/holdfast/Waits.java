@@ -14,14 +14,14 @@ import java.util.function.Consumer;
 
 /** Follows jobs to their end with long polls, which hold no thread. Thread-safe. */
 final class Waits {
-  private static final int WAITS_PER_LANE = 5000;
-  private static final int LANES = 20;
+  private static final int WAITS_PER_CONNECTION = 5000;
+  private static final int POLL_CONNECTIONS = 20;
   private static final Duration POLL = Duration.ofSeconds(30);
   private static final Duration LATE = Duration.ofSeconds(2);
 
   private final Calls calls;
   private final Payloads payloads;
-  private final int[] waitsByLane = new int[1 + LANES];
+  private final int[] waitsByConnection = new int[1 + POLL_CONNECTIONS];
 
   Waits(Calls calls, Payloads payloads) {
     this.calls = calls;
@@ -51,19 +51,20 @@ final class Waits {
     return wait.result;
   }
 
-  private synchronized int enterLane(io.holdfast.v1.Job job) {
-    for (int lane = 1; lane <= LANES; lane++) {
-      if (waitsByLane[lane] < WAITS_PER_LANE) {
-        waitsByLane[lane]++;
-        return lane;
+  private synchronized int enterConnection(io.holdfast.v1.Job job) {
+    for (int connection = 1; connection <= POLL_CONNECTIONS; connection++) {
+      if (waitsByConnection[connection] < WAITS_PER_CONNECTION) {
+        waitsByConnection[connection]++;
+        return connection;
       }
     }
     throw new WaitException(job, new HoldfastException(Status.Code.RESOURCE_EXHAUSTED,
-        "OVERLOADED", "a client can have at most " + LANES * WAITS_PER_LANE + " waits"));
+        "OVERLOADED",
+        "a client can have at most " + POLL_CONNECTIONS * WAITS_PER_CONNECTION + " waits"));
   }
 
-  private synchronized void leaveLane(int lane) {
-    waitsByLane[lane]--;
+  private synchronized void leaveConnection(int connection) {
+    waitsByConnection[connection]--;
   }
 
   /** One wait. Its polls run one after another, so it needs no lock. */
@@ -76,7 +77,7 @@ final class Waits {
     private long knownProgress;
     private boolean seen;
     private boolean answered;
-    private int lane;
+    private int connection;
 
     Wait(Class<T> type, Deadline deadline, Consumer<JobProgress> onProgress) {
       this.type = type;
@@ -86,7 +87,7 @@ final class Waits {
 
     void begin(long id) {
       job = io.holdfast.v1.Job.newBuilder().setId(id).build();
-      lane = enterLane(job);
+      connection = enterConnection(job);
       poll();
     }
 
@@ -102,7 +103,9 @@ final class Waits {
       Duration patience = Times.clamp(deadline.left().minus(length), LATE, calls.timeout);
       calls
           .call(
-              HoldfastGrpc.getWaitForJobMethod(), request.build(), Calls.Limits.of(patience, lane))
+              HoldfastGrpc.getWaitForJobMethod(),
+              request.build(),
+              Calls.Limits.of(patience, connection))
           .whenCompleteAsync(this::onAnswer, Futures.CALLBACKS);
     }
 
@@ -122,7 +125,7 @@ final class Waits {
       }
       answered = thrown == null;
       if (result.isDone()) {
-        leaveLane(lane);
+        leaveConnection(connection);
       } else if (answered) {
         poll();
       } else {
