@@ -13,6 +13,7 @@
 #include "client/status.h"
 #include "proto/holdfast/manage/v1/waits.pb.h"
 #include "queue/model/command.h"
+#include "queue/model/job_views.h"
 #include "queue/model/option_table.h"
 #include "queue/model/retiming.h"
 #include "queue/tables/outbox.h"
@@ -380,9 +381,10 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
   if (!targets_.contains(name)) RETURN_IF_ERROR(OpenTarget(name).status());
   Target& target = targets_[name];
   const auto now = static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()) - wall_shift_.micros());
-  ASSIGN_OR_RETURN(const std::string bytes,
-                   EncodeArrivingJob(entry.job, lane, entry.payload,
-                                     std::max(entry.job.due, LogTime::FromMicros(now))));
+  ASSIGN_OR_RETURN(
+      const std::string bytes,
+      EncodeArrivingJob(entry.job, lane, entry.payload,
+                        std::max(AsOutboxEntry(entry.job).departure(), LogTime::FromMicros(now))));
   ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(job.payload));
   if (LeaveOutIfOversized(target, job.payload.size())) {
@@ -412,7 +414,8 @@ absl::Status QueueRestorer::Finish() {
   for (const auto& [id, entry] : outbox_entries_) entries.push_back(&entry);
   std::sort(entries.begin(), entries.end(),
             [](const SavedOutboxEntry* a, const SavedOutboxEntry* b) {
-              return std::tie(a->job.due, a->job.id) < std::tie(b->job.due, b->job.id);
+              return std::tuple(AsOutboxEntry(a->job).departure(), a->job.id) <
+                     std::tuple(AsOutboxEntry(b->job).departure(), b->job.id);
             });
   for (const SavedOutboxEntry* entry : entries) RETURN_IF_ERROR(AddOutboxEntry(*entry));
   RETURN_IF_ERROR(SendAll());

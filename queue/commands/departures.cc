@@ -11,6 +11,7 @@
 #include "queue/commands/commands.h"
 #include "queue/commands/letter_order.h"
 #include "queue/model/caps.h"
+#include "queue/model/job_views.h"
 #include "queue/model/retiming.h"
 #include "queue/tables/outbox.h"
 
@@ -37,7 +38,7 @@ void EnterLane(QueueState* lane, JobNode* node, MachineParts* machine) {
   Job& job = node->job;
   job.state = JobState::kBuried;
   if (job.travel != Travel::kLetter) job.buried_reason = BuriedReason::kByWorker;
-  job.due = last;
+  AsOutboxEntry(job).set_departure(last);
   machine->lifecycle.Link(lane, node);
   machine->outbox.Entered(lane->record, {.jobs = 1, .bytes = CountedBytesOf(job)});
 }
@@ -108,12 +109,10 @@ void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachinePar
   const LogTime expires = ExpiryOf(node->job, queue->record);
   machine->lifecycle.Leave(queue, node, lane, {.ending = ending, .target = journey.target});
   Job& job = node->job;
-  const LogTime now = machine->now();
   job.travel = journey.travel;
   job.needs_target = journey.needs_target;
-  job.delay = job.state == JobState::kDelayed ? job.due - now : LogDuration();
-  job.expires = expires <= now ? LogTime::Never() : expires;
-  if (journey.renews && !MutantIs(Mutant::kRenewedJobKeepsTtl)) job.expires = LogTime();
+  AsOutboxEntry(job).CarryTimes(machine->now(), expires);
+  if (journey.renews && !MutantIs(Mutant::kRenewedJobKeepsTtl)) AsOutboxEntry(job).Renew();
   EnterLane(lane, node, machine);
 }
 
@@ -187,7 +186,7 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
   entry.id = machine->globals.DrawJobId();
   entry.queue = lane->record.id;
   entry.travel = Travel::kFollowUp;
-  entry.token = LeaseToken(predecessor.value());
+  AsOutboxEntry(entry).set_predecessor(predecessor);
   entry.created = machine->now();
   entry.expires = LogTime::Never();
   entry.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
@@ -205,7 +204,8 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
 QueueState* FindSourceOf(const Job& entry, const QueueState& lane, const Queues& queues) {
   const std::optional<LaneEnds> ends = ParseLaneName(lane.record.name);
   QueueState* const source = ends ? queues.Find(ends->source) : nullptr;
-  return source != nullptr && source->record.created <= entry.due ? source : nullptr;
+  return source != nullptr && source->record.created <= AsOutboxEntry(entry).departure() ? source
+                                                                                         : nullptr;
 }
 
 void RemoveOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine) {
@@ -216,7 +216,7 @@ void RemoveOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine) {
                                    : FindSourceOf(entry, *lane, machine->tables.queues);
     machine->lifecycle.FinishOutboxEntry(lane, node, source);
   }
-  NoteOutboxEntryGone(lane, entry, entry.due, machine);
+  NoteOutboxEntryGone(lane, entry, AsOutboxEntry(entry).departure(), machine);
 }
 
 // It leaves no record, because that would say that it has gone to its target.
@@ -239,11 +239,9 @@ void TurnOutboxEntryBack(QueueState* lane, JobNode* node, MachineParts* machine)
   QueueState* const back = FindOrCreateLane({.target = name, .source = name}, machine);
   if (back == lane) return;
   machine->lifecycle.Transfer(lane, node, back);
-  // Its delay counts from its departure, which starts again.
-  const LogTime now = std::max(machine->now(), entry.due);
-  node->job.delay = std::max(entry.due + entry.delay, now) - now;
+  AsOutboxEntry(node->job).DeductElapsedDelay(machine->now());
   EnterLane(back, node, machine);
-  NoteOutboxEntryGone(lane, entry, entry.due, machine);
+  NoteOutboxEntryGone(lane, entry, AsOutboxEntry(entry).departure(), machine);
 }
 
 }  // namespace holdfast

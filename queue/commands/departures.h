@@ -48,7 +48,7 @@ ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachinePa
 struct FollowUpTerms {
   std::string_view source = {};
   BatchNode* batch = nullptr;
-  JobId predecessor = {};  // see PredecessorOf
+  JobId predecessor = {};  // see AsOutboxEntry::predecessor
 };
 // Enqueues a follow-up at once if it can, and otherwise makes it an outbox entry from the source.
 // REQUIRES: CanArrive(job).

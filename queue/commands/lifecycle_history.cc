@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "queue/commands/lifecycle.h"
 #include "queue/model/history.h"
+#include "queue/model/job_views.h"
 
 namespace holdfast {
 namespace {
@@ -82,9 +83,10 @@ void Lifecycle::FinishOutboxEntry(QueueState* lane, JobNode* node, QueueState* s
   QueueState* const history = stays ? HistoryWithRoom(source) : nullptr;
   if (history == nullptr) return Delete(lane, node, MemberEnd::kDone);
   Transfer(lane, node, history);
+  const LogTime departure = AsOutboxEntry(job).departure();
   job.travel = Travel::kNone;
   job.needs_target = false;
-  EnterHistory(source, node, job.due);
+  EnterHistory(source, node, departure);
 }
 
 QueueState* Lifecycle::HistoryWithRoom(QueueState* queue) {

@@ -13,6 +13,7 @@
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
 #include "queue/commands/letter_order.h"
+#include "queue/model/job_views.h"
 #include "queue/tables/outbox.h"
 
 namespace holdfast {
@@ -153,7 +154,8 @@ Outcome Execute(const AcknowledgeCommand& command, MachineParts* machine) {
   outbox.PutChannel(command.to, {.acknowledged = command.answered, .received = channel.received});
   for (const AcknowledgeCommand::Receipt& receipt : command.receipts) {
     JobNode* const node = machine->tables.jobs.Find(receipt.entry.job);
-    if (node == nullptr || !IsOutboxEntry(node->job) || node->job.due != receipt.entry.departure) {
+    if (node == nullptr || !IsOutboxEntry(node->job) ||
+        AsOutboxEntry(node->job).departure() != receipt.entry.departure) {
       continue;
     }
     QueueState* const lane = machine->tables.queues.FindOwner(node->job);

@@ -73,7 +73,7 @@ using BatchId = StrongInt<struct BatchIdTag, uint64_t>;
 enum class Travel : uint8_t {
   kNone = 0,      // it is in a queue
   kFollowUp = 1,  // it has never been in one. Its payload is an encoded AddressedJob
-  kMove = 2,      // its `delay` is what remained at its departure. See also IsRenewed
+  kMove = 2,      // a job from another queue
   kLetter = 3,    // a dead letter
 };
 
@@ -101,6 +101,7 @@ enum class BatchTie : uint8_t {
 };
 
 // Plain data, trivially copyable; its stored form is server/engine/codec/row_codec.h.
+// The comments describe a job in its queue. job_views.h has the other meanings of the fields.
 struct Job {
   JobId id;
   QueueId queue;
@@ -171,10 +172,6 @@ inline bool IsLatestToken(const Job& job, LeaseToken token) {
   return job.attempts > 0 && job.undelivered < kUndeliveredMax &&
          job.token.value() - job.undelivered == token.value();
 }
-// True of an outbox entry from a MoveCommand that renews its jobs.
-inline bool IsRenewed(const Job& job) {
-  return job.travel == Travel::kMove && job.expires == LogTime();
-}
 
 // The three small bit-fields, as they are stored and hashed.
 inline uint8_t EndingByteOf(const Job& job) {
@@ -202,10 +199,6 @@ inline void SetMarks(uint8_t marks, Job* job) {
   job->is_cancelled = (marks & 8) != 0;
   job->tie = static_cast<BatchTie>((marks >> 4) & 3);
 }
-
-// For a follow-up's outbox entry, which has no use for a token: the job that added it, if that
-// job's record lists its follow-ups. Otherwise 0.
-inline JobId PredecessorOf(const Job& entry) { return JobId(entry.token.value()); }
 
 inline bool HasGroup(const Job& job) { return job.group != GroupId(); }
 inline bool IsOutboxEntry(const Job& job) { return job.travel != Travel::kNone; }

@@ -47,7 +47,7 @@ struct FollowUpSpan {
   std::string queue = {};
   uint32_t jobs = 0;
   // The ids of the first and the last that entered the queue at once; no other job of the queue
-  // lies between them. 0: all became outbox entries, which name the job instead (PredecessorOf).
+  // lies between them. 0: all became outbox entries, which name the job as their predecessor.
   JobId first = {};
   JobId last = {};
 

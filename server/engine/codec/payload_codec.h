@@ -90,7 +90,7 @@ struct Provenance {
   std::optional<JobOrigin> origin = std::nullopt;
   std::optional<EndedBatch> ended_batch = std::nullopt;
   Envelope envelope = {};  // stays with the job wherever it goes
-  JobId predecessor = {};  // of a follow-up that was an outbox entry: see PredecessorOf
+  JobId predecessor = {};  // of a follow-up that was an outbox entry: see job_views.h
 
   bool operator==(const Provenance&) const = default;
 };

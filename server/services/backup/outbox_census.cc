@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "queue/model/job_views.h"
 #include "queue/model/outcome.h"
 #include "queue/tables/outbox.h"
 
@@ -17,7 +18,7 @@ absl::Status OutboxCensus::OnChannel(const ChannelRow& channel) {
 absl::Status OutboxCensus::OnJob(const Job& job, const QueueRecord* queue) {
   if (queue == nullptr) return absl::OkStatus();
   if (const std::optional<LaneEnds> lane = ParseLaneName(queue->name); lane.has_value()) {
-    outbox_entries_[std::string(lane->target)].emplace_back(job.id, job.due);
+    outbox_entries_[std::string(lane->target)].emplace_back(job.id, AsOutboxEntry(job).departure());
   }
   return absl::OkStatus();
 }

@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "base/types.h"
 #include "queue/model/job.h"
+#include "queue/model/job_views.h"
 #include "queue/model/records.h"
 #include "server/services/backup/backup_visitor.h"
 
@@ -31,7 +32,9 @@ class OutboxCensus : public BackupVisitor {
   absl::Status OnJob(const Job& job, const QueueRecord* queue) final;
 
   // --- After the last shard.
-  bool HasArrived(const Job& entry) const { return arrived_.contains({entry.id, entry.due}); }
+  bool HasArrived(const Job& entry) const {
+    return arrived_.contains({entry.id, AsOutboxEntry(entry).departure()});
+  }
   // The number of jobs on their way, for each target queue that has any.
   std::map<std::string, uint64_t> ByTarget() const;
   uint64_t Total() const;

@@ -11,6 +11,7 @@
 #include "queue/model/command.h"
 #include "queue/model/feature_level.h"
 #include "queue/model/group_rules.h"
+#include "queue/model/job_views.h"
 #include "queue/model/state_hash.h"
 #include "server/cluster/placement/placement_codec.h"
 #include "server/cluster/placement/placement_table.h"
@@ -103,10 +104,7 @@ absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord* queue) {
       ended_keys_[IndexKey(shard_, keys, KeyPlaceOf(job.id))] = job.queue;
     }
   }
-  // The token of a follow-up's outbox entry is its predecessor.
-  if (job.travel != Travel::kFollowUp) {
-    restored.token = LeaseToken(job.token.value() + advance_);
-  }
+  if (HasLeaseToken(job)) restored.token = LeaseToken(job.token.value() + advance_);
   if (queue != nullptr) {
     QueueRecord* const record = &queues_[job.queue];
     Recount(job, restored, record);

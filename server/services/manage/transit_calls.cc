@@ -13,6 +13,7 @@
 #include "base/status_macros.h"
 #include "queue/model/command.h"
 #include "queue/model/job.h"
+#include "queue/model/job_views.h"
 #include "queue/tables/outbox.h"
 #include "server/api/message_filter.h"
 #include "server/api/message_job.h"
@@ -59,7 +60,7 @@ absl::Status FillTransitJob(const JobView& view, LogDuration shift, manage::v1::
   ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(bytes));
   out->set_id(view.job.id.value());
   out->set_kind(kKinds[static_cast<size_t>(view.job.travel)]);
-  FillTime(view.job.due, shift, out->mutable_leave_time());
+  FillTime(AsOutboxEntry(view.job).departure(), shift, out->mutable_leave_time());
   out->set_body(std::string(payload.body.substr(0, kTransitBodyBytesShown)));
   out->set_body_bytes(static_cast<uint32_t>(payload.body.size()));
   out->set_group(std::string(payload.group));
@@ -105,7 +106,8 @@ std::optional<Failure> DiscardLane(BlockingEngine* engine, DiscardCommand comman
     if (!page.status.ok()) return FailureOf(page.status);
     command.jobs.clear();
     for (const JobView& view : page.jobs) {
-      if (view.job.due <= outbox.last_departure) command.jobs.push_back(view.job.id);
+      if (AsOutboxEntry(view.job).departure() <= outbox.last_departure)
+        command.jobs.push_back(view.job.id);
     }
     if (command.jobs.empty()) break;
     if (auto failure = DiscardOutboxEntries(engine, command, deadline, response)) return failure;

@@ -10,6 +10,7 @@
 #include "base/mutant.h"
 #include "base/status_macros.h"
 #include "queue/model/command.h"
+#include "queue/model/job_views.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -28,24 +29,15 @@ std::string AddressWith(const Provenance& provenance, std::string_view queue, co
   return EncodeAddressedJob(queue, spec, payload);
 }
 
-// Its delay and its ttl keep running while it travels.
-LogDuration DelayOfMovedJob(const Job& entry, LogTime now) {
-  const LogTime ready = entry.due + entry.delay;
-  return ready > now ? std::min(ready - now, entry.delay) : LogDuration();
-}
-LogDuration TtlOfMovedJob(const Job& entry, LogTime now) {
-  if (entry.expires == LogTime::Never()) return LogDuration::Max();
-  return entry.expires > now ? entry.expires - now : LogDuration::Micros(1);
-}
-
 absl::StatusOr<std::string> EncodeArrivingFollowUp(const Job& entry, std::string_view bytes) {
+  const JobId predecessor = AsOutboxEntry(entry).predecessor();
   // A restore by version 0.2.0 has advanced the token of each outbox entry, from 0 to a multiple of
   // 2^32.
-  if (PredecessorOf(entry).value() % (uint64_t{1} << 32) == 0) return std::string(bytes);
+  if (predecessor.value() % (uint64_t{1} << 32) == 0) return std::string(bytes);
   ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
   ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(job.payload));
   ASSIGN_OR_RETURN(Provenance provenance, ProvenanceIn(payload));
-  provenance.predecessor = PredecessorOf(entry);
+  provenance.predecessor = predecessor;
   return AddressWith(provenance, job.queue, job.spec, payload);
 }
 
@@ -55,7 +47,7 @@ JobOrigin OriginOfLetter(const Job& entry, std::string_view source,
   JobOrigin origin = {.queue = source,
                       .job = entry.id,
                       .created = entry.created,
-                      .left = entry.due,
+                      .left = AsOutboxEntry(entry).departure(),
                       .reason = entry.buried_reason,
                       .attempts = entry.attempts,
                       .failures = entry.failures + entry.losses,
@@ -84,12 +76,13 @@ absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& 
     spec.buried = has_turned_back && entry.buried_reason == BuriedReason::kExpired;
     provenance.origin = OriginOfLetter(entry, lane.source, provenance.origin);
   } else {
-    spec.delay = DelayOfMovedJob(entry, now);
+    const AsOutboxEntry moved(entry);
+    spec.delay = moved.DelayLeft(now);
     // A letter that returns starts again as a job of its origin, with that queue's ttl.
     const bool is_home = !has_turned_back && provenance.origin.has_value() &&
                          provenance.origin->queue == lane.target;
-    if (!is_home && !IsRenewed(entry)) spec.ttl = TtlOfMovedJob(entry, now);
-    if (is_home || (!has_turned_back && IsRenewed(entry))) provenance.origin.reset();
+    if (!is_home && !moved.is_renewed()) spec.ttl = moved.TtlLeft(now);
+    if (is_home || (!has_turned_back && moved.is_renewed())) provenance.origin.reset();
   }
   return AddressWith(provenance, lane.target, spec, view);
 }
