@@ -34,7 +34,7 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   CHECK_EQ(job.state == JobState::kBuried, job.buried_reason != BuriedReason::kNone);
   if (job.state != JobState::kReserved) CHECK(job.holder == Holder() && job.charged == LogTime());
   if (job.needs_target) CHECK(IsOutboxEntry(job));
-  if (job.awaits_outbox) CHECK(job.state == JobState::kBuried && !IsHidden(job));
+  if (job.awaits_outbox) CHECK(IsBuried(job));
   if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
     CHECK(job.state == JobState::kReserved && !HoldsKey(job) && !IsBatchMember(job));
   }

@@ -217,8 +217,7 @@ Machine::Totals Machine::totals() const {
   totals.sessions = parts_->answered.sessions().size();
   totals.finished_jobs = tables.queues.totals().finished;
   totals.entries = parts_->outbox.load().jobs;
-  totals.jobs_by_state[static_cast<int>(JobState::kBuried)] -=
-      totals.entries + totals.finished_jobs;
+  totals.jobs_by_state[static_cast<int>(kHiddenState)] -= totals.entries + totals.finished_jobs;
   totals.entry_bytes = parts_->outbox.load().bytes;
   totals.outbox_traffic = parts_->outbox.row().traffic;
   totals.running_batches = tables.batches.running().size();

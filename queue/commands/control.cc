@@ -71,7 +71,7 @@ Outcome Execute(const PurgeQueueCommand& command, MachineParts* machine) {
   }
   if ((command.states & kPurgeFinished) != 0 && queue->history != nullptr) {
     outcome.count += queue->history->live_jobs();
-    machine->lifecycle.EndAll(queue->history, JobState::kBuried);
+    machine->lifecycle.EndAll(queue->history, kHiddenState);
     machine->lifecycle.NoteIdle(queue->history);
   }
   if (command.forgets_keys && !MutantIs(Mutant::kPurgeKeepsKeys)) {
@@ -134,7 +134,7 @@ Outcome Execute(const DeleteQueueCommand& command, MachineParts* machine) {
   if (queue->record.schedule_bytes > 0) machine->schedules.RemoveAllOf(command.queue);
   machine->tables.batches.RemoveAllOf(command.queue);
   if (queue->history != nullptr) {
-    machine->lifecycle.EndAll(queue->history, JobState::kBuried);
+    machine->lifecycle.EndAll(queue->history, kHiddenState);
     machine->tables.queues.Remove(queue->history);
   }
   machine->retimings.Set(std::nullopt, &queue->record);

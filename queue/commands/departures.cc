@@ -36,7 +36,7 @@ void EnterLane(QueueState* lane, JobNode* node, MachineParts* machine) {
   LogTime& last = machine->outbox.Change().last_departure;
   last = std::max(machine->now(), last + LogDuration::Micros(1));
   Job& job = node->job;
-  job.state = JobState::kBuried;
+  job.state = kHiddenState;
   if (job.travel != Travel::kLetter) job.buried_reason = BuriedReason::kByWorker;
   AsOutboxEntry(job).set_departure(last);
   machine->lifecycle.Link(lane, node);
@@ -119,7 +119,7 @@ void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachinePar
 void SendLetters(MachineParts* machine) {
   for (const JobId id : machine->notices.TakeLetters()) {
     JobNode* const node = machine->tables.jobs.Find(id);
-    if (node == nullptr || node->job.state != JobState::kBuried || IsHidden(node->job)) continue;
+    if (node == nullptr || !IsBuried(node->job)) continue;
     QueueState* const queue = machine->tables.queues.FindOwner(node->job);
     if (node->job.awaits_outbox) continue;
     const Journey journey = JourneyOfLetters(queue->record.options);

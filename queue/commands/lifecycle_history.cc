@@ -102,10 +102,10 @@ void Lifecycle::EnterHistory(QueueState* queue, JobNode* node, LogTime end) {
   // A dead letter keeps the reason for which it was buried. A discarded push never was.
   BuriedReason reason = job.ending == Ending::kLetter ? job.buried_reason : BuriedReason::kByWorker;
   if (reason == BuriedReason::kNone) reason = BuriedReason::kAttemptsExhausted;
-  SetUnreserved(JobState::kBuried, reason, end, &job);
+  SetUnreserved(kHiddenState, reason, end, &job);
   const LogDuration keep =
       MutantIs(Mutant::kRecordsNeverExpire) ? kTtlLongest : KeepOf(job, queue->record.options);
-  job.expires = EndOfRecord(globals_->now(), keep);
+  AsFinished(job).set_record_expiry(EndOfRecord(globals_->now(), keep));
   Link(queue->history, node);
   tables_->queues.CountFinished(1);
   PlanTrim(queue);

@@ -44,7 +44,7 @@ inline std::string_view OwnerNameOf(const QueueRecord& history) {
   return std::string_view(history.name).substr(1);
 }
 inline HistoryTotals TotalsOfHistory(const QueueRecord& history) {
-  return {.jobs = history.counts[static_cast<int>(JobState::kBuried)], .bytes = history.bytes};
+  return {.jobs = history.counts[static_cast<int>(kHiddenState)], .bytes = history.bytes};
 }
 
 inline bool IsValidKeep(uint32_t seconds) {

@@ -20,6 +20,8 @@ enum class JobState : uint8_t {
   kBuried = 3,    // set aside at `due`; ordered by (due, id), but see letter_order.h
 };
 inline constexpr int kJobStates = 4;
+// Outbox entries and finished jobs are stored, counted and listed in this state, in hidden queues.
+inline constexpr JobState kHiddenState = JobState::kBuried;
 
 enum class BuriedReason : uint8_t {
   kNone = 0,
@@ -208,6 +210,7 @@ inline bool IsFinished(const Job& job) {
 }
 // True of outbox entries and finished jobs, which no command can name.
 inline bool IsHidden(const Job& job) { return IsOutboxEntry(job) || job.ending != Ending::kNone; }
+inline bool IsBuried(const Job& job) { return job.state == JobState::kBuried && !IsHidden(job); }
 // False if the fields from `keep_seconds` on are all 0. They are then not stored or hashed.
 inline bool HasHistoryFields(const Job& job) {
   // Compilers turn these tests of adjacent bit-fields into one.

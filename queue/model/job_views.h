@@ -61,6 +61,25 @@ class AsOutboxEntry {
 // False for a follow-up in the outbox, which stores its predecessor there.
 inline bool HasLeaseToken(const Job& job) { return job.travel != Travel::kFollowUp; }
 
+// A job that has an ending (history.h).
+template <class JobType>
+class AsFinished {
+ public:
+  explicit AsFinished(JobType& job) : job_(job) {}
+
+  LogTime end_time() const { return job_.due; }
+  void set_end_time(LogTime time) { job_.due = time; }
+
+  // False only in the response to a wait, for a job that left no record.
+  bool has_record() const { return job_.expires != LogTime(); }
+  void ClearRecord() { job_.expires = LogTime(); }
+  LogTime record_expiry() const { return job_.expires; }
+  void set_record_expiry(LogTime time) { job_.expires = time; }
+
+ private:
+  JobType& job_;
+};
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_QUEUE_MODEL_JOB_VIEWS_H_

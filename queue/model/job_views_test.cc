@@ -28,5 +28,20 @@ TEST(JobViews, DelayAndTtlKeepRunningInTransit) {
   EXPECT_TRUE(entry.is_renewed());
 }
 
+TEST(JobViews, FinishedJobIsListedByItsEndAndExpiresWithItsRecord) {
+  Job job;
+  job.state = kHiddenState;
+  job.ending = Ending::kDone;
+  AsFinished finished(job);
+  finished.set_end_time(LogTime::FromMicros(5));
+  finished.set_record_expiry(LogTime::FromMicros(9));
+  EXPECT_EQ(ListKeyOf(job).key, 5U);
+  EXPECT_EQ(PlacesOf(job).expires.micros(), 9U);
+  EXPECT_FALSE(IsBuried(job));
+  EXPECT_TRUE(finished.has_record());
+  finished.ClearRecord();
+  EXPECT_FALSE(finished.has_record());
+}
+
 }  // namespace
 }  // namespace holdfast

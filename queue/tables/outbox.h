@@ -53,7 +53,7 @@ std::string LaneName(const LaneEnds& ends);
 // nullopt unless this is a lane's name, with two valid queue names.
 std::optional<LaneEnds> ParseLaneName(std::string_view name);
 inline uint64_t OutboxEntriesIn(const QueueRecord& lane) {
-  return lane.counts[static_cast<int>(JobState::kBuried)];
+  return lane.counts[static_cast<int>(kHiddenState)];
 }
 
 class Outbox {

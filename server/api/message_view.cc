@@ -10,6 +10,7 @@
 #include "queue/model/failure_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
+#include "queue/model/job_views.h"
 #include "server/api/message_failure.h"
 #include "server/api/message_filter.h"
 #include "server/api/message_note.h"
@@ -35,10 +36,11 @@ void FillJobEnd(const JobView& view, size_t result_bytes_max, LogDuration shift,
   out->clear_expire_time();
   v1::JobEnd* const end = out->mutable_end();
   end->set_outcome(static_cast<v1::JobOutcome>(job.ending));
-  FillTime(job.due, shift, end->mutable_time());
-  if (job.expires != LogTime()) {
+  const AsFinished finished(job);
+  FillTime(finished.end_time(), shift, end->mutable_time());
+  if (finished.has_record()) {
     out->set_keeps_record(true);
-    FillTime(job.expires, shift, end->mutable_expire_time());
+    FillTime(finished.record_expiry(), shift, end->mutable_expire_time());
   }
   if (!view.note.has_value() || view.note->is_progress()) return;
   const JobNote& note = *view.note;
@@ -94,7 +96,7 @@ absl::Status FillJobView(const JobView& view, JobDetail detail, LogTime now, Log
 }
 
 void FillAwaitedJob(const JobView& view, LogTime now, LogDuration shift, v1::Job* out) {
-  if (view.job.ending != Ending::kNone && view.job.expires == LogTime()) {
+  if (view.job.ending != Ending::kNone && !AsFinished(view.job).has_record()) {
     out->set_id(view.job.id.value());
     out->set_queue(view.queue);
     return FillJobEnd(view, 0, shift, out);

@@ -10,6 +10,7 @@
 #include "queue/history_queries.h"
 #include "queue/model/command.h"
 #include "queue/model/job_news.h"
+#include "queue/model/job_views.h"
 #include "queue/model/outcome.h"
 #include "server/engine/failed_result.h"
 
@@ -266,8 +267,9 @@ std::optional<QueryResult> JobWaits::Judge(WaitId id, Wait* wait, QueryResult re
     left.queue = wait->queue;
     left.job.id = wait->request.job;
     left.job.ending = wait->ending;
-    left.job.due = wait->end_time != LogTime() ? wait->end_time : parts_.machine->now();
-    left.job.expires = LogTime();
+    AsFinished finished(left.job);
+    finished.set_end_time(wait->end_time != LogTime() ? wait->end_time : parts_.machine->now());
+    finished.ClearRecord();
     if (wait->successor != JobId()) left.note = JobNote{.successor = wait->successor};
     return result;
   }

@@ -130,7 +130,7 @@ absl::Status ShardAudit::AddQueue(std::string_view key, std::string_view value) 
   queues_[id].is_lane = is_lane;
   const bool is_hidden = is_lane || IsHistory(record);
   queues_[id].is_hidden = is_hidden;
-  if (!is_hidden || record.counts[static_cast<int>(JobState::kBuried)] > 0) {
+  if (!is_hidden || record.counts[static_cast<int>(kHiddenState)] > 0) {
     digest_ += LastingDigest(record);
   }
   return visitor_->OnQueue(record);

@@ -45,7 +45,7 @@ std::optional<Failure> CheckLaneAccess(const auth::Caller& caller, auth::Permiss
 template <class Request>
 JobListQuery OutboxEntryQueryOf(const Request& request) {
   return {.queue = LaneName({.target = request.target_queue(), .source = request.source_queue()}),
-          .state = JobState::kBuried,
+          .state = kHiddenState,
           .after = {},
           .limit = kItemsPerCommandMax};
 }

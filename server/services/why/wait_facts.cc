@@ -265,7 +265,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 JobListQuery FirstOutboxEntryQuery(const LaneView& lane) {
   // Storage still has the tombstones of the outbox entries that have arrived.
   return {.queue = LaneName({.target = lane.target, .source = lane.source}),
-          .state = JobState::kBuried,
+          .state = kHiddenState,
           .after = {lane.state.arrived.micros(), kJobIdEnd},
           .stale = true};
 }
