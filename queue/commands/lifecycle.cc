@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "queue/commands/back_places.h"
 #include "queue/model/history.h"
+#include "queue/model/job_views.h"
 #include "queue/model/lost_jobs.h"
 #include "queue/model/retiming.h"
 #include "queue/model/retry_delay.h"
@@ -190,8 +191,7 @@ bool Lifecycle::Cancel(QueueState* queue, JobNode* node, uint32_t keep_seconds) 
   const bool is_reserved = job.state == JobState::kReserved;
   // No handler runs while a push only awaits its acknowledgement.
   const bool waits = is_reserved && queue->record.options.cancel_mode == CancelMode::kWait &&
-                     !(job.last_try && job.holder.none()) &&
-                     !MutantIs(Mutant::kCancelFreesGroupEarly);
+                     !AsReserved(job).awaits_ack() && !MutantIs(Mutant::kCancelFreesGroupEarly);
   if (!waits) {
     if (is_reserved) notices_->NoteEnded(job, EndedLease::Why::kDeleted);
     Finish(queue, node, {.ending = Ending::kCancelled, .keep_seconds = keep_seconds});
@@ -219,8 +219,7 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
   if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
     return EndCancelled(queue, node);
   }
-  // PushStep::kAwait leaves this mark, which a worker's lease without a holder never has.
-  if (job.last_try && job.holder.none()) {
+  if (AsReserved(job).awaits_ack()) {
     Unlink(queue, node);
     FreeKeyInReserve(queue, &job);
     return MakeReady(queue, node);
@@ -230,7 +229,7 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
     return Finish(queue, node, {.ending = Ending::kDone});
   }
   HolderRow holder;
-  if (job.last_try) CHECK(tables_->holders.FindRow(job.holder, &holder));
+  if (AsReserved(job).is_last_try()) CHECK(tables_->holders.FindRow(job.holder, &holder));
   Unlink(queue, node);
   FreeKeyInReserve(queue, &job);
   if (MutantIs(Mutant::kExpiredLeaseEndsMember)) LeaveBatch(&job, MemberEnd::kFailed);
@@ -263,7 +262,7 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   ++job.losses;
   RecordFailure(queue, &job, FailureCause::kWorkerLost);
   const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
-  if (!job.last_try || !IsExhausted(policy, job)) return MakeReady(queue, node);
+  if (!AsReserved(job).is_last_try() || !IsExhausted(policy, job)) return MakeReady(queue, node);
   if (holder.last_tries == 1 || MutantIs(Mutant::kCompanyBuried)) {
     return Bury(queue, node, BuriedReason::kAttemptsExhausted);
   }

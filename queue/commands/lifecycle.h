@@ -34,6 +34,7 @@
 #include "queue/model/failure_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
+#include "queue/model/job_views.h"
 #include "queue/paging/windows.h"
 #include "queue/tables/dedup_keys.h"
 #include "queue/tables/globals.h"
@@ -159,8 +160,7 @@ class Lifecycle {
     job->state = state;
     job->buried_reason = reason;
     job->due = due;
-    job->holder = Holder();
-    job->last_try = false;
+    AsReserved(*job).SetHolder(Holder());
     job->current_lease = LogDuration();
     job->charged = LogTime();
   }

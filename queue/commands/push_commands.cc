@@ -9,6 +9,7 @@
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
 #include "queue/commands/retiming_pass.h"
+#include "queue/model/job_views.h"
 #include "queue/model/push.h"
 #include "queue/model/state_hash.h"
 #include "queue/push_queries.h"
@@ -119,9 +120,7 @@ void EndPushLease(const SettlePushCommand& command, QueueState* queue, JobNode* 
     return lifecycle.MakeReadyAt(queue, node, machine->now() + command.delay);
   }
   job.started = started;
-  job.holder = Holder();
-  job.last_try = true;  // without a holder, this tells ExpireLease that no worker has the job
-  job.due = machine->now() + command.delay;
+  AsReserved(job).AwaitAck(machine->now() + command.delay);
   lifecycle.Link(queue, node);
 }
 

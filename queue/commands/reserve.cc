@@ -13,6 +13,7 @@
 #include "queue/model/group_rules.h"
 #include "queue/model/hand_out_limits.h"
 #include "queue/model/history.h"
+#include "queue/model/job_views.h"
 #include "queue/model/lost_jobs.h"
 #include "queue/model/retiming.h"
 
@@ -66,9 +67,11 @@ void Lease(QueueState* queue, JobNode* node, const LeaseTerms& terms, MachinePar
   job.token = LeaseToken(job.token.value() + 1);
   ++job.attempts;
   ++job.reserves;
-  job.holder = holder.none() ? Holder() : holder;
-  job.last_try = !holder.none() && machine->globals.level() >= kLevelOfLosses &&
-                 IsLastTry(machine->globals.RetryPolicyOf(queue->record.options), job);
+  AsReserved(job).SetHolder(holder.none() ? Holder() : holder);
+  if (!holder.none() && machine->globals.level() >= kLevelOfLosses &&
+      IsLastTry(machine->globals.RetryPolicyOf(queue->record.options), job)) {
+    AsReserved(job).MarkLastTry();
+  }
   job.current_lease = terms.lease == LogDuration() ? job.lease : terms.lease;
   job.due = machine->now() + job.current_lease;
   const bool has_rate = !queue->record.options.max_rate.none();

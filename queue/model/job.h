@@ -109,9 +109,7 @@ struct Job {
   QueueId queue;
   JobState state = JobState::kReady;
   BuriedReason buried_reason = BuriedReason::kNone;
-  // Reserved, by a holder, and one more loss reaches the queue's limit (lost_jobs.h). Or reserved
-  // without a holder, after PushStep::kAwait.
-  bool last_try = false;
+  bool last_try = false;  // use AsReserved
   // Not kWindow: the job holds a unique key, a dedup entry that expires Never().
   DedupScope key_scope = DedupScope::kWindow;
   uint32_t priority = 0;

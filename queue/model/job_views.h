@@ -80,6 +80,37 @@ class AsFinished {
   JobType& job_;
 };
 
+// A job under a lease. The lease belongs to a worker, or to a push that awaits its acknowledgement.
+template <class JobType>
+class AsReserved {
+ public:
+  explicit AsReserved(JobType& job) : job_(job) {}
+
+  // True if it has a holder, and one more loss reaches the queue's limit (lost_jobs.h).
+  bool is_last_try() const { return job_.last_try && !job_.holder.none(); }
+  // REQUIRES: it has a holder.
+  void MarkLastTry() { job_.last_try = true; }
+
+  // True after PushStep::kAwait: no handler runs. False for a job that is not reserved.
+  bool awaits_ack() const {
+    return job_.last_try && job_.holder.none() && job_.state == JobState::kReserved;
+  }
+  void AwaitAck(LogTime deadline) {
+    job_.holder = Holder();
+    job_.last_try = true;
+    job_.due = deadline;
+  }
+
+  // Also clears both marks.
+  void SetHolder(const Holder& holder) {
+    job_.holder = holder;
+    job_.last_try = false;
+  }
+
+ private:
+  JobType& job_;
+};
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_QUEUE_MODEL_JOB_VIEWS_H_

@@ -43,5 +43,20 @@ TEST(JobViews, FinishedJobIsListedByItsEndAndExpiresWithItsRecord) {
   EXPECT_FALSE(finished.has_record());
 }
 
+TEST(JobViews, AwaitedPushIsNotOnItsLastTry) {
+  Job job;
+  job.state = JobState::kReserved;
+  AsReserved reserved(job);
+  reserved.SetHolder({.node = NodeId(1)});
+  reserved.MarkLastTry();
+  EXPECT_TRUE(reserved.is_last_try());
+  EXPECT_FALSE(reserved.awaits_ack());
+  reserved.AwaitAck(LogTime::FromMicros(7));
+  EXPECT_FALSE(reserved.is_last_try());
+  EXPECT_TRUE(reserved.awaits_ack());
+  reserved.SetHolder(Holder());
+  EXPECT_FALSE(reserved.awaits_ack());
+}
+
 }  // namespace
 }  // namespace holdfast

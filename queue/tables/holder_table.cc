@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "queue/model/command.h"
+#include "queue/model/job_views.h"
 #include "queue/model/state_hash.h"
 
 namespace holdfast {
@@ -82,7 +83,7 @@ void HolderTable::Add(const Holder& holder, const Job& job) {
     Before(holder, it->second);
   }
   it->second.held.Add(SetKey{0, job.id.value()});
-  if (job.last_try && !it->second.lost) ++it->second.last_tries;
+  if (AsReserved(job).is_last_try() && !it->second.lost) ++it->second.last_tries;
   After(it);
 }
 
@@ -91,7 +92,8 @@ void HolderTable::Remove(const Holder& holder, const Job& job) {
   CHECK(it != rows_.end());
   Before(holder, it->second);
   it->second.held.Remove(SetKey{0, job.id.value()});
-  if (job.last_try && it->second.closed == 0 && !it->second.lost) --it->second.last_tries;
+  if (AsReserved(job).is_last_try() && it->second.closed == 0 && !it->second.lost)
+    --it->second.last_tries;
   After(it);
 }
 

@@ -14,6 +14,7 @@
 #include "queue/model/batch_record.h"
 #include "queue/model/history.h"
 #include "queue/model/job_note.h"
+#include "queue/model/job_views.h"
 #include "queue/model/state_hash.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/codec/group_codec.h"
@@ -85,8 +86,7 @@ Job WithoutLease(Job job, const QueueRecord& queue) {
   job.state = JobState::kReady;
   job.epoch = queue.epochs[static_cast<int>(JobState::kReady)];
   job.due = LogTime();
-  job.holder = Holder();
-  job.last_try = false;
+  AsReserved(job).SetHolder(Holder());
   job.current_lease = LogDuration();
   return job;
 }

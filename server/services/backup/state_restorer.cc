@@ -92,8 +92,7 @@ absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord* queue) {
   Job restored = job;
   if (job.state == JobState::kReserved) {
     // A purged job stays in its set until it is collected, but it loses its holder, too.
-    restored.holder = Holder();
-    restored.last_try = false;
+    AsReserved(restored).SetHolder(Holder());
     if (queue != nullptr) {
       restored =
           job.is_cancelled ? WithExpiredLease(restored, globals_.now) : WithoutLease(job, *queue);

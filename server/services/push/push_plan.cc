@@ -14,6 +14,7 @@
 #include "base/printable.h"
 #include "base/prng.h"
 #include "queue/model/failure_record.h"
+#include "queue/model/job_views.h"
 #include "queue/model/retry_delay.h"
 #include "server/services/push/subscriber_gate.h"
 #include "server/services/push/subscriber_label.h"
@@ -131,8 +132,7 @@ SubscriberPlaces UnnamedAckPlaces(const PushCase& push, LeaseToken token,
 PushStep StepAfterAck(const PushCase& push, const PushStatuses& statuses) {
   const PushVerdict verdict = VerdictOf(push.settings.mode, statuses);
   if (verdict == PushVerdict::kDone) return PushStep::kDone;
-  const Job& job = push.job;
-  const bool is_awaited = job.state == JobState::kReserved && job.holder.none() && job.last_try;
+  const bool is_awaited = AsReserved(push.job).awaits_ack();
   return verdict == PushVerdict::kFailed && is_awaited ? PushStep::kRetry : PushStep::kNote;
 }
 

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "queue/model/batch_record.h"
 #include "queue/model/job.h"
+#include "queue/model/job_views.h"
 #include "queue/tables/outbox.h"
 #include "server/services/why/ready_causes.h"
 #include "server/services/why/transit_causes.h"
@@ -85,7 +86,7 @@ WaitCause CauseOfLease(const Job& job) {
   if (job.is_cancelled) {
     cause.kind = WaitKind::kCancelling;
     cause.message = "it is cancelled, and ends when its handler has stopped or its lease ends";
-  } else if (job.last_try && job.holder.none()) {
+  } else if (AsReserved(job).awaits_ack()) {
     cause.kind = WaitKind::kAwaitsAck;
     cause.message = "a subscriber that accepted it has not acknowledged it yet";
     // The header Holdfast-Ack without a subscriber's mark (push/push_calls.h).
