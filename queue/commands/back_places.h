@@ -27,7 +27,7 @@ inline void SendBackIfFailing(const QueueOptions& options, Globals* globals, Job
   if (options.group_runs || (HasGroup(*job) && options.group_failure != GroupFailure::kNext))
     return;
   const uint64_t too_far = MutantIs(Mutant::kBackJobStarves) ? kJobIdEnd : 0;
-  job->due = LogTime::FromMicros(globals->DrawJobId().value() + too_far);
+  SendToBack(globals->DrawJobId().value() + too_far, job);
 }
 
 }  // namespace holdfast

@@ -257,6 +257,7 @@ struct SetKey {
 inline bool IsAtBack(const Job& job) {
   return job.state == JobState::kReady && job.due != LogTime();
 }
+inline void SendToBack(uint64_t place, Job* job) { job->due = LogTime::FromMicros(place); }
 // What orders the ready jobs of one priority.
 inline uint64_t PlaceOf(const Job& job) {
   return IsAtBack(job) ? job.due.micros() : job.id.value();
