@@ -41,6 +41,9 @@ enum class DedupScope : uint8_t {
   kDone = 2,     // while the job is ready, delayed or reserved
 };
 
+// A node can lose only the incarnations below this one.
+inline constexpr uint64_t kNeverLost = uint64_t{1} << 62;
+
 // Who holds a lease on behalf of whom: one connection or stream of one run of a node.
 // Never reused. node 0: no holder (a unary reserve; the lease ends by settling or expiry only).
 struct Holder {
@@ -49,15 +52,20 @@ struct Holder {
   uint64_t n = 0;            // rises with each holder of an incarnation
 
   bool none() const { return node == NodeId(); }
-  bool hears_all_ends() const { return n >= kHearsAllEnds; }
   auto operator<=>(const Holder&) const = default;
 
-  // Holders with such an `n` hear of each end of their leases (Machine::EndedLease); others only of
-  // those that no settling brought about.
+  // True if it is notified of each end of its leases (Machine::EndedLease), even by settling.
+  bool hears_all_ends() const { return n >= kHearsAllEnds; }
+  void HearAllEnds() { n |= kHearsAllEnds; }
+
+  // True if its leases continue when its node is lost.
+  bool outlives_node() const { return incarnation >= kNeverLost; }
+  // The incarnation of such holders. `start` counts the node's starts.
+  static constexpr uint64_t OutlivingIncarnation(uint64_t start) { return kNeverLost + start; }
+
+ private:
   static constexpr uint64_t kHearsAllEnds = uint64_t{1} << 62;
 };
-// Incarnations from this one on are never lost: for holders whose leases outlive their node.
-inline constexpr uint64_t kNeverLost = uint64_t{1} << 62;
 // A node, and which incarnation of it.
 struct NodeRun {
   NodeId node;

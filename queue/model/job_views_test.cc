@@ -58,5 +58,16 @@ TEST(JobViews, AwaitedPushIsNotOnItsLastTry) {
   EXPECT_FALSE(reserved.awaits_ack());
 }
 
+TEST(JobViews, HolderFlagsAreIndependentAndKeepTheirStoredValues) {
+  Holder holder = {NodeId(1), 2, 3};
+  holder.HearAllEnds();
+  EXPECT_TRUE(holder.hears_all_ends());
+  EXPECT_FALSE(holder.outlives_node());
+  holder.incarnation = Holder::OutlivingIncarnation(2);
+  EXPECT_TRUE(holder.outlives_node());
+  EXPECT_EQ(holder.incarnation, 0x4000'0000'0000'0002U);
+  EXPECT_EQ(holder.n, 0x4000'0000'0000'0003U);
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -151,7 +151,7 @@ std::vector<NodeRun> HolderTable::OpenRuns() const {
   std::vector<NodeRun> runs;
   for (auto it = rows_.begin(); it != rows_.end();) {
     const NodeId node = it->first.node;
-    it = rows_.lower_bound(Holder{node, kNeverLost, 0});
+    it = rows_.lower_bound(Holder{node, Holder::OutlivingIncarnation(0), 0});
     if (it != rows_.begin()) {
       const Holder& newest = std::prev(it)->first;
       if (newest.node == node && !IsLost(newest)) runs.push_back({node, newest.incarnation});

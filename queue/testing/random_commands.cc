@@ -293,7 +293,11 @@ class Generator {
     return {node, incarnation, NumberOfHolder(holder_base_ + prng_.Below(holders_))};
   }
   // Every second one hears all ends.
-  static uint64_t NumberOfHolder(uint64_t n) { return n % 2 == 0 ? n : n | Holder::kHearsAllEnds; }
+  static uint64_t NumberOfHolder(uint64_t n) {
+    Holder holder = {NodeId(), 0, n};
+    if (n % 2 != 0) holder.HearAllEnds();
+    return holder.n;
+  }
   LogDuration Ticks(uint64_t most) {
     return LogDuration::Micros(kTick.micros() * static_cast<int64_t>(prng_.Between(1, most)));
   }

@@ -11,11 +11,12 @@ Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard 
     listener->ended = std::move(ended);
   }
   absl::MutexLock lock(&mutex_);
-  const uint64_t n = ++last_ | (heard == EndsHeard::kAll ? Holder::kHearsAllEnds : 0);
-  listeners_.emplace(n, std::move(listener));
   const uint64_t incarnation =
       leases == LeasesAtClose::kExpire ? outliving_ : incarnation_.load(std::memory_order_relaxed);
-  return {.node = node_, .incarnation = incarnation, .n = n};
+  Holder holder = {.node = node_, .incarnation = incarnation, .n = ++last_};
+  if (heard == EndsHeard::kAll) holder.HearAllEnds();
+  listeners_.emplace(holder.n, std::move(listener));
+  return holder;
 }
 
 bool HolderRegistry::Lose(uint64_t incarnation) {
@@ -27,7 +28,7 @@ bool HolderRegistry::Lose(uint64_t incarnation) {
 }
 
 Holder HolderRegistry::CurrentHolder(const Holder& holder) const {
-  if (!IsOfThisRun(holder) || holder.incarnation >= kNeverLost) return holder;
+  if (!IsOfThisRun(holder) || holder.outlives_node()) return holder;
   return {
       .node = node_, .incarnation = incarnation_.load(std::memory_order_relaxed), .n = holder.n};
 }

@@ -4,7 +4,7 @@
 // A node that the log calls lost holds nothing any more, and nothing can be leased to the holders
 // of that incarnation. If it runs all the same its holders go on under the next one. Those of its
 // n-th start are [n << 20, (n + 1) << 20). Holders whose leases outlive the node are of
-// kNeverLost + n.
+// Holder::OutlivingIncarnation(n).
 //
 // Thread-safety: thread-safe. A callback runs under no lock of the table, but never after
 // Close() of its holder has returned. It may itself close its holder, as the last thing that it
@@ -37,7 +37,7 @@ class HolderRegistry {
   HolderRegistry(NodeId node, uint64_t start)
       : node_(node),
         first_(start << 20),
-        outliving_(kNeverLost + start),
+        outliving_(Holder::OutlivingIncarnation(start)),
         incarnation_(start << 20) {}
 
   // kExpire: its leases outlive the node.
@@ -72,8 +72,7 @@ class HolderRegistry {
   bool IsRepeat(const EndedLease& lease) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsOfThisRun(const Holder& holder) const {
     if (holder.node != node_) return false;
-    return holder.incarnation >= kNeverLost ? holder.incarnation == outliving_
-                                            : holder.incarnation >= first_;
+    return holder.outlives_node() ? holder.incarnation == outliving_ : holder.incarnation >= first_;
   }
 
   const NodeId node_;

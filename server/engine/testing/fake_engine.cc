@@ -298,8 +298,8 @@ std::vector<JobWait> FakeEngine::WaitForWaits(size_t n) {
 
 Holder FakeEngine::OpenHolder(LeasesAtClose, LeaseEndedFn ended, EndsHeard heard) {
   absl::MutexLock lock(&mutex_);
-  const uint64_t flag = heard == EndsHeard::kAll ? Holder::kHearsAllEnds : 0;
-  const Holder holder = {.node = NodeId(1), .incarnation = 1, .n = next_holder_++ | flag};
+  Holder holder = {.node = NodeId(1), .incarnation = 1, .n = next_holder_++};
+  if (heard == EndsHeard::kAll) holder.HearAllEnds();
   holders_.emplace(holder, std::move(ended));
   return holder;
 }
