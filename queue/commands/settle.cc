@@ -201,10 +201,7 @@ Outcome Execute(const TouchCommand& command, MachineParts* machine) {
       ++job.reserves;
     }
     if (command.progress.has_value() && queue->record.push == nullptr) {
-      lifecycle.SetNote(queue, &job,
-                        JobNote{.time = machine->now(),
-                                .millionths = command.progress->millionths,
-                                .value = std::string(command.progress->text)});
+      lifecycle.SetNote(queue, &job, JobNote::OfProgress(machine->now(), *command.progress));
       machine->notices.Tell(job.id, JobNews::Kind::kProgress);
     }
     const bool has_length = command.lease != LogDuration();

@@ -55,6 +55,7 @@ struct FollowUpSpan {
 };
 inline constexpr size_t kFollowUpSpansMax = 32;
 
+// Progress and a result share `value`. Read them with as_progress and as_result.
 struct JobNote {
   // Progress. `time` is 0 in every other note.
   LogTime time = {};
@@ -69,7 +70,14 @@ struct JobNote {
   std::string statuses = {};                  // of a pushed job (push.h), also after it has left
   std::vector<FollowUpSpan> follow_ups = {};  // of a job that is done, for their first queues
 
+  static JobNote OfProgress(LogTime now, const ProgressView& progress) {
+    return {.time = now, .millionths = progress.millionths, .value = std::string(progress.text)};
+  }
   bool is_progress() const { return time != LogTime(); }
+  // REQUIRES: is_progress().
+  ProgressView as_progress() const { return {millionths, value}; }
+  // Empty unless the note has a result.
+  ResultView as_result() const { return is_progress() ? ResultView() : ResultView{result, value}; }
   bool operator==(const JobNote&) const = default;
 };
 

@@ -69,5 +69,13 @@ TEST(JobViews, HolderFlagsAreIndependentAndKeepTheirStoredValues) {
   EXPECT_EQ(holder.n, 0x4000'0000'0000'0003U);
 }
 
+TEST(JobViews, ProgressIsNotAResult) {
+  const JobNote progress = JobNote::OfProgress(LogTime::FromMicros(1), {5, "half"});
+  EXPECT_TRUE(progress.as_progress() == (ProgressView{5, "half"}));
+  EXPECT_TRUE(progress.as_result() == ResultView());
+  const JobNote result = {.result = ResultKind::kText, .value = "done"};
+  EXPECT_TRUE(result.as_result() == (ResultView{ResultKind::kText, "done"}));
+}
+
 }  // namespace
 }  // namespace holdfast

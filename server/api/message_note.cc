@@ -45,18 +45,19 @@ Violation CheckProgress(const v1::JobProgress& progress, ProgressView* out) {
   return nullptr;
 }
 
-void FillWorkResult(const JobNote& note, size_t bytes_max, v1::WorkResult* out) {
-  const size_t bytes = std::min(note.value.size(), bytes_max);
-  out->set_value(note.value.data(), bytes);
-  out->set_format(static_cast<v1::ResultFormat>(note.result));
-  out->set_omitted_bytes(static_cast<uint32_t>(note.value.size() - bytes));
+void FillWorkResult(const ResultView& result, size_t bytes_max, v1::WorkResult* out) {
+  const size_t bytes = std::min(result.value.size(), bytes_max);
+  out->set_value(result.value.data(), bytes);
+  out->set_format(static_cast<v1::ResultFormat>(result.kind));
+  out->set_omitted_bytes(static_cast<uint32_t>(result.value.size() - bytes));
 }
 
 void FillJobProgress(const JobNote& note, LogDuration shift, v1::JobProgress* out) {
-  if (note.millionths != kNoFraction) {
-    out->set_fraction(static_cast<double>(note.millionths) / kWholeProgress);
+  const ProgressView progress = note.as_progress();
+  if (progress.millionths != kNoFraction) {
+    out->set_fraction(static_cast<double>(progress.millionths) / kWholeProgress);
   }
-  out->set_text(note.value);
+  out->set_text(progress.text.data(), progress.text.size());
   FillTime(note.time, shift, out->mutable_time());
   out->set_version(ProgressVersionOf(note));
 }

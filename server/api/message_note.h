@@ -21,8 +21,8 @@ ResultView ToResultView(const v1::WorkResult& result);
 std::string_view ToWorkerName(std::string_view name);
 Violation CheckProgress(const v1::JobProgress& progress, ProgressView* out);
 
-// With at most `bytes_max` bytes of the value. REQUIRES: the note has a result.
-void FillWorkResult(const JobNote& note, size_t bytes_max, v1::WorkResult* out);
+// With at most `bytes_max` bytes of the value.
+void FillWorkResult(const ResultView& result, size_t bytes_max, v1::WorkResult* out);
 // `shift`: WallShift::Now(). REQUIRES: note.is_progress().
 void FillJobProgress(const JobNote& note, LogDuration shift, v1::JobProgress* out);
 

@@ -54,8 +54,9 @@ void FillJobEnd(const JobView& view, size_t result_bytes_max, LogDuration shift,
     added->set_first_job_id(span.first.value());
     added->set_selector(SelectorText({job.id, span.first, span.last}));
   }
-  if (note.result != ResultKind::kNone)
-    FillWorkResult(note, result_bytes_max, end->mutable_result());
+  const ResultView result = note.as_result();
+  if (result.kind != ResultKind::kNone)
+    FillWorkResult(result, result_bytes_max, end->mutable_result());
 }
 
 absl::Status FillFoundJob(const JobView& view, JobParts parts, size_t result_bytes_max, LogTime now,

@@ -95,7 +95,7 @@ class WaitCall final : private rpc::Observer, private LastingCall {
       return call_->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
     }
     JobView& view = result.jobs.empty() ? *if_gone_ : result.jobs.front();
-    if (view.note.has_value() && view.note->value.size() > WaitTurns::kLargeBytes &&
+    if (view.note.has_value() && view.note->as_result().value.size() > WaitTurns::kLargeBytes &&
         !std::exchange(needs_turn_, true)) {
       // Without a turn it drops the result, and reads the record again later.
       if_gone_ = WithLostResult(view, &*view.note);
