@@ -59,6 +59,39 @@ TEST(ReadFields, ResultOfLevel6KeepsItsBytes) {
   EXPECT_TRUE(back.batches == result.batches);
 }
 
+// The results of all queries share one layout.
+TEST(ReadFields, EachPartOfAResultKeepsItsPlace) {
+  QueryResult result;
+  result.code = OutcomeCode::kJobNotFound;
+  result.jobs.emplace_back().queue = "j";
+  result.queues.emplace_back().name = "q";
+  result.more = true;
+  result.last = {2, 3};
+  result.totals.queues = 4;
+  result.replicas = {{.shard = ShardId(5), .applied = LogIndex(6)}};
+  result.cluster_record = {7, "r"};
+  result.default_retry.max_attempts = 8;
+  result.now = LogTime::FromMicros(9);
+  result.last_job = JobId(10);
+  result.applied_time = LogTime::FromMicros(11);
+  result.schedules = {{{"q", "s"}, {.version = 12}}};
+  result.catalog = {{"k", 13, "v"}};
+  result.catalog_stamp = 14;
+  result.groups = {{.name = "g"}};
+  result.last_group = "h";
+  result.batches = {{.name = "b"}};
+  result.lanes = {{.target = "t"}};
+  result.last_departure = LogTime::FromMicros(15);
+  result.missing_shards = {ShardId(16)};  // not sent
+  const std::string hex =
+      "000201000000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+      "0000016a00000000000001000171000000000000ffffffffffffffffff01000000000000000000000000000000"
+      "000000000000000000000000000000000000000000010203000000000000000400000000000000000000010500"
+      "0600070172080000c80100090a0b01017101730c000000000000000001016b0d01760e0101670000000000ffff"
+      "ffffffffffffff0100000001680100016200000000000000000080c0ddeec1020000010174000000000000000f";
+  EXPECT_EQ(absl::BytesToHexString(EncodeQueryReply(result)), hex);
+}
+
 TEST(ReadFields, EachFieldOfLevel7RoundTripsAlone) {
   using Change = void (*)(QueryResult&);
   const Change changes[] = {
