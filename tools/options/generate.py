@@ -12,7 +12,15 @@ import sys
 import textwrap
 from collections.abc import Mapping
 
-from tools.options.table import SECOND_US, Option, TableError, ordered, read_options
+from tools.options.table import (
+    SECOND_US,
+    Option,
+    TableError,
+    least_span,
+    ordered,
+    read_options,
+    scaled,
+)
 
 NOTICE = "Generated from queue/model/option_table.h by tools/options/generate.py. Do not edit."
 DOCS = pathlib.Path("docs/queue-options.md")
@@ -191,19 +199,10 @@ def docs_page(options: list[Option]) -> str:
     return page
 
 
-def scaled(micros: int, unit_us: int) -> int | float:
-    return micros // unit_us if micros % unit_us == 0 else micros / unit_us
-
-
-def least_span(option: Option, unit_us: int) -> int | float:
-    """The server rounds up to microseconds, so any span reaches a minimum of 1 µs."""
-    return scaled(option.least, unit_us) if option.least > 1 else 0
-
-
 def python_kind(option: Option) -> str:
     words = ", ".join(f'"{word}"' for word in option.words)
     arguments = {
-        "duration": f"{least_span(option, SECOND_US)}, {scaled(option.most, SECOND_US)}",
+        "duration": f"{least_span(option.least, SECOND_US)}, {scaled(option.most, SECOND_US)}",
         "count": f"{option.most}",
         "choice": f"({words}), default={option.default}",
         "text": f"{option.most}, is_queue_name={option.is_queue_name}",
@@ -244,7 +243,7 @@ def js_object(head: str, properties: Mapping[str, object]) -> str:
 
 def node_kind(option: Option) -> dict[str, object]:
     details: dict[str, dict[str, object]] = {
-        "duration": {"minMs": least_span(option, 1000), "maxMs": scaled(option.most, 1000),
+        "duration": {"minMs": least_span(option.least, 1000), "maxMs": scaled(option.most, 1000),
                      "defaultMs": scaled(option.default, 1000)},
         "count": {"max": min(option.most, 2**53 - 1), "default": option.default},
         "choice": {"words": list(option.words), "default": option.default},

@@ -5,11 +5,12 @@ import dataclasses
 import operator
 import pathlib
 import re
+from collections.abc import Iterable
 from typing import Any
 
 SECOND_US = 10**6
-_HEADERS = ("queue/model/option_table.h", "queue/model/queue_options.h", "queue/model/feature_level.h",
-            "queue/model/command.h")
+_HEADERS = ("queue/model/option_table.h", "queue/model/queue_options.h",
+            "queue/model/feature_level.h", "queue/model/command.h")
 _PROTO = "proto/holdfast/v1/queue.proto"
 
 # By the type of the member: the kind, and the type of the field. Any other type is an enum.
@@ -61,7 +62,7 @@ def _found(pattern: str, text: str, problem: str) -> re.Match[str]:
     return match
 
 
-def _number(expression: str, source: str) -> int:
+def evaluate(expression: str, source: str) -> int:
     """The value of a C++ constant expression. Durations are in microseconds."""
     def value(node: ast.expr) -> int:
         match node:
@@ -71,8 +72,8 @@ def _number(expression: str, source: str) -> int:
                 return 2**63 - 1
             case ast.Name(id=name):
                 definition = _found(rf"constexpr \w+ {name}\b\s*=?([^;]+);", source,
-                                    f"{name} is not a constant in {', '.join(_HEADERS)}")
-                return _number(definition[1], source)
+                                    f"{name} is not a constant in the files that are read")
+                return evaluate(definition[1], source)
             case ast.BinOp(left=left, op=sign, right=right) if type(sign) in _OPERATORS:
                 return int(_OPERATORS[type(sign)](value(left), value(right)))
             case ast.Call(func=ast.Name(id=name), args=[count]) if name in _FACTORIES:
@@ -129,12 +130,12 @@ def _option(member: str, row: str, source: str, proto: str) -> Option:
         words = tuple(map(_text, re.findall(_STRING, columns["words"])))
         details = _choice(words, declared[1], declared[2], field_type, source, proto)
     elif kind == "text":
-        details = {"most": _number(columns["bytes_max"], source),
+        details = {"most": evaluate(columns["bytes_max"], source),
                    "is_queue_name": "kQueueName" in columns.get("syntax", "")}
     elif kind in ("duration", "count"):
-        details = {"default": _number(declared[2] or "0", source),
-                   "least": _number(columns.get("min", "0"), source),
-                   "most": _number(columns.get("max", "INT64_MAX"), source),
+        details = {"default": evaluate(declared[2] or "0", source),
+                   "least": evaluate(columns.get("min", "0"), source),
+                   "most": evaluate(columns.get("max", "INT64_MAX"), source),
                    "is_size": "kBytes" in columns.get("unit", "")}
     texts: dict[str, Any] = {
         column: _text(columns.get(column, ""))
@@ -142,13 +143,19 @@ def _option(member: str, row: str, source: str, proto: str) -> Option:
     for column, text in texts.items():
         if kind not in ("retry", "rate") and not text and column != "unset":
             raise TableError(f"the row of {name} needs .{column}")
-    return Option(name=name, kind=kind, level=_number(columns["level"], source), **texts, **details)
+    level = evaluate(columns["level"], source)
+    return Option(name=name, kind=kind, level=level, **texts, **details)
+
+
+def read_code(paths: Iterable[pathlib.Path]) -> str:
+    """The text of C++ or .proto files, without comments."""
+    source = "".join(path.read_text(encoding="utf-8") for path in paths)
+    return re.sub(rf"({_STRING})|//.*", lambda match: match[1] or "", source)
 
 
 def read_options(root: pathlib.Path = pathlib.Path()) -> list[Option]:
     """The rows, in the order of their bits. Raises TableError."""
-    source = "".join((root / header).read_text(encoding="utf-8") for header in _HEADERS)
-    source = re.sub(rf"({_STRING})|//.*", lambda match: match[1] or "", source)
+    source = read_code(root / header for header in _HEADERS)
     proto = (root / _PROTO).read_text(encoding="utf-8")
     table = _found(r"kOptionTable = \{(.*?)\n\};", source, "kOptionTable is missing")[1]
     _, *parts = re.split(r"QueueOption<&QueueOptions::(\w+)>", table)
@@ -165,3 +172,12 @@ def ordered(options: list[Option], first: str, last: str = "") -> list[Option]:
     """Sorts for people. `first` and `last` list names; other options go between them."""
     names = [*first.split(), "", *last.split()]
     return sorted(options, key=lambda one: names.index(one.name if one.name in names else ""))
+
+
+def scaled(micros: int, unit_us: int) -> int | float:
+    return micros // unit_us if micros % unit_us == 0 else micros / unit_us
+
+
+def least_span(micros: int, unit_us: int) -> int | float:
+    """The server rounds up to microseconds, so any span reaches a minimum of 1 µs."""
+    return scaled(micros, unit_us) if micros > 1 else 0
