@@ -139,7 +139,7 @@ void FillBatch(const BatchRow& batch, LogDuration shift, v1::Batch* out) {
   if (batch.ended != LogTime()) FillTime(batch.ended, shift, out->mutable_end_time());
 }
 
-void FillBatches(const v1::ListBatchesRequest& request, const QueryResult& result,
+void FillBatches(const v1::ListBatchesRequest& request, const BatchListResult& result,
                  LogDuration shift, v1::ListBatchesResponse* out) {
   for (const BatchRow& batch : result.batches) FillBatch(batch, shift, out->add_batches());
   for (const ShardId shard : result.missing_shards) out->add_missing_shards(shard.value());

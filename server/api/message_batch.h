@@ -31,7 +31,7 @@ Violation ToBatchQuery(const v1::ListBatchesRequest& request, BatchListQuery* ou
 
 // `shift`: WallShift::Now().
 void FillBatch(const BatchRow& batch, LogDuration shift, v1::Batch* out);
-void FillBatches(const v1::ListBatchesRequest& request, const QueryResult& result,
+void FillBatches(const v1::ListBatchesRequest& request, const BatchListResult& result,
                  LogDuration shift, v1::ListBatchesResponse* out);
 
 }  // namespace holdfast

@@ -306,7 +306,7 @@ Violation CheckScanLimit(uint32_t scan_limit, uint32_t* out) {
   return CheckAtMost("scan_limit", scan_limit, 100'000);
 }
 
-std::optional<Failure> QueryFailure(const QueryResult& result) {
+std::optional<Failure> QueryFailure(const QueryStatus& result) {
   if (!result.status.ok()) return FailureOf(result.status);
   if (!AnswerFor(result.code).ok()) return FailureOf(result.code);
   return std::nullopt;

@@ -23,7 +23,7 @@ struct JobBound {
   JobId last_job;
   LogTime time;
 };
-inline JobBound BoundOf(const QueryResult& list) { return {list.last_job, list.applied_time}; }
+inline JobBound BoundOf(const JobListResult& list) { return {list.last_job, list.applied_time}; }
 // The opaque form for JobFilter.bound, valid only for this queue.
 std::string BoundText(std::string_view queue, const JobBound& bound);
 
@@ -95,7 +95,7 @@ std::string JobListName(const JobListQuery& list);
 Violation CheckScanLimit(uint32_t scan_limit, uint32_t* out);
 
 // nullopt: the query succeeded and found what it names.
-std::optional<Failure> QueryFailure(const QueryResult& result);
+std::optional<Failure> QueryFailure(const QueryStatus& result);
 
 }  // namespace holdfast
 

@@ -61,8 +61,8 @@ Violation ToGroupQuery(const v1::ListGroupsRequest& request, GroupListQuery* out
   return nullptr;
 }
 
-void FillGroups(const v1::ListGroupsRequest& request, const QueryResult& result, LogDuration shift,
-                v1::ListGroupsResponse* out) {
+void FillGroups(const v1::ListGroupsRequest& request, const GroupListResult& result,
+                LogDuration shift, v1::ListGroupsResponse* out) {
   for (const JobGroupView& view : result.groups) FillGroup(view, shift, out->add_groups());
   if (result.more)
     out->set_next_page_token(QueuePageToken(NameOfGroupList(request), result.last_group));

@@ -19,8 +19,8 @@ Violation CheckGroupName(std::string_view field, std::string_view name);
 
 Violation ToGroupQuery(const v1::ListGroupsRequest& request, GroupListQuery* out);
 // `shift`: as in FillTime.
-void FillGroups(const v1::ListGroupsRequest& request, const QueryResult& result, LogDuration shift,
-                v1::ListGroupsResponse* out);
+void FillGroups(const v1::ListGroupsRequest& request, const GroupListResult& result,
+                LogDuration shift, v1::ListGroupsResponse* out);
 
 }  // namespace holdfast
 

@@ -31,7 +31,7 @@ void ListNextBatchRange(const std::shared_ptr<MatchingBatches>& list) {
   }
   // One batch more than fits shows whether the range continues.
   query.limit = std::min(static_cast<uint32_t>(query.limit - list->found.size()) + 1, kPageSizeMax);
-  list->engine->Ask(std::move(query), [list](QueryResult result) {
+  list->engine->Ask(Query(std::move(query)), [list](QueryResult result) {
     if (!result.status.ok()) return std::move(list->done)(std::move(result));
     const QueuePattern range = std::move(list->ranges.front());
     list->ranges.pop_front();

@@ -57,6 +57,7 @@ class ConfinedEngine final : public Engine {
                ClientKey client) override;
   void Execute(const Command& command, ExecuteDone done, ClientKey client) override;
   ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
+  using Engine::Ask;
   void Ask(Query query, QueryDone done) override;
   WaitId WaitForJob(JobWait wait, QueryDone done) override;
 

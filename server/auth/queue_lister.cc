@@ -24,7 +24,7 @@ void ListNextQueueRange(const std::shared_ptr<MatchingQueues>& list) {
   query.prefix = list->ranges.front().stem;
   // With a full page, one more queue shows whether another page follows.
   query.limit = list->ranges.front().is_prefix && room > 0 ? room : 1;
-  list->engine->Ask(std::move(query), [list](QueryResult result) {
+  list->engine->Ask(Query(std::move(query)), [list](QueryResult result) {
     if (!result.status.ok()) return std::move(list->done)(std::move(result));
     const QueuePattern range = std::move(list->ranges.front());
     list->ranges.pop_front();

@@ -23,7 +23,8 @@ void StorageSurvey::Start(std::vector<std::shared_ptr<Caller>> callers) {
 void StorageSurvey::CountRemoteShards() {
   if (is_stopped_ || started_ < next_count_) return;
   next_count_ = started_ + absl::Seconds(30);
-  engine_->Ask(ReplicasQuery(), [this, shards = engine_->Info().shards](const QueryResult& result) {
+  engine_->Ask(ReplicasQuery(), [this,
+                                 shards = engine_->Info().shards](const ReplicasResult& result) {
     if (!result.status.ok()) return;
     loop_->Post([this, remote = shards - std::ssize(result.replicas)] { remote_shards_ = remote; });
   });
@@ -43,7 +44,7 @@ void StorageSurvey::SurveyNextCaller() {
 // Before the queues: a job that arrives in between then counts twice rather than not at all.
 void StorageSurvey::AddOutbox() {
   if (is_stopped_) return;
-  const auto add = [this](const QueryResult& result) {
+  const auto add = [this](const LaneListResult& result) {
     for (const LaneView& lane : result.lanes) {
       if (!callers_.back()->May(Permission::kEnqueue, lane.target)) continue;
       found_.jobs += lane.entries;
@@ -51,14 +52,14 @@ void StorageSurvey::AddOutbox() {
     }
     AddPage("");
   };
-  engine_->Ask(LaneListQuery{.stale = true}, [loop = loop_, add](QueryResult result) {
+  engine_->Ask(LaneListQuery{.stale = true}, [loop = loop_, add](LaneListResult result) {
     loop->Post([add, result = std::move(result)] { add(result); });
   });
 }
 
 void StorageSurvey::AddPage(const std::string& after) {
   if (is_stopped_) return;
-  const auto add = [this](const QueryResult& result) {
+  const auto add = [this](const QueueListResult& result) {
     for (const QueueRecord& queue : result.queues) {
       for (const uint64_t count : queue.counts) found_.jobs += count;
       found_.bytes += queue.bytes + queue.finished->bytes;
@@ -72,7 +73,7 @@ void StorageSurvey::AddPage(const std::string& after) {
   };
   ListMatchingQueues(engine_, callers_.back()->permissions().PatternsOf(Permission::kEnqueue),
                      {.after = after, .prefix = "", .limit = 500, .stale = true},
-                     [loop = loop_, add](QueryResult result) {
+                     [loop = loop_, add](QueueListResult result) {
                        loop->Post([add, result = std::move(result)] { add(result); });
                      });
 }

@@ -45,12 +45,12 @@ TokenStore::Entry TokenEntryOf(const CatalogEntry& row) {
 
 }  // namespace
 
-void TokenStore::Ask(CatalogQuery query, std::function<void(QueryResult)> done) {
-  auto back = [loop = loop_, done = std::move(done)](QueryResult result) {
+void TokenStore::Ask(CatalogQuery query, std::function<void(CatalogResult)> done) {
+  auto back = [loop = loop_, done = std::move(done)](CatalogResult result) {
     loop->Post([done, result = std::move(result)]() mutable { done(std::move(result)); });
   };
   if (!is_stopped_) return engine_->Ask(std::move(query), std::move(back));
-  QueryResult result;
+  CatalogResult result;
   result.status = absl::UnavailableError("the node is stopping");
   back(std::move(result));
 }
@@ -95,7 +95,7 @@ void TokenStore::BeginLoad() {
   loading_.swap(queued_);
   const bool is_stale = !std::exchange(wants_sync_, false);
   Ask({.prefix = kTokenSection, .limit = 0, .stale = is_stale},
-      [this, is_stale](const QueryResult& result) {
+      [this, is_stale](const CatalogResult& result) {
         if (!result.status.ok() || result.catalog_stamp == stamp_) return EndLoad(result.status);
         stamp_ = result.catalog_stamp;
         LoadPage(is_stale && !has_synced_);
@@ -104,7 +104,7 @@ void TokenStore::BeginLoad() {
 
 void TokenStore::LoadPage(bool is_stale) {
   Ask({.prefix = kTokenSection, .after = rows_.empty() ? "" : rows_.back().key, .stale = is_stale},
-      [this, is_stale](QueryResult result) {
+      [this, is_stale](CatalogResult result) {
         if (!result.status.ok() || result.catalog_stamp != stamp_) stamp_.reset();
         if (!result.status.ok()) return EndLoad(result.status);
         for (CatalogEntry& row : result.catalog) rows_.push_back(std::move(row));
@@ -194,7 +194,7 @@ void TokenStore::WriteUses() {
 void TokenStore::ReadUses(const std::string& after,
                           std::function<void(const absl::Status&, const Uses&)> done) {
   Ask({.prefix = kTokenUseRow, .after = kTokenUseRow + after, .stale = true},
-      [done = std::move(done)](const QueryResult& result) {
+      [done = std::move(done)](const CatalogResult& result) {
         Uses uses;
         for (const CatalogEntry& row : result.catalog) {
           int64_t seconds = 0;

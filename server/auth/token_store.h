@@ -69,7 +69,7 @@ class TokenStore {
                 std::function<void(const absl::Status&, const Uses&)> done);
 
  private:
-  void Ask(CatalogQuery query, std::function<void(QueryResult)> done);
+  void Ask(CatalogQuery query, std::function<void(CatalogResult)> done);
   void Write(std::vector<CatalogWrite> writes, Written done);
   void Load(Done done);
   void BeginLoad();

@@ -26,6 +26,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -124,150 +125,8 @@ inline RequestIdentity DeliveryOf(const RequestIdentity& reserve) {
 // Names a reserve that has not been answered yet. 0: none.
 using ReserveId = StrongInt<struct ReserveIdTag, uint64_t>;
 
-// `stale`, in each query: answered from this node's replica as it is, whoever leads.
-// `partial`, in lists over all shards: an unavailable shard is left out, and named in the result.
-
-// A job by its id.
-struct JobQuery {
-  JobId job;
-  bool stale = false;
-  uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
-  // Also finds the record of a finished job (queue/model/history.h), unless it has expired.
-  bool with_finished = false;
-  bool with_note = false;
-  bool with_payload = true;
-  // Also finds an outbox entry, whose view has the name of its lane. In a placed cluster, an older
-  // node rejects this with INVALID_ARGUMENT.
-  bool with_outbox_entry = false;
-};
-// The jobs of one queue in one state, in their set's order, after `after` (exclusive).
-// Default-constructed `after`: from the first.
-struct JobListQuery {
-  std::string queue;
-  JobState state = JobState::kReady;
-  SetKey after;
-  uint32_t limit = 1;  // [1, 1000]
-  // Stop before payloads and failure texts together exceed this; at least one job is returned.
-  // 0: no payloads.
-  uint64_t payload_bytes_max = 0;
-  bool stale = false;
-  uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
-  SetOrder order = SetOrder::kAscending;  // kDescending: from the last job, or before `after`
-  std::string group = {};                 // only the jobs of this group; empty: all
-  // Of ready jobs, with a limit of 1: the job whose group has its turn, if any has.
-  bool in_turn = false;
-  // Lists the queue's records by their end, including expired ones that are not collected yet.
-  // REQUIRES: the state is kBuried, and there is no group.
-  bool finished = false;
-  // A page's notes are bounded as its payloads are, and to 4 MiB if it has no payloads.
-  bool with_notes = false;
-};
-// The groups of one queue in byte order of their names, after `after` (exclusive).
-struct GroupListQuery {
-  static constexpr size_t kExaminedMax = 10'000;
-
-  std::string queue = {};
-  std::string name = {};  // only this one; empty: any
-  std::string prefix = {};
-  std::string after = {};
-  bool only_waiting = false;  // then a page may be empty, and still have `more`
-  uint32_t limit = 100;       // [1, 1000]
-  bool stale = false;
-};
-struct QueueQuery {
-  std::string queue;
-  bool stale = false;
-};
-// Queues over all shards in byte order of their names, after `after` (exclusive).
-struct QueueListQuery {
-  std::string after;
-  std::string prefix;
-  uint32_t limit = 100;  // [1, 1000]
-  bool stale = false;
-  bool partial = false;
-};
-// Counts over all shards.
-struct TotalsQuery {
-  bool stale = false;
-};
-// How far this node's replica of each shard is.
-struct ReplicasQuery {
-  static constexpr bool stale = true;
-};
-// The cluster's record (PutClusterRecordCommand).
-struct ClusterRecordQuery {
-  bool stale = false;
-};
-// A page of catalog rows or schedules ends once it has this many bytes.
-inline constexpr size_t kRowPageBytesMax = 1 << 20;
-// The catalog's rows (PutCatalogCommand) whose keys begin with `prefix`, in byte order.
-struct CatalogQuery {
-  std::string prefix = {};
-  std::string after = {};  // exclusive
-  uint32_t limit = 1000;   // [0, 1000]; 0: only the stamp
-  bool stale = false;
-  ShardId shard = {};  // each has its own catalog
-};
-// One schedule, or kScheduleNotFound.
-struct ScheduleQuery {
-  std::string queue = {};
-  std::string name = {};
-  bool stale = false;
-};
-// Schedules in order of (queue, name).
-struct ScheduleListQuery {
-  std::string queue = {};  // empty: of all queues
-  ScheduleKey after = {};  // exclusive
-  uint32_t limit = 100;    // [1, 1000]
-  bool stale = false;
-  bool partial = false;
-};
-// Batches in order of (queue, name).
-struct BatchListQuery {
-  std::string queue = {};        // empty: of all queues
-  std::string name = {};         // with a queue: only this one, or kBatchNotFound
-  std::string after_queue = {};  // with after_name; exclusive
-  std::string after_name = {};
-  bool only_running = false;  // open or closed
-  uint32_t limit = 100;       // [1, 1000]
-  bool stale = false;
-  bool partial = false;
-};
-// The outbox's lanes that have outbox entries, those that have waited longest first.
-struct LaneListQuery {
-  std::string source = {};  // empty: of all queues
-  uint32_t limit = 1000;    // [1, 1000]
-  bool stale = false;
-};
-using Query = std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery,
-                           ReplicasQuery, ClusterRecordQuery, CatalogQuery, ScheduleQuery,
-                           ScheduleListQuery, GroupListQuery, BatchListQuery, LaneListQuery>;
-
-// Waits until a job is finished or buried. The answer is that of a JobQuery with_finished and
-// with_note, with one failure record and no payload, as of a moment within the call. If the job has
-// left without a record during the call, the view has only its id, queue, ending, `due` and
-// successor.
-struct JobWait {
-  JobId job = {};
-  absl::Duration wait = {};  // then the job is answered as it is
-  // Also ends when the job has progress whose ProgressVersionOf differs from this. nullopt: does
-  // not.
-  std::optional<uint64_t> known_progress = std::nullopt;
-  std::string scope = {};  // a job in another queue is not found (IsInScope)
-  ClientKey client = {};
-};
-// Names a wait that has not been answered yet. 0: none.
-using WaitId = StrongInt<struct WaitIdTag, uint64_t>;
-
-// Not 0, and below 2^53. REQUIRES: note.is_progress().
-inline uint64_t ProgressVersionOf(const JobNote& note) {
-  const uint64_t hash =
-      RecordHash(0).Add(note.time.micros(), note.millionths).Add(note.value).Finish();
-  return hash % (kJobIdEnd - 1) + 1;
-}
-
-// With an ending, `job.due` is the time of its end, `job.expires` that of its record (0: it has
-// none), and the job is no outbox entry. Its group and batch are set if its note was asked for.
+// A job with an ending is no outbox entry here: read it with AsFinished (job_views.h).
+// Its group and batch are set if its note was asked for.
 struct JobView {
   Job job;
   std::string queue;
@@ -311,40 +170,252 @@ struct ScheduleView {
   ScheduleKey key;
   ScheduleRow row;
 };
-struct QueryResult {
+
+// The parts that results consist of. routing/forward/read_fields.h sends them to other nodes.
+struct QueryStatus {
   absl::Status status;
   OutcomeCode code = OutcomeCode::kOk;  // kOk, or that a job, queue, schedule or batch is missing
+  LogTime now;                          // the shard's log time at the answer
+};
+struct PagePart {
+  bool more = false;  // there are more after the last one
+};
+struct MissingShardsPart {
+  std::vector<ShardId> missing_shards;  // that a partial list leaves out, ascending
+};
+struct JobsPart {
   std::vector<JobView> jobs;
+};
+struct JobPagePart {
+  SetKey last;           // pass as `after` for the next page
+  JobId last_job;        // later jobs have higher ids
+  LogTime applied_time;  // later changes are not before this
+};
+struct QueuesPart {
   std::vector<QueueRecord> queues;
-  bool more = false;  // lists: there are more after the last one
-  SetKey last;        // job lists: pass as `after` for the next page
-  ShardTotals totals;
-  std::vector<ReplicaView> replicas;  // by shard
-  ClusterRecordRow cluster_record;
-  // Queues and totals: the policy of queues that have none. It differs between shards only if a
-  // PutDefaultRetryCommand reached some of them; then it is that of any.
+};
+// The policy of queues that have none. It differs between shards only if a PutDefaultRetryCommand
+// reached some of them; then it is that of any.
+struct DefaultRetryPart {
   RetryPolicy default_retry;
   bool defaults_differ = false;
-  LogTime now;  // the shard's log time at the answer
-  // Job lists: later jobs have ids above `last_job`, and later changes are not before
-  // `applied_time`.
-  JobId last_job = {};
-  LogTime applied_time = {};
-  std::vector<ScheduleView> schedules = {};
-  std::vector<CatalogEntry> catalog = {};
+};
+struct TotalsPart {
+  ShardTotals totals;
+};
+struct ReplicasPart {
+  std::vector<ReplicaView> replicas;  // by shard
+};
+struct ClusterRecordPart {
+  ClusterRecordRow cluster_record;
+};
+struct SchedulesPart {
+  std::vector<ScheduleView> schedules;
+};
+struct CatalogPart {
+  std::vector<CatalogEntry> catalog;
   // Differs whenever the rows of the prefix's section differ (queue/tables/catalog.h). 0: it has
   // none.
   uint64_t catalog_stamp = 0;
-  std::vector<JobGroupView> groups = {};
-  std::string last_group = {};         // group lists: pass as `after` for the next page
-  std::vector<BatchRow> batches = {};  // without their follow-ups
-  std::vector<LaneView> lanes = {};
+};
+struct GroupsPart {
+  std::vector<JobGroupView> groups;
+  std::string last_group;  // pass as `after` for the next page
+};
+struct BatchesPart {
+  std::vector<BatchRow> batches;  // without their follow-ups
+};
+struct LanesPart {
+  std::vector<LaneView> lanes;
   // Lanes of one source: all jobs that have left it so far departed no later than this. Those of a
   // lane have arrived once it is not listed, or its `arrived` is no earlier.
-  LogTime last_departure = {};
-  std::vector<ShardId> missing_shards = {};  // that a partial list leaves out, ascending
+  LogTime last_departure;
+};
+
+template <class... Parts>
+struct ResultWith : Parts... {};
+
+using JobResult = ResultWith<QueryStatus, JobsPart>;
+using JobListResult = ResultWith<JobResult, PagePart, JobPagePart>;
+using GroupListResult = ResultWith<QueryStatus, GroupsPart, PagePart>;
+using QueueResult = ResultWith<QueryStatus, QueuesPart, DefaultRetryPart>;
+using QueueListResult = ResultWith<QueueResult, PagePart, MissingShardsPart>;
+using TotalsResult = ResultWith<QueryStatus, TotalsPart, DefaultRetryPart>;
+using ReplicasResult = ResultWith<QueryStatus, ReplicasPart>;
+using ClusterRecordResult = ResultWith<QueryStatus, ClusterRecordPart>;
+using CatalogResult = ResultWith<QueryStatus, CatalogPart, PagePart>;
+using ScheduleResult = ResultWith<QueryStatus, SchedulesPart>;
+using ScheduleListResult = ResultWith<ScheduleResult, PagePart, MissingShardsPart>;
+using BatchListResult = ResultWith<QueryStatus, BatchesPart, PagePart, MissingShardsPart>;
+using LaneListResult = ResultWith<QueryStatus, LanesPart, PagePart>;
+
+// The result of any query, for code that passes queries on or chooses one at run time.
+struct QueryResult
+    : ResultWith<QueryStatus, PagePart, MissingShardsPart, JobsPart, JobPagePart, QueuesPart,
+                 DefaultRetryPart, TotalsPart, ReplicasPart, ClusterRecordPart, SchedulesPart,
+                 CatalogPart, GroupsPart, BatchesPart, LanesPart> {
+  // Moves out the parts of one query's result.
+  template <class... Parts>
+  operator ResultWith<Parts...>() && {  // NOLINT(google-explicit-constructor)
+    return {Parts(static_cast<QueryResult&&>(*this))...};
+  }
 };
 using QueryDone = absl::AnyInvocable<void(QueryResult) &&>;
+
+// `stale`, in each query: answered from this node's replica as it is, whoever leads.
+// `partial`, in lists over all shards: an unavailable shard is left out, and named in the result.
+
+// A job by its id.
+struct JobQuery {
+  using Result = JobResult;
+  JobId job;
+  bool stale = false;
+  uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
+  // Also finds the record of a finished job (queue/model/history.h), unless it has expired.
+  bool with_finished = false;
+  bool with_note = false;
+  bool with_payload = true;
+  // Also finds an outbox entry, whose view has the name of its lane. In a placed cluster, an older
+  // node rejects this with INVALID_ARGUMENT.
+  bool with_outbox_entry = false;
+};
+// The jobs of one queue in one state, in their set's order, after `after` (exclusive).
+// Default-constructed `after`: from the first.
+struct JobListQuery {
+  using Result = JobListResult;
+  std::string queue;
+  JobState state = JobState::kReady;
+  SetKey after;
+  uint32_t limit = 1;  // [1, 1000]
+  // Stop before payloads and failure texts together exceed this; at least one job is returned.
+  // 0: no payloads.
+  uint64_t payload_bytes_max = 0;
+  bool stale = false;
+  uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
+  SetOrder order = SetOrder::kAscending;  // kDescending: from the last job, or before `after`
+  std::string group = {};                 // only the jobs of this group; empty: all
+  // Of ready jobs, with a limit of 1: the job whose group has its turn, if any has.
+  bool in_turn = false;
+  // Lists the queue's records by their end, including expired ones that are not collected yet.
+  // REQUIRES: the state is kBuried, and there is no group.
+  bool finished = false;
+  // A page's notes are bounded as its payloads are, and to 4 MiB if it has no payloads.
+  bool with_notes = false;
+};
+// The groups of one queue in byte order of their names, after `after` (exclusive).
+struct GroupListQuery {
+  using Result = GroupListResult;
+  static constexpr size_t kExaminedMax = 10'000;
+
+  std::string queue = {};
+  std::string name = {};  // only this one; empty: any
+  std::string prefix = {};
+  std::string after = {};
+  bool only_waiting = false;  // then a page may be empty, and still have `more`
+  uint32_t limit = 100;       // [1, 1000]
+  bool stale = false;
+};
+struct QueueQuery {
+  using Result = QueueResult;
+  std::string queue;
+  bool stale = false;
+};
+// Queues over all shards in byte order of their names, after `after` (exclusive).
+struct QueueListQuery {
+  using Result = QueueListResult;
+  std::string after;
+  std::string prefix;
+  uint32_t limit = 100;  // [1, 1000]
+  bool stale = false;
+  bool partial = false;
+};
+// Counts over all shards.
+struct TotalsQuery {
+  using Result = TotalsResult;
+  bool stale = false;
+};
+// How far this node's replica of each shard is.
+struct ReplicasQuery {
+  using Result = ReplicasResult;
+  static constexpr bool stale = true;
+};
+// The cluster's record (PutClusterRecordCommand).
+struct ClusterRecordQuery {
+  using Result = ClusterRecordResult;
+  bool stale = false;
+};
+// A page of catalog rows or schedules ends once it has this many bytes.
+inline constexpr size_t kRowPageBytesMax = 1 << 20;
+// The catalog's rows (PutCatalogCommand) whose keys begin with `prefix`, in byte order.
+struct CatalogQuery {
+  using Result = CatalogResult;
+  std::string prefix = {};
+  std::string after = {};  // exclusive
+  uint32_t limit = 1000;   // [0, 1000]; 0: only the stamp
+  bool stale = false;
+  ShardId shard = {};  // each has its own catalog
+};
+// One schedule, or kScheduleNotFound.
+struct ScheduleQuery {
+  using Result = ScheduleResult;
+  std::string queue = {};
+  std::string name = {};
+  bool stale = false;
+};
+// Schedules in order of (queue, name).
+struct ScheduleListQuery {
+  using Result = ScheduleListResult;
+  std::string queue = {};  // empty: of all queues
+  ScheduleKey after = {};  // exclusive
+  uint32_t limit = 100;    // [1, 1000]
+  bool stale = false;
+  bool partial = false;
+};
+// Batches in order of (queue, name).
+struct BatchListQuery {
+  using Result = BatchListResult;
+  std::string queue = {};        // empty: of all queues
+  std::string name = {};         // with a queue: only this one, or kBatchNotFound
+  std::string after_queue = {};  // with after_name; exclusive
+  std::string after_name = {};
+  bool only_running = false;  // open or closed
+  uint32_t limit = 100;       // [1, 1000]
+  bool stale = false;
+  bool partial = false;
+};
+// The outbox's lanes that have outbox entries, those that have waited longest first.
+struct LaneListQuery {
+  using Result = LaneListResult;
+  std::string source = {};  // empty: of all queues
+  uint32_t limit = 1000;    // [1, 1000]
+  bool stale = false;
+};
+using Query = std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery,
+                           ReplicasQuery, ClusterRecordQuery, CatalogQuery, ScheduleQuery,
+                           ScheduleListQuery, GroupListQuery, BatchListQuery, LaneListQuery>;
+
+// Waits until a job is finished or buried. The answer is that of a JobQuery with_finished and
+// with_note, with one failure record and no payload, as of a moment within the call. If the job has
+// left without a record during the call, the view has only its id, queue, ending, `due` and
+// successor.
+struct JobWait {
+  JobId job = {};
+  absl::Duration wait = {};  // then the job is answered as it is
+  // Also ends when the job has progress whose ProgressVersionOf differs from this. nullopt: does
+  // not.
+  std::optional<uint64_t> known_progress = std::nullopt;
+  std::string scope = {};  // a job in another queue is not found (IsInScope)
+  ClientKey client = {};
+};
+// Names a wait that has not been answered yet. 0: none.
+using WaitId = StrongInt<struct WaitIdTag, uint64_t>;
+
+// Not 0, and below 2^53. REQUIRES: note.is_progress().
+inline uint64_t ProgressVersionOf(const JobNote& note) {
+  const uint64_t hash =
+      RecordHash(0).Add(note.time.micros(), note.millionths).Add(note.value).Finish();
+  return hash % (kJobIdEnd - 1) + 1;
+}
 
 using LeaseEndedFn = std::function<void(const EndedLease&)>;
 
@@ -401,10 +472,18 @@ class Engine {
 
   // Linearizable, unless the query may be stale.
   virtual void Ask(Query query, QueryDone done) = 0;
+  // The same for a query whose type is known. `done` takes that query's own result.
+  template <class Asked, class Done, class Result = typename Asked::Result>
+  void Ask(Asked query, Done done) {
+    Ask(Query(std::move(query)), [done = std::move(done)](QueryResult&& result) mutable {
+      std::move(done)(Result(std::move(result)));
+    });
+  }
 
   // Holds no thread, logs nothing, and outlasts a change of leaders. UNAVAILABLE if this node
   // stops, or has been without a leader for so long that it may be missing the job's end.
-  // RESOURCE_EXHAUSTED if the node or the client has too many waits.
+  // RESOURCE_EXHAUSTED if the node or the client has too many waits. `done` may take a
+  // JobResult.
   virtual WaitId WaitForJob(JobWait wait, QueryDone done) = 0;
   // Ends a wait: `done` is (or was) called, with CANCELLED if the cancel came first. Unknown ids
   // are ignored.

@@ -46,7 +46,7 @@ void JudgeExchange(Engine* engine, const Command& command, ExecuteDone done, Cli
   const JobQuery query = {.job = ExchangeOf(command.body).value_or(Exchange()).job,
                           .with_payload = false};
   engine->Ask(query, [engine, bytes = EncodeCommand(command), done = std::move(done), client,
-                      judge = std::move(judge)](const QueryResult& found) mutable {
+                      judge = std::move(judge)](const JobResult& found) mutable {
     if (!found.status.ok()) return std::move(done)(FailedResult(found.status));
     DecodedCommand copy;
     CHECK(DecodeCommand(bytes, &copy).ok());

@@ -42,7 +42,7 @@ void FailingJobs::Step(Watched watched) {
     if (engine == nullptr) return;
     if (watched.steps <= kFailingSteps) FailOnce(watched, engine);
     const JobQuery query = {.job = watched.job, .stale = true, .failures_max = kFailureSlots};
-    engine->Ask(query, [this](const QueryResult& result) {
+    engine->Ask(query, [this](const JobResult& result) {
       if (absl::IsDataLoss(result.status)) {
         checker_->Fail("failure records are kept", std::string(result.status.message()));
       }

@@ -238,7 +238,7 @@ void GroupWorkload::Purge() {
 }
 
 void GroupWorkload::CompareCounts() {
-  client_->Ask(GroupListQuery{.queue = kGroupedQueue}, [this](const QueryResult& result) {
+  client_->Ask(GroupListQuery{.queue = kGroupedQueue}, [this](const GroupListResult& result) {
     using Counts = std::array<uint64_t, kJobStates>;
     std::map<std::string, Counts> expected;
     for (const auto& [id, job] : jobs_) {

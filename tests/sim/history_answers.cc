@@ -80,7 +80,7 @@ LogTime HistoryAnswers::LatestTime() const {
   return start_ + LogDuration::Micros(timeline_->now().count()) + kCommitAndDrift;
 }
 
-void HistoryAnswers::Fail(const char* rule, JobId job, Asked asked, const QueryResult& result) {
+void HistoryAnswers::Fail(const char* rule, JobId job, Asked asked, const JobResult& result) {
   std::string text =
       absl::StrCat("job ", job.value(), ", asked for after entry ", asked.index.value(), ", is");
   const auto view = std::find_if(result.jobs.begin(), result.jobs.end(),
@@ -101,7 +101,7 @@ void HistoryAnswers::Fail(const char* rule, JobId job, Asked asked, const QueryR
 }
 
 bool HistoryAnswers::IsRightPeek(const JobQuery& query, Asked asked,
-                                 const QueryResult& result) const {
+                                 const JobResult& result) const {
   const JobLife& life = judge_->lives().at(query.job);
   return WasEver(life, asked.index, [&](const JobVersion& version) {
     const bool may_show = query.with_finished || version.stage == JobStage::kQueued;
@@ -111,7 +111,7 @@ bool HistoryAnswers::IsRightPeek(const JobQuery& query, Asked asked,
   });
 }
 
-void HistoryAnswers::Judge(const JobQuery& query, Asked asked, const QueryResult& result) {
+void HistoryAnswers::Judge(const JobQuery& query, Asked asked, const JobResult& result) {
   if (!IsRightPeek(query, asked, result) ||
       (!result.jobs.empty() && !HasRightBody(result.jobs[0], judge_->lives().at(query.job)))) {
     return Fail("a peek shows the job as it is", query.job, asked, result);
@@ -119,7 +119,7 @@ void HistoryAnswers::Judge(const JobQuery& query, Asked asked, const QueryResult
   if (!result.jobs.empty() && IsFinished(result.jobs[0].job)) ++stats_->records_read;
 }
 
-void HistoryAnswers::Judge(const JobListQuery& query, Asked asked, const QueryResult& result) {
+void HistoryAnswers::Judge(const JobListQuery& query, Asked asked, const JobListResult& result) {
   constexpr char kRule[] = "a list shows its jobs as they are";
   std::set<JobId> listed;
   std::pair<LogTime, JobId> last;
@@ -146,7 +146,7 @@ void HistoryAnswers::Judge(const JobListQuery& query, Asked asked, const QueryRe
   }
 }
 
-void HistoryAnswers::Judge(const QueueQuery& query, Asked asked, const QueryResult& result) {
+void HistoryAnswers::Judge(const QueueQuery& query, Asked asked, const QueueResult& result) {
   uint64_t least = 0;
   uint64_t most = 0;
   for (const auto& [id, life] : judge_->lives()) {
@@ -160,7 +160,7 @@ void HistoryAnswers::Judge(const QueueQuery& query, Asked asked, const QueryResu
                  absl::StrCat(query.queue, " counts ", counted, ", not ", least, " to ", most));
 }
 
-void HistoryAnswers::JudgeWait(JobId job, Asked asked, Missed missed, const QueryResult& result) {
+void HistoryAnswers::JudgeWait(JobId job, Asked asked, Missed missed, const JobResult& result) {
   const JobLife& life = judge_->lives().at(job);
   const JobView* const view = result.jobs.empty() ? nullptr : result.jobs.data();
   bool is_right = IsRightPeek({.job = job, .with_finished = true}, asked, result);

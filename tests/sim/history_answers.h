@@ -43,10 +43,10 @@ class HistoryAnswers {
   Asked Ask() const { return {judge_->index(), judge_->now()}; }
 
   // REQUIRES, for these four: the status is OK, and the judge knows the job.
-  void Judge(const JobQuery& query, Asked asked, const QueryResult& result);
-  void Judge(const JobListQuery& query, Asked asked, const QueryResult& result);
-  void Judge(const QueueQuery& query, Asked asked, const QueryResult& result);
-  void JudgeWait(JobId job, Asked asked, Missed missed, const QueryResult& result);
+  void Judge(const JobQuery& query, Asked asked, const JobResult& result);
+  void Judge(const JobListQuery& query, Asked asked, const JobListResult& result);
+  void Judge(const QueueQuery& query, Asked asked, const QueueResult& result);
+  void JudgeWait(JobId job, Asked asked, Missed missed, const JobResult& result);
 
   // Compares a node's job, payload and note rows with the log at their index, which it returns.
   LogIndex JudgeStored(const StateSnapshot& rows);
@@ -54,8 +54,8 @@ class HistoryAnswers {
  private:
   // No replica believes that log time is later.
   LogTime LatestTime() const;
-  bool IsRightPeek(const JobQuery& query, Asked asked, const QueryResult& result) const;
-  void Fail(const char* rule, JobId job, Asked asked, const QueryResult& result);
+  bool IsRightPeek(const JobQuery& query, Asked asked, const JobResult& result) const;
+  void Fail(const char* rule, JobId job, Asked asked, const JobResult& result);
 
   const HistoryJudge* const judge_;
   const Timeline* const timeline_;

@@ -233,7 +233,7 @@ void HistoryWorkload::Poke() {
 template <class Question>
 void HistoryWorkload::Ask(const Question& query) {
   ++busy_;
-  parts_.client->Ask(query, [this, query, asked = parts_.answers->Ask()](const QueryResult& got) {
+  parts_.client->Ask(query, [this, query, asked = parts_.answers->Ask()](const auto& got) {
     --busy_;
     parts_.answers->Judge(query, asked, got);
   });

@@ -326,7 +326,7 @@ void JobClients::Count(const std::string& queue, Slot slot,
                        std::function<void(uint64_t live)> then) {
   Engine* const engine = around_.engine_at(slot);
   if (engine == nullptr) return;
-  engine->Ask(QueueQuery{queue}, [this, queue, then = std::move(then)](const QueryResult& result) {
+  engine->Ask(QueueQuery{queue}, [this, queue, then = std::move(then)](const QueueResult& result) {
     if (!result.status.ok()) return;
     if (result.queues.empty()) return then(0);
     const QueueRecord& record = result.queues[0];

@@ -53,7 +53,7 @@ void JobWaiters::Begin(JobId job, std::optional<uint64_t> known_progress) {
                       .snapshots = parts_.client->stats().snapshots,
                       .term = TermOfNode(*node)};
   const WaitId id = node->engine().WaitForJob(
-      wait, [this, number, timeline = parts_.timeline](const QueryResult& result) {
+      wait, [this, number, timeline = parts_.timeline](const JobResult& result) {
         timeline->After(SimTime(0), [this, number, result] { OnAnswer(number, result); });
       });
   Confirm(number);
@@ -64,7 +64,7 @@ void JobWaiters::Begin(JobId job, std::optional<uint64_t> known_progress) {
 void JobWaiters::Confirm(uint64_t number) {
   const Waiter& waiter = waiters_.at(number);
   waiter.node->engine().Ask(JobQuery{.job = waiter.wait.job},
-                            [this, number, timeline = parts_.timeline](const QueryResult& result) {
+                            [this, number, timeline = parts_.timeline](const JobResult& result) {
                               if (!result.status.ok()) return;
                               timeline->After(kFirstReadWithin, [this, number] {
                                 const auto found = waiters_.find(number);
@@ -103,7 +103,7 @@ void JobWaiters::JudgeFailure(const Waiter& waiter, const absl::Status& status) 
       absl::StrCat(WaiterName(waiter.wait, *waiter.node), " ends with ", status.ToString()));
 }
 
-void JobWaiters::OnAnswer(uint64_t number, const QueryResult& result) {
+void JobWaiters::OnAnswer(uint64_t number, const JobResult& result) {
   using Missed = HistoryAnswers::Missed;
   const Waiter waiter = waiters_.at(number);
   waiters_.erase(number);

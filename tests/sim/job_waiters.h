@@ -61,7 +61,7 @@ class JobWaiters {
   void Begin(JobId job, std::optional<uint64_t> known_progress);
   void Confirm(uint64_t number);
   void CancelLater(uint64_t number, WaitId id);
-  void OnAnswer(uint64_t number, const QueryResult& result);
+  void OnAnswer(uint64_t number, const JobResult& result);
   void JudgeFailure(const Waiter& waiter, const absl::Status& status);
   // True if its wait has passed, give or take the drift of clocks.
   bool MayBeLate(const Waiter& waiter) const;

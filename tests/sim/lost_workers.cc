@@ -100,7 +100,7 @@ void LostWorkers::LookLater(const TryPtr& one) {
   timeline_->After(kLookEvery, [this, one] {
     Engine* const engine = engine_();
     if (engine == nullptr) return LookLater(one);
-    engine->Ask(JobQuery{one->leases[0].job}, [this, one](const QueryResult& result) {
+    engine->Ask(JobQuery{one->leases[0].job}, [this, one](const JobResult& result) {
       const bool known = result.status.ok() && !result.jobs.empty();
       if (!known || result.jobs[0].job.state == JobState::kReserved) return LookLater(one);
       Judge(result.jobs[0].job, one);

@@ -94,7 +94,7 @@ void PatientClient::TryCall(const std::function<void(Engine*, ExecuteDone)>& cal
       wait + kAnswerTimeout, std::move(done));
 }
 
-void PatientClient::Ask(const Query& query, Done<QueryResult> done) {
+void PatientClient::AskAny(const Query& query, Done<QueryResult> done) {
   Insist<QueryResult>(
       [query](Engine* engine, Done<QueryResult> answer) { engine->Ask(query, std::move(answer)); },
       std::move(done));

@@ -50,7 +50,10 @@ class PatientClient {
   void TryCall(const std::function<void(Engine*, ExecuteDone)>& call, SimTime wait,
                std::function<void(const ExecuteResult&)> done);
   RequestIdentity NewRequest();
-  void Ask(const Query& query, std::function<void(const QueryResult&)> done);
+  template <class Asked>
+  void Ask(const Asked& query, std::function<void(const typename Asked::Result&)> done) {
+    AskAny(query, [done](QueryResult result) { done(std::move(result)); });
+  }
   // Does not wait. The outcome is replayed and empty if the engine has given the jobs back.
   void Reserve(const std::string& queue, uint32_t max, OnOutcome done);
   // Tries once. The status is not OK if no answer came in time.
@@ -78,6 +81,7 @@ class PatientClient {
   void Try(const Send<Result>& send, SimTime timeout, Done<Result> done);
   template <class Result>
   void Insist(Send<Result> send, Done<Result> done);
+  void AskAny(const Query& query, Done<QueryResult> done);
 
   Prng random_;
   const Surroundings around_;

@@ -195,7 +195,7 @@ class PipelineRun {
     }
     Enter(Phase::kListing, "all jobs have ended");
     workers_.Stop();
-    client_.Ask(BatchListQuery{.limit = 1000}, [this](const QueryResult& result) {
+    client_.Ask(BatchListQuery{.limit = 1000}, [this](const BatchListResult& result) {
       travel_.batches().JudgeList(result.batches);
       Enter(Phase::kProbing, "queues must take turns");
       while (!cluster_->Serves(*cluster_->Find(probed_, ShardId()))) ++probed_;

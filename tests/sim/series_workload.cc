@@ -56,7 +56,7 @@ void SeriesWorkload::Judge(uint64_t sequence, const Outcome& outcome) {
 }
 
 void SeriesWorkload::CountJobs() {
-  client_.Ask(QueueQuery{kSeriesQueue}, [this](const QueryResult& result) {
+  client_.Ask(QueueQuery{kSeriesQueue}, [this](const QueueResult& result) {
     const uint64_t added = result.queues.empty() ? 0 : result.queues[0].total_enqueued;
     if (client_.Expect(added == jobs_, kSeriesRule,
                        absl::StrCat(added, " jobs were added, but ", jobs_, " acknowledged"))) {

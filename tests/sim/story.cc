@@ -99,7 +99,7 @@ void Story::TakeInVain(std::string_view queue) {
 
 void Story::ReadRevision(std::string_view queue) {
   steps_.emplace_back([this, queue] {
-    client_->Ask(QueueQuery{std::string(queue)}, [this](const QueryResult& result) {
+    client_->Ask(QueueQuery{std::string(queue)}, [this](const QueueResult& result) {
       seen_.revision = result.queues.empty() ? QueueRevision() : RevisionOf(result.queues[0]);
       Next();
     });
@@ -113,7 +113,7 @@ void Story::Await(std::string_view queue, JobState state) {
   query.limit = 2;
   query.payload_bytes_max = 1 << 20;
   steps_.emplace_back([this, query] {
-    client_->Ask(query, [this](const QueryResult& result) {
+    client_->Ask(query, [this](const JobListResult& result) {
       if (result.jobs.empty()) return Repeat();
       seen_.job = result.jobs[0].job;
       seen_.payload = result.jobs[0].payload.bytes;

@@ -52,7 +52,7 @@ void TickWorkload::Create(LogTime now) {
 void TickWorkload::Watch() {
   if (finishing_) return;
   client_->Ask(ScheduleQuery{.queue = key_.queue, .name = key_.name, .stale = true},
-               [this](const QueryResult& result) {
+               [this](const ScheduleResult& result) {
                  client_->Think(kWatchWithin, [this] { Watch(); });
                  if (result.schedules.empty()) return;
                  const ScheduleRow& row = result.schedules[0].row;
@@ -76,14 +76,14 @@ void TickWorkload::Interfere(const ScheduleRow& row) {
 void TickWorkload::Finish() {
   finishing_ = true;
   if (!created_) return client_->Think(kCatchUpWithin, [this] { Finish(); });
-  client_->Ask(ScheduleQuery{key_.queue, key_.name}, [this](const QueryResult& result) {
+  client_->Ask(ScheduleQuery{key_.queue, key_.name}, [this](const ScheduleResult& result) {
     if (!client_->Expect(!result.schedules.empty(), "schedules are kept", "it is gone")) return;
     const ScheduleRow& row = result.schedules[0].row;
     CheckCounts(row);
     if (row.next <= result.now) return client_->Think(kCatchUpWithin, [this] { Finish(); });
     const JobListQuery all = {
         .queue = key_.queue, .after = {}, .limit = 1000, .payload_bytes_max = 1 << 20};
-    client_->Ask(all, [this, row](const QueryResult& list) {
+    client_->Ask(all, [this, row](const JobListResult& list) {
       CheckJobs(row, list.jobs);
       client_->stats().ticks += row.runs + row.skipped;
       client_->stats().missed_ticks += row.missed;

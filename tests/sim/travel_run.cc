@@ -180,7 +180,7 @@ class TravelRun {
     stats_.heal_micros = stats_.heal_micros_max = static_cast<uint64_t>(span.count());
     phase_ = Phase::kListing;
     missing_ = "the list of batches has no answer";
-    client_.Ask(BatchListQuery{.limit = 1000}, [this](const QueryResult& result) {
+    client_.Ask(BatchListQuery{.limit = 1000}, [this](const BatchListResult& result) {
       judge_.batches().JudgeList(result.batches);
       phase_ = Phase::kLastBackup;
       missing_ = "the last backup does not succeed";

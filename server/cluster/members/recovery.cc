@@ -168,10 +168,11 @@ absl::Status LogConfigurations(NodeEngine* engine) {
   return error.Get();
 }
 
-absl::StatusOr<QueryResult> AskAlone(Engine* engine, Query query) {
-  QueryResult result;
+template <class Asked>
+absl::StatusOr<typename Asked::Result> AskAlone(Engine* engine, Asked query) {
+  typename Asked::Result result;
   absl::Notification done;
-  engine->Ask(std::move(query), [&](QueryResult answer) {
+  engine->Ask(std::move(query), [&](auto answer) {
     result = std::move(answer);
     done.Notify();
   });
@@ -201,7 +202,7 @@ absl::Status ForgetPlacement(Engine* engine) {
   // Each round deletes rows, and nobody adds any.
   for (;;) {
     ASSIGN_OR_RETURN(
-        const QueryResult page,
+        const CatalogResult page,
         AskAlone(engine, CatalogQuery{.prefix = kSectionOfPlacement, .limit = kCatalogWritesMax}));
     if (page.catalog.empty()) return absl::OkStatus();
     PutCatalogCommand put;
@@ -212,7 +213,7 @@ absl::Status ForgetPlacement(Engine* engine) {
 
 absl::StatusOr<MembersView> LogMembers(Engine* engine, const ClusterMember& self,
                                        FeatureLevel level) {
-  ASSIGN_OR_RETURN(const QueryResult result, AskAlone(engine, ClusterRecordQuery()));
+  ASSIGN_OR_RETURN(const ClusterRecordResult result, AskAlone(engine, ClusterRecordQuery()));
   const ClusterRecordRow& record = result.cluster_record;
   MembersView members = ViewOf({self});
   members.version = record.version;

@@ -79,9 +79,9 @@ class RecoveryTest : public ::testing::Test {
     jobs_ += static_cast<uint64_t>(count);
   }
   uint64_t Ready() {
-    QueryResult result;
+    TotalsResult result;
     absl::Notification done;
-    engine_->router()->Ask(TotalsQuery(), [&](QueryResult answer) {
+    engine_->router()->Ask(TotalsQuery(), [&](TotalsResult answer) {
       result = std::move(answer);
       done.Notify();
     });

@@ -62,7 +62,7 @@ void PlacementCatalog::ReadPage(std::vector<CatalogEntry> pieces, ReadDone done)
   CatalogQuery query = {.prefix = kPlacementSection, .limit = kCatalogWritesMax};
   if (!pieces.empty()) query.after = pieces.back().key;
   auto on_page = [this, pieces = std::move(pieces),
-                  done = std::move(done)](QueryResult result) mutable {
+                  done = std::move(done)](CatalogResult result) mutable {
     if (!result.status.ok()) return std::move(done)(result.status);
     std::ranges::move(result.catalog, std::back_inserter(pieces));
     if (result.more && pieces.size() < kCatalogWritesMax) {
@@ -71,7 +71,7 @@ void PlacementCatalog::ReadPage(std::vector<CatalogEntry> pieces, ReadDone done)
     std::move(done)(JoinPlacementPieces(pieces, result.catalog_stamp));
   };
   engine_->Ask(std::move(query),
-               [loop = loop_, on_page = std::move(on_page)](QueryResult result) mutable {
+               [loop = loop_, on_page = std::move(on_page)](CatalogResult result) mutable {
                  loop->Post([on_page = std::move(on_page), result = std::move(result)]() mutable {
                    on_page(std::move(result));
                  });

@@ -29,7 +29,7 @@ class PlacementCatalog {
     PlacementTable table = {};  // of version 0 if the catalog has none
     uint64_t guard = 0;         // the first piece's version
     size_t pieces = 0;
-    uint64_t stamp = 0;  // QueryResult::catalog_stamp
+    uint64_t stamp = 0;  // CatalogResult::catalog_stamp
   };
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<Entry>) &&>;
   using WriteDone = absl::AnyInvocable<void(const absl::Status&) &&>;

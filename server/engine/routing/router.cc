@@ -536,7 +536,7 @@ void Router::CloseHolder(Holder holder, LeasesAtClose leases) {
   holders_->Close(holder);
   const std::vector<uint32_t> shards = holder_shards_.Close(holder, leases);
   // A holder that was opened with kRelease closes with kExpire only if it holds nothing.
-  if (leases == LeasesAtClose::kExpire && holder.incarnation < kNeverLost) return;
+  if (leases == LeasesAtClose::kExpire && !holder.outlives_node()) return;
   for (const uint32_t shard : shards) ReleaseLeases(shard, holder, leases, kReleaseTries);
 }
 

@@ -46,6 +46,7 @@ class Router final : public Engine {
   void Execute(const Command& command, ExecuteDone done, ClientKey client) override;
   ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
   void CancelReserve(ReserveId id) override;
+  using Engine::Ask;
   void Ask(Query query, QueryDone done) override;
   WaitId WaitForJob(JobWait wait, QueryDone done) override;
   void CancelWait(WaitId id) override;

@@ -16,6 +16,7 @@
 #include "queue/model/group_rules.h"
 #include "queue/model/history.h"
 #include "queue/travel_queries.h"
+#include "server/engine/failed_result.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 
 namespace holdfast {
@@ -24,12 +25,6 @@ namespace {
 // Rows that have gone since the last flush are stepped over, in reads that grow to this size.
 constexpr size_t kListedRowsMax = 4096;
 constexpr size_t kExaminedGroupsAtOnce = 1000;
-
-QueryResult ListFailure(const absl::Status& status) {
-  QueryResult result;
-  result.status = status;
-  return result;
-}
 
 QueryResult ListOfMissingQueue() {
   QueryResult result;
@@ -184,7 +179,7 @@ void ShardLists::FindJobs(JobPage page, QueryDone done) {
       },
       [this, page = std::move(page), asked = std::move(scans), done = std::move(done)](
           absl::StatusOr<Loaded> stored, bool is_current) mutable {
-        if (!stored.ok()) return std::move(done)(ListFailure(stored.status()));
+        if (!stored.ok()) return std::move(done)(FailedQuery(stored.status()));
         const std::vector<Needs::Scan> due = ScansOf(page);
         if (!is_current || due.empty() || due[0].set != asked[0].set) {
           return FindJobs(std::move(page), std::move(done));
@@ -248,7 +243,7 @@ void ShardLists::FindGroups(GroupPage page, GroupsDone done) {
   };
   ReadStored(read, [this, page = std::move(page), done = std::move(done)](
                        absl::StatusOr<StoredGroups> stored, bool is_current) mutable {
-    if (!stored.ok()) return std::move(done)(ListFailure(stored.status()), {});
+    if (!stored.ok()) return std::move(done)(FailedQuery(stored.status()), {});
     const QueueRecord* same = parts_.machine->FindQueue(page.scan.queue);
     if (!is_current || same == nullptr) return FindGroups(std::move(page), std::move(done));
     MergeGroups(page, *std::move(stored), std::move(done));

@@ -11,6 +11,7 @@
 #include "queue/group_queries.h"
 #include "queue/history_queries.h"
 #include "queue/model/history.h"
+#include "queue/model/job_views.h"
 #include "queue/model/retiming.h"
 #include "queue/tables/catalog.h"
 #include "queue/tables/outbox.h"
@@ -24,12 +25,6 @@
 
 namespace holdfast {
 namespace {
-
-QueryResult Failure(const absl::Status& status) {
-  QueryResult result;
-  result.status = status;
-  return result;
-}
 
 QueryResult NotFound(OutcomeCode code, LogTime now) {
   QueryResult result;
@@ -56,10 +51,11 @@ bool ShowAsFinished(const Machine& machine, LogTime now, JobView* view) {
   Job& job = view->job;
   const QueueRecord* queue = HistoryQueries(machine).FindQueueOfFinished(job);
   if (queue == nullptr) return false;
-  if (!IsOutboxEntry(job)) return now < job.expires;
+  if (!IsOutboxEntry(job)) return now < AsFinished(job).record_expiry();
+  const LogTime end = std::max(now, AsOutboxEntry(job).departure());
   job.travel = Travel::kNone;
   job.batch = {};
-  job.expires = EndOfRecord(std::max(now, job.due), KeepOf(job, queue->options));
+  AsFinished(job).set_record_expiry(EndOfRecord(end, KeepOf(job, queue->options)));
   view->queue = queue->name;
   view->keeps_record = true;
   return true;
@@ -113,13 +109,13 @@ void ShardQueries::Ask(Query query, QueryDone done) {
   CHECK(parts_.executor->IsCurrent());
   if (std::visit([](const auto& asked) { return asked.stale; }, query)) {
     if (parts_.applier->stopped()) {
-      return std::move(done)(Failure(absl::UnavailableError("the shard is starting")));
+      return std::move(done)(FailedQuery(absl::UnavailableError("the shard is starting")));
     }
     return std::visit([&](const auto& asked) { Answer(asked, std::move(done)); }, query);
   }
   parts_.barriers->AfterBarrier(
       [this, query = std::move(query), done = std::move(done)](const absl::Status& status) mutable {
-        if (!status.ok()) return std::move(done)(Failure(status));
+        if (!status.ok()) return std::move(done)(FailedQuery(status));
         std::visit([&](const auto& asked) { Answer(asked, std::move(done)); }, query);
       });
 }
@@ -130,7 +126,7 @@ void ShardQueries::AskUnlessVacant(Query query, QueryDone done) {
     // Another thread only adds stored rows to jobs that the replica had.
     if (parts_.executor->IsCurrent() && (parts_.applier->vacancies() != vacancies ||
                                          parts_.applier->applied().index == LogIndex())) {
-      result = Failure(absl::UnavailableError("the node has no replica of the shard"));
+      result = FailedQuery(absl::UnavailableError("the node has no replica of the shard"));
     }
     std::move(done)(std::move(result));
   });
@@ -215,7 +211,7 @@ void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
     snapshot.reset();
     parts_.executor->Post(
         [this, query, releases, loaded = std::move(loaded), done = std::move(done)]() mutable {
-          if (!loaded.ok()) return std::move(done)(Failure(loaded.status()));
+          if (!loaded.ok()) return std::move(done)(FailedQuery(loaded.status()));
           parts_.applier->Drain();
           const std::optional<Loaded> current =
               FilterLoaded(*std::move(loaded), releases, *parts_.overlay);
@@ -319,7 +315,7 @@ QueryDone ShardQueries::AddSideRows(QueryResult* result, SideRows wanted, QueryD
     if (status.ok()) status = notes.ReadStored(*snapshot);
     snapshot.reset();
     NameGroupsAndBatchesOfFinished(&answer);
-    std::move(done)(status.ok() ? std::move(answer) : Failure(status));
+    std::move(done)(status.ok() ? std::move(answer) : FailedQuery(status));
   };
   return [this, read = std::move(read)](QueryResult answer) mutable {
     if (!parts_.executor->IsCurrent()) return std::move(read)(std::move(answer));
@@ -344,7 +340,7 @@ void ShardQueries::AddPayloads(QueryResult result, uint64_t payload_bytes_max, Q
   if (wanted.queries.empty()) return std::move(done)(std::move(result));
   parts_.payloads->Read(std::move(wanted), [result = std::move(result), done = std::move(done)](
                                                const absl::Status& status) mutable {
-    std::move(done)(status.ok() ? std::move(result) : Failure(status));
+    std::move(done)(status.ok() ? std::move(result) : FailedQuery(status));
   });
 }
 

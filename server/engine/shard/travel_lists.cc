@@ -99,7 +99,7 @@ void ListShardLanes(const Machine& machine, const LaneListQuery& query, QueryRes
     const LogTime since = record->lane->waiting_since;
     result->lanes.push_back({.target = std::string(ends.target),
                              .source = std::string(ends.source),
-                             .entries = record->counts[static_cast<size_t>(JobState::kBuried)],
+                             .entries = OutboxEntriesIn(*record),
                              .bytes = record->bytes,
                              .state = *record->lane,
                              .waited = std::max(result->now, since) - since});

@@ -136,7 +136,7 @@ void Session::Kick(Place place, KickFrom from, uint64_t left, uint64_t kicked) {
   if (left > kKickMax && from == KickFrom::kBuriedElseDelayed) {
     return node_->engine->Ask(
         QueueQuery{tubes_.used()},
-        Back<QueryResult>([place, left](Session* self, QueryResult result) {
+        Back<QueueResult>([place, left](Session* self, QueueResult result) {
           if (!result.status.ok()) return self->AnswerFailure(place, result.status);
           const bool buried = !result.queues.empty() &&
                               result.queues.front().counts[static_cast<int>(JobState::kBuried)] > 0;

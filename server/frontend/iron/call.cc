@@ -101,9 +101,9 @@ void Call::Execute(CommandBody body, ExecuteDone done) {
                     client_);
 }
 
-void Call::WithQueue(absl::AnyInvocable<void(const QueueRecord&, const QueryResult&) &&> then) {
+void Call::WithQueue(absl::AnyInvocable<void(const QueueRecord&, const QueueResult&) &&> then) {
   engine()->Ask(QueueQuery{.queue = queue()},
-                [self = shared_from_this(), then = std::move(then)](QueryResult result) mutable {
+                [self = shared_from_this(), then = std::move(then)](QueueResult result) mutable {
                   if (!result.status.ok()) return self->Fail(result.status);
                   if (result.queues.empty()) {
                     return self->Fail(FailureOf(OutcomeCode::kQueueNotFound));
@@ -124,7 +124,7 @@ void Call::Fail(const Failure& failure) {
   if (failure.answer != &AnswerFor(OutcomeCode::kJobNotFound)) {
     return respond_(FailureReply(failure));
   }
-  engine()->Ask(QueueQuery{.queue = queue()}, [self = shared_from_this()](QueryResult result) {
+  engine()->Ask(QueueQuery{.queue = queue()}, [self = shared_from_this()](QueueResult result) {
     const bool has_no_queue = result.status.ok() && result.queues.empty();
     self->Refuse(FailureOf(has_no_queue ? OutcomeCode::kQueueNotFound : OutcomeCode::kJobNotFound));
   });

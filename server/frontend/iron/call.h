@@ -76,7 +76,7 @@ class Call : public std::enable_shared_from_this<Call> {
   Engine* engine();
   void Execute(CommandBody body, ExecuteDone done);
   // Reads the call's queue. If that fails, it answers and does not call `then`.
-  void WithQueue(absl::AnyInvocable<void(const QueueRecord&, const QueryResult&) &&> then);
+  void WithQueue(absl::AnyInvocable<void(const QueueRecord&, const QueueResult&) &&> then);
 
   // Exactly one of these ends the call.
   void Reply(HttpResponse response);

@@ -48,7 +48,7 @@ struct QueuePage {
 
 void FillPage(const CallPtr& call, QueuePage page) {
   const QueueListQuery query = page.query;
-  call->engine()->Ask(query, [call, page = std::move(page)](const QueryResult& result) mutable {
+  call->engine()->Ask(query, [call, page = std::move(page)](const QueueListResult& result) mutable {
     if (!result.status.ok()) return call->Fail(result.status);
     for (const QueueRecord& queue : result.queues) {
       page.query.after = queue.name;
@@ -201,7 +201,7 @@ void ListQueues(const CallPtr& call) {
 }
 
 void GetQueue(const CallPtr& call) {
-  call->WithQueue([call](const QueueRecord& queue, const QueryResult& result) {
+  call->WithQueue([call](const QueueRecord& queue, const QueueResult& result) {
     std::optional<PushSettings> push;
     if (queue.push != nullptr) {
       absl::StatusOr<PushSettings> decoded = DecodePushSettings(queue.push->settings);
@@ -260,7 +260,7 @@ void RemoveSubscribers(const CallPtr& call) {
 
 // Version 3 has dropped alerts, but its clients still have calls for them.
 void RemoveAlerts(const CallPtr& call) {
-  call->WithQueue([call](const QueueRecord&, const QueryResult&) { call->Confirm("Deleted"); });
+  call->WithQueue([call](const QueueRecord&, const QueueResult&) { call->Confirm("Deleted"); });
 }
 
 }  // namespace holdfast::iron

@@ -29,7 +29,7 @@
 namespace holdfast::iron {
 namespace {
 
-std::optional<Failure> FailureOfQuery(const QueryResult& result) {
+std::optional<Failure> FailureOfQuery(const QueryStatus& result) {
   if (!result.status.ok()) return FailureOf(result.status);
   if (result.code != OutcomeCode::kOk) return FailureOf(result.code);
   return std::nullopt;
@@ -115,7 +115,7 @@ struct Frame {
   std::string members = {};
 };
 
-void WriteMessages(Call* call, const QueryResult& found, const Frame& frame) {
+void WriteMessages(Call* call, const JobResult& found, const Frame& frame) {
   std::string json = frame.before;
   for (const JobView& view : found.jobs) {
     if (&view != &found.jobs.front()) json.push_back(',');
@@ -126,16 +126,16 @@ void WriteMessages(Call* call, const QueryResult& found, const Frame& frame) {
   call->Reply(JsonReply(200, std::move(json) + frame.after));
 }
 
-void ReplyWithMessages(const CallPtr& call, Query query, Frame frame) {
-  call->engine()->Ask(
-      std::move(query), [call, frame = std::move(frame)](QueryResult found) mutable {
-        if (const auto failure = FailureOfQuery(found)) return call->Fail(*failure);
-        size_t bytes = 0;
-        for (const JobView& view : found.jobs) bytes += view.payload.bytes.size();
-        call->Convert(bytes, [call, found = std::move(found), frame = std::move(frame)] {
-          WriteMessages(call.get(), found, frame);
-        });
-      });
+template <class Asked>
+void ReplyWithMessages(const CallPtr& call, Asked query, Frame frame) {
+  call->engine()->Ask(std::move(query), [call, frame = std::move(frame)](JobResult found) mutable {
+    if (const auto failure = FailureOfQuery(found)) return call->Fail(*failure);
+    size_t bytes = 0;
+    for (const JobView& view : found.jobs) bytes += view.payload.bytes.size();
+    call->Convert(bytes, [call, found = std::move(found), frame = std::move(frame)] {
+      WriteMessages(call.get(), found, frame);
+    });
+  });
 }
 
 }  // namespace

@@ -149,7 +149,7 @@ class Reservation : public std::enable_shared_from_this<Reservation> {
 
   void FindQueue() {
     call_->WithQueue(
-        [self = shared_from_this()](const QueueRecord&, const QueryResult&) { self->Wait(); });
+        [self = shared_from_this()](const QueueRecord&, const QueueResult&) { self->Wait(); });
   }
 
   void Wait() {

@@ -184,7 +184,7 @@ void DeleteMessages(const CallPtr& call) {
   if (!messages) return ClearQueue(call);
   if (!call->Admit(RuleToDelete(*call, *messages))) return;
   if (!messages->empty()) return DeleteEach(call, *messages);
-  call->WithQueue([call](const QueueRecord&, const QueryResult&) { call->Confirm("Deleted"); });
+  call->WithQueue([call](const QueueRecord&, const QueueResult&) { call->Confirm("Deleted"); });
 }
 
 void TouchMessage(const CallPtr& call) {
@@ -193,7 +193,7 @@ void TouchMessage(const CallPtr& call) {
   const std::optional<LeaseRef> lease = LeaseOrFail(call.get(), body);
   if (!lease) return;
   if (body->span != LogDuration()) return RenewLease(call, *lease, body->span);
-  call->WithQueue([call, lease = *lease](const QueueRecord& queue, const QueryResult&) {
+  call->WithQueue([call, lease = *lease](const QueueRecord& queue, const QueueResult&) {
     RenewLease(call, lease, queue.options.default_lease);
   });
 }
@@ -204,7 +204,7 @@ void ReleaseMessage(const CallPtr& call) {
   const std::optional<LeaseRef> lease = LeaseOrFail(call.get(), body);
   if (!lease) return;
   call->WithQueue(
-      [call, lease = *lease, delay = body->span](const QueueRecord& queue, const QueryResult&) {
+      [call, lease = *lease, delay = body->span](const QueueRecord& queue, const QueueResult&) {
         ReleaseCommand release;
         release.leases = {lease};
         release.delay = delay;

@@ -20,7 +20,7 @@ struct RunningScan {
   std::vector<std::string> found = {};
 
   // False if the scan needs another page.
-  bool TakePage(const QueryResult& page) {
+  bool TakePage(const QueueListResult& page) {
     for (const QueueRecord& queue : page.queues) {
       scan.after = queue.name;
       const std::string& target = scan.dead_letter_queue;
@@ -37,7 +37,7 @@ void ScanNextPage(const std::shared_ptr<RunningScan>& running) {
   if (const auto why = call.interruption()) return call.Fail(*why);
   QueueListQuery query = {
       .after = running->scan.after, .prefix = running->scan.prefix, .limit = kScanPageQueues};
-  QueryDone done = [running](QueryResult page) {
+  QueryDone done = [running](QueueListResult page) {
     if (!page.status.ok()) return running->call->Fail(page.status);
     if (!running->TakePage(page)) return ScanNextPage(running);
     running->then(std::move(running->found));
@@ -54,7 +54,7 @@ void LookUpQueue(const CallPtr& call, const std::string& name,
                  std::function<void(const QueueRecord*, const QueueContext&)> then) {
   if (!IsQueueName(name)) return then(nullptr, QueueContext());
   call->engine()->Ask(
-      QueueQuery{.queue = name}, [call, then = std::move(then)](QueryResult result) {
+      QueueQuery{.queue = name}, [call, then = std::move(then)](QueueResult result) {
         if (!result.status.ok()) return call->Fail(result.status);
         then(result.queues.empty() ? nullptr : &result.queues.front(),
              QueueContext{.arn_prefix = call->ArnOf(""),

@@ -58,7 +58,7 @@ absl::Status CutSearch::Pause() {
 void CutSearch::AskForTraffic() {
   step_ = Step::kTraffic;
   answer_ = std::make_shared<Answer>();
-  engine_->Ask(TotalsQuery(), [answer = answer_](const QueryResult& result) {
+  engine_->Ask(TotalsQuery(), [answer = answer_](const TotalsResult& result) {
     absl::MutexLock lock(&answer->mutex);
     answer->has_come = true;
     answer->status = result.status;

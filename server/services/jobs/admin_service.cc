@@ -12,7 +12,7 @@ void AdminService::GetNodeInfo(rpc::Call* call, const v1::GetNodeInfoRequest*,
 
 void AdminService::ListReplicas(rpc::Call* call, const v1::ListReplicasRequest*,
                                 v1::ListReplicasResponse* response) {
-  engine_->Ask(ReplicasQuery(), [call, response](QueryResult result) {
+  engine_->Ask(ReplicasQuery(), [call, response](ReplicasResult result) {
     if (!result.status.ok()) return call->Finish(FailureOf(result.status).ToGrpc());
     for (const ReplicaView& replica : result.replicas) {
       v1::Replica* const told = response->add_replicas();

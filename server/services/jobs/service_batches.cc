@@ -19,7 +19,7 @@ namespace {
 void AnswerWithBatch(const CallEnvironment& environment, rpc::Call* call, BatchListQuery query,
                      v1::Batch* response) {
   const LogDuration shift = environment.wall_shift.Now();
-  environment.engine->Ask(std::move(query), [call, shift, response](const QueryResult& result) {
+  environment.engine->Ask(std::move(query), [call, shift, response](const BatchListResult& result) {
     if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
     if (result.batches.empty()) {
       return call->Finish(FailureOf(OutcomeCode::kBatchNotFound).ToGrpc());
@@ -43,7 +43,7 @@ void HoldfastService::ListBatches(rpc::Call* call, const v1::ListBatchesRequest*
   BatchListQuery query;
   if (const Violation violation = ToBatchQuery(*request, &query)) return Refuse(call, *violation);
   const LogDuration shift = environment_.wall_shift.Now();
-  auto answer = [call, request, shift, response](const QueryResult& result) {
+  auto answer = [call, request, shift, response](const BatchListResult& result) {
     if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
     FillBatches(*request, result, shift, response);
     call->Finish(grpc::Status::OK);

@@ -38,7 +38,7 @@ Violation CheckView(v1::JobView view) {
 // Fills one message for each job of the result, and finishes the call. `add` returns the next
 // message.
 template <class Request, class Add>
-void AnswerWithJobs(rpc::Call* call, const Request& request, const QueryResult& result,
+void AnswerWithJobs(rpc::Call* call, const Request& request, const JobResult& result,
                     JobParts parts, const CallEnvironment& environment, Add add) {
   const LogDuration shift = environment.wall_shift.Now();
   const JobDetail detail = {.parts = parts, .body_bytes_max = request.body_bytes_max()};
@@ -104,7 +104,7 @@ void HoldfastService::Peek(rpc::Call* call, const v1::PeekRequest* request,
                            v1::PeekResponse* response) {
   Query query;
   if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
-  EngineOf(call)->Ask(std::move(query), [this, call, request, response](QueryResult result) {
+  EngineOf(call)->Ask(std::move(query), [this, call, request, response](JobResult result) {
     if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
     if (result.jobs.empty()) return call->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
     result.jobs.resize(1);
@@ -118,7 +118,7 @@ void HoldfastService::ListJobs(rpc::Call* call, const v1::ListJobsRequest* reque
   JobListQuery query;
   if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
   const auto answer = [this, call, request, response, state = query.state,
-                       list = JobListName(query)](const QueryResult& result, size_t scanned) {
+                       list = JobListName(query)](const JobListResult& result, size_t scanned) {
     if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
     response->set_scanned_jobs(static_cast<uint32_t>(scanned));
     response->set_bound(BoundText(request->queue(), BoundOf(result)));
@@ -129,7 +129,7 @@ void HoldfastService::ListJobs(rpc::Call* call, const v1::ListJobsRequest* reque
                    [response] { return response->add_jobs(); });
   };
   if (request->filter().ByteSizeLong() == 0) {
-    return EngineOf(call)->Ask(std::move(query), [answer](const QueryResult& result) {
+    return EngineOf(call)->Ask(std::move(query), [answer](const JobListResult& result) {
       answer(result, result.jobs.size());
     });
   }
@@ -143,7 +143,7 @@ void HoldfastService::ListGroups(rpc::Call* call, const v1::ListGroupsRequest* r
   if (const Violation violation = ToGroupQuery(*request, &query)) return Refuse(call, *violation);
   const LogDuration shift = environment_.wall_shift.Now();
   EngineOf(call)->Ask(std::move(query),
-                      [call, request, shift, response](const QueryResult& result) {
+                      [call, request, shift, response](const GroupListResult& result) {
                         if (const auto failure = QueryFailure(result))
                           return call->Finish(failure->ToGrpc());
                         FillGroups(*request, result, shift, response);
@@ -159,7 +159,7 @@ void HoldfastService::GetQueue(rpc::Call* call, const v1::GetQueueRequest* reque
   const QueueQuery query = {.queue = request->name(), .stale = request->stale()};
   const LogDuration shift = environment_.wall_shift.Now();
   const uint32_t shards = environment_.engine->Info().shards;
-  EngineOf(call)->Ask(query, [call, shift, shards, response](QueryResult result) {
+  EngineOf(call)->Ask(query, [call, shift, shards, response](QueueResult result) {
     if (const auto failure = QueryFailure(result)) {
       call->Finish(failure->ToGrpc());
     } else if (result.queues.empty()) {
@@ -190,7 +190,7 @@ void HoldfastService::ListQueues(rpc::Call* call, const v1::ListQueuesRequest* r
   if (violation != nullptr) return Refuse(call, *violation);
   const LogDuration shift = environment_.wall_shift.Now();
   const uint32_t shards = environment_.engine->Info().shards;
-  EngineOf(call)->Ask(std::move(query), [=](QueryResult result) {
+  EngineOf(call)->Ask(std::move(query), [=](QueueListResult result) {
     if (const auto failure = QueryFailure(result)) {
       call->Finish(failure->ToGrpc());
       return;

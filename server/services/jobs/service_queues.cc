@@ -49,7 +49,7 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
 
 // Answers with the defaults as they are now.
 void TellDefaults(Engine* engine, bool stale, rpc::Call* call, v1::QueueDefaults* response) {
-  engine->Ask(TotalsQuery{.stale = stale}, [call, response](const QueryResult& result) {
+  engine->Ask(TotalsQuery{.stale = stale}, [call, response](const TotalsResult& result) {
     if (!result.status.ok()) return call->Finish(FailureOf(result.status).ToGrpc());
     FillRetryPolicy(result.default_retry, response->mutable_retry_policy());
     response->set_mixed(result.defaults_differ);

@@ -26,7 +26,7 @@
 namespace holdfast {
 namespace {
 
-std::optional<Failure> CheckMayRerun(const auth::Caller& caller, const QueryResult& found) {
+std::optional<Failure> CheckMayRerun(const auth::Caller& caller, const JobResult& found) {
   if (auto failure = QueryFailure(found)) return failure;
   if (found.jobs.empty()) return FailureOf(OutcomeCode::kJobNotFound);
   const JobView& view = found.jobs.front();
@@ -79,7 +79,7 @@ void HoldfastService::RerunJob(rpc::Call* call, const v1::RerunJobRequest* reque
         ReadRequestIdentity(absl::StrCat("RerunJob ", request->job_id()), "", *request, &identity);
   }
   if (violation != nullptr) return Refuse(call, *violation);
-  auto enqueue = [this, call, identity, response](const QueryResult& found) {
+  auto enqueue = [this, call, identity, response](const JobResult& found) {
     std::optional<EnqueueEncoder> command;
     std::optional<Failure> failure = CheckMayRerun(auth::CallerOf(call), found);
     if (!failure.has_value()) {

@@ -39,7 +39,7 @@ struct QueueUpdateCall {
     if (!KeepsReservedLabels() && !SetsFifoLabels() && (put.fields & kFieldDefaultLease) == 0)
       return WriteAsGiven();
     engine->Ask(QueueQuery{request->queue().name()},
-                [next = *this](const QueryResult& found) { next.WriteWithReservedLabels(found); });
+                [next = *this](const QueueResult& found) { next.WriteWithReservedLabels(found); });
   }
 
   bool SetsLabels() const { return (put.fields & kFieldLabels) != 0; }
@@ -87,7 +87,7 @@ struct QueueUpdateCall {
     Write({.request = {}, .body = WithCondition()});
   }
 
-  void WriteWithReservedLabels(const QueryResult& found) const {
+  void WriteWithReservedLabels(const QueueResult& found) const {
     if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
     const QueueOptions before =
         found.queues.empty() ? QueueOptions() : found.queues.front().options;
@@ -151,10 +151,10 @@ struct QueueUpdateCall {
       return WriteAsGiven();
     if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
     engine->Ask(QueueQuery{request->queue().name()},
-                [next = *this](const QueryResult& found) { next.Finish(found); });
+                [next = *this](const QueueResult& found) { next.Finish(found); });
   }
 
-  void Finish(const QueryResult& found) const {
+  void Finish(const QueueResult& found) const {
     if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
     // Somebody else has deleted it in between.
     if (found.queues.empty()) return call->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());

@@ -184,7 +184,7 @@ void WorkStreamCall::DecideLook(Next* next) {
 }
 
 void WorkStreamCall::LookAt(const LeaseRef& lease) {
-  environment_.engine->Ask(JobQuery{.job = lease.job}, [this, lease](const QueryResult& result) {
+  environment_.engine->Ask(JobQuery{.job = lease.job}, [this, lease](const JobResult& result) {
     Next next;
     {
       absl::MutexLock lock(&mutex_);

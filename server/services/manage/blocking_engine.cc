@@ -48,10 +48,6 @@ class PendingAnswer {
 
 }  // namespace
 
-QueryResult BlockingEngine::Ask(Query query) {
-  return std::move(AskAll({std::move(query)}).front());
-}
-
 std::vector<QueryResult> BlockingEngine::AskAll(std::vector<Query> queries) {
   const std::vector<PendingAnswer<QueryResult>> answers(queries.size());
   for (size_t i = 0; i < queries.size() && !cancelled_; ++i) {

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <functional>
+#include <iterator>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -25,9 +26,17 @@ class BlockingEngine {
   // Whether another node may answer a query. If not, a stale query sees all that earlier ones saw.
   bool is_placed() const { return is_placed_ != nullptr && is_placed_(); }
 
-  QueryResult Ask(Query query);
+  template <class Asked>
+  typename Asked::Result Ask(Asked query) {
+    return std::move(AskAll({Query(std::move(query))}).front());
+  }
   // Runs the queries concurrently. One result for each, in order.
   std::vector<QueryResult> AskAll(std::vector<Query> queries);
+  template <class Asked, class Result = typename Asked::Result>
+  std::vector<Result> AskAll(const std::vector<Asked>& queries) {
+    std::vector<QueryResult> results = AskAll(std::vector<Query>(queries.begin(), queries.end()));
+    return {std::move_iterator(results.begin()), std::move_iterator(results.end())};
+  }
   ExecuteResult Execute(const Command& command);
   ExecuteResult Enqueue(std::string_view queue, EnqueueEncoder command);
   // Waits before a retry. False after Cancel.

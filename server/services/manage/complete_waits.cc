@@ -68,7 +68,7 @@ ExecuteDone CompleteWaits::Watch(Engine* engine, const Command& command, Execute
     // A disk or a quota rejects a Complete before anybody has checked its lease.
     engine->Ask(JobQuery{.job = held.job, .with_payload = false},
                 [this, held, wait = *std::move(wait), result = std::move(result),
-                 done = std::move(done)](const QueryResult& found) mutable {
+                 done = std::move(done)](const JobResult& found) mutable {
                   if (!found.jobs.empty() && found.jobs[0].job.state == JobState::kReserved &&
                       found.jobs[0].job.token == held.token) {
                     wait.queue = found.jobs[0].queue;

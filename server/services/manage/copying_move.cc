@@ -78,7 +78,7 @@ std::optional<Failure> CopySomeToTarget(BlockingEngine* engine, const manage::v1
 }  // namespace
 
 std::optional<Failure> CopyToTarget(BlockingEngine* engine, const manage::v1::Task& task,
-                                    const QueryResult& page,
+                                    const JobListResult& page,
                                     absl::InlinedVector<JobId, 1>* copied) {
   MoveTarget target = {.queue = task.spec().target_queue(), .now = page.now};
   std::vector<const JobView*> jobs;
@@ -89,7 +89,7 @@ std::optional<Failure> CopyToTarget(BlockingEngine* engine, const manage::v1::Ta
     // The order within a group is that of the ids, which the copies get in turn.
     std::sort(jobs.begin(), jobs.end(),
               [](const JobView* a, const JobView* b) { return a->job.id < b->job.id; });
-    const QueryResult found = engine->Ask(QueueQuery{target.queue});
+    const QueueResult found = engine->Ask(QueueQuery{target.queue});
     if (!found.status.ok()) return FailureOf(found.status);
     target.limits_bytes = !found.queues.empty() && found.queues.front().options.max_bytes > 0;
   }

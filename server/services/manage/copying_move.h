@@ -20,7 +20,8 @@ namespace holdfast {
 // Adds the jobs that the target accepted to `copied`, even after a failure.
 // REQUIRES: the page has its payloads.
 std::optional<Failure> CopyToTarget(BlockingEngine* engine, const manage::v1::Task& task,
-                                    const QueryResult& page, absl::InlinedVector<JobId, 1>* copied);
+                                    const JobListResult& page,
+                                    absl::InlinedVector<JobId, 1>* copied);
 
 }  // namespace holdfast
 

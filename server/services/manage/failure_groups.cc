@@ -155,14 +155,14 @@ std::optional<Failure> FailureGroups::Group(const auth::Caller& caller, const Qu
 std::optional<Failure> FailureGroups::FirstPage(const std::vector<std::string>& queues,
                                                 uint32_t scan_limit,
                                                 manage::v1::GroupFailuresResponse* response) {
-  std::vector<Query> queries;
+  std::vector<QueueQuery> queries;
   queries.reserve(queues.size());
   for (const std::string& queue : queues) queries.emplace_back(QueueQuery{queue});
   // Small sets come first, so that large ones get the part of the limit that they leave.
   std::multimap<uint64_t, FailureCursor> by_size;
   uint64_t jobs_hash = 0;
   uint64_t total = 0;
-  for (const QueryResult& result : engine_->AskAll(std::move(queries))) {
+  for (const QueueResult& result : engine_->AskAll(queries)) {
     if (!result.status.ok()) return FailureOf(result.status);
     if (result.queues.empty()) continue;
     const QueueRecord& queue = result.queues.front();

@@ -25,7 +25,7 @@ absl::Status VisitJobsBefore(BlockingEngine* engine, JobListQuery query, SetKey 
                              absl::FunctionRef<void(const Job&)> visit) {
   query.limit = kHeldPageJobs;
   for (int pages = 0; pages < kHeldPagesMax; ++pages) {
-    const QueryResult page = engine->Ask(query);
+    const JobListResult page = engine->Ask(query);
     if (!page.status.ok()) return page.status;
     for (const JobView& view : page.jobs) visit(view.job);
     if (!page.more || page.last >= end) break;
@@ -42,7 +42,7 @@ absl::StatusOr<std::set<JobId>> FindJobsOfHeldGroups(BlockingEngine* engine,
   std::set<JobId> held;
   const auto has_group = [](const JobView& view) { return HasGroup(view.job); };
   if (!MovesWholeGroups(spec) || std::ranges::none_of(jobs, has_group)) return held;
-  const QueryResult found = engine->Ask(QueueQuery{spec.queue()});
+  const QueueResult found = engine->Ask(QueueQuery{spec.queue()});
   if (!found.status.ok()) return found.status;
   if (found.queues.empty() || !found.queues.front().options.group_runs) return held;
 

@@ -21,7 +21,7 @@ class Inspector {
     Holder holder;
     v1::Job* message = nullptr;  // part of the call's response, with its lease
   };
-  using Found = std::function<void(const QueryResult& page, size_t scanned)>;
+  using Found = std::function<void(const JobListResult& page, size_t scanned)>;
 
   // Runs `query` with the request's filter. Either calls `found`, or finishes the call with an
   // error.

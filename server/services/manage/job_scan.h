@@ -21,7 +21,7 @@ namespace holdfast {
 struct JobScan {
   // As the engine's answer to a list. `last` is the last job examined, and BoundOf gives the bound
   // that applied.
-  QueryResult page;
+  JobListResult page;
   uint32_t scanned = 0;
 };
 

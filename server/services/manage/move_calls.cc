@@ -91,7 +91,7 @@ void MoveCalls::List(Requester requester, std::string source, Done done) {
       if (auto failure = caller->Check(auth::Permission::kInspect, source))
         return {.failure = failure};
     }
-    const QueryResult found = engine_->Ask(QueueQuery{source});
+    const QueueResult found = engine_->Ask(QueueQuery{source});
     if (!found.status.ok()) return {.failure = FailureOf(found.status)};
     if (found.queues.empty()) return {.failure = FailureOf(OutcomeCode::kQueueNotFound)};
     std::vector<manage::v1::Task> all;

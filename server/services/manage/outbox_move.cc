@@ -168,7 +168,7 @@ bool MayHoldJobsOfTask(const LaneView& lane, const TaskCursor& cursor) {
   return lane.state.arrived < cursor.departure && cursor.targets.Contains(lane.target);
 }
 
-bool HaveAllArrived(const QueryResult& outbox, const TaskCursor& cursor) {
+bool HaveAllArrived(const LaneListResult& outbox, const TaskCursor& cursor) {
   return !outbox.more &&
          std::none_of(outbox.lanes.begin(), outbox.lanes.end(),
                       [&cursor](const LaneView& lane) { return MayHoldJobsOfTask(lane, cursor); });
@@ -179,7 +179,7 @@ void NoteLastDeparture(BlockingEngine* engine, const std::string& source, TaskCu
                        TaskBatch* batch) {
   batch->is_last = cursor->targets.empty();
   if (batch->is_last) return;
-  const QueryResult outbox = engine->Ask(LaneListQuery{.source = source});
+  const LaneListResult outbox = engine->Ask(LaneListQuery{.source = source});
   if (!outbox.status.ok()) {
     batch->failure = FailureOf(outbox.status);
     return;
@@ -194,7 +194,7 @@ void NoteLastDeparture(BlockingEngine* engine, const std::string& source, TaskCu
 std::optional<Failure> CheckStrictTarget(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
                                          const std::string& target) {
   if (!spec.strict() || target.empty()) return std::nullopt;
-  const QueryResult found = engine->Ask(QueueQuery{target});
+  const QueueResult found = engine->Ask(QueueQuery{target});
   if (!found.status.ok()) return FailureOf(found.status);
   if (!found.queues.empty()) return std::nullopt;
   return Failure{.answer = &AnswerFor(OutcomeCode::kQueueNotFound),
@@ -228,7 +228,7 @@ TaskBatch SendThroughOutbox(BlockingEngine* engine, const manage::v1::Task& task
 TaskBatch CheckArrivals(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
                         const TaskCursor& cursor) {
   TaskBatch batch;
-  const QueryResult outbox = engine->Ask(LaneListQuery{.source = spec.queue()});
+  const LaneListResult outbox = engine->Ask(LaneListQuery{.source = spec.queue()});
   if (!outbox.status.ok()) {
     batch.failure = FailureOf(outbox.status);
     return batch;

@@ -343,17 +343,17 @@ std::optional<Failure> Overviews::Rank(const auth::Caller& caller, const Monitor
     ranking = ranking.first(limit);
     out->set_next_page_token(QueuePageToken(RankingName(request), absl::StrCat(offset + limit)));
   }
-  std::vector<Query> queries;
+  std::vector<QueueQuery> queries;
   for (const QueueTrend* queue : ranking)
     queries.emplace_back(QueueQuery{.queue = queue->sample.name, .stale = true});
-  const std::vector<QueryResult> results = engine_->AskAll(std::move(queries));
+  const std::vector<QueueResult> results = engine_->AskAll(queries);
   const LogDuration shift = engine_->wall_shift();
   for (size_t i = 0, bytes = 0; i < results.size(); ++i) {
     if (bytes > kQueuePageBytesMax) {
       out->set_next_page_token(QueuePageToken(RankingName(request), absl::StrCat(offset + i)));
       break;
     }
-    const QueryResult& result = results[i];
+    const QueueResult& result = results[i];
     if (!result.status.ok() && !snapshot.is_placed()) return FailureOf(result.status);
     if (result.status.ok() && result.queues.empty()) continue;  // It was deleted after the survey.
     v1::Queue* const queue = out->add_queues();

@@ -86,8 +86,8 @@ JobScan NextTaskJobsById(BlockingEngine* engine, const manage::v1::TaskSpec& spe
   JobScan scan;
   for (uint64_t bytes = 0; cursor->next_id < ids && scan.scanned < query.limit; ++cursor->next_id) {
     const JobId id(spec.job_ids(static_cast<int>(cursor->next_id)));
-    QueryResult found = engine->Ask(JobQuery{.job = id, .failures_max = 1});
-    if (!found.status.ok()) return {.page = std::move(found)};
+    JobResult found = engine->Ask(JobQuery{.job = id, .failures_max = 1});
+    if (!found.status.ok()) return {.page = {std::move(found), {}, {}}};
     // An id may belong to any queue, but the creator's permission covers only this one.
     if (!found.jobs.empty() && found.jobs[0].queue == query.queue &&
         found.jobs[0].job.state == query.state && matcher.Matches(found.jobs[0])) {
@@ -114,7 +114,7 @@ JobScan NextTaskJobsInOrder(BlockingEngine* engine, JobListQuery query, const Jo
   return scan;
 }
 
-void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const QueryResult& page,
+void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const JobListResult& page,
                     TaskBatch* batch) {
   absl::InlinedVector<JobId, 1> ids;
   if (task.spec().action() == manage::v1::TASK_ACTION_MOVE) {
@@ -169,18 +169,19 @@ std::optional<Failure> PlanTask(BlockingEngine* engine, FeatureLevel level,
     return FailureOf(*violation);
   last_job.group = spec.filter().group();
   const std::string& group = last_job.group;
-  const std::vector<QueryResult> results = engine->AskAll(
+  std::vector<QueryResult> results = engine->AskAll(
       {last_job, group.empty() ? Query(QueueQuery{spec.queue()})
                                : Query(GroupListQuery{.queue = spec.queue(), .name = group})});
   for (const QueryResult& result : results) {
     if (auto failure = QueryFailure(result)) return failure;
   }
   if (auto failure = CheckStrictTarget(engine, spec, spec.target_queue())) return failure;
+  const JobListResult newest = std::move(results[0]);
   if (spec.filter().bound().empty())
-    spec.mutable_filter()->set_bound(BoundText(spec.queue(), BoundOf(results[0])));
+    spec.mutable_filter()->set_bound(BoundText(spec.queue(), BoundOf(newest)));
   FenceOlderVersions(spec.mutable_filter());
   if (spec.jobs_per_second() == 0) spec.set_jobs_per_second(kTaskRateDefault);
-  TaskCursor cursor = {.end = results[0].last};
+  TaskCursor cursor = {.end = newest.last};
   if (spec.action() == manage::v1::TASK_ACTION_MOVE) {
     if (level >= kLevelOfOutbox) {
       cursor.stage = MoveStage::kSending;

@@ -116,7 +116,7 @@ std::optional<Failure> TaskStore::Create(size_t running_per_creator_max, Task* t
   for (int i = 0; i < kTaskUpdateTries; ++i) {
     uint64_t exclusive_version = 0;
     if (task->spec().exclusive()) {
-      const QueryResult found =
+      const CatalogResult found =
           engine_->Ask(CatalogQuery{.prefix = kExclusiveTaskKey, .limit = 1, .shard = shard});
       if (!found.status.ok()) return FailureOf(found.status);
       if (!found.catalog.empty()) exclusive_version = found.catalog.front().version;
@@ -159,7 +159,7 @@ ExecuteResult TaskStore::Insert(const Task& task, const std::vector<std::string>
 std::optional<Failure> TaskStore::GetRow(ShardId shard, Read read, const std::string& id,
                                          Task* task, uint64_t* version) {
   const std::string key = kTaskKeyPrefix + id;
-  const QueryResult result = engine_->Ask(
+  const CatalogResult result = engine_->Ask(
       CatalogQuery{.prefix = key, .limit = 1, .stale = read == Read::kStale, .shard = shard});
   if (!result.status.ok()) return FailureOf(result.status);
   if (result.catalog.empty()) return TaskNotFound();
@@ -183,7 +183,7 @@ std::optional<Failure> TaskStore::Find(const std::string& id, Task* task, ShardI
   return IsTaskMissing(in_first) ? failure : in_first;
 }
 
-absl::Status TaskStore::AddPages(CatalogQuery query, QueryResult page, std::vector<Task>* tasks) {
+absl::Status TaskStore::AddPages(CatalogQuery query, CatalogResult page, std::vector<Task>* tasks) {
   for (;; page = engine_->Ask(query)) {
     for (const CatalogEntry& row : page.catalog) {
       if (!tasks->emplace_back().ParseFromString(row.value)) tasks->pop_back();
@@ -202,18 +202,17 @@ std::optional<Failure> TaskStore::ListIn(ShardId shard, Read read, std::vector<T
 
 std::map<ShardId, absl::Status> TaskStore::AddTasks(Read read, std::optional<ShardId> except,
                                                     std::vector<Task>* tasks) {
-  std::vector<Query> queries;
+  std::vector<CatalogQuery> queries;
   for (uint32_t shard = 0, end = IsSharded() ? engine_->shards() : 1; shard < end; ++shard) {
     if (ShardId(shard) == except) continue;
     queries.emplace_back(CatalogQuery{
         .prefix = kTaskKeyPrefix, .stale = read == Read::kStale, .shard = ShardId(shard)});
   }
-  std::vector<QueryResult> pages = engine_->AskAll(queries);
+  std::vector<CatalogResult> pages = engine_->AskAll(queries);
   std::map<ShardId, absl::Status> failures;
   for (size_t i = 0; i < pages.size(); ++i) {
-    const auto& query = std::get<CatalogQuery>(queries[i]);
-    const absl::Status status = AddPages(query, std::move(pages[i]), tasks);
-    if (!status.ok()) failures.emplace(query.shard, status);
+    const absl::Status status = AddPages(queries[i], std::move(pages[i]), tasks);
+    if (!status.ok()) failures.emplace(queries[i].shard, status);
   }
   return failures;
 }

@@ -70,7 +70,7 @@ class TaskStore {
   // Adds the tasks of all shards but `except`. Returns each shard's failure.
   std::map<ShardId, absl::Status> AddTasks(Read read, std::optional<ShardId> except,
                                            std::vector<Task>* tasks);
-  absl::Status AddPages(CatalogQuery query, QueryResult page, std::vector<Task>* tasks);
+  absl::Status AddPages(CatalogQuery query, CatalogResult page, std::vector<Task>* tasks);
   ExecuteResult Insert(const Task& task, const std::vector<std::string>& dropped,
                        uint64_t exclusive_version);
   std::optional<Failure> GetRow(ShardId shard, Read read, const std::string& id, Task* task,

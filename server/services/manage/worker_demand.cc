@@ -67,7 +67,7 @@ void AnswerWorkerDemand(Engine* engine, rpc::Call* call,
   }
   if (job_time == LogDuration()) job_time = LogDuration::Seconds(1);
   engine->Ask(
-      QueueQuery{.queue = request.queue()}, [call, response, job_time](const QueryResult& result) {
+      QueueQuery{.queue = request.queue()}, [call, response, job_time](const QueueResult& result) {
         if (!result.status.ok()) return call->Finish(FailureOf(result.status).ToGrpc());
         const uint64_t demand =
             result.queues.empty() ? 0 : WorkerDemandOf(result.queues[0], result.now, job_time);

@@ -42,6 +42,7 @@ class MeteredEngine final : public Engine {
   void Execute(const Command& command, ExecuteDone done, ClientKey client) override;
   ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
   void CancelReserve(ReserveId id) override { engine_->CancelReserve(id); }
+  using Engine::Ask;
   void Ask(Query query, QueryDone done) override;
   WaitId WaitForJob(JobWait wait, QueryDone done) override;
   void CancelWait(WaitId id) override { engine_->CancelWait(id); }

@@ -129,8 +129,8 @@ std::optional<QueueSurvey::Sighting> QueueSurvey::ColdHead(const std::string& qu
   JobListQuery query;
   query.queue = queue;
   query.stale = true;
-  const auto answer = std::make_shared<Awaited<QueryResult>>();
-  engine_->router()->Ask(std::move(query), [answer](QueryResult result) {
+  const auto answer = std::make_shared<Awaited<JobListResult>>();
+  engine_->router()->Ask(std::move(query), [answer](JobListResult result) {
     answer->value = std::move(result);
     answer->done.Notify();
   });

@@ -70,12 +70,12 @@ void LetterSender::ReadPage() {
                               .after = passes_[queue->id].after,
                               .limit = kItemsPerCommandMax,
                               .stale = true};
-  engine_->Ask(query, [this, id = queue->id](QueryResult page) {
+  engine_->Ask(query, [this, id = queue->id](JobListResult page) {
     loop_->Post([this, id, page = std::move(page)] { Send(id, page); });
   });
 }
 
-void LetterSender::Send(QueueId queue, const QueryResult& page) {
+void LetterSender::Send(QueueId queue, const JobListResult& page) {
   if (queues_ == nullptr || !page.status.ok()) return EndRound(kLetterRestMicros);
   MoveCommand command = {.state = JobState::kBuried, .as_letters = true};
   std::vector<SetKey> places;

@@ -53,7 +53,7 @@ class LetterSender final : private LeaderWork {
   // The next queue that does not rest and whose letters have room; nullptr if there is none.
   const QueueRecord* NextQueue();
   void ReadPage();
-  void Send(QueueId queue, const QueryResult& page);
+  void Send(QueueId queue, const JobListResult& page);
   // Ends a round that has dealt with the buried jobs up to `last`, and has left `held` letters.
   void Advance(QueueId queue, SetKey last, uint64_t held, bool is_at_end);
 

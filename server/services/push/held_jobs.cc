@@ -103,7 +103,7 @@ void HeldJobs::OnFailedCall(HeldJob* job, const PushMoment& at) {
 }
 
 void HeldJobs::Reread(const JobPtr& job) {
-  auto answered = [this, job](const QueryResult& result) {
+  auto answered = [this, job](const JobResult& result) {
     const PushMoment at = parts_.moment();
     if (!result.status.ok()) {
       job->EntryRefused();

@@ -62,10 +62,10 @@ void JobWaker::Pump() {
                                   .after = after_,
                                   .limit = kWakePageJobs,
                                   .with_notes = true},
-                     parts_.calls->Await([this](const QueryResult& page) { OnPage(page); }));
+                     parts_.calls->Await([this](const JobListResult& page) { OnPage(page); }));
 }
 
-void JobWaker::OnPage(const QueryResult& page) {
+void JobWaker::OnPage(const JobListResult& page) {
   --open_calls_;
   if (!is_active()) return;
   has_missed_ |= !page.status.ok();

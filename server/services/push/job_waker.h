@@ -45,7 +45,7 @@ class JobWaker {
   bool is_active() const { return passes_left_ > 0; }
 
  private:
-  void OnPage(const QueryResult& page);
+  void OnPage(const JobListResult& page);
   void Wake(JobId job);
 
   const Parts parts_;

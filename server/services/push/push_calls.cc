@@ -30,7 +30,7 @@ constexpr uint64_t kReservationMarkMax = UINT64_MAX / kJobIdEnd;
 constexpr size_t kAckTriesMax = 3 * kSubscribersMax;
 
 // REQUIRES: the job was found, and `queue` is the answer about its queue.
-absl::Status CompletePushReport(const QueryResult& queue, PushReport* report) {
+absl::Status CompletePushReport(const QueueResult& queue, PushReport* report) {
   RETURN_IF_ERROR(queue.status);
   if (!queue.queues.empty()) {
     const QueueRecord& record = queue.queues.front();
@@ -96,7 +96,7 @@ void TryPushAck(Engine* engine, PushAck ack, size_t tries_left, ExecuteDone done
 
 void LogPushAck(Engine* engine, PushAck ack, PushReport report, size_t tries_left,
                 ExecuteDone done) {
-  const QueryResult& found = report.found;
+  const JobResult& found = report.found;
   if (!found.status.ok()) return std::move(done)(FailedResult(found.status));
   if (found.jobs.empty()) return std::move(done)(AckResultOf(OutcomeCode::kJobNotFound, found.now));
   if (ack.subscriber.empty() && ack.mark != 0) {
@@ -177,7 +177,7 @@ uint32_t MarkOfSubscriber(std::string_view name) {
 void ReadPushReport(Engine* engine, JobId job, std::string queue,
                     absl::AnyInvocable<void(PushReport) &&> done) {
   auto read_queue = [engine, queue = std::move(queue),
-                     done = std::move(done)](QueryResult found) mutable {
+                     done = std::move(done)](JobResult found) mutable {
     if (!found.jobs.empty() && !queue.empty() && found.jobs.front().queue != queue) {
       found.jobs.clear();
       found.code = OutcomeCode::kJobNotFound;
@@ -187,7 +187,7 @@ void ReadPushReport(Engine* engine, JobId job, std::string queue,
     }
     const QueueQuery query = {.queue = found.jobs.front().queue};
     engine->Ask(query, [report = PushReport{.found = std::move(found)},
-                        done = std::move(done)](const QueryResult& record) mutable {
+                        done = std::move(done)](const QueueResult& record) mutable {
       report.found.status = CompletePushReport(record, &report);
       std::move(done)(std::move(report));
     });

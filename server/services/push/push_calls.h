@@ -32,7 +32,7 @@ uint32_t MarkOfSubscriber(std::string_view name);
 struct PushReport {
   // The status and code say whether the job or its record was found. If so, `jobs` has it, without
   // its payload.
-  QueryResult found = {};
+  JobResult found = {};
   PushSettings settings = {};  // of its queue; the default if it does not push
   uint32_t attempts_max = 0;   // for each subscriber; 0: no limit
   // One for each subscriber of a job that is in its queue, even if it was never tried. For a

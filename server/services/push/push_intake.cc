@@ -95,7 +95,7 @@ void PushIntake::OnReserved(Batch* batch, ExecuteResult result) {
     if (job.note_bytes == 0) continue;
     ++batch->answers_left;
     const JobQuery query = {.job = job.id, .stale = true, .with_note = true, .with_payload = false};
-    parts_.engine->Ask(query, parts_.calls->Await([this, batch, taken](const QueryResult& read) {
+    parts_.engine->Ask(query, parts_.calls->Await([this, batch, taken](const JobResult& read) {
       OnStatuses(taken, read);
       --batch->answers_left;
       PassOn();
@@ -105,7 +105,7 @@ void PushIntake::OnReserved(Batch* batch, ExecuteResult result) {
   PassOn();
 }
 
-void PushIntake::OnStatuses(TakenJob* taken, const QueryResult& result) {
+void PushIntake::OnStatuses(TakenJob* taken, const JobResult& result) {
   if (!result.jobs.empty() && result.jobs.front().job.token == taken->job.token) {
     // An acknowledgement may have come since the hand-out.
     taken->job.releases = result.jobs.front().job.releases;

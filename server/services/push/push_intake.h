@@ -79,7 +79,7 @@ class PushIntake {
   void SubmitReturn(const Command& command);
   void Reserve(const Demand& demand, uint32_t jobs, bool waits);
   void OnReserved(Batch* batch, ExecuteResult result);
-  void OnStatuses(TakenJob* taken, const QueryResult& result);
+  void OnStatuses(TakenJob* taken, const JobResult& result);
   void PassOn();
   void Rest();
 

@@ -9,11 +9,12 @@
 
 namespace holdfast {
 
-std::vector<DoubtfulSchedule> FindDoubtfulSchedules(absl::FunctionRef<QueryResult(Query)> ask) {
+std::vector<DoubtfulSchedule> FindDoubtfulSchedules(
+    absl::FunctionRef<ScheduleListResult(const ScheduleListQuery&)> ask) {
   std::vector<DoubtfulSchedule> found;
   ScheduleListQuery query = {.limit = 1000, .stale = true};
   for (bool more = true; more;) {
-    const QueryResult page = ask(query);
+    const ScheduleListResult page = ask(query);
     if (!page.status.ok() || page.schedules.empty()) break;
     for (const ScheduleView& view : page.schedules) {
       const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(view.row.spec);

@@ -25,7 +25,8 @@ struct DoubtfulSchedule {
 
 // Reads all schedules from this node's replicas, so it needs no quorum. Returns the first
 // kDoubtfulSchedulesMax in order of queue and name. If a query fails, returns those found so far.
-std::vector<DoubtfulSchedule> FindDoubtfulSchedules(absl::FunctionRef<QueryResult(Query)> ask);
+std::vector<DoubtfulSchedule> FindDoubtfulSchedules(
+    absl::FunctionRef<ScheduleListResult(const ScheduleListQuery&)> ask);
 
 }  // namespace holdfast
 

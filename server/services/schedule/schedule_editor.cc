@@ -71,12 +71,13 @@ class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
       : engine_(engine), edit_(std::move(edit)), done_(std::move(done)) {}
 
   void Read() {
-    engine_->Ask(ScheduleQuery{edit_.key.queue, edit_.key.name},
-                 [self = shared_from_this()](const QueryResult& result) { self->Write(result); });
+    engine_->Ask(
+        ScheduleQuery{edit_.key.queue, edit_.key.name},
+        [self = shared_from_this()](const ScheduleResult& result) { self->Write(result); });
   }
 
  private:
-  void Write(const QueryResult& read) {
+  void Write(const ScheduleResult& read) {
     if (!read.status.ok()) return done_({.failure = FailureOf(read.status)});
     const ScheduleRow old = read.schedules.empty() ? ScheduleRow() : read.schedules[0].row;
     edited_ = {.schedule = {edit_.key, old}, .created = read.schedules.empty()};

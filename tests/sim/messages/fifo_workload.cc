@@ -68,7 +68,7 @@ void FifoWorkload::Send(const Done& done) {
 }
 
 void FifoWorkload::ReadSettings(const Done& done) {
-  client_->patient().Ask(QueueQuery{queue_}, [this, done](const QueryResult& result) {
+  client_->patient().Ask(QueueQuery{queue_}, [this, done](const QueueResult& result) {
     const QueueRecord& queue = result.queues.at(0);
     int64_t micros = 0;
     CHECK(absl::SimpleAtoi(std::string(queue.options.labels.Find(kDelayLabel).value_or("0")),
@@ -127,7 +127,7 @@ void FifoWorkload::Redrive(const Done& done) {
   JobListQuery query;
   query.queue = dead_letter_queue_;
   query.limit = static_cast<uint32_t>(client_->random().Between(1, 8));
-  client_->patient().Ask(query, [this, done](const QueryResult& result) {
+  client_->patient().Ask(query, [this, done](const JobListResult& result) {
     if (result.jobs.empty()) return done();
     MoveCommand move = {
         .queue = dead_letter_queue_, .renews = true, .existence = Existence::kRequire};

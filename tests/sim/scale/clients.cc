@@ -32,7 +32,7 @@ OutcomeCode CodeOfFirst(const Outcome& outcome) {
   return outcome.items.empty() ? outcome.code : outcome.items[0].code;
 }
 
-JobJudge::Presence PresenceIn(const QueryResult& result) {
+JobJudge::Presence PresenceIn(const JobResult& result) {
   const bool is_present = !result.jobs.empty() && result.jobs[0].job.ending == Ending::kNone;
   return is_present ? JobJudge::Presence::kPresent : JobJudge::Presence::kGone;
 }
@@ -143,11 +143,10 @@ void Clients::LookUp(Episode* episode, size_t key) {
   AtAnyNode(episode, [=, this](Process& at) {
     const JobQuery query = {.job = jobs_.story(key).id, .stale = episode->random.Chance(1, 4)};
     const uint64_t call = calls_.Begin({at.id(), query.stale ? "stale query" : "query"});
-    at.engine().Ask(query,
-                    [this, key, query, call, began = world_.now()](const QueryResult& result) {
-                      if (!calls_.End(call, result.status) || query.stale) return;
-                      jobs_.OnLookedUp(key, began, PresenceIn(result));
-                    });
+    at.engine().Ask(query, [this, key, query, call, began = world_.now()](const JobResult& result) {
+      if (!calls_.End(call, result.status) || query.stale) return;
+      jobs_.OnLookedUp(key, began, PresenceIn(result));
+    });
   });
 }
 
@@ -155,7 +154,7 @@ void Clients::Await(Episode* episode, size_t key) {
   AtAnyNode(episode, [=, this](Process& at) {
     const NodeId node = at.id();
     const uint64_t call = calls_.Begin({node, "wait for a job", kJobWait});
-    const auto done = [this, key, node, call, began = world_.now()](const QueryResult& result) {
+    const auto done = [this, key, node, call, began = world_.now()](const JobResult& result) {
       if (!calls_.End(call, result.status)) return;
       ++world_.stats().answered_waits;
       jobs_.OnLookedUp(key, began, PresenceIn(result));

@@ -110,7 +110,7 @@ void Cluster::ChangeMembers(Process* at, MemberChange change,
                             std::function<void(const absl::StatusOr<MembersView>&)> done) {
   change.is_placed = at->agent().table()->is_placed();
   at->engine().Ask(ClusterRecordQuery(), [this, at, change = std::move(change),
-                                          done = std::move(done)](const QueryResult& read) {
+                                          done = std::move(done)](const ClusterRecordResult& read) {
     if (!read.status.ok()) return done(read.status);
     const ClusterRecordRow& row = read.cluster_record;
     MembersView now = row.version > 0 ? DecodeMembers(row.record).value() : at->members();

@@ -67,7 +67,7 @@ void Fields(auto& io, Is<JobListQuery> auto& value) {
          finished, with_notes] = value;
   io(queue, state, after, limit, payload_bytes_max, stale, failures_max, order, group, in_turn,
      finished, with_notes);
-  io.Require(IsPageLimit(limit) && (!finished || (state == JobState::kBuried && group.empty())));
+  io.Require(IsPageLimit(limit) && (!finished || (state == kHiddenState && group.empty())));
 }
 
 void Fields(auto& io, Is<QueueQuery> auto& value) {
@@ -333,11 +333,28 @@ void Fields(auto& io, Is<LaneView> auto& value) {
   io(target, source, entries, bytes, state, waited);
 }
 
+template <class Part, class Value>
+std::conditional_t<kIsRead<Value>, Part, const Part>& PartOf(Value& value) {
+  return value;
+}
+
 // The status is in the head of the reply.
 void Fields(auto& io, Is<QueryResult> auto& value) {
-  auto& [status, code, jobs, queues, more, last, totals, replicas, cluster_record, default_retry,
-         defaults_differ, now, last_job, applied_time, schedules, catalog, catalog_stamp, groups,
-         last_group, batches, lanes, last_departure, missing_shards] = value;
+  []<class... Parts>(const ResultWith<Parts...>&) { static_assert(sizeof...(Parts) == 15); }(value);
+  auto& [status, code, now] = PartOf<QueryStatus>(value);
+  auto& [more] = PartOf<PagePart>(value);
+  auto& [jobs] = PartOf<JobsPart>(value);
+  auto& [last, last_job, applied_time] = PartOf<JobPagePart>(value);
+  auto& [queues] = PartOf<QueuesPart>(value);
+  auto& [default_retry, defaults_differ] = PartOf<DefaultRetryPart>(value);
+  auto& [totals] = PartOf<TotalsPart>(value);
+  auto& [replicas] = PartOf<ReplicasPart>(value);
+  auto& [cluster_record] = PartOf<ClusterRecordPart>(value);
+  auto& [schedules] = PartOf<SchedulesPart>(value);
+  auto& [catalog, catalog_stamp] = PartOf<CatalogPart>(value);
+  auto& [groups, last_group] = PartOf<GroupsPart>(value);
+  auto& [batches] = PartOf<BatchesPart>(value);
+  auto& [lanes, last_departure] = PartOf<LanesPart>(value);
   io(code, jobs, queues, more, last, totals, replicas, cluster_record, default_retry,
      defaults_differ, now, last_job, applied_time, schedules, catalog, catalog_stamp, groups,
      last_group, batches, lanes, last_departure);

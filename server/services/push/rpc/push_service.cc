@@ -39,7 +39,7 @@ bool RefusesPushCall(rpc::Call* call, const Violation& violation) {
   return violation != nullptr && RefusesPushCall(call, FailureOf(*violation));
 }
 
-std::optional<Failure> FailureOfPushQuery(const QueryResult& result) {
+std::optional<Failure> FailureOfPushQuery(const QueryStatus& result) {
   if (!result.status.ok()) return FailureOf(result.status);
   if (result.code != OutcomeCode::kOk) return FailureOf(result.code);
   return std::nullopt;
@@ -108,7 +108,7 @@ class PushService final : public rpc::Service {
                         auth::CallerOf(call).Check(auth::Permission::kManage, request->queue()))) {
       return;
     }
-    const auto answer = [this, call, request, response](const QueryResult& result) {
+    const auto answer = [this, call, request, response](const QueueResult& result) {
       if (RefusesPushCall(call, FailureOfPushQuery(result))) return;
       if (const SharedPushRow& row = result.queues[0].push; row != nullptr) {
         const absl::StatusOr<PushSettings> settings = DecodePushSettings(row->settings);

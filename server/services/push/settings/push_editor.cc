@@ -119,11 +119,11 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
 
   void Read() {
     engine_->Ask(QueueQuery{.queue = queue_},
-                 [self = shared_from_this()](const QueryResult& result) { self->Change(result); });
+                 [self = shared_from_this()](const QueueResult& result) { self->Change(result); });
   }
 
  private:
-  void Change(const QueryResult& read) {
+  void Change(const QueueResult& read) {
     if (!read.status.ok()) return End(FailureOf(read.status));
     found_ = {.exists = !read.queues.empty(), .now = read.now};
     if (found_.exists) found_.options = read.queues[0].options;
