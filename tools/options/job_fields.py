@@ -67,8 +67,6 @@ def read_messages(proto: str) -> dict[str, dict[str, str]]:
 
 def _field(name: str, row: dict[str, Any], proto_type: str) -> JobField:
     texts = {key: row.get(key, "") for key in ("doc", "unset", "flag", "help", "label", "hint")}
-    if odd := row.keys() - {"kind", "level", "min", "max", "default", "words", "not_in", *texts}:
-        raise TableError(f"{TABLE}: {name} has the unknown column {min(odd)}")
     kind = row.get("kind", "")
     for column in ("kind", "doc", "unset", *["max"] * (kind in ("duration", "text"))):
         if column not in row:
