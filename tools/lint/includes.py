@@ -48,11 +48,13 @@ _ARROWS = {
     "server/frontend": _ABOVE_ENGINE,
     # The one JSON reader, and what push offers to every protocol.
     "server/frontend/iron": [*_ABOVE_ENGINE, "server/frontend/json/json_tokens.h",
+                             "server/frontend/json/json_values.h",
                              "server/engine/codec/push_codec.h", "server/services/push/http/",
                              "server/services/push/iron_words.h",
                              "server/services/push/push_calls.h", "server/services/push/settings/",
                              "server/services/push/subscriber_label.h"],
     "server/frontend/sqs": [*_ABOVE_ENGINE, "server/frontend/json/json_tokens.h",
+                            "server/frontend/json/json_values.h",
                             "server/services/manage/move_tasks.h"],
     "server/net": ["base/", "replication/transport/secure_dialer.h", "server/"],
     "server/net/dial": ["base/", "replication/transport/client_stream.h",

@@ -1,9 +1,9 @@
 #include "server/frontend/iron/json_body.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <system_error>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
@@ -31,46 +31,22 @@ std::optional<double> WholeNumberIn(std::string_view text) {
 JsonBody::JsonBody(std::string_view text) {
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   if (text.find_first_not_of(" \t\r\n") == text.npos) return;
-  size_t open = 0;
-  std::string_view key;
-  const absl::Status read = ReadJsonTokens(text, [&](const JsonToken& token) {
-    if (token.kind == Kind::kEnd) {
-      values_[open].end = values_.size();
-      open = values_[open].parent;
-      return absl::OkStatus();
-    }
-    std::string_view kept = token.text;
-    if (token.kind == Kind::kKey || token.kind == Kind::kString) {
-      // Each escape is longer than what it stands for.
-      kept = text.substr(token.begin + 1, token.end - token.begin - 2);
-      if (kept.size() != token.text.size()) kept = unescaped_.emplace_front(token.text);
-    }
-    if (token.kind == Kind::kKey) {
-      key = kept;
-      return absl::OkStatus();
-    }
-    if (values_.size() == kValuesMax) {
-      return absl::InvalidArgumentError(absl::StrCat("has more than ", kValuesMax, " values"));
-    }
-    values_.push_back({token.kind, std::exchange(key, {}), kept, open, values_.size() + 1});
-    if (token.opens()) open = values_.size() - 1;
-    return absl::OkStatus();
-  });
+  const absl::Status read = values_.Read(text, kValuesMax);
   if (read.ok()) return;
-  values_.clear();
+  values_.Clear();
   status_ = absl::InvalidArgumentError(absl::StrCat("The body ", read.message()));
 }
 
 std::string JsonBody::PathOf(size_t place) const {
   if (place == 0) return "";
-  const Value& value = values_[place];
+  const JsonValues::Value& value = values_[place];
   const std::string above = PathOf(value.parent);
   if (values_[value.parent].kind == Kind::kObject) {
     return absl::StrCat(above, above.empty() ? "" : ".",
                         Printable(value.key.substr(0, kShownKeyBytesMax)));
   }
   size_t index = 0;
-  for (size_t at = value.parent + 1; at != place; at = values_[at].end) ++index;
+  for (size_t at = value.previous; at != JsonValues::kNone; at = values_[at].previous) ++index;
   return absl::StrCat(above, "[", index, "]");
 }
 
@@ -94,30 +70,30 @@ bool JsonField::Is(Kind expected, const char* name) const {
 }
 
 bool JsonField::HasMembers() const {
-  const bool is_empty_list = kind() == Kind::kList && body_->values_[place_].end == place_ + 1;
+  const bool is_empty_list = kind() == Kind::kList && body_->values_[place_].children == 0;
   return !is_empty_list && Is(Kind::kObject, "an object");
 }
 
 JsonField JsonField::operator[](std::string_view key) const {
-  JsonField found(body_, place_, /*is_named=*/false, key);
-  if (!HasMembers()) return found;
-  const auto& values = body_->values_;
-  for (size_t at = place_ + 1; at < values[place_].end; at = values[at].end) {
-    if (EqualsInAnyCase(values[at].key, key)) found = {body_, at, /*is_named=*/true};
+  const JsonValues& values = body_->values_;
+  size_t at = HasMembers() ? values[place_].last_child : JsonValues::kNone;
+  for (; at != JsonValues::kNone; at = values[at].previous) {
+    if (EqualsInAnyCase(values[at].key, key)) return {body_, at, /*is_named=*/true};
   }
-  return found;
+  return {body_, place_, /*is_named=*/false, key};
 }
 
 JsonField::List JsonField::Children(size_t max) const {
+  const JsonValues& values = body_->values_;
+  if (values[place_].children > max) {
+    Refuse(absl::StrCat("has more than ", max, " entries"));
+    return {};
+  }
   List children;
-  const auto& values = body_->values_;
-  for (size_t at = place_ + 1; at < values[place_].end; at = values[at].end) {
-    if (children.size() == max) {
-      Refuse(absl::StrCat("has more than ", max, " entries"));
-      return {};
-    }
+  for (size_t at = values[place_].last_child; at != JsonValues::kNone; at = values[at].previous) {
     children.push_back({body_, at, /*is_named=*/true});
   }
+  std::reverse(children.begin(), children.end());
   return children;
 }
 

@@ -4,8 +4,7 @@
 //   - null counts as absent, unknown keys are ignored, and keys match in any case.
 //   - A number may be in a string, as when a program passes on an environment variable.
 //
-// It is one flat list of values, whose strings point into the text unless they have escapes. A
-// field with a wrong value reads as absent, and the body remembers the first such error:
+// A field with a wrong value reads as absent, and the body remembers the first such error:
 //
 //   JsonBody body(text);
 //   const std::optional<int64_t> n = body.root()["n"].Integer(0, 100);
@@ -19,7 +18,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <forward_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +25,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "server/frontend/json/json_tokens.h"
+#include "server/frontend/json/json_values.h"
 
 namespace holdfast::iron {
 
@@ -85,25 +84,16 @@ class JsonBody {
   JsonBody(const JsonBody&) = delete;
   JsonBody& operator=(const JsonBody&) = delete;
 
-  JsonField root() { return {this, 0, !values_.empty()}; }
+  JsonField root() { return {this, 0, values_[0].kind != JsonValues::kUntyped}; }
   // OK, or INVALID_ARGUMENT.
   const absl::Status& status() const { return status_; }
 
  private:
   friend class JsonField;
 
-  struct Value {
-    JsonToken::Kind kind;
-    std::string_view key;
-    std::string_view text;
-    size_t parent;
-    size_t end;  // the place after its last descendant
-  };
-
   std::string PathOf(size_t place) const;
 
-  absl::InlinedVector<Value, 8> values_;  // in the order of the text
-  std::forward_list<std::string> unescaped_;
+  JsonValues values_;
   absl::Status status_;
 };
 

@@ -34,8 +34,6 @@ std::optional<QueuePath> SplitFullName(std::string_view queue);
 // nullopt: no job can have this id.
 std::optional<JobId> ParseMessageId(std::string_view id);
 
-// nullopt: a `%` is not followed by two hexadecimal digits.
-std::optional<std::string> PercentDecoded(std::string_view text);
 bool EqualsInAnyCase(std::string_view a, std::string_view b);
 
 }  // namespace holdfast::iron

@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/escapes.h"
 #include "base/status_macros.h"
 #include "queue/model/queue_options.h"
 #include "server/frontend/iron/json_body.h"

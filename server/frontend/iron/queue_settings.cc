@@ -6,12 +6,12 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/escapes.h"
 #include "base/types.h"
 #include "queue/model/command.h"
 #include "server/api/outcome_table.h"
 #include "server/frontend/iron/names.h"
 #include "server/frontend/iron/reply.h"
-#include "server/services/push/http/push_url.h"
 
 namespace holdfast::iron {
 namespace {
@@ -218,10 +218,8 @@ std::string UrlOf(const PushSubscriber& subscriber, std::string_view project) {
   if (subscriber.queue.empty()) return subscriber.url;
   const std::optional<QueuePath> path = SplitFullName(subscriber.queue);
   if (!path) return "queue:" + subscriber.queue;
-  constexpr std::string_view kUnreserved = "-._~";
-  const std::string user =
-      path->project == project ? "" : PercentEncodedExcept(path->project, kUnreserved) + "@";
-  return absl::StrCat("ironmq://", user, "/", PercentEncodedExcept(path->name, kUnreserved));
+  const std::string user = path->project == project ? "" : PercentEncoded(path->project) + "@";
+  return absl::StrCat("ironmq://", user, "/", PercentEncoded(path->name));
 }
 
 }  // namespace holdfast::iron

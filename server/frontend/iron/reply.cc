@@ -7,7 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/utf8.h"
+#include "base/escapes.h"
 #include "queue/model/outcome.h"
 #include "server/api/outcome_table.h"
 #include "server/auth/secret.h"
@@ -17,19 +17,6 @@
 
 namespace holdfast::iron {
 namespace {
-
-void AppendJsonEscape(unsigned char byte, std::string* out) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  if (byte == '"' || byte == '\\') {
-    out->append({'\\', static_cast<char>(byte)});
-  } else if (byte == '\n') {
-    out->append("\\n");
-  } else if (byte < ' ') {
-    out->append({'\\', 'u', '0', '0', kDigits[byte >> 4], kDigits[byte & 15]});
-  } else {
-    out->append("\\ufffd");
-  }
-}
 
 std::string_view TextOfFailure(const Failure& failure) {
   const auto is = [&](OutcomeCode code) { return failure.answer == &AnswerFor(code); };
@@ -43,21 +30,10 @@ std::string_view TextOfFailure(const Failure& failure) {
 }  // namespace
 
 bool AppendQuoted(std::string_view text, std::string* out) {
-  bool is_exact = true;
+  static constexpr JsonEscapes kEscapes = {.short_forms = "\n", .replacement = "\\ufffd"};
   out->push_back('"');
-  size_t copied = 0;
-  for (size_t at = 0; at < text.size();) {
-    const auto byte = static_cast<unsigned char>(text[at]);
-    size_t plain = byte >= ' ' && byte != '"' && byte != '\\' ? 1 : 0;
-    if (byte >= 0x80) plain = FirstCharacter(text.substr(at)).bytes;
-    at += plain;
-    if (plain != 0) continue;
-    out->append(text.substr(copied, at - copied));
-    AppendJsonEscape(byte, out);
-    is_exact = is_exact && byte < 0x80;
-    copied = ++at;
-  }
-  out->append(text.substr(copied)).push_back('"');
+  const bool is_exact = AppendJsonEscaped(text, kEscapes, out);
+  out->push_back('"');
   return is_exact;
 }
 

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/escapes.h"
 #include "base/status_macros.h"
 #include "server/frontend/iron/names.h"
 

@@ -8,6 +8,7 @@ holdfast_package(
     end_to_end = ["//tests/api/http:api_test"],
     exclude = [
         "json_tokens.*",
+        "json_values.*",
         "openapi_file.h",
     ],
     test_deps = [
@@ -41,8 +42,14 @@ holdfast_package(
 # Separate, so that other frontends can read JSON without protobuf.
 holdfast_library(
     name = "tokens",
-    srcs = ["json_tokens.cc"],
-    hdrs = ["json_tokens.h"],
+    srcs = [
+        "json_tokens.cc",
+        "json_values.cc",
+    ],
+    hdrs = [
+        "json_tokens.h",
+        "json_values.h",
+    ],
     unit = "daemon",
     deps = [
         "//base",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,11 +11,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/escapes.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "proto/google/rpc/error_details.pb.h"
@@ -44,21 +44,10 @@ absl::Status BadApiRequest(std::string_view why) {
   return absl::InvalidArgumentError(Printable(why.substr(0, kJsonErrorBytesMax)));
 }
 
-absl::StatusOr<std::string> PercentDecoded(const std::string& text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      decoded += text[i] == '+' ? ' ' : text[i];
-      continue;
-    }
-    const std::string digits = text.substr(i + 1, 2);
-    if (digits.size() < 2 || !std::all_of(digits.begin(), digits.end(), absl::ascii_isxdigit)) {
-      return BadApiRequest("A % in the query lacks its two hexadecimal digits: " + text);
-    }
-    decoded += absl::HexStringToBytes(digits);
-    i += 2;
-  }
-  return decoded;
+absl::StatusOr<std::string> DecodedQueryText(const std::string& text) {
+  std::optional<std::string> decoded = PercentDecoded(text, kFormSyntax);
+  if (decoded) return *std::move(decoded);
+  return BadApiRequest("A % in the query lacks its two hexadecimal digits: " + text);
 }
 
 // Adds the parameter `name`, such as "next.queue", to `json`. Numbers may stay strings.
@@ -87,8 +76,8 @@ absl::StatusOr<std::string> QueryAsJson(const pb::Descriptor& type, const std::s
   for (const absl::string_view parameter : absl::StrSplit(query, '&', absl::SkipEmpty())) {
     const std::pair<std::string, std::string> sides =
         absl::StrSplit(parameter, absl::MaxSplits('=', 1));
-    ASSIGN_OR_RETURN(const std::string name, PercentDecoded(sides.first));
-    ASSIGN_OR_RETURN(const std::string value, PercentDecoded(sides.second));
+    ASSIGN_OR_RETURN(const std::string name, DecodedQueryText(sides.first));
+    ASSIGN_OR_RETURN(const std::string value, DecodedQueryText(sides.second));
     RETURN_IF_ERROR(SetQueryParameter(&type, name, value, &json));
   }
   try {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <iterator>
 
 #include "absl/strings/escaping.h"
@@ -12,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/escapes.h"
 #include "server/net/blocks/block_cache.h"
 
 namespace holdfast {
@@ -34,20 +34,6 @@ nghttp2_nv RequestField(std::string_view name, std::string_view value) {
 
 grpc::Status Lost(const std::string& why) { return {grpc::StatusCode::UNAVAILABLE, why}; }
 
-// A malformed escape stays as it is, as the protocol demands.
-std::string DecodeStatusMessage(std::string_view text) {
-  std::string decoded;
-  while (!text.empty()) {
-    auto byte = static_cast<uint8_t>(text[0]);
-    const bool is_escape =
-        byte == '%' && text.size() >= 3 &&
-        std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr == text.data() + 3;
-    decoded += is_escape ? static_cast<char>(byte) : text[0];
-    text.remove_prefix(is_escape ? 3 : 1);
-  }
-  return decoded;
-}
-
 }  // namespace
 
 struct ClientSession::Callbacks {
@@ -58,7 +44,8 @@ struct ClientSession::Callbacks {
     }
     std::string details;
     if (!absl::Base64Unescape(call.grpc_details, &details)) details.clear();
-    return {static_cast<grpc::StatusCode>(code), DecodeStatusMessage(call.grpc_message), details};
+    return {static_cast<grpc::StatusCode>(code), PercentDecodedLeniently(call.grpc_message),
+            details};
   }
 
   static int OnHeader(nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name_bytes,

@@ -10,6 +10,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/escapes.h"
 
 namespace holdfast {
 namespace {
@@ -45,7 +46,7 @@ std::optional<int64_t> ParseGrpcTimeout(std::string_view text) {
 }
 
 std::string EncodeStatusMessage(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
+  static constexpr PlainBytes kPlain = AsciiTextWithout(" %\x7f");
   std::string encoded;
   for (size_t i = 0; i < text.size(); ++i) {
     const auto byte = static_cast<uint8_t>(text[i]);
@@ -54,10 +55,10 @@ std::string EncodeStatusMessage(std::string_view text) {
     if (encoded.size() >= kStatusMessageBytesMax + slack) return encoded + "...";
     // HTTP/2 forbids a space at either end of a value.
     const bool inner_space = byte == ' ' && i > 0 && i + 1 < text.size();
-    if (inner_space || (byte > ' ' && byte <= '~' && byte != '%')) {
-      encoded += text[i];
+    if (inner_space) {
+      encoded += ' ';
     } else {
-      encoded += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
+      AppendPercentEncoded(text.substr(i, 1), &encoded, kPlain);
     }
   }
   return encoded;

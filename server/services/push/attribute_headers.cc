@@ -2,6 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/escapes.h"
 
 namespace holdfast {
 
@@ -20,18 +21,8 @@ std::string AttributeHeaderName(std::string_view name) {
 }
 
 std::string AttributeHeaderValue(std::string_view value) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string encoded;
-  encoded.reserve(value.size());
-  for (const char c : value) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (absl::ascii_isgraph(byte) && c != '%' && c != '+' && c != ',') {
-      encoded.push_back(c);
-    } else {
-      encoded += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
-    }
-  }
-  return encoded;
+  static constexpr PlainBytes kPlain = AsciiTextWithout(" %+,\x7f");
+  return PercentEncoded(value, kPlain);
 }
 
 absl::Status CheckAttributeHeaders(const PayloadView& payload) {

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/types/span.h"
+#include "base/escapes.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
 #include "queue/model/command.h"
@@ -63,20 +64,16 @@ absl::StatusOr<std::string> ExtendPushPath(const PayloadView& payload, std::stri
 bool AppendReportText(std::string_view text, size_t bytes_max, std::string* out) {
   while (!text.empty()) {
     const size_t before = out->size();
-    const Utf8Character character = FirstCharacter(text);
-    if (character.bytes == 0) {
-      AppendUtf8(0xfffd, out);
-    } else if (character.code < 0x20) {
-      absl::StrAppend(out, "\\u", absl::Hex(uint32_t{character.code}, absl::kZeroPad4));
-    } else {
-      if (character.code == '"' || character.code == '\\') out->push_back('\\');
-      out->append(text.substr(0, character.bytes));
-    }
+    // A byte grows to at most six. Near the limit, a step takes one character.
+    const size_t room = bytes_max - std::min(before, bytes_max);
+    const size_t step =
+        text.size() <= room / 6 ? text.size() : std::max<size_t>(FirstCharacter(text).bytes, 1);
+    AppendJsonEscaped(text.substr(0, step), {}, out);
     if (out->size() > bytes_max) {
       out->resize(before);
       return false;
     }
-    text.remove_prefix(std::max<size_t>(character.bytes, 1));
+    text.remove_prefix(step);
   }
   return true;
 }

@@ -1,4 +1,4 @@
-// The escapes of JSON, XML, forms and URLs.
+// The escapes of JSON, XML and forms.
 //
 // Thread-safety: functions without state.
 
@@ -8,16 +8,18 @@
 #include <string>
 #include <string_view>
 
+#include "base/escapes.h"
+
 namespace holdfast::sqs {
 
 // With its quotes. U+FFFD replaces each byte that is not UTF-8.
 void AppendJsonString(std::string_view text, std::string* out);
 // U+FFFD also replaces the characters that XML 1.0 forbids.
 void AppendXmlText(std::string_view text, std::string* out);
-// Escapes all but the unreserved characters of RFC 3986.
-void AppendPercentEncoded(std::string_view text, std::string* out);
 // A plus is a space. A percent sign without two hexadecimal digits stays as it is.
-std::string FormDecoded(std::string_view text);
+inline std::string FormDecoded(std::string_view text) {
+  return PercentDecodedLeniently(text, kFormSyntax);
+}
 
 // Removes the first field and its separator from `text`, and returns that field.
 inline std::string_view TakeUntil(char separator, std::string_view* text) {

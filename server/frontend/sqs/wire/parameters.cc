@@ -9,7 +9,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
-#include "server/frontend/json/json_tokens.h"
 #include "server/frontend/sqs/wire/escapes.h"
 
 namespace holdfast::sqs {
@@ -59,27 +58,16 @@ Error ErrorOfJsonBody(const absl::Status& status) {
 
 }  // namespace
 
-void Parameters::Clear() {
-  values_.clear();
-  values_.push_back(Value());
-  decoded_.clear();
-}
-
 void Parameters::Refuse(Error error) {
   if (!error_) error_ = std::move(error);
 }
 
-uint16_t Parameters::Add(uint16_t parent, std::string_view key, Kind kind) {
-  Value& above = values_[parent];
-  if (values_.size() == kValuesMax || (kind == Kind::kGroup && above.children == kFormMembersMax)) {
+uint16_t Parameters::AddGroup(uint16_t parent, std::string_view key) {
+  if (values_.size() == kValuesMax || values_[parent].children == kFormMembersMax) {
     Refuse(TooManyParameters(root()));
     return Field::kAbsent;
   }
-  const auto place = static_cast<uint16_t>(values_.size());
-  const uint16_t previous = std::exchange(above.last_child, place);
-  ++above.children;
-  values_.push_back(Value{.key = key, .kind = kind, .parent = parent, .previous = previous});
-  return place;
+  return values_.Add(parent, key, kGroup);
 }
 
 uint16_t Parameters::Find(uint16_t parent, std::string_view key) const {
@@ -94,36 +82,18 @@ Field Parameters::FieldAt(uint16_t place, std::string_view key) {
 }
 
 void Parameters::ReadJson(std::string_view json) {
-  using Token = JsonToken::Kind;
   if (json.empty()) return;
-  // The text of a token without escapes begins with the token, or after its quote.
-  const auto keep = [&](const JsonToken& token) -> std::string_view {
-    const char* const begin = json.data() + token.begin;
-    if (token.text.data() == begin || token.text.data() == begin + 1) return token.text;
-    return decoded_.emplace_front(token.text);
-  };
-  uint16_t open = Field::kAbsent;
-  std::string_view key;
-  const absl::Status status = ReadJsonTokens(json, [&](const JsonToken& token) {
-    Kind kind = token.kind == Token::kNull ? Kind::kNull : Kind::kText;
-    if (token.opens()) kind = token.kind == Token::kList ? Kind::kList : Kind::kObject;
-    if (open == Field::kAbsent) {
-      if (!token.opens()) return absl::InvalidArgumentError("must be a JSON object");
-      values_[0].kind = kind;
-      open = 0;
-    } else if (token.kind == Token::kKey) {
-      key = open == 0 && token.text == "tags" ? std::string_view("Tags") : keep(token);
-    } else if (token.kind == Token::kEnd) {
-      open = values_[open].parent;
-    } else {
-      const uint16_t place = Add(open, key, kind);
-      if (place == Field::kAbsent) return absl::CancelledError();
-      if (kind == Kind::kText) values_[place].text = keep(token);
-      if (token.opens()) open = place;
-    }
-    return absl::OkStatus();
-  });
-  if (!status.ok()) Refuse(ErrorOfJsonBody(status));
+  absl::Status status = values_.Read(json, kValuesMax);
+  if (const Kind kind = values_[0].kind;
+      kind != Kind::kObject && kind != Kind::kList && kind != kGroup) {
+    Clear();
+    status = absl::InvalidArgumentError("must be a JSON object");
+  }
+  for (uint16_t at = values_[0].last_child; at != Field::kAbsent; at = values_[at].previous) {
+    if (values_[at].key == "tags") values_[at].key = "Tags";
+  }
+  if (status.ok()) return;
+  Refuse(absl::IsResourceExhausted(status) ? TooManyParameters(root()) : ErrorOfJsonBody(status));
 }
 
 void Parameters::ReadForm(std::string_view form) {
@@ -140,7 +110,7 @@ std::string_view Parameters::Unescaped(std::string_view form_text) {
       form_text.find('+') == std::string_view::npos) {
     return form_text;
   }
-  return decoded_.emplace_front(FormDecoded(form_text));
+  return values_.Keep(FormDecoded(form_text));
 }
 
 void Parameters::AddFormValue(std::string_view name, std::string_view text) {
@@ -150,7 +120,7 @@ void Parameters::AddFormValue(std::string_view name, std::string_view text) {
     // Some clients write lists and maps as other AWS services expect them: Tags.member.1.Key.
     if (key == "member" || key == "entry") continue;
     const uint16_t found = Find(place, key);
-    place = found != Field::kAbsent ? found : Add(place, key, Kind::kGroup);
+    place = found != Field::kAbsent ? found : AddGroup(place, key);
     if (place == Field::kAbsent) return;
   }
   values_[place].text = text;
@@ -166,7 +136,7 @@ Field Field::operator[](std::string_view key) const {
   if (!is_present()) return {parameters_, kAbsent, key};
   const Parameters::Value& value = parameters_->values_[place_];
   // PHP writes an empty object as an empty list.
-  if (value.kind == Parameters::Kind::kText ||
+  if ((value.kind != Parameters::kGroup && value.text.data() != nullptr) ||
       (value.kind == Parameters::Kind::kList && value.children > 0)) {
     RefuseShape("an object");
     return {parameters_, kAbsent, key};
@@ -203,7 +173,7 @@ Field::List Field::FormItems() const {
 Field::List Field::Items() const {
   if (!is_present()) return {};
   const Parameters::Kind kind = parameters_->values_[place_].kind;
-  if (kind != Parameters::Kind::kList && kind != Parameters::Kind::kGroup) {
+  if (kind != Parameters::Kind::kList && kind != Parameters::kGroup) {
     RefuseShape("a list");
     return {};
   }
@@ -216,7 +186,7 @@ Field::List Field::Members() const {
   if (!is_present()) return {};
   const Parameters::Value& value = parameters_->values_[place_];
   if (value.kind == Parameters::Kind::kObject) return Children();
-  if (value.kind != Parameters::Kind::kGroup) {
+  if (value.kind != Parameters::kGroup) {
     if (value.kind != Parameters::Kind::kList || value.children > 0) RefuseShape("an object");
     return {};
   }
@@ -244,8 +214,10 @@ std::string_view Field::RequiredText() const {
 std::optional<std::string_view> Field::Binary() const {
   const std::optional<std::string_view> text = Text();
   if (!text) return std::nullopt;
-  std::string& bytes = parameters_->decoded_.emplace_front();
-  if (absl::Base64Unescape({text->data(), text->size()}, &bytes)) return std::string_view(bytes);
+  std::string bytes;
+  if (absl::Base64Unescape({text->data(), text->size()}, &bytes)) {
+    return parameters_->values_.Keep(std::move(bytes));
+  }
   RefuseShape("in base64");
   return std::nullopt;
 }

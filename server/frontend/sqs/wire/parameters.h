@@ -17,13 +17,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <forward_list>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
+#include "server/frontend/json/json_values.h"
 #include "server/frontend/sqs/wire/errors.h"
 
 namespace holdfast::sqs {
@@ -58,7 +58,7 @@ class Field {
 
  private:
   friend class Parameters;
-  static constexpr uint16_t kAbsent = UINT16_MAX;
+  static constexpr uint16_t kAbsent = JsonValues::kNone;
 
   Field(Parameters* parameters, uint16_t place, std::string_view key)
       : parameters_(parameters), place_(place), key_(key) {}
@@ -79,7 +79,7 @@ class Parameters {
   // Of one list or structure in a form, which is searched for each parameter.
   static constexpr size_t kFormMembersMax = 256;
 
-  Parameters() { Clear(); }
+  Parameters() = default;
   Parameters(const Parameters&) = delete;
   Parameters& operator=(const Parameters&) = delete;
 
@@ -88,7 +88,7 @@ class Parameters {
   // Adds the parameters of a query string or a form. REQUIRES: no JSON has been read.
   void ReadForm(std::string_view form);
   // Frees all values.
-  void Clear();
+  void Clear() { values_.Clear(); }
 
   Field root() { return {this, 0, "request"}; }
   // The first error since the last call: kInvalidParameterValue, kMissingParameter, or
@@ -98,28 +98,20 @@ class Parameters {
  private:
   friend class Field;
 
+  using Kind = JsonValues::Kind;
+  using Value = JsonValues::Value;
   // A form does not say whether a kGroup is a structure, a list or a map. Its reader does.
-  enum class Kind : uint8_t { kNull, kText, kObject, kList, kGroup };
-  struct Value {
-    std::string_view key = {};
-    std::string_view text = {};  // its data is nullptr if there is none
-    Kind kind = Kind::kGroup;
-    uint16_t parent = Field::kAbsent;
-    uint16_t last_child = Field::kAbsent;
-    uint16_t previous = Field::kAbsent;  // sibling
-    uint16_t children = 0;
-  };
+  static constexpr Kind kGroup = JsonValues::kUntyped;
 
-  // These return a place in values_, or Field::kAbsent. Add has then recorded an error.
-  uint16_t Add(uint16_t parent, std::string_view key, Kind kind);
+  // These return a place in values_, or Field::kAbsent. AddGroup has then recorded an error.
+  uint16_t AddGroup(uint16_t parent, std::string_view key);
   uint16_t Find(uint16_t parent, std::string_view key) const;
   Field FieldAt(uint16_t place, std::string_view key);
   void AddFormValue(std::string_view name, std::string_view text);
   std::string_view Unescaped(std::string_view form_text);
   void Refuse(Error error);
 
-  absl::InlinedVector<Value, 10> values_;
-  std::forward_list<std::string> decoded_;
+  JsonValues values_;
   std::optional<Error> error_;
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/escapes.h"
 #include "base/utf8.h"
 #include "server/frontend/sqs/wire/escapes.h"
 #include "server/frontend/sqs/wire/parameters.h"

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/civil_time.h"
+#include "base/escapes.h"
 #include "server/frontend/sqs/wire/escapes.h"
 
 namespace holdfast::sqs {

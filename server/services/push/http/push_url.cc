@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/escapes.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
 
@@ -20,7 +21,7 @@ namespace {
 
 constexpr size_t kUrlHostBytesMax = 253;
 constexpr size_t kUrlLabelBytesMax = 63;
-constexpr std::string_view kUrlTargetSigns = "-._~!$&'()*+,;=:@/?%[]|";
+constexpr PlainBytes kPlainInUrlTargets = AlphanumericsAnd("-._~!$&'()*+,;=:@/?%[]|");
 
 // Spaces and marks without a glyph, which come along when a URL is copied from a page or a chat.
 constexpr std::pair<char32_t, char32_t> kInvisibleInUrls[] = {
@@ -41,22 +42,6 @@ absl::Status CheckUrlIsVisible(std::string_view text) {
     }
   }
   return absl::OkStatus();
-}
-
-std::string DecodedUserInfo(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    uint8_t byte = 0;
-    const char* const digits = text.data() + i + 1;
-    if (text[i] == '%' && i + 2 < text.size() &&
-        std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2) {
-      decoded.push_back(static_cast<char>(byte));
-      i += 2;
-    } else {
-      decoded.push_back(text[i]);
-    }
-  }
-  return decoded;
 }
 
 // Resolvers and browsers take a host with such a last label for an IPv4 address.
@@ -141,7 +126,7 @@ absl::StatusOr<PushUrl> ParsePushUrl(std::string_view text) {
   PushUrl url = {.is_https = scheme == "https"};
   text = text.substr(0, text.find('#')).substr(colon + 3);
   std::string_view authority = text.substr(0, text.find_first_of("/?"));
-  url.target = PercentEncodedExcept(text.substr(authority.size()), kUrlTargetSigns);
+  url.target = PercentEncoded(text.substr(authority.size()), kPlainInUrlTargets);
   if (!url.target.starts_with('/')) url.target.insert(0, 1, '/');
   // Browsers take it for a slash, and would see another host.
   if (authority.find('\\') != std::string_view::npos) {
@@ -149,7 +134,7 @@ absl::StatusOr<PushUrl> ParsePushUrl(std::string_view text) {
   }
   if (const size_t at = authority.rfind('@'); at != std::string_view::npos) {
     const std::string_view user = authority.substr(0, at);
-    url.credentials = DecodedUserInfo(user);
+    url.credentials = PercentDecodedLeniently(user);
     if (!user.empty() && user.find(':') == std::string_view::npos) url.credentials += ':';
     authority.remove_prefix(at + 1);
   }
@@ -162,21 +147,6 @@ std::string PushUrlWithoutSecrets(std::string_view text) {
   if (!url.ok()) return "";
   return absl::StrCat(url->is_https ? "https://" : "http://", url->authority,
                       url->target.substr(0, url->target.find('?')));
-}
-
-std::string PercentEncodedExcept(std::string_view text, std::string_view kept, char mark) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string encoded;
-  encoded.reserve(text.size());
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (absl::ascii_isalnum(byte) || kept.find(c) != std::string_view::npos) {
-      encoded.push_back(c);
-    } else {
-      encoded += {mark, kDigits[byte >> 4], kDigits[byte & 15]};
-    }
-  }
-  return encoded;
 }
 
 }  // namespace holdfast

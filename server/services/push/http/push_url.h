@@ -37,10 +37,6 @@ absl::StatusOr<PushUrl> ParsePushUrl(std::string_view text);
 // The URL without its credentials and query, which may be secret. Empty if `text` is malformed.
 std::string PushUrlWithoutSecrets(std::string_view text);
 
-// Writes each byte as `mark` and two hexadecimal digits, except letters, digits and those in
-// `kept`.
-std::string PercentEncodedExcept(std::string_view text, std::string_view kept, char mark = '%');
-
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_URL_H_

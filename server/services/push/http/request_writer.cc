@@ -13,6 +13,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/escapes.h"
 #include "base/json_syntax.h"
 #include "base/utf8.h"
 #include "base/version.h"
@@ -26,7 +27,6 @@ namespace {
 
 // Parsing a larger body would hold up other pushes, so its first and last characters decide.
 constexpr size_t kParsedPushBodyBytesMax = 256 << 10;
-constexpr std::string_view kUnreservedUrlSigns = "-._~";
 
 // The lines of a head.
 class PushHeadLines {
@@ -42,7 +42,7 @@ class PushHeadLines {
     if (IsPushHeaderValue(value)) {
       text_.append(value);
     } else {
-      text_.append(PercentEncodedExcept(value, kUnreservedUrlSigns));
+      text_.append(PercentEncoded(value));
     }
     text_.append("\r\n");
   }
@@ -135,7 +135,7 @@ void AddJobsPushHeaders(const PushAttempt& attempt, std::string_view group,
   lines->Add("Holdfast-Attempt", absl::StrCat(attempt.tries));
   lines->Add("Holdfast-Subscriber", subscriber);
   if (!group.empty()) {
-    lines->Add("Holdfast-Group", PercentEncodedExcept(group, kUnreservedUrlSigns));
+    lines->Add("Holdfast-Group", PercentEncoded(group));
   }
   if (!settings.ack_later && settings.iron_project.empty()) return;
   const std::string reservation =
@@ -147,10 +147,8 @@ void AddJobsPushHeaders(const PushAttempt& attempt, std::string_view group,
   lines->Add("Iron-Reservation-Id", reservation);
   lines->Add("Iron-Subscriber-Name", subscriber);
   lines->Add("Iron-Subscriber-Message-Url",
-             absl::StrCat(
-                 base_url, "/3/projects/",
-                 PercentEncodedExcept(settings.iron_project, kUnreservedUrlSigns), "/queues/",
-                 PercentEncodedExcept(settings.iron_queue, kUnreservedUrlSigns), "/messages/", id));
+             absl::StrCat(base_url, "/3/projects/", PercentEncoded(settings.iron_project),
+                          "/queues/", PercentEncoded(settings.iron_queue), "/messages/", id));
 }
 
 const unsigned char* BytesToSign(std::string_view text) {
