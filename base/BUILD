@@ -26,6 +26,7 @@ holdfast_package(
         ":grpc",
         ":logging",
         ":monotonic_time",
+        "//base/testing",
         "//base/testing:wall_clock",
         "@grpc//:grpc++",
         "@spdlog",

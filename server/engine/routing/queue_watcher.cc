@@ -62,12 +62,7 @@ void QueueWatcher::Answer(WaiterPtr waiter, ExecuteResult result) {
 }
 
 void QueueWatcher::SetDeadlineTimer() {
-  const int64_t next = waiting_.NextDeadlineMicros();
-  if (next >= deadline_timer_micros_) return;
-  deadline_timer_micros_ = next;
-  parts_.executor->RunAt(next, [this, next] {
-    if (next != deadline_timer_micros_) return;  // an earlier one was set since
-    deadline_timer_micros_ = INT64_MAX;
+  deadline_timer_.Set(parts_.executor, waiting_.NextDeadlineMicros(), [this] {
     while (WaiterPtr waiter = waiting_.table()->TakeLate(parts_.executor->MonotonicMicros())) {
       Answer(std::move(waiter), NothingReady());
     }

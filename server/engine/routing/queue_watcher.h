@@ -28,6 +28,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/earliest_timer.h"
 #include "base/executor.h"
 #include "base/types.h"
 #include "queue/model/outcome.h"
@@ -120,7 +121,7 @@ class QueueWatcher {
   bool is_flush_posted_ = false;
   bool is_rest_timer_set_ = false;
   bool is_drop_timer_set_ = false;
-  int64_t deadline_timer_micros_ = INT64_MAX;
+  EarliestTimer deadline_timer_;
 };
 
 }  // namespace holdfast

@@ -299,11 +299,7 @@ void Shard::SetTimer() {
     }
     next = std::min(next, throttle_.RestEndMicros(proposer_.bulk_terms()));
   }
-  if (next >= timer_micros_) return;
-  timer_micros_ = next;
-  parts_.executor->RunAt(next, [this, next] {
-    if (next != timer_micros_) return;  // an earlier one was set since
-    timer_micros_ = INT64_MAX;
+  timer_.Set(parts_.executor, next, [this] {
     waiting_.EndLate(parts_.executor->MonotonicMicros());
     waiting_.OfferAgain(*machine_, parts_.executor->MonotonicMicros());
     Pump();

@@ -38,6 +38,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
+#include "base/earliest_timer.h"
 #include "base/executor.h"
 #include "base/types.h"
 #include "queue/machine.h"
@@ -236,7 +237,7 @@ class Shard final : public StateMachine {
   LogIndex committed_;  // delivered here; applied or waiting to be
   bool pump_scheduled_ = false;
   bool retry_scheduled_ = false;
-  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
+  EarliestTimer timer_;
 };
 
 }  // namespace holdfast

@@ -42,11 +42,7 @@ void BatchFinisher::OnApplied() {
 void BatchFinisher::ScanIn(int64_t micros) {
   if (batches_ == nullptr || batches_->ended().empty()) return;
   const int64_t at = std::max(loop_->MonotonicMicros() + micros, rest_until_micros_);
-  if (at >= timer_micros_) return;
-  timer_micros_ = at;
-  loop_->RunAt(at, [this, at] {
-    if (at != timer_micros_) return;  // an earlier timer has replaced this one
-    timer_micros_ = INT64_MAX;
+  timer_.Set(loop_, at, [this] {
     if (batches_ != nullptr) Scan();
   });
 }

@@ -14,6 +14,7 @@
 #include <cstdint>
 
 #include "absl/container/flat_hash_set.h"
+#include "base/earliest_timer.h"
 #include "base/executor.h"
 #include "queue/model/job.h"
 #include "queue/tables/batch_table.h"
@@ -48,7 +49,7 @@ class BatchFinisher final : private LeaderWork {
 
   const BatchTable* batches_ = nullptr;  // nullptr: it does not lead
   size_t ended_ = 0;                     // after the last entry
-  int64_t timer_micros_ = INT64_MAX;     // the earliest timer that is set
+  EarliestTimer timer_;
   int64_t rest_until_micros_ = 0;
   absl::flat_hash_set<BatchId> in_flight_;
   size_t in_flight_bytes_ = 0;

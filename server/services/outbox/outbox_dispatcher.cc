@@ -137,12 +137,7 @@ void OutboxDispatcher::OnApplied() {
 
 void OutboxDispatcher::LookIn(int64_t micros) {
   if (outbox_->busy_lanes().empty()) return;
-  const int64_t at = loop_->MonotonicMicros() + micros;
-  if (at >= timer_micros_) return;
-  timer_micros_ = at;
-  loop_->RunAt(at, [this, at] {
-    if (at != timer_micros_) return;  // an earlier timer has replaced this one
-    timer_micros_ = INT64_MAX;
+  timer_.Set(loop_, loop_->MonotonicMicros() + micros, [this] {
     if (outbox_ != nullptr) Look();
   });
 }

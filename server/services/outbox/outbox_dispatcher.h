@@ -24,6 +24,7 @@
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
+#include "base/earliest_timer.h"
 #include "base/executor.h"
 #include "base/types.h"
 #include "queue/model/command.h"
@@ -108,9 +109,9 @@ class OutboxDispatcher final : private LeaderWork {
   LetterSender letters_;
 
   uint64_t terms_ = 0;
-  const Outbox* outbox_ = nullptr;    // nullptr: it does not lead
-  LogTime last_departure_;            // after the last entry
-  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
+  const Outbox* outbox_ = nullptr;  // nullptr: it does not lead
+  LogTime last_departure_;          // after the last entry
+  EarliestTimer timer_;
   std::map<ShardId, Channel> channels_;
 };
 

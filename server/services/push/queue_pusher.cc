@@ -224,14 +224,7 @@ void QueuePusher::PumpSoon() {
 }
 
 void QueuePusher::PumpAt(int64_t micros) {
-  if (micros >= timer_micros_) return;
-  timer_micros_ = micros;
-  loop_->RunAt(micros, [weak = weak_from_this(), micros] {
-    const std::shared_ptr<QueuePusher> self = weak.lock();
-    if (self == nullptr || micros != self->timer_micros_) return;  // an earlier one replaced it
-    self->timer_micros_ = INT64_MAX;
-    self->Pump();
-  });
+  timer_.Set(loop_, micros, weak_from_this(), [this] { Pump(); });
 }
 
 void QueuePusher::Pump() {

@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "base/earliest_timer.h"
 #include "base/executor.h"
 #include "base/types.h"
 #include "queue/model/job.h"
@@ -118,7 +119,7 @@ class QueuePusher : public std::enable_shared_from_this<QueuePusher> {
   bool is_retired_ = false;
   bool is_finished_ = false;
   bool is_pump_posted_ = false;
-  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
+  EarliestTimer timer_;
   int64_t review_micros_ = 0;
   // After TakeOver, nothing is reserved before the first time. Until the second, nothing is
   // reserved while the queue has leases.

@@ -50,13 +50,7 @@ void Ticker::OnApplied() {
 void Ticker::ScanIn(int64_t micros) {
   if (host_->machine().schedules().Earliest() == LogTime::Never()) return;
   const int64_t at = std::max(loop_->MonotonicMicros() + micros, rest_until_micros_);
-  if (at >= timer_micros_) return;
-  timer_micros_ = at;
-  loop_->RunAt(at, [this, at] {
-    if (at != timer_micros_) return;  // an earlier timer has replaced this one
-    timer_micros_ = INT64_MAX;
-    Scan();
-  });
+  timer_.Set(loop_, at, [this] { Scan(); });
 }
 
 void Ticker::Scan() {

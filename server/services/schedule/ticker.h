@@ -20,6 +20,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
+#include "base/earliest_timer.h"
 #include "base/executor.h"
 #include "queue/model/records.h"
 #include "server/engine/engine.h"
@@ -75,8 +76,8 @@ class Ticker final : private LeaderWork {
   const OnUnreadable on_unreadable_;
 
   bool leading_ = false;
-  uint64_t schedules_hash_ = 0;       // after the last entry
-  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
+  uint64_t schedules_hash_ = 0;  // after the last entry
+  EarliestTimer timer_;
   int64_t rest_until_micros_ = 0;
   absl::flat_hash_set<uint64_t> in_flight_;  // versions of schedules
   size_t in_flight_bytes_ = 0;

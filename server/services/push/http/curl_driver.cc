@@ -238,14 +238,7 @@ int CurlDriver::OnTimeout(CURLM*, long millis, void* driver) {
   const int64_t at =
       self->loop_->MonotonicMicros() + std::min<int64_t>(millis, kCurlTimerMillisMax) * 1000;
   // After each timer, libcurl reports its next one again.
-  if (at >= self->timer_micros_) return 0;
-  self->timer_micros_ = at;
-  self->loop_->RunAt(at, [weak = std::weak_ptr(self->self_), at] {
-    const auto alive = weak.lock();
-    if (alive == nullptr || (*alive)->timer_micros_ != at) return;
-    (*alive)->timer_micros_ = INT64_MAX;
-    (*alive)->Step(CURL_SOCKET_TIMEOUT, 0);
-  });
+  self->timer_.Set(self->loop_, at, self->self_, [self] { self->Step(CURL_SOCKET_TIMEOUT, 0); });
   return 0;
 }
 

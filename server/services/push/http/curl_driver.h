@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "base/earliest_timer.h"
 #include "server/net/event_loop.h"
 
 namespace holdfast {
@@ -88,7 +89,7 @@ class CurlDriver {
   CURLM* multi_ = nullptr;
   // The loop's timers cannot be cancelled.
   const std::shared_ptr<CurlDriver*> self_ = std::make_shared<CurlDriver*>(this);
-  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set for libcurl
+  EarliestTimer timer_;
   absl::flat_hash_map<int, std::unique_ptr<Socket>> sockets_;
   std::vector<CURL*> nudged_;
 };

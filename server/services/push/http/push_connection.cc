@@ -207,16 +207,12 @@ std::string PushConnection::TimeoutText() const {
 
 void PushConnection::WakeAt(int64_t micros) {
   due_micros_ = micros;
-  if (timer_micros_ <= micros) return;
-  timer_micros_ = std::min(micros, now() + kPushTimerMicrosMax);
-  parts_.loop->RunAt(timer_micros_, [weak = weak_from_this(), at = timer_micros_] {
-    if (const std::shared_ptr<PushConnection> connection = weak.lock()) connection->OnTimer(at);
-  });
+  timer_.Set(parts_.loop, std::min(micros, now() + kPushTimerMicrosMax), weak_from_this(),
+             [this] { OnTimer(); });
 }
 
-void PushConnection::OnTimer(int64_t at_micros) {
-  if (at_micros != timer_micros_ || state_ == State::kEnded) return;
-  timer_micros_ = INT64_MAX;
+void PushConnection::OnTimer() {
+  if (state_ == State::kEnded) return;
   if (now() < due_micros_) return WakeAt(due_micros_);
   if (state_ == State::kRunning) return Supervise();
   if (state_ == State::kIdle) return End({});

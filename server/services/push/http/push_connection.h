@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "base/earliest_timer.h"
 #include "server/config/push_allow.h"
 #include "server/services/push/http/answer_reader.h"
 #include "server/services/push/http/curl_link.h"
@@ -56,7 +57,7 @@ class PushConnection final : public std::enable_shared_from_this<PushConnection>
   void OnResolved(PushResolver::Addresses addresses) override;
   void OnRequestEnd() override;
   void OnIdleInput() override;
-  void OnTimer(int64_t at_micros);
+  void OnTimer();
 
   void Resolve();
   // Keeps the allowed addresses. Ends the connection and returns false if it may use none.
@@ -82,8 +83,8 @@ class PushConnection final : public std::enable_shared_from_this<PushConnection>
   const PushProxy* const proxy_;  // null: it connects directly
   const bool names_host_;         // to the proxy, instead of an address
   State state_ = State::kIdle;
-  int64_t due_micros_ = 0;            // when the current state needs attention
-  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
+  int64_t due_micros_ = 0;  // when the current state needs attention
+  EarliestTimer timer_;
 
   std::vector<PushAddress> addresses_;  // allowed, and not given up yet
   std::vector<PushAddress> proxy_addresses_;
