@@ -8,23 +8,13 @@
 namespace holdfast {
 
 void DiskProbe::Sync(Task done) {
-  const absl::MutexLock lock(&mutex_);
-  if (is_stopped_) return;
-  if (loop_ == nullptr) loop_ = std::make_unique<EventLoop>("disk_check");
-  loop_->Post([this, done = std::move(done)]() mutable {
+  loop_.Post([this, done = std::move(done)]() mutable {
     if (const int fd = open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600); fd >= 0) {
       if (pwrite(fd, "\n", 1, 0) == 1) fdatasync(fd);
       close(fd);
     }
     std::move(done)();
   });
-}
-
-void DiskProbe::Stop() {
-  std::unique_ptr<EventLoop> loop;
-  const absl::MutexLock lock(&mutex_);
-  is_stopped_ = true;
-  loop.swap(loop_);  // It ends after the lock is released.
 }
 
 }  // namespace holdfast

@@ -6,13 +6,10 @@
 #ifndef HOLDFAST_SERVER_DAEMON_DISK_PROBE_H_
 #define HOLDFAST_SERVER_DAEMON_DISK_PROBE_H_
 
-#include <memory>
 #include <string>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "base/executor.h"
-#include "server/net/event_loop.h"
+#include "server/net/lazy_loop.h"
 
 namespace holdfast {
 
@@ -23,13 +20,11 @@ class DiskProbe {
   // Also calls `done` after an error: only the time counts, and the stores report their own errors.
   void Sync(Task done);
   // Waits for the sync in flight. Later calls are dropped.
-  void Stop();
+  void Stop() { loop_.Stop(); }
 
  private:
   const std::string path_;
-  absl::Mutex mutex_;
-  bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  std::unique_ptr<EventLoop> loop_ ABSL_GUARDED_BY(mutex_);
+  LazyLoop loop_{"disk_check"};
 };
 
 }  // namespace holdfast

@@ -8,11 +8,9 @@
 
 #include <atomic>
 #include <cstddef>
-#include <memory>
 #include <utility>
 
-#include "absl/base/call_once.h"
-#include "server/net/event_loop.h"
+#include "server/net/lazy_loop.h"
 
 namespace holdfast {
 
@@ -22,7 +20,7 @@ class TextConverter {
   static constexpr size_t kPendingBytesMax = 128 << 20;
 
   explicit TextConverter(const char* thread_name, size_t pending_bytes_max = kPendingBytesMax)
-      : thread_name_(thread_name), pending_bytes_max_(pending_bytes_max) {}
+      : pending_bytes_max_(pending_bytes_max), loop_(thread_name) {}
 
   // False if a new request of this size must be refused.
   bool HasRoomFor(size_t bytes) const {
@@ -33,20 +31,17 @@ class TextConverter {
   template <class Step>
   void Run(size_t bytes, Step step) {
     if (bytes <= kSmallBytesMax) return step();
-    absl::call_once(started_, [this] { loop_ = std::make_unique<EventLoop>(thread_name_); });
     pending_bytes_ += bytes;
-    loop_->Post([this, bytes, step = std::move(step)]() mutable {
+    loop_.Post([this, bytes, step = std::move(step)]() mutable {
       step();
       pending_bytes_ -= bytes;
     });
   }
 
  private:
-  const char* const thread_name_;
   const size_t pending_bytes_max_;
   std::atomic<size_t> pending_bytes_ = 0;
-  absl::once_flag started_;
-  std::unique_ptr<EventLoop> loop_;
+  LazyLoop loop_;
 };
 
 }  // namespace holdfast

@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -41,8 +40,7 @@ void CallThread::Run(const std::string& identity, std::function<void()> work,
     return refuse(stopped_ ? DrainingFailure() : BusyThreadFailure());
   }
   waiting_.emplace(identity, Waiting{std::move(work), std::move(refuse), MonotonicTime::Now()});
-  if (loop_ == nullptr) loop_ = std::make_unique<EventLoop>(name_);
-  loop_->Post([this] {
+  loop_.Post([this] {
     const Waiting next = TakeNext();
     if (stopped_) return next.refuse(DrainingFailure());
     if (MonotonicTime::Now() - next.since > kThreadWaitMax) return next.refuse(BusyThreadFailure());
@@ -66,13 +64,11 @@ void CallThread::Answer(rpc::Call* call, std::function<std::optional<Failure>()>
 }
 
 void CallThread::Stop() {
-  std::unique_ptr<EventLoop> loop;
   {
     absl::MutexLock lock(&mutex_);
     stopped_ = true;
-    loop = std::move(loop_);
   }
-  if (loop != nullptr) loop->Stop();
+  loop_.Stop();
 }
 
 }  // namespace holdfast

@@ -13,7 +13,6 @@
 #include <cstddef>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 
@@ -22,14 +21,14 @@
 #include "base/monotonic_time.h"
 #include "rpc/call.h"
 #include "server/api/failure.h"
-#include "server/net/event_loop.h"
+#include "server/net/lazy_loop.h"
 
 namespace holdfast {
 
 class CallThread {
  public:
   // `name`: of the thread, at most 15 characters.
-  explicit CallThread(const char* name) : name_(name) {}
+  explicit CallThread(const char* name) : loop_(name) {}
 
   // Either runs `work`, which must finish the call sooner or later, or refuses the call.
   void Run(rpc::Call* call, std::function<void()> work);
@@ -49,12 +48,11 @@ class CallThread {
   };
   Waiting TakeNext();
 
-  const char* const name_;
   std::atomic<bool> stopped_{false};
   absl::Mutex mutex_;
   std::multimap<std::string, Waiting> waiting_ ABSL_GUARDED_BY(mutex_);  // by identity
   std::string last_served_ ABSL_GUARDED_BY(mutex_);
-  std::unique_ptr<EventLoop> loop_ ABSL_GUARDED_BY(mutex_);
+  LazyLoop loop_;
 };
 
 }  // namespace holdfast

@@ -114,8 +114,7 @@ ProblemFinder::Problems ProblemFinder::Find(absl::Duration patience) {
   if (is_idle_ && !stopped_ && now >= next_search_) {
     is_idle_ = false;
     started_ = now;
-    if (loop_ == nullptr) loop_ = std::make_unique<EventLoop>("problems");
-    loop_->Post([this] { Search(); });
+    loop_.Post([this] { Search(); });
   }
   if (!is_idle_ && !stopped_)
     mutex_.AwaitWithTimeout(absl::Condition(&is_idle_), patience - (now - started_));
@@ -123,13 +122,11 @@ ProblemFinder::Problems ProblemFinder::Find(absl::Duration patience) {
 }
 
 void ProblemFinder::Stop() {
-  std::unique_ptr<EventLoop> loop;
   {
     absl::MutexLock lock(&mutex_);
     stopped_ = true;
-    loop = std::move(loop_);
   }
-  if (loop != nullptr) loop->Stop();
+  loop_.Stop();
 }
 
 void ProblemFinder::Search() {

@@ -24,7 +24,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
-#include "server/net/event_loop.h"
+#include "server/net/lazy_loop.h"
 #include "server/services/manage/blocking_engine.h"
 #include "server/services/metrics/problem.h"
 #include "server/services/why/wait_facts.h"
@@ -98,7 +98,7 @@ class ProblemFinder {
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   MonotonicTime started_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime next_search_ ABSL_GUARDED_BY(mutex_);
-  std::unique_ptr<EventLoop> loop_ ABSL_GUARDED_BY(mutex_);
+  LazyLoop loop_{"problems"};
 };
 
 }  // namespace holdfast

@@ -117,13 +117,12 @@ void TaskRunner::Watch(ShardId shard, LeaderWorkHost* host) {
 }
 
 void TaskRunner::Stop() {
-  std::unique_ptr<EventLoop> retry_loop;
   {
     const absl::MutexLock lock(&mutex_);
     if (std::exchange(is_stopped_, true)) return;
-    retry_loop.swap(retry_loop_);
   }
   loop_.Stop();
+  retry_loop_.Stop();
 }
 
 void TaskRunner::AdoptTasks(ShardWatch* watch) {
@@ -150,9 +149,7 @@ void TaskRunner::Step(ShardWatch* watch, const std::string& id) {
     if (!leads) watch->AskForAdoption();  // The next term may have begun meanwhile.
     return;
   }
-  if (pause->has_failed && retry_loop_ == nullptr)
-    retry_loop_ = std::make_unique<EventLoop>("task-retries");
-  EventLoop* const loop = pause->has_failed ? retry_loop_.get() : &loop_;
+  EventLoop* const loop = pause->has_failed ? retry_loop_.Get() : &loop_;
   // A time in the past would let a busy task starve the others, and Stop.
   const int64_t next =
       std::max(began + absl::ToInt64Microseconds(pause->period), loop_.MonotonicMicros() + 1000);

@@ -23,6 +23,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "server/net/event_loop.h"
+#include "server/net/lazy_loop.h"
 #include "server/services/manage/blocking_engine.h"
 #include "server/services/manage/task_store.h"
 
@@ -58,9 +59,9 @@ class TaskRunner {
 
   absl::Mutex mutex_;
   bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  std::set<std::string> adopted_ ABSL_GUARDED_BY(mutex_);          // each has one Step scheduled
-  std::unique_ptr<EventLoop> retry_loop_ ABSL_GUARDED_BY(mutex_);  // from the first failure on
+  std::set<std::string> adopted_ ABSL_GUARDED_BY(mutex_);  // each has one Step scheduled
 
+  LazyLoop retry_loop_{"task-retries"};
   EventLoop loop_{"tasks"};
 };
 

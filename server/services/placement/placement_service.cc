@@ -6,7 +6,6 @@
 #include <memory>
 #include <utility>
 
-#include "absl/base/call_once.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -15,7 +14,7 @@
 #include "server/api/failure.h"
 #include "server/api/validation.h"
 #include "server/cluster/moves/placement_agent.h"
-#include "server/net/event_loop.h"
+#include "server/net/lazy_loop.h"
 #include "server/services/placement/placement_view.h"
 
 namespace holdfast {
@@ -129,10 +128,7 @@ class PlacementService final : public rpc::Service {
 
   // False: it has refused the call.
   bool Admit(rpc::Call* call) {
-    if (++calls_ <= kPlacementCallsMax) {
-      absl::call_once(started_, [this] { loop_ = std::make_unique<EventLoop>("placement"); });
-      return true;
-    }
+    if (++calls_ <= kPlacementCallsMax) return true;
     const absl::Status full = absl::ResourceExhaustedError(
         absl::StrCat("This node is answering ", kPlacementCallsMax, " calls about placement."));
     End(call, FailureOf(full, absl::Seconds(1)).ToGrpc());
@@ -143,7 +139,7 @@ class PlacementService final : public rpc::Service {
     return [this, call,
             fill = std::move(fill)](absl::StatusOr<PlacementAgent::Survey> survey) mutable {
       if (!survey.ok()) return End(call, FailureOf(survey.status()).ToGrpc());
-      loop_->Post([this, call, fill = std::move(fill), survey = *std::move(survey)] {
+      loop_.Post([this, call, fill = std::move(fill), survey = *std::move(survey)] {
         const absl::Status status = fill(survey.AsCase());
         End(call, status.ok() ? grpc::Status::OK : FailureOf(status).ToGrpc());
       });
@@ -157,8 +153,7 @@ class PlacementService final : public rpc::Service {
 
   PlacementAgent* const agent_;
   std::atomic<int> calls_ = 0;
-  absl::once_flag started_;
-  std::unique_ptr<EventLoop> loop_;
+  LazyLoop loop_{"placement"};
 };
 
 }  // namespace

@@ -84,13 +84,11 @@ void HttpPushSender::Send(PushAttempt attempt, PushAnswered done) {
   {
     absl::MutexLock lock(&mutex_);
     if (!is_stopped_) {
-      if (loop_ == nullptr) {
-        loop_ = std::make_unique<EventLoop>("push");
-        loop_->Post([this, loop = loop_.get()] {
+      return loop_.Post([this, loop = loop_.Get(), attempt = std::move(attempt),
+                         done = std::move(done)]() mutable {
+        if (worker_ == nullptr) {
           worker_ = std::make_unique<Worker>(loop, std::move(options_), std::move(base_url_));
-        });
-      }
-      return loop_->Post([this, attempt = std::move(attempt), done = std::move(done)]() mutable {
+        }
         worker_->Send(std::move(attempt), std::move(done));
       });
     }
@@ -99,15 +97,11 @@ void HttpPushSender::Send(PushAttempt attempt, PushAnswered done) {
 }
 
 void HttpPushSender::Stop() {
-  std::unique_ptr<EventLoop> loop;
   {
     absl::MutexLock lock(&mutex_);
     is_stopped_ = true;
-    loop = std::move(loop_);
   }
-  if (loop == nullptr) return;
-  loop->Post([this] { worker_.reset(); });
-  loop->Stop();
+  loop_.Stop([this] { worker_.reset(); });
 }
 
 }  // namespace holdfast

@@ -17,7 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "server/config/push_allow.h"
 #include "server/net/connection_limit.h"
-#include "server/net/event_loop.h"
+#include "server/net/lazy_loop.h"
 #include "server/net/tls/pem.h"
 #include "server/services/push/http/push_proxy.h"
 #include "server/services/push/http/push_resolver.h"
@@ -56,7 +56,7 @@ class HttpPushSender final : public PushSender {
   std::string base_url_;
   absl::Mutex mutex_;
   bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  std::unique_ptr<EventLoop> loop_ ABSL_GUARDED_BY(mutex_);
+  LazyLoop loop_{"push"};
   std::unique_ptr<Worker> worker_;  // on the loop
 };
 
