@@ -46,6 +46,12 @@ class ScriptedStore final : public LogStore {
   }
   void AwaitSyncs(int count) { AwaitAtLeast(&syncs_, count); }
   void AwaitSeals(int count) { AwaitAtLeast(&seals_, count); }
+  // The number of seals, after time for many more.
+  int SealsAfterPause() {
+    absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(50));
+    absl::MutexLock lock(&mutex_);
+    return seals_;
+  }
   // How many entries each write had.
   std::vector<size_t> writes() const {
     absl::MutexLock lock(&mutex_);
@@ -367,12 +373,13 @@ TEST_F(LogWriterTest, WhatOnlyFreesSpaceIsNotHeldUpByAFullDisk) {
 TEST_F(LogWriterTest, QuietLogIsSealedOnce) {
   LogWriter::Options options;
   options.seal_after = absl::Milliseconds(1);
+  options.shrink_after = absl::Hours(1);
   Start(options);
-  Append(kA);
-  reports_.Await(1);
-  store_.AwaitSeals(1);
-  Append(kA);
-  store_.AwaitSeals(2);
+  for (int writes = 1; writes <= 2; ++writes) {
+    Append(kA);
+    store_.AwaitSeals(writes);
+    EXPECT_EQ(store_.SealsAfterPause(), writes);
+  }
 }
 
 TEST_F(LogWriterTest, FullDiskFailsWhatTheBatchHadAndWhatIsQueuedBehindUntilTheShardResumes) {

@@ -186,15 +186,23 @@ test('close waits for running handlers and takes no more jobs', async () => {
   for (let i = 0; i < 4; ++i) await client.enqueue('closing', i);
   let begun = 0;
   let ended = 0;
+  let mayEnd = false;
   const handler = async () => {
     begun += 1;
-    await pause(300);
+    await until(() => mayEnd);
     ended += 1;
   };
-  await work('closing', handler, () => begun === 2, { concurrency: 2, prefetch: 1 });
-  assert.equal(ended, begun);
-  const { counts } = await client.getQueue('closing');
-  assert.deepEqual([counts.ready, counts.reserved], [4 - begun, 0]);
+  const counts = async () => (await client.getQueue('closing')).counts;
+  const limits = { concurrency: 2, prefetch: 1, stopTimeout: '10m' };
+  const worker = new Worker(client, 'closing', handler, limits);
+  await until(async () => begun === 2 && (await counts()).reserved === 3);
+  const endedAtClose = worker.close().then(() => ended);
+  await pause(300); // enough for a close that does not wait
+  mayEnd = true;
+  assert.equal(await endedAtClose, 2);
+  assert.equal(begun, 2);
+  const { ready, reserved } = await counts();
+  assert.deepEqual([ready, reserved], [2, 0]);
 });
 
 test('after stopTimeout handlers get their signal, and their jobs go back unharmed', async () => {
