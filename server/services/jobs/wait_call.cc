@@ -86,10 +86,10 @@ class WaitCall final : private rpc::Observer, private LastingCall {
   WaitId Ask(JobWait wait) {
     wait.client = client_;
     return environment_.engine->WaitForJob(
-        std::move(wait), [this](QueryResult result) { Answered(std::move(result)); });
+        std::move(wait), [this](JobResult result) { Answered(std::move(result)); });
   }
 
-  void Answered(QueryResult result) {
+  void Answered(JobResult result) {
     if (!result.status.ok()) return call_->Finish(FailureOfWait(result.status).ToGrpc());
     if (result.jobs.empty() && if_gone_ == nullptr) {
       return call_->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());

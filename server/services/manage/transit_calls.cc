@@ -96,13 +96,13 @@ std::optional<Failure> DiscardLane(BlockingEngine* engine, DiscardCommand comman
                                    JobListQuery query,
                                    manage::v1::DeleteTransitJobsResponse* response) {
   const MonotonicTime deadline = MonotonicTime::Now() + kDiscardPatience;
-  const QueryResult outbox =
+  const LaneListResult outbox =
       engine->Ask(LaneListQuery{.source = std::string(command.queue), .limit = 1});
   if (!outbox.status.ok()) return FailureOf(outbox.status);
   for (bool more = true; more;) {
     response->set_more(MonotonicTime::Now() >= deadline);
     if (response->more()) break;
-    const QueryResult page = engine->Ask(query);
+    const JobListResult page = engine->Ask(query);
     if (!page.status.ok()) return FailureOf(page.status);
     command.jobs.clear();
     for (const JobView& view : page.jobs) {
@@ -123,7 +123,7 @@ std::optional<Failure> DiscardLane(BlockingEngine* engine, DiscardCommand comman
 std::optional<Failure> ListTransitPairs(BlockingEngine* engine, const auth::Caller& caller,
                                         const manage::v1::ListTransitRequest& request,
                                         manage::v1::ListTransitResponse* response) {
-  const QueryResult result = engine->Ask(LaneListQuery());
+  const LaneListResult result = engine->Ask(LaneListQuery());
   if (!result.status.ok()) return FailureOf(result.status);
   response->set_truncated(result.more);
   const auto shown = [&caller](const std::string& queue) {
@@ -156,7 +156,7 @@ std::optional<Failure> ListJobsInTransit(BlockingEngine* engine, const auth::Cal
     violation = ParseJobPageToken(request.page_token(), query.queue, query.state, &query.after);
   }
   if (violation != nullptr) return FailureOf(*violation);
-  const QueryResult page = engine->Ask(query);
+  const JobListResult page = engine->Ask(query);
   if (!page.status.ok()) return FailureOf(page.status);
   for (const JobView& view : page.jobs) {
     const absl::Status status = FillTransitJob(view, engine->wall_shift(), response->add_jobs());

@@ -36,8 +36,6 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   }
 
  private:
-  using Take = std::function<void(QueryResult&)>;
-
   void Next() {
     if (steps_.empty()) return std::move(done_)(std::move(facts_));
     const std::function<void()> step = std::move(steps_.front());
@@ -46,9 +44,10 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   }
 
   // `take` also gets a result that has failed.
-  void PlanAny(Query query, Take take) {
+  template <class Asked, class Take>
+  void PlanAny(Asked query, Take take) {
     steps_.emplace_back([this, query = std::move(query), take = std::move(take)] {
-      sources_.engine->Ask(query, [self = shared_from_this(), take](QueryResult result) {
+      sources_.engine->Ask(query, [self = shared_from_this(), take](auto result) {
         take(result);
         self->Next();
       });
@@ -56,8 +55,9 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   }
 
   // For the subject's shard. A failure ends the inquiry.
-  void Plan(Query query, Take take) {
-    PlanAny(std::move(query), [this, take = std::move(take)](QueryResult& result) {
+  template <class Asked, class Take>
+  void Plan(Asked query, Take take) {
+    PlanAny(std::move(query), [this, take = std::move(take)](auto& result) {
       if (result.status.ok()) return take(result);
       facts_.status = result.status;
       steps_.clear();
@@ -67,7 +67,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
   void PlanQueueOfUnreadJob() {
     const JobQuery query = {.job = facts_.subject.job, .stale = true, .with_payload = false};
-    PlanAny(query, [this](const QueryResult& result) {
+    PlanAny(query, [this](const JobResult& result) {
       if (!result.jobs.empty()) facts_.queue_name = result.jobs.front().queue;
     });
   }
@@ -75,7 +75,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   void PlanJob() {
     const JobQuery query = {
         .job = facts_.subject.job, .with_finished = true, .with_note = true, .with_payload = false};
-    Plan(query, [this](QueryResult& result) {
+    Plan(query, [this](JobResult& result) {
       facts_.now = result.now;
       if (result.jobs.empty()) return PlanOutboxEntry();
       const JobView& view = facts_.job.emplace(std::move(result.jobs.front()));
@@ -90,7 +90,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   void PlanOutboxEntry() {
     const JobQuery query = {
         .job = facts_.subject.job, .with_payload = false, .with_outbox_entry = true};
-    PlanAny(query, [this](QueryResult& result) {
+    PlanAny(query, [this](JobResult& result) {
       if (result.jobs.empty() || !IsOutboxEntry(result.jobs.front().job)) return;
       facts_.now = result.now;
       const JobView& view = facts_.job.emplace(std::move(result.jobs.front()));
@@ -104,7 +104,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   }
 
   void PlanQueue() {
-    Plan(QueueQuery{.queue = facts_.queue_name}, [this](QueryResult& result) {
+    Plan(QueueQuery{.queue = facts_.queue_name}, [this](QueueResult& result) {
       facts_.now = std::max(facts_.now, result.now);
       if (result.queues.empty())
         return facts_.job.has_value() ? facts_.job.reset() : PlanWaitedLanes();
@@ -141,13 +141,14 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
   void PlanReady(uint32_t limit) {
     Plan(JobListQuery{.queue = facts_.queue_name, .after = {}, .limit = limit},
-         [this](const QueryResult& result) {
+         [this](const JobListResult& result) {
            for (const JobView& view : result.jobs) facts_.ready.push_back(view.job);
          });
   }
 
-  void PlanFirst(Query query, std::optional<Job>* first) {
-    PlanAny(std::move(query), [first](const QueryResult& result) {
+  template <class Asked>
+  void PlanFirst(Asked query, std::optional<Job>* first) {
+    PlanAny(std::move(query), [first](const JobResult& result) {
       if (!result.jobs.empty()) *first = result.jobs.front().job;
     });
   }
@@ -158,7 +159,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
     for (const JobState state : {JobState::kBuried, JobState::kDelayed, JobState::kReserved}) {
       const JobListQuery first = {
           .queue = facts_.queue_name, .state = state, .after = {}, .limit = 1};
-      PlanAny(first, [this, state](const QueryResult& result) {
+      PlanAny(first, [this, state](const JobListResult& result) {
         if (!result.jobs.empty() && !result.jobs.front().group.empty()) {
           PlanGroups({.queue = facts_.queue_name, .name = result.jobs.front().group});
         }
@@ -179,7 +180,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   // The steps point into `groups` and `lanes`, so their elements must never move.
   void PlanGroups(GroupListQuery query) {
     if (MutantIs(Mutant::kWhyMissesGroups)) return;
-    Plan(std::move(query), [this](QueryResult& result) {
+    Plan(std::move(query), [this](GroupListResult& result) {
       facts_.groups.reserve(kWaitDetailsMax);
       for (JobGroupView& view : result.groups) {
         const auto is_same = [&view](const GroupFacts& group) {
@@ -200,7 +201,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
   void PlanBatches(BatchListQuery query) {
     Plan(std::move(query),
-         [this](QueryResult& result) { facts_.batches = std::move(result.batches); });
+         [this](BatchListResult& result) { facts_.batches = std::move(result.batches); });
   }
 
   void PlanWorkers(JobId job) {
@@ -237,7 +238,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   // A list over all shards has the lanes of those that respond, even if it fails.
   void PlanLanes(LaneListQuery query, std::function<bool(const LaneView&)> is_wanted) {
     if (MutantIs(Mutant::kWhyMissesTransit)) return;
-    PlanAny(std::move(query), [this, is_wanted = std::move(is_wanted)](QueryResult& result) {
+    PlanAny(std::move(query), [this, is_wanted = std::move(is_wanted)](LaneListResult& result) {
       for (LaneView& lane : result.lanes) {
         if (facts_.lanes.size() < kWaitDetailsMax && is_wanted(lane)) {
           facts_.lanes.push_back({.view = std::move(lane)});
@@ -248,7 +249,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   }
 
   void PlanDetailsOfLane(LaneFacts* lane) {
-    PlanAny(QueueQuery{.queue = lane->view.target, .stale = true}, [lane](QueryResult& result) {
+    PlanAny(QueueQuery{.queue = lane->view.target, .stale = true}, [lane](QueueResult& result) {
       if (!result.queues.empty()) lane->target = std::move(result.queues.front());
     });
     PlanFirst(FirstOutboxEntryQuery(lane->view), &lane->first);
