@@ -47,7 +47,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   template <class Asked, class Take>
   void PlanAny(Asked query, Take take) {
     steps_.emplace_back([this, query = std::move(query), take = std::move(take)] {
-      sources_.engine->Ask(query, [self = shared_from_this(), take](auto result) {
+      sources_.engine->Ask(query, [self = shared_from_this(), take](typename Asked::Result result) {
         take(result);
         self->Next();
       });
