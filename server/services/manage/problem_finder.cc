@@ -178,7 +178,7 @@ std::vector<LaneView> ProblemFinder::ReadLanes(std::vector<ShardId>* answering) 
 
 std::vector<DoubtfulSchedule> ProblemFinder::ReadSchedules(std::span<const ShardId> shards) {
   if (engine_ != nullptr) {
-    return FindDoubtfulSchedules([this](Query query) { return engine_->Ask(std::move(query)); });
+    return FindDoubtfulSchedules([this](const auto& query) { return engine_->Ask(query); });
   }
   std::vector<DoubtfulSchedule> found;
   for (const ShardId& shard : shards) {
@@ -197,9 +197,9 @@ LaneFacts ProblemFinder::ReadDetails(LaneView lane) {
   LaneFacts facts = {.view = std::move(lane)};
   BlockingEngine* const engine = engine_ != nullptr ? engine_ : shards_.details;
   if (engine == nullptr) return facts;
-  QueryResult target = engine->Ask(QueueQuery{.queue = facts.view.target, .stale = true});
+  QueueResult target = engine->Ask(QueueQuery{.queue = facts.view.target, .stale = true});
   if (!target.queues.empty()) facts.target = std::move(target.queues.front());
-  const QueryResult first = engine->Ask(FirstOutboxEntryQuery(facts.view));
+  const JobListResult first = engine->Ask(FirstOutboxEntryQuery(facts.view));
   if (!first.jobs.empty()) facts.first = first.jobs.front().job;
   return facts;
 }
@@ -208,7 +208,7 @@ LaneFacts ProblemFinder::ReadDetails(LaneView lane) {
 void ProblemFinder::AddOpenBatches(std::span<const ShardId> shards) {
   BatchListQuery query = {.only_running = true, .limit = 1000, .stale = true};
   for (int page = 0; page < kBatchPagesSearchedMax && !IsStopped(); ++page) {
-    const QueryResult result =
+    const BatchListResult result =
         engine_ != nullptr ? engine_->Ask(query) : std::move(shards_.ask(shards, query).front());
     for (const BatchRow& batch : result.batches) {
       if (batch.state == BatchState::kOpen && batch.counts.pending() == 0 &&

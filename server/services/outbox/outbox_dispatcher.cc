@@ -18,6 +18,7 @@
 #include "base/status_macros.h"
 #include "queue/model/caps.h"
 #include "queue/model/feature_level.h"
+#include "queue/model/job_views.h"
 #include "queue/tables/batch_table.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/addressed_job_codec.h"
@@ -75,7 +76,7 @@ struct OutboxDispatcher::Transfer {
   bool has_left_out = false;  // a lane whose target has no room
 
   // Adds the page's outbox entries, as many as fit.
-  absl::Status Pack(const LaneEnds& lane, QueryResult page) {
+  absl::Status Pack(const LaneEnds& lane, JobListResult page) {
     for (JobView& view : page.jobs) {
       const Job& outbox_entry = view.job;
       is_full = !jobs.empty() && bytes + CountedBytesOf(outbox_entry) > kTransferBytesMax;
@@ -83,9 +84,10 @@ struct OutboxDispatcher::Transfer {
       bytes += CountedBytesOf(outbox_entry);
       ASSIGN_OR_RETURN(std::string job,
                        EncodeArrivingJob(outbox_entry, lane, view.payload.bytes, page.now));
-      Arrival arrival = {.entry = {.job = outbox_entry.id, .departure = outbox_entry.due},
-                         .batch = outbox_entry.batch,
-                         .is_letter = outbox_entry.travel == Travel::kLetter};
+      Arrival arrival = {
+          .entry = {.job = outbox_entry.id, .departure = AsOutboxEntry(outbox_entry).departure()},
+          .batch = outbox_entry.batch,
+          .is_letter = outbox_entry.travel == Travel::kLetter};
       ASSIGN_OR_RETURN(arrival.job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
       if (outbox_entry.needs_target) arrival.existence = Existence::kRequire;
       arrival.is_retry = level >= kLevelOfDraining && outbox_entry.travel == Travel::kMove &&
@@ -216,7 +218,7 @@ void OutboxDispatcher::ReadNextLane(const TransferPtr& transfer) {
   JobListQuery query;
   query.queue = std::move(transfer->lanes.front());
   transfer->lanes.pop_front();
-  query.state = JobState::kBuried;
+  query.state = kHiddenState;
   // Storage still has the tombstones of the outbox entries before that.
   if (const QueueRecord* lane = host_->machine().FindQueue(query.queue)) {
     query.after = {lane->lane->arrived.micros(), kJobIdEnd};
@@ -249,7 +251,7 @@ const OutboxDispatcher::Rejected* OutboxDispatcher::FindWaitForRoom(const Channe
 void OutboxDispatcher::ReadLaneIfRoom(const TransferPtr& transfer, const JobListQuery& query,
                                       uint64_t payload_bytes) {
   const std::string target(EndsOfLane(query.queue).target);
-  const auto judge = [=, this](const TransferPtr& own, const QueryResult& found) {
+  const auto judge = [=, this](const TransferPtr& own, const QueueResult& found) {
     if (!found.status.ok()) return End(*own, /*has_failed=*/true);
     if (found.queues.empty() ||
         MayEnter(found.queues.front(), payload_bytes, host_->machine().level())) {
@@ -274,7 +276,7 @@ void OutboxDispatcher::ReadLaneIfRoom(const TransferPtr& transfer, const JobList
 }
 
 void OutboxDispatcher::ReadLane(const TransferPtr& transfer, const JobListQuery& query) {
-  const auto pack = [this, query](const TransferPtr& own, QueryResult page) {
+  const auto pack = [this, query](const TransferPtr& own, JobListResult page) {
     if (!page.status.ok()) return End(*own, /*has_failed=*/true);
     if (page.jobs.empty() && query.after != SetKey()) {
       // After a forced recovery, an outbox entry can remain although a later one has arrived.
