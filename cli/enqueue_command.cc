@@ -1,7 +1,9 @@
 #include <algorithm>
 #include <cstdio>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,6 +16,7 @@
 #include "cli/batch_enqueuer.h"
 #include "cli/context.h"
 #include "cli/group_command.h"
+#include "cli/job_flags.h"
 #include "cli/label_flags.h"
 #include "cli/line_jobs.h"
 #include "cli/missing_lines.h"
@@ -31,18 +34,8 @@ constexpr size_t kBatchRequestIdBytesMax = 121;
 struct EnqueueArguments {
   std::string queue;
   std::string body;
-  std::optional<uint32_t> priority;
-  std::optional<absl::Duration> delay;
-  std::optional<absl::Duration> lease;
-  std::optional<absl::Duration> ttl;
-  std::optional<absl::Time> run_at;
-  std::optional<absl::Duration> max_delay;
-  std::optional<absl::Duration> keep_finished;
+  JobFlags job;
   std::optional<absl::Duration> wait;  // infinite without a time limit
-  std::string group;
-  std::string dedup_key;
-  std::string dedup_scope = "window";
-  std::string on_repeat = "keep";
   std::vector<std::string> attributes;
   std::vector<std::string> typed_attributes;
   std::string trace_header;
@@ -59,20 +52,11 @@ struct EnqueueArguments {
 
 absl::StatusOr<v1::JobSpec> EnqueueSpecOf(const EnqueueArguments& arguments) {
   v1::JobSpec spec;
-  if (arguments.priority.has_value()) spec.set_priority(*arguments.priority);
-  if (arguments.delay.has_value()) *spec.mutable_delay() = ToProto(*arguments.delay);
-  if (arguments.lease.has_value()) *spec.mutable_lease() = ToProto(*arguments.lease);
-  if (arguments.ttl.has_value()) *spec.mutable_ttl() = ToProto(*arguments.ttl);
-  if (arguments.run_at.has_value()) SetRunAt(*arguments.run_at, &spec);
-  if (arguments.max_delay.has_value()) *spec.mutable_max_delay() = ToProto(*arguments.max_delay);
-  absl::Duration keep = arguments.keep_finished.value_or(absl::ZeroDuration());
+  arguments.job.Fill(&spec);
+  absl::Duration keep = arguments.job.keep_finished.value_or(absl::ZeroDuration());
   if (arguments.wait.has_value()) keep = KeepFinishedForWait(keep, *arguments.wait);
+  spec.clear_keep_finished();
   if (keep > absl::ZeroDuration()) *spec.mutable_keep_finished() = ToProto(keep);
-  spec.set_group(arguments.group);
-  spec.set_dedup_key(arguments.dedup_key);
-  if (arguments.dedup_scope == "waiting") spec.set_dedup_scope(v1::DEDUP_SCOPE_WAITING);
-  if (arguments.dedup_scope == "done") spec.set_dedup_scope(v1::DEDUP_SCOPE_DONE);
-  if (arguments.on_repeat == "replace") spec.set_on_repeat(v1::ON_REPEAT_REPLACE);
   for (const std::string& text : arguments.attributes) {
     const auto attribute = ParseAttribute(text);
     if (!attribute.ok()) return attribute.status();
@@ -230,16 +214,15 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
     progress.End();
     say(text);
   });
-  bool is_node_checked = false;
+  std::set<std::string_view> checked;
   const auto next = [&](v1::EnqueueStreamRequest* message) -> absl::StatusOr<bool> {
     const bool more = jobs.Next(message);
     SetQueueConditions(arguments, message);
     if (!batch.name.empty()) message->mutable_batch()->set_name(batch.name);
     for (const v1::JobSpec& job : message->jobs()) {
-      const char* const option = is_node_checked ? nullptr : NewerOptionOf(job);
-      if (option == nullptr) continue;
+      const char* const option = NewerOptionOf(job);
+      if (option == nullptr || !checked.insert(option).second) continue;
       RETURN_IF_ERROR(CheckNodeKnows(option, &context->client()));
-      is_node_checked = true;
     }
     if (more) missing.Sent(jobs.numbers());
     return more;
@@ -287,7 +270,7 @@ void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, b
         "enqueue --wait needs a BODY. A word after --wait that starts with a digit is the time "
         "limit, so write such a body before --wait"));
   }
-  if (arguments.max_delay.has_value() && arguments.on_repeat != "replace" &&
+  if (arguments.job.max_delay.has_value() && arguments.job.on_repeat != "replace" &&
       !arguments.with_options) {
     return context->Misuse(absl::InvalidArgumentError("--max-delay requires --on-repeat replace"));
   }
@@ -326,21 +309,6 @@ void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, b
   EnqueueLines(context, arguments, *spec);
 }
 
-void AddEnqueueTimeFlags(CLI::App* command, EnqueueArguments* arguments) {
-  AddDuration(command, "--delay", &arguments->delay, "How long the job waits before it is ready");
-  AddTimeOption(command, "--run-at", &arguments->run_at, "When the job becomes ready")
-      ->excludes("--delay");
-  AddDuration(command, "--max-delay", &arguments->max_delay,
-              "With --on-repeat replace: the longest that repeats can put the job off");
-  AddDuration(
-      command, "--lease", &arguments->lease,
-      "How long a worker may hold the job before it must renew the lease; default: the queue's");
-  AddDuration(command, "--ttl", &arguments->ttl,
-              "Time to live: if no worker takes the job in time, it is buried or deleted");
-  AddDuration(command, "--keep-finished", &arguments->keep_finished,
-              "Keep a record of the finished job for at least this long");
-}
-
 void AddEnqueueAttributeFlags(CLI::App* command, EnqueueArguments* arguments) {
   command->add_option("--attribute", arguments->attributes, "NAME=VALUE; may be repeated")
       ->allow_extra_args(false);
@@ -374,25 +342,9 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
   command->add_option("queue", arguments->queue, "Queue")->required();
   CLI::Option* body = command->add_option(
       "body", arguments->body, "The job's body; '-' reads it from standard input, byte for byte");
-  command->add_option("--priority", arguments->priority,
-                      "The smallest number comes first; default 1024");
-  AddEnqueueTimeFlags(command, arguments.get());
-  command->add_option("--group", arguments->group,
-                      "The job's group, such as a tenant; groups take turns");
-  CLI::Option* const key = command->add_option(
-      "--dedup-key", arguments->dedup_key,
-      "A name for the work: while the queue remembers it, no second job with it is added");
-  command
-      ->add_option("--dedup-scope", arguments->dedup_scope,
-                   "How long the key counts: for the queue's dedup window, while the job is "
-                   "waiting, or until it is done")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"window", "waiting", "done"}));
-  command
-      ->add_option("--on-repeat", arguments->on_repeat,
-                   "Whether to keep or replace a waiting job with the same key")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"keep", "replace"}));
+  arguments->job.AddToEnqueue(command);
+  command->get_option("--run-at")->excludes("--delay");
+  CLI::Option* const key = command->get_option("--dedup-key");
   AddEnqueueAttributeFlags(command, arguments.get());
   command->add_option("--count", arguments->count, "Number of copies")
       ->check(CLI::Range(uint64_t{1}, kCountMax));

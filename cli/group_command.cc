@@ -112,6 +112,8 @@ void AddGroupsCommand(CLI::App* queue, CliContext* context) {
 absl::Status CheckNodeKnowsGroups(Client* client) { return CheckNodeKnows("groups", client); }
 
 const char* NewerOptionOf(const v1::JobSpec& job) {
+  // Generated from queue/model/job_fields.toml (newer options). Do not edit.
+  // End of generated code.
   if (!job.group().empty()) return "groups";
   if (!job.typed_attributes().empty()) return "typed attributes";
   if (job.has_envelope()) return "--trace-header";
@@ -120,6 +122,8 @@ const char* NewerOptionOf(const v1::JobSpec& job) {
 }
 
 absl::Status CheckNodeKnows(const std::string& feature, Client* client) {
+  // Generated from queue/model/job_fields.toml (node checks). Do not edit.
+  // End of generated code.
   // A call of ListGroups would leave a refusal in the audit log if the caller may only enqueue.
   const absl::StatusOr<v1::NodeInfo> node = client->GetNodeInfo();
   if (!node.ok()) return node.status();

@@ -21,11 +21,12 @@ void AddGroupsCommand(CLI::App* queue, CliContext* context);
 // UNIMPLEMENTED: the node's release would drop a job's group or a hold of a group. Needs no
 // permission. Other errors: as Client::GetNodeInfo.
 absl::Status CheckNodeKnowsGroups(Client* client);
-// The same for anything else that came with groups. `feature` names it in the error.
+// The same for anything else that came with groups, and for a result of NewerOptionOf. `feature`
+// names it in the error.
 absl::Status CheckNodeKnows(const std::string& feature, Client* client);
 // The same for a field that no version number tells of, such as "holdfast.v1.BatchSpec.strict".
 absl::Status CheckNodeKnowsField(const char* field, const std::string& feature, Client* client);
-// The first option of the job that needs this check, or nullptr.
+// The newest option of the job that needs CheckNodeKnows, or nullptr.
 const char* NewerOptionOf(const v1::JobSpec& job);
 
 // Call this before a filter is used. False after a complaint: the node would ignore the filter's

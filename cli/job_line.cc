@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "base/quantity.h"
+#include "base/status_macros.h"
 #include "base/utf8.h"
 #include "cli/typed_time.h"
 #include "client/duration.h"
@@ -19,6 +20,12 @@
 
 namespace holdfast {
 namespace {
+
+// Generated from queue/model/job_fields.toml (line key names). Do not edit.
+constexpr const char* kJobLineKeys =
+    "priority, delay, lease, ttl, group, dedup_key, dedup_scope, on_repeat, run_at, max_delay, "
+    "keep_finished";
+// End of generated code.
 
 absl::Status KeyMustBe(const std::string& key, const char* expected) {
   return absl::InvalidArgumentError(absl::StrCat("\"", key, "\" must be ", expected));
@@ -33,6 +40,21 @@ absl::Status ReadLineDuration(const std::string& key, const nlohmann::json& valu
   }
   *to = ToProto(*duration);
   return absl::OkStatus();
+}
+
+absl::Status ReadLineText(const std::string& key, const nlohmann::json& value, std::string* to) {
+  if (!value.is_string()) return KeyMustBe(key, "a string");
+  *to = value.get<std::string>();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<uint32_t> ReadLineCount(const std::string& key, const nlohmann::json& value) {
+  // Tools for tables write 5 as 5.0.
+  const double number = value.is_number() ? value.get<double>() : -1;
+  if (number < 0 || number > std::numeric_limits<uint32_t>::max() || number != std::floor(number)) {
+    return KeyMustBe(key, "a whole number from 0 to 4294967295");
+  }
+  return static_cast<uint32_t>(number);
 }
 
 absl::Status ReadLineRunAt(const nlohmann::json& value, v1::JobSpec* job) {
@@ -56,31 +78,25 @@ absl::Status ReadLineAttributes(const nlohmann::json& value, v1::JobSpec* job) {
 }
 
 absl::Status ReadLineField(const std::string& key, const nlohmann::json& value, v1::JobSpec* job) {
-  if (key == "delay") {
-    job->clear_run_at();  // from --run-at
-    return ReadLineDuration(key, value, job->mutable_delay());
+  if (key == "body") return ReadLineText(key, value, job->mutable_body());
+  if (key == "delay") job->clear_run_at();  // from --run-at
+  // Generated from queue/model/job_fields.toml (line keys). Do not edit.
+  if (key == "priority") {
+    ASSIGN_OR_RETURN(const uint32_t count, ReadLineCount(key, value));
+    job->set_priority(count);
+    return absl::OkStatus();
   }
-  if (key == "run_at") return ReadLineRunAt(value, job);
+  if (key == "delay") return ReadLineDuration(key, value, job->mutable_delay());
   if (key == "max_delay") return ReadLineDuration(key, value, job->mutable_max_delay());
-  if (key == "keep_finished") return ReadLineDuration(key, value, job->mutable_keep_finished());
   if (key == "lease") return ReadLineDuration(key, value, job->mutable_lease());
   if (key == "ttl") return ReadLineDuration(key, value, job->mutable_ttl());
+  if (key == "keep_finished") return ReadLineDuration(key, value, job->mutable_keep_finished());
+  if (key == "group") return ReadLineText(key, value, job->mutable_group());
+  if (key == "dedup_key") return ReadLineText(key, value, job->mutable_dedup_key());
+  // End of generated code.
+  if (key == "run_at") return ReadLineRunAt(value, job);
   if (key == "attributes") return ReadLineAttributes(value, job);
-  if (key == "group") {
-    if (!value.is_string()) return KeyMustBe(key, "a string");
-    job->set_group(value.get<std::string>());
-  } else if (key == "body" || key == "dedup_key") {
-    if (!value.is_string()) return KeyMustBe(key, "a string");
-    *(key == "body" ? job->mutable_body() : job->mutable_dedup_key()) = value.get<std::string>();
-  } else if (key == "priority") {
-    // Tools for tables write 5 as 5.0.
-    const double number = value.is_number() ? value.get<double>() : -1;
-    if (number < 0 || number > std::numeric_limits<uint32_t>::max() ||
-        number != std::floor(number)) {
-      return KeyMustBe(key, "a whole number from 0 to 4294967295");
-    }
-    job->set_priority(static_cast<uint32_t>(number));
-  } else if (key == "dedup_scope") {
+  if (key == "dedup_scope") {
     if (value != "window" && value != "waiting" && value != "done") {
       return KeyMustBe(key, "window, waiting or done");
     }
@@ -91,10 +107,8 @@ absl::Status ReadLineField(const std::string& key, const nlohmann::json& value, 
     if (value != "keep" && value != "replace") return KeyMustBe(key, "keep or replace");
     job->set_on_repeat(value == "replace" ? v1::ON_REPEAT_REPLACE : v1::ON_REPEAT_UNSPECIFIED);
   } else {
-    return absl::InvalidArgumentError(
-        absl::StrCat("unknown key \"", Printable(key),
-                     "\"; use body, priority, delay, lease, ttl, group, dedup_key, dedup_scope, "
-                     "on_repeat, run_at, max_delay, keep_finished or attributes"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "unknown key \"", Printable(key), "\"; use body, ", kJobLineKeys, " or attributes"));
   }
   return absl::OkStatus();
 }

@@ -27,22 +27,34 @@ absl::Status NotSentBecause(const absl::Status& error) {
 }  // namespace
 
 v1::JobSpec SpecWithoutBody(const EnqueueOptions& options) {
-  constexpr absl::Duration kUnset = absl::ZeroDuration();
   v1::JobSpec spec;
-  if (options.delay != kUnset) *spec.mutable_delay() = ToProto(options.delay);
+  // Generated from queue/model/job_fields.toml (option values). Do not edit.
+  if (options.delay != absl::ZeroDuration()) {
+    *spec.mutable_delay() = ToProto(options.delay);
+  }
   if (options.priority.has_value()) spec.set_priority(*options.priority);
-  if (options.lease != kUnset) *spec.mutable_lease() = ToProto(options.lease);
-  if (options.ttl != kUnset) *spec.mutable_ttl() = ToProto(options.ttl);
-  spec.mutable_attributes()->insert(options.attributes.begin(), options.attributes.end());
-  spec.set_dedup_key(options.dedup_key);
-  if (options.dedup_window != kUnset) *spec.mutable_dedup_window() = ToProto(options.dedup_window);
+  if (options.lease != absl::ZeroDuration()) {
+    *spec.mutable_lease() = ToProto(options.lease);
+  }
+  if (options.ttl != absl::ZeroDuration()) {
+    *spec.mutable_ttl() = ToProto(options.ttl);
+  }
+  if (!options.dedup_key.empty()) spec.set_dedup_key(options.dedup_key);
+  if (options.dedup_window != absl::ZeroDuration()) {
+    *spec.mutable_dedup_window() = ToProto(options.dedup_window);
+  }
   spec.set_dedup_scope(options.dedup_scope);
   spec.set_on_repeat(options.on_repeat);
   if (!options.group.empty()) spec.set_group(options.group);
-  if (options.keep_finished != kUnset)
+  if (options.keep_finished != absl::ZeroDuration()) {
     *spec.mutable_keep_finished() = ToProto(options.keep_finished);
+  }
+  if (options.max_delay != absl::ZeroDuration()) {
+    *spec.mutable_max_delay() = ToProto(options.max_delay);
+  }
+  // End of generated code.
   if (options.run_at.has_value()) SetRunAt(*options.run_at, &spec);
-  if (options.max_delay != kUnset) *spec.mutable_max_delay() = ToProto(options.max_delay);
+  spec.mutable_attributes()->insert(options.attributes.begin(), options.attributes.end());
   for (const TypedJobAttribute& each : options.typed_attributes) {
     v1::TypedAttribute* const typed = spec.add_typed_attributes();
     typed->set_name(each.name);
@@ -59,8 +71,10 @@ void SetRunAt(absl::Time time, v1::JobSpec* spec) {
 }
 
 absl::Status CheckJobText(const v1::JobSpec& spec) {
+  // Generated from queue/model/job_fields.toml (text checks). Do not edit.
   if (!IsUtf8(spec.dedup_key())) return NotUtf8("the dedup_key", spec.dedup_key());
   if (!IsUtf8(spec.group())) return NotUtf8("the group", spec.group());
+  // End of generated code.
   for (const auto& [name, value] : spec.attributes()) {
     if (!IsUtf8(name) || !IsUtf8(value)) return NotUtf8("the attribute", name);
   }

@@ -25,29 +25,40 @@ struct TypedJobAttribute {
 };
 
 struct EnqueueOptions {
-  absl::Duration delay = {};              // until the job is ready
-  std::optional<uint32_t> priority = {};  // 0 is the most urgent; default 1024
-  absl::Duration lease = {};              // zero: the queue's
-  absl::Duration ttl = {};                // zero: the queue's
+  // Generated from queue/model/job_fields.toml (options). Do not edit.
+  // How long the job waits before it is ready. Default: ready at once.
+  absl::Duration delay = {};
+  // The smallest number comes first. Default: 1024.
+  std::optional<uint32_t> priority = {};
+  // How long a worker may hold the job before it must renew the lease. Default: the queue's.
+  absl::Duration lease = {};
+  // How long after the enqueue the job is still worth doing. Default: the queue's.
+  absl::Duration ttl = {};
+  // Small facts about the job, which workers get with its body. Default: none.
   std::map<std::string, std::string> attributes = {};
-
-  // While the key is taken, an enqueue returns the earlier job's id or replaces that job.
+  // While the key is taken, an enqueue returns the earlier job's id or replaces that job. Default:
+  // no deduplication.
   std::string dedup_key = {};
-  absl::Duration dedup_window = {};  // zero: the queue's
+  // How long the queue remembers the job's dedup key. Default: the queue's.
+  absl::Duration dedup_window = {};
+  // How long the dedup key counts: for the window, while the job waits, or until it is done.
+  // Default: window.
   v1::DedupScope dedup_scope = v1::DEDUP_SCOPE_UNSPECIFIED;
+  // Whether to keep or replace a waiting job with the same dedup key. Default: keep.
   v1::OnRepeat on_repeat = v1::ON_REPEAT_UNSPECIFIED;
-
-  // Such as a tenant. The groups of a queue take turns. Empty: none.
+  // The job's group, such as a tenant. The groups of a queue take turns. Default: none.
   std::string group = {};
-
-  // Keeps a record of the finished job for this long, or as long as the queue does if that is more.
+  // Keeps a record of the finished job for at least this long. Default: as long as the queue does.
   absl::Duration keep_finished = {};
-  // When the job becomes ready, instead of `delay`. A time in the past means now.
+  // When the job becomes ready, instead of a delay. A time in the past means now. Default: the
+  // delay applies.
   std::optional<absl::Time> run_at = {};
-  // With ON_REPEAT_REPLACE: the longest that repeats can put the job off. Zero: no limit.
+  // If repeats replace the job: the longest that they can put it off. Default: no limit.
   absl::Duration max_delay = {};
-
+  // Attributes that are binary, large or have a type. They count towards the body's limit. Default:
+  // none.
   std::vector<TypedJobAttribute> typed_attributes = {};
+  // End of generated code.
 };
 
 // One job of Client::EnqueueItems.

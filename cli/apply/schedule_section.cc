@@ -25,6 +25,7 @@ FileKeys ScheduleFileKeys() {
       {"grace", "grace"},
       {"no-overlap", "no_overlap"},
       {"body", "job.body"},
+      // Generated from queue/model/job_fields.toml (file keys). Do not edit.
       {"priority", "job.priority"},
       {"delay", "job.delay"},
       {"lease", "job.lease"},
@@ -37,6 +38,7 @@ FileKeys ScheduleFileKeys() {
       {"on-repeat", "job.on_repeat"},
       {"max-delay", "job.max_delay"},
       {"buried", "job.buried"},
+      // End of generated code.
   };
 }
 

@@ -17,6 +17,7 @@
 #include "base/status_macros.h"
 #include "cli/context.h"
 #include "cli/group_command.h"
+#include "cli/job_flags.h"
 #include "cli/missing_shards.h"
 #include "cli/schedule/schedule_output.h"
 #include "cli/values.h"
@@ -43,12 +44,7 @@ struct ScheduleArguments {
   std::optional<absl::Duration> grace;
   bool no_overlap = false;
   std::string body;
-  std::string group;
-  std::optional<uint32_t> priority;
-  std::optional<absl::Duration> delay;
-  std::optional<absl::Duration> lease;
-  std::optional<absl::Duration> ttl;
-  std::optional<absl::Duration> keep_finished;
+  JobFlags job;
   std::vector<std::string> attributes;
 
   uint32_t count = 5;
@@ -144,17 +140,11 @@ absl::Status ReadTimingFlags(const ScheduleArguments& arguments, sv1::Timing* ti
 }
 
 absl::Status ReadScheduledJobFlags(const ScheduleArguments& arguments, v1::JobSpec* job) {
-  if (arguments.priority.has_value()) job->set_priority(*arguments.priority);
-  if (arguments.delay.has_value()) *job->mutable_delay() = ToProto(*arguments.delay);
-  if (arguments.lease.has_value()) *job->mutable_lease() = ToProto(*arguments.lease);
-  if (arguments.ttl.has_value()) *job->mutable_ttl() = ToProto(*arguments.ttl);
-  if (arguments.keep_finished.has_value())
-    *job->mutable_keep_finished() = ToProto(*arguments.keep_finished);
+  arguments.job.Fill(job);
   for (const std::string& text : arguments.attributes) {
     ASSIGN_OR_RETURN(const auto attribute, ParseAttribute(text));
     (*job->mutable_attributes())[attribute.first] = attribute.second;
   }
-  job->set_group(arguments.group);
   RETURN_IF_ERROR(CheckJobText(*job));
   job->set_body(arguments.body);
   if (arguments.body == "-") {
@@ -169,8 +159,9 @@ void RunScheduleSet(CliContext* context, const ScheduleArguments& arguments) {
   absl::Status status = ReadTimingFlags(arguments, request.mutable_timing());
   if (status.ok()) status = ReadScheduledJobFlags(arguments, request.mutable_job());
   if (!status.ok()) return context->Misuse(status);
-  const char* const option = arguments.start.has_value() ? "--start" : NewerOptionOf(request.job());
-  if (option != nullptr) status = CheckNodeKnows(option, &context->client());
+  if (arguments.start.has_value()) status = CheckNodeKnows("--start", &context->client());
+  const char* const option = NewerOptionOf(request.job());
+  if (status.ok() && option != nullptr) status = CheckNodeKnows(option, &context->client());
   if (!status.ok()) return context->Fail(status);
   request.set_queue(arguments.queue);
   request.set_name(arguments.name);
@@ -282,14 +273,7 @@ void AddScheduleSetFlags(CLI::App* command, ScheduleArguments* arguments) {
               "How late a tick may be before --missed applies; default 60s");
   command->add_flag("--no-overlap", arguments->no_overlap,
                     "Skip a tick while the previous job is waiting or running");
-  command->add_option("--priority", arguments->priority,
-                      "The smallest number comes first; default 1024");
-  AddDuration(command, "--delay", &arguments->delay, "How long each job waits before it is ready");
-  AddDuration(command, "--lease", &arguments->lease, "The jobs' lease; default: the queue's");
-  AddDuration(command, "--ttl", &arguments->ttl, "The jobs' time to live; default: the queue's");
-  AddDuration(command, "--keep-finished", &arguments->keep_finished,
-              "Keep a record of each finished job for at least this long");
-  command->add_option("--group", arguments->group, "The jobs' group, such as a tenant");
+  arguments->job.AddToSchedule(command);
   command->add_option("--attribute", arguments->attributes, "NAME=VALUE; may be repeated")
       ->allow_extra_args(false);
 }

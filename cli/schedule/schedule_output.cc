@@ -33,13 +33,15 @@ nlohmann::json ScheduledJobJson(const v1::JobSpec& job) {
     out["body_base64"] = absl::Base64Escape(job.body());
   }
   for (const auto& [name, value] : job.attributes()) out["attributes"][name] = value;
+  // Generated from queue/model/job_fields.toml (schedule output). Do not edit.
   if (job.has_delay()) out["delay"] = SpanText(job.delay());
   if (job.has_lease()) out["lease"] = SpanText(job.lease());
   if (job.has_ttl()) out["ttl"] = SpanText(job.ttl());
+  if (job.buried()) out["buried"] = true;
+  if (!job.group().empty()) out["group"] = job.group();
   if (job.has_keep_finished()) out["keep_finished"] = SpanText(job.keep_finished());
   if (job.has_max_delay()) out["max_delay"] = SpanText(job.max_delay());
-  if (!job.group().empty()) out["group"] = job.group();
-  if (job.buried()) out["buried"] = true;
+  // End of generated code.
   if (job.dedup_key().empty()) return out;
   out["dedup_key"] = job.dedup_key();
   out["dedup_scope"] = EnumWord(DedupScope_Name(job.dedup_scope()), "DEDUP_SCOPE_");

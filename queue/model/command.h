@@ -108,6 +108,8 @@ struct JobSpec {
   // after `created` at the latest. Its `delay` then counts from `created`. Ignored without a dedup
   // key and kReplace, and if the job begins buried.
   LogDuration max_delay = {};
+  // Generated from queue/model/job_fields.toml (members). Do not edit.
+  // End of generated code.
 };
 
 struct LeaseRef {

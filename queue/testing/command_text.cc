@@ -569,7 +569,9 @@ std::string SpecText(const JobSpec& spec) {
                 DedupScopeText(spec.dedup_scope)) +
          WordIf(spec.on_repeat == OnRepeat::kReplace, "repeat", "replace") +
          KeepWord(spec.keep_seconds) +
-         WordIf(spec.max_delay != none, "max_delay", DurationText(spec.max_delay)) +
+         // Generated from queue/model/job_fields.toml (words). Do not edit.
+         WordIf(spec.max_delay != LogDuration(), "max_delay", DurationText(spec.max_delay)) +
+         // End of generated code.
          WordIf(spec.buried, "begins", "buried") +
          WordIf(spec.past.has_value(), "past", PastText(spec.past.value_or(JobPast()))) +
          WordIf(spec.payload_size_bytes != 0, "bytes", std::to_string(spec.payload_size_bytes)) +
@@ -586,7 +588,9 @@ JobSpec ReadSpec(CommandWords* words) {
   spec.group = Intern(words->Named("group").value_or(""));
   spec.dedup_window = words->Duration("window");
   spec.keep_seconds = ReadKeep(words);
+  // Generated from queue/model/job_fields.toml (read words). Do not edit.
   spec.max_delay = words->Duration("max_delay");
+  // End of generated code.
   spec.buried = words->Named("begins") == "buried";
   if (const auto past = words->Named("past")) spec.past = ReadPast(*past, words);
   spec.payload_size_bytes = static_cast<uint32_t>(words->Number("bytes", 0));

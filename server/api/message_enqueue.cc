@@ -18,7 +18,6 @@
 namespace holdfast {
 namespace {
 
-constexpr uint32_t kPriorityDefault = 1024;
 // What a job's record and framing take in a command, roughly.
 constexpr size_t kJobBytesHint = 48;
 
@@ -58,11 +57,38 @@ Violation CheckRunAt(const google::protobuf::Timestamp& time, LogDuration* delay
   return nullptr;
 }
 
-Violation CheckMaxDelay(const v1::JobSpec& job, LogDuration* out) {
-  constexpr SpanRange kRange = {LogDuration::Micros(1), kTenYears};
-  if (auto violation = CheckSpan("max_delay", job.max_delay(), kRange, out)) return violation;
-  if (*out == LogDuration() || job.on_repeat() == v1::ON_REPEAT_REPLACE) return nullptr;
-  return MakeViolation("max_delay", "requires on_repeat to be replace");
+Violation CheckSimpleJobFields(const v1::JobSpec& job, JobSpec* spec) {
+  // Generated from queue/model/job_fields.toml (checks). Do not edit.
+  spec->priority = job.has_priority() ? job.priority() : 1024;
+  if (job.has_delay() && !job.has_run_at()) {
+    constexpr SpanRange kRange = {LogDuration(), LogDuration::Seconds(3650 * 86'400)};
+    if (auto violation = CheckSpan("delay", job.delay(), kRange, &spec->delay)) return violation;
+  }
+  if (job.has_lease()) {
+    constexpr SpanRange kRange = {kLeaseShortest, kLeaseLongest};
+    if (auto violation = CheckSpan("lease", job.lease(), kRange, &spec->lease)) return violation;
+  }
+  if (job.has_ttl()) {
+    constexpr SpanRange kRange = {kTtlShortest, kTtlLongest};
+    if (auto violation = CheckSpan("ttl", job.ttl(), kRange, &spec->ttl)) return violation;
+  }
+  if (job.has_dedup_window()) {
+    constexpr SpanRange kRange = {LogDuration::Micros(1), kDedupWindowMax};
+    if (auto violation = CheckSpan("dedup_window", job.dedup_window(), kRange, &spec->dedup_window))
+      return violation;
+  }
+  spec->buried = job.buried();
+  if (job.has_keep_finished()) {
+    if (auto violation = CheckKeepFinished(job.keep_finished(), &spec->keep_seconds))
+      return violation;
+  }
+  if (job.has_max_delay()) {
+    constexpr SpanRange kRange = {LogDuration::Micros(1), LogDuration::Seconds(3650 * 86'400)};
+    if (auto violation = CheckSpan("max_delay", job.max_delay(), kRange, &spec->max_delay))
+      return violation;
+  }
+  // End of generated code.
+  return nullptr;
 }
 
 Violation CheckJobWithEnvelope(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
@@ -137,37 +163,13 @@ Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
     if (Violation violation = CheckGroupName("group", job.group())) return violation;
     spec->group = payload->group = job.group();
   }
-  spec->priority = job.has_priority() ? job.priority() : kPriorityDefault;
   if (job.has_run_at()) {
     if (auto violation = CheckRunAt(job.run_at(), &spec->delay)) return violation;
-  } else if (job.has_delay()) {
-    if (auto violation = CheckSpan("delay", job.delay(), kDelayRange, &spec->delay)) {
-      return violation;
-    }
   }
-  if (job.has_lease()) {
-    if (auto violation = CheckSpan("lease", job.lease(), kLeaseRange, &spec->lease)) {
-      return violation;
-    }
+  if (Violation violation = CheckSimpleJobFields(job, spec)) return violation;
+  if (spec->max_delay != LogDuration() && job.on_repeat() != v1::ON_REPEAT_REPLACE) {
+    return MakeViolation("max_delay", "requires on_repeat to be replace");
   }
-  if (job.has_ttl()) {
-    if (auto violation = CheckSpan("ttl", job.ttl(), kTtlRange, &spec->ttl)) return violation;
-  }
-  if (job.has_dedup_window()) {
-    if (auto violation =
-            CheckSpan("dedup_window", job.dedup_window(), kDedupWindowRange, &spec->dedup_window)) {
-      return violation;
-    }
-  }
-  if (job.has_keep_finished()) {
-    if (auto violation = CheckKeepFinished(job.keep_finished(), &spec->keep_seconds)) {
-      return violation;
-    }
-  }
-  if (job.has_max_delay()) {
-    if (auto violation = CheckMaxDelay(job, &spec->max_delay)) return violation;
-  }
-  spec->buried = job.buried();
   const bool is_plain = job.dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED &&
                         job.on_repeat() == v1::ON_REPEAT_UNSPECIFIED;
   return is_plain ? nullptr : CheckUniqueness(job, spec);

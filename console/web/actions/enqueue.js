@@ -18,22 +18,71 @@ const SCOPES = {
 };
 const REPEATS = { ON_REPEAT_KEEP: 'Keep the earlier job', ON_REPEAT_REPLACE: 'Replace it' };
 
+/** @type {{name: string, kind: string, label: string, hint: string, value?: number}[]} */
+const FIELDS = [
+  // Generated from queue/model/job_fields.toml (form). Do not edit.
+  {
+    name: 'priority',
+    kind: 'count',
+    label: 'Priority',
+    hint: '0 is the most urgent.',
+    value: 1024,
+  },
+  {
+    name: 'group',
+    kind: 'text',
+    label: 'Group',
+    hint: 'Such as a tenant.',
+  },
+  {
+    name: 'keep_finished',
+    kind: 'duration',
+    label: 'Keep finished for',
+    hint: 'Such as 1h. Keeps a record.',
+  },
+  {
+    name: 'delay',
+    kind: 'duration',
+    label: 'Delay',
+    hint: 'Such as 10m.',
+  },
+  {
+    name: 'run_at',
+    kind: 'time',
+    label: 'Run at',
+    hint: 'Such as 2030-01-31 09:00, in your time zone.',
+  },
+  {
+    name: 'max_delay',
+    kind: 'duration',
+    label: 'Max delay',
+    hint: 'Limits the wait of a job that keeps being replaced.',
+  },
+  // End of generated code.
+];
+
+/** @type {Record<string, (text: string) => unknown>} By kind. Undefined leaves a field unset. */
+const PARSERS = {
+  count: (text) => (text.trim() ? Number(parseCount(text)) : undefined),
+  duration: parseDuration,
+  flag: (text) => text === 'on' || undefined,
+  text: (text) => text || undefined,
+  time: parseTime,
+};
+
 /**
  * @param {Values} values
  * @returns {Api.Request<Api.JobSpec>}
  */
-function toJob({ body, attributes, priority, delay, run_at, keep, key, scope, repeat, max_delay }) {
+function toJob(values) {
+  const { body, attributes, delay, run_at, key, scope, repeat, max_delay } = values;
   if (delay.trim() && run_at.trim()) throw new Error('Fill in Delay or Run at, not both.');
   if (max_delay.trim() && !(key && repeat === 'ON_REPEAT_REPLACE'))
     throw new Error('Max delay needs a dedup key, and "Replace it" on a repeat.');
   return {
     body: encodeBody(body),
     attributes: parseAttributes(attributes),
-    priority: priority.trim() ? Number(parseCount(priority)) : undefined,
-    delay: parseDuration(delay),
-    run_at: parseTime(run_at),
-    keep_finished: parseDuration(keep),
-    max_delay: parseDuration(max_delay),
+    ...Object.fromEntries(FIELDS.map(({ name, kind }) => [name, PARSERS[kind](values[name])])),
     ...(key && {
       dedup_key: key,
       dedup_scope: /** @type {Api.DedupScope} */ (scope),
@@ -55,14 +104,11 @@ export function enqueue(queue, group) {
       textArea('Attributes (NAME=VALUE, one per line)', 'attributes'),
       box(
         'fields',
-        field('Priority', 'priority', { value: 1024, hint: '0 is the most urgent.' }),
-        field('Group', 'group', { value: group, hint: 'Such as a tenant.' }),
-        field('Keep finished for', 'keep', { hint: 'Such as 1h. Keeps a record.' }),
-        field('Delay', 'delay', { hint: 'Such as 10m.' }),
-        field('Run at', 'run_at', { hint: 'Such as 2030-01-31 09:00, in your time zone.' }),
-        field('Max delay', 'max_delay', {
-          hint: 'Limits the wait of a job that keeps being replaced.',
-        }),
+        ...FIELDS.map(({ name, kind, label, hint, value }) =>
+          kind === 'flag'
+            ? choice(label, name, { off: 'Off', on: 'On' }, 'off', hint)
+            : field(label, name, { value: name === 'group' ? group : value, hint }),
+        ),
         field('Dedup key', 'key'),
         choice('Unique', 'scope', SCOPES),
         choice('On a repeat', 'repeat', REPEATS),

@@ -20,12 +20,14 @@ void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size);
 bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload);
 
 inline FeatureLevel LevelOfJobSpec(const JobSpec& spec) {
+  // Generated from queue/model/job_fields.toml (levels). Do not edit.
   if (!spec.group.empty()) return kLevelOfGroups;
   if (spec.keep_seconds != 0) return kLevelOfHistory;
   if (spec.max_delay != LogDuration()) return kLevelOfMaxDelay;
-  const bool is_plain =
-      spec.dedup_scope == DedupScope::kWindow && spec.on_repeat == OnRepeat::kKeep;
-  return is_plain ? kFirstLevel : kLevelOfUniqueJobs;
+  if (spec.dedup_scope != DedupScope::kWindow) return kLevelOfUniqueJobs;
+  if (spec.on_repeat != OnRepeat::kKeep) return kLevelOfUniqueJobs;
+  // End of generated code.
+  return kFirstLevel;
 }
 
 }  // namespace holdfast

@@ -401,7 +401,9 @@ JobSpec RandomValues::Spec(std::string_view payload) {
   if (prng_.Chance(1, 4)) job.dedup_window = Duration();
   if (prng_.Chance(1, 8)) job.group = GroupName();
   if (prng_.Chance(1, 4)) job.keep_seconds = KeepSeconds();
+  // Generated from queue/model/job_fields.toml (random values). Do not edit.
   if (prng_.Chance(1, 8)) job.max_delay = Duration();
+  // End of generated code.
   job.buried = prng_.Chance(1, 4);
   if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(3));
   if (prng_.Chance(1, 8)) job.on_repeat = OnRepeat::kReplace;

@@ -22,9 +22,11 @@ auto Fields(const RequestIdentity& v) {
   return std::tie(v.session, v.sequence, v.floor, v.digest_high, v.digest_low, v.lifetime);
 }
 auto Fields(const JobSpec& v) {
-  return std::tie(v.priority, v.delay, v.lease, v.ttl, v.dedup_key, v.payload_size_bytes,
-                  v.payload_digest, v.dedup_window, v.buried, v.past, v.dedup_scope, v.on_repeat,
-                  v.group, v.keep_seconds, v.max_delay);
+  // Generated from queue/model/job_fields.toml (equality). Do not edit.
+  return std::tie(v.priority, v.delay, v.lease, v.ttl, v.dedup_key, v.dedup_window, v.buried,
+                  v.dedup_scope, v.on_repeat, v.group, v.max_delay, v.keep_seconds, v.past,
+                  v.payload_size_bytes, v.payload_digest);
+  // End of generated code.
 }
 auto Fields(const Job& v) {
   return std::tie(v.id, v.queue, v.state, v.buried_reason, v.priority, v.epoch, v.due, v.created,

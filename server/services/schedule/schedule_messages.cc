@@ -84,10 +84,14 @@ Violation CheckScheduledJob(const v1::JobSpec& job, size_t body_bytes_max, Sched
   if (job.has_run_at()) {
     return MakeViolation("job.run_at", "is not allowed in a schedule; use timing.start_time");
   }
-  if (job.has_envelope() || !job.typed_attributes().empty()) {
-    return MakeViolation(job.has_envelope() ? "job.envelope" : "job.typed_attributes",
-                         "is not allowed in a schedule");
+  // Generated from queue/model/job_fields.toml (schedule rejections). Do not edit.
+  if (job.has_envelope()) {
+    return MakeViolation("job.envelope", "is not allowed in a schedule");
   }
+  if (!job.typed_attributes().empty()) {
+    return MakeViolation("job.typed_attributes", "is not allowed in a schedule");
+  }
+  // End of generated code.
   if (Violation violation = CheckJob(job, std::min(body_bytes_max, kScheduleBodyBytesMax),
                                      &spec->job, &spec->payload)) {
     violation->field.insert(0, "job.");
@@ -117,6 +121,7 @@ void FillScheduledJob(const ScheduleSpec& spec, v1::JobSpec* out) {
   for (const Attribute& attribute : spec.payload.attributes) {
     (*out->mutable_attributes())[std::string(attribute.name)] = attribute.value;
   }
+  // Generated from queue/model/job_fields.toml (schedule fields). Do not edit.
   out->set_priority(job.priority);
   if (job.delay != LogDuration()) FillSpan(job.delay, out->mutable_delay());
   if (job.lease != LogDuration()) FillSpan(job.lease, out->mutable_lease());
@@ -124,8 +129,9 @@ void FillScheduledJob(const ScheduleSpec& spec, v1::JobSpec* out) {
   out->set_buried(job.buried);
   out->set_group(std::string(job.group));
   if (job.keep_seconds != 0) out->mutable_keep_finished()->set_seconds(job.keep_seconds);
-  if (job.dedup_key.empty()) return;
   if (job.max_delay != LogDuration()) FillSpan(job.max_delay, out->mutable_max_delay());
+  // End of generated code.
+  if (job.dedup_key.empty()) return;
   out->set_dedup_key(std::string(job.dedup_key));
   if (job.dedup_window != LogDuration()) FillSpan(job.dedup_window, out->mutable_dedup_window());
   out->set_dedup_scope(WireEnumOf<v1::DedupScope>(job.dedup_scope));
