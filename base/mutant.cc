@@ -231,6 +231,8 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "LettersLeaveByTimeout",
     "HeldLetterNeverLeaves",
     "LetterPassesLetter",
+    "LeaderTableNotWired",
+    "DetourTickNotWired",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -255,6 +255,9 @@ enum class Mutant : uint8_t {
   kLettersLeaveByTimeout,      // a group's letters leave as their leases end
   kHeldLetterNeverLeaves,      // a letter that waited for its group is not sent
   kLetterPassesLetter,         // a waiting letter passes an earlier one of its group
+  // --- the wiring that the daemon and the simulator share
+  kLeaderTableNotWired,  // a change of leaders does not reach the table of leaders
+  kDetourTickNotWired,   // the rounds of the leader duties do not drive the detours
   kCount,
 };
 

@@ -5,11 +5,10 @@
 #include <vector>
 
 namespace holdfast {
-namespace {
 
-absl::StatusOr<std::vector<raft::Entry>> ReadBack(const LogStore& store, ShardId shard,
-                                                  LogIndex begin, LogIndex end,
-                                                  uint64_t bytes_max) {
+absl::StatusOr<std::vector<raft::Entry>> ReadRaftEntries(const LogStore& store, ShardId shard,
+                                                         LogIndex begin, LogIndex end,
+                                                         uint64_t bytes_max) {
   std::vector<StoredEntry> stored;
   absl::Status status = store.ReadEntries(shard, begin, end, bytes_max, &stored);
   if (!status.ok()) return status;
@@ -24,12 +23,7 @@ absl::StatusOr<std::vector<raft::Entry>> ReadBack(const LogStore& store, ShardId
   return entries;
 }
 
-}  // namespace
-
-NodeGroupIo::NodeGroupIo(const Group::Options& options, Parts parts)
-    : shard_(options.shard),
-      parts_(std::move(parts)),
-      group_(options, parts_.executor, parts_.clock, parts_.store, this, parts_.machine) {}
+NodeGroupIo::NodeGroupIo(ShardId shard, Parts parts) : shard_(shard), parts_(std::move(parts)) {}
 
 LogWriter::Done NodeGroupIo::OnLoop(Done done) {
   return [executor = parts_.executor, done = std::move(done)](const absl::Status& status) mutable {
@@ -46,7 +40,7 @@ void NodeGroupIo::Resume(Done done) { parts_.writer->Resume(shard_, OnLoop(std::
 void NodeGroupIo::Read(LogIndex begin, LogIndex end, uint64_t bytes_max, ReadDone done) {
   parts_.reader->Post([this, begin, end, bytes_max, done = std::move(done)]() mutable {
     absl::StatusOr<std::vector<raft::Entry>> entries =
-        ReadBack(*parts_.store, shard_, begin, end, bytes_max);
+        ReadRaftEntries(*parts_.store, shard_, begin, end, bytes_max);
     parts_.executor->Post([done = std::move(done), entries = std::move(entries)]() mutable {
       std::move(done)(std::move(entries));
     });

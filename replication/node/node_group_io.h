@@ -12,11 +12,11 @@
 
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "base/executor.h"
 #include "base/types.h"
-#include "replication/node/group.h"
 #include "replication/node/group_io.h"
 #include "replication/node/log_writer.h"
 #include "replication/node/state_machine.h"
@@ -24,15 +24,18 @@
 
 namespace holdfast {
 
+// LogStore::ReadEntries, with the entries as Raft takes them. It blocks.
+absl::StatusOr<std::vector<raft::Entry>> ReadRaftEntries(const LogStore& store, ShardId shard,
+                                                         LogIndex begin, LogIndex end,
+                                                         uint64_t bytes_max);
+
 class NodeGroupIo final : public GroupIo {
  public:
   struct Parts {
     Executor* executor = nullptr;
     Executor* reader = nullptr;  // where blocking reads run
-    ClusterClock* clock = nullptr;
     const LogStore* store = nullptr;
     LogWriter* writer = nullptr;
-    StateMachine* machine = nullptr;
     std::function<void(const absl::Status&)> on_fatal;
     std::function<void(const GroupView&)> on_view = nullptr;  // may be empty
     // Takes messages to other replicas, and states with kSnapshot messages (else nullptr). Empty:
@@ -40,9 +43,7 @@ class NodeGroupIo final : public GroupIo {
     std::function<void(PeerMessage, std::shared_ptr<const PinnedState>)> send = nullptr;
   };
 
-  NodeGroupIo(const Group::Options& options, Parts parts);
-
-  Group* group() { return &group_; }
+  NodeGroupIo(ShardId shard, Parts parts);
 
   // --- GroupIo.
   void Write(LogWrite write, Done done) override;
@@ -61,7 +62,6 @@ class NodeGroupIo final : public GroupIo {
 
   const ShardId shard_;
   const Parts parts_;
-  Group group_;
 };
 
 }  // namespace holdfast

@@ -3,6 +3,7 @@ load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 DUTIES = [
+    "cluster_assembly",
     "leader_duties",
     "leader_placement",
     "shard_mover",
@@ -20,12 +21,16 @@ holdfast_library(
         "//base:pure",
         "//replication/node",
         "//replication/raft",
+        "//replication/transport",
+        "//server/cluster/detours",
         "//server/cluster/members",
         "//server/cluster/moves",
         "//server/cluster/peers",
         "//server/cluster/placement",
         "//server/cluster/status",
+        "//server/engine/assembly",
         "//server/engine/routing",
+        "//server/engine/routing/forward",
         "//server/engine/shard",
         "@absl",
     ],
@@ -57,6 +62,7 @@ holdfast_package(
         "//server/config",
         "//server/engine",
         "//server/engine:hand_out",
+        "//server/engine/assembly",
         "//server/engine/node",
         "//server/engine/routing",
         "//server/engine/routing/forward",

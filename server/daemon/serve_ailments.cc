@@ -72,7 +72,7 @@ std::set<NodeId> SoundNodes(const ServedNode& node) {
 bool AskByDetour(const ServedNode& node, NodeId other, const peer::v1::GetReportRequest& request,
                  ClusterMonitor::Options::Replied replied) {
   if (!std::ranges::binary_search(node.cluster->OwnAilments().broken_links, other)) return false;
-  node.cluster->Forward(
+  node.cluster->peers()->Forward(
       node.membership->Get()->ReplicaOf(other), ShardId(0),
       std::make_shared<const std::string>(NodeReporter::EncodeDetourRequest(request)),
       [replied = std::move(replied)](Forwarder::Result,

@@ -1,4 +1,5 @@
-// A node that `holdfast serve` runs: its parts, each of which outlives those after it.
+// A node that `holdfast serve` runs. Its parts are grouped by lifetime, and each part outlives
+// those after it.
 
 #ifndef HOLDFAST_SERVER_DAEMON_SERVE_NODE_H_
 #define HOLDFAST_SERVER_DAEMON_SERVE_NODE_H_
@@ -54,7 +55,8 @@ namespace holdfast {
 class RuntimeSettings;
 class Support;
 
-struct ServedNode {
+// Lives as long as the process.
+struct ServedProcess {
   MemoryBudget memory;
   DescriptorShares descriptors;
   std::unique_ptr<ConnectionLimit> connections;  // over all listeners
@@ -63,6 +65,10 @@ struct ServedNode {
   WorkerRegistry workers;
   std::unique_ptr<auth::Auth> auth;
   std::unique_ptr<AddressBook> names;  // of the other nodes
+};
+
+// Lives while the data directory is locked.
+struct ServedData {
   std::unique_ptr<DataDir> data;
   std::string damage;  // that a lone node found before this start
   std::unique_ptr<DiskProbe> probe;
@@ -73,6 +79,10 @@ struct ServedNode {
   std::unique_ptr<TimedLogStore> log;
   std::unique_ptr<Ballast> ballast;
   std::unique_ptr<StateStore> state;
+};
+
+// Lives while the node takes part in its cluster.
+struct ServedMember {
   std::unique_ptr<NodeEngine> engine;
   std::unique_ptr<MeteredEngine> metered;  // the engine as the frontends see it
   MemberMetrics member_metrics;
@@ -88,6 +98,10 @@ struct ServedNode {
   std::unique_ptr<FeatureUpgrade> upgrade;
   std::unique_ptr<ClusterService> service;
   std::unique_ptr<BootstrapService> bootstrap;
+};
+
+// Needs a running engine.
+struct ServedServices {
   std::unique_ptr<BackupService> backups;
   std::unique_ptr<HttpPushSender> push_sender;
   std::vector<std::unique_ptr<Pusher>> pushers;  // by shard
@@ -98,6 +112,10 @@ struct ServedNode {
   std::unique_ptr<rpc::Service> placement_service;
   std::unique_ptr<Manager> manager;
   std::shared_ptr<Support> support;
+};
+
+// Lives while clients can connect.
+struct ServedPorts {
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<BeanstalkServer> beanstalk;  // may be nullptr
   std::unique_ptr<JsonApi> json_api;           // may be nullptr
@@ -105,7 +123,9 @@ struct ServedNode {
   std::unique_ptr<HttpServer> sqs;             // may be nullptr
   // Other threads may read grpc, beanstalk, http and sqs from then on.
   std::atomic<bool> has_open_ports = false;
+};
 
+struct ServedNode : ServedProcess, ServedData, ServedMember, ServedServices, ServedPorts {
   bool has_others() const { return membership->Get()->members.size() > 1; }
 };
 

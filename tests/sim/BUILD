@@ -106,6 +106,7 @@ holdfast_package(
         "//replication/raft",
         "//replication/raft/testing",
         "//server/engine",
+        "//server/engine/assembly",
         "//server/engine/codec",
         "//server/engine/routing",
         "//server/engine/routing/forward",

@@ -1,6 +1,5 @@
 #include "tests/sim/engine_node.h"
 
-#include <atomic>
 #include <cstddef>
 #include <utility>
 
@@ -8,9 +7,7 @@
 #include "base/check.h"
 #include "replication/node/testing/simulated_clocks.h"
 #include "server/engine/routing/router.h"
-#include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/overlay/flush_batch.h"
-#include "server/engine/shard/snapshot/snapshot_pins.h"
 
 namespace holdfast::sim {
 namespace {
@@ -31,19 +28,20 @@ struct EngineNode::Run {
         clocks(&loop, node->machine_time_.boot_micros(), node->machine_time_.boot_id()),
         cluster_clock(&clocks, node->machine_time_.saved()),
         store(node->state_disk_->Open()),
-        holders(NodeId(node->slot_ + 1), node->incarnation_) {}
+        // Announcements of a loss are left to the profiles of scale/.
+        replicas({.node = NodeId(node->slot_ + 1),
+                  .self = node->replica_,
+                  .incarnation = node->incarnation_,
+                  .shards = node->around_.setup->shards,
+                  .on_lost = [] {}}) {}
 
   SimulatedExecutor loop;
   SimulatedExecutor reader;
   SimulatedClocks clocks;
   ClusterClock cluster_clock;
   std::unique_ptr<StateStore> store;
-  HolderRegistry holders;
-  SnapshotPins pins{SnapshotPins::Options()};
-  std::atomic<uint64_t> overlay_bytes{0};
-  Shard::Paces paces;
-  EnqueueGate enqueue_gate;
-  std::optional<Router> router;
+  NodeReplicas replicas;
+  std::unique_ptr<Router> router;
   // Of the flush that is under way.
   std::vector<Shard::Frozen> frozen;
   size_t freezing = 0;  // shards
@@ -90,9 +88,6 @@ Shard::Parts EngineNode::ShardParts() {
   return {.executor = &run_->loop,
           .reader = &run_->reader,
           .store = run_->store.get(),
-          .holders = &run_->holders,
-          .overlay_bytes = &run_->overlay_bytes,
-          .pins = &run_->pins,
           .between_flushes =
               [this](Task task) {
                 between_flushes_.push_back(std::move(task));
@@ -102,7 +97,6 @@ Shard::Parts EngineNode::ShardParts() {
           .on_dirty = [] {},
           .flush_soon = [this] { Later(SimTime(100), [this] { Flush(); }); },
           .on_cluster_record = nullptr,
-          .paces = &run_->paces,
           .large_reader = &run_->reader};
 }
 
@@ -113,16 +107,11 @@ void EngineNode::Start(const std::vector<ReplicaId>& initial_voters) {
   flushing_ = false;
   const SimTime lost = machine_time_.Start(around_.timeline->now());
   run_ = std::make_unique<Run>(this, machine_time_.executor_clock());
-  std::vector<LeaderClientOnLoop> clients;
   for (uint32_t i = 0; i < shards_.size(); ++i) {
     around_.host->log_time(ShardId(i)).Lost(lost);
-    clients.push_back({&run_->loop, shards_[i]->Open(initial_voters, ShardParts())});
+    shards_[i]->Open(initial_voters, ShardParts());
   }
-  EngineInfo info;
-  info.node = NodeId(slot_ + 1);
-  info.shards = around_.setup->shards;
-  run_->router.emplace(std::move(clients), &run_->holders, Admission::Limits(), info,
-                       &run_->enqueue_gate);
+  run_->router = run_->replicas.NewRouter({}, {});
   run_->router->SetServing(true);
   for (const auto& shard : shards_) shard->Start();
   FlushAgain();
@@ -154,6 +143,7 @@ void EngineNode::Crash() {
   for (const auto& shard : shards_) shard->LoseWrites();
   run_->router.reset();
   for (const auto& shard : shards_) shard->Close();
+  run_->replicas.Clear();
   run_.reset();
 }
 
@@ -196,7 +186,8 @@ Engine& EngineNode::engine() { return *run_->router; }
 Executor& EngineNode::loop() { return run_->loop; }
 const StateStore& EngineNode::state() const { return *run_->store; }
 ClusterClock& EngineNode::cluster_clock() { return run_->cluster_clock; }
-EnqueueGate& EngineNode::enqueue_gate() { return run_->enqueue_gate; }
+EnqueueGate& EngineNode::enqueue_gate() { return *run_->replicas.gate(); }
+NodeReplicas& EngineNode::replicas() { return run_->replicas; }
 
 // --- The disk.
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "replication/node/node_group_io.h"
 #include "replication/raft/configuration.h"
 #include "replication/raft/testing/describe.h"
 #include "server/engine/codec/entry_time.h"
@@ -30,10 +31,11 @@ constexpr SimTime kChunkMax{4'000};
 constexpr SimTime kStreamPatience(2'000'000);
 constexpr uint64_t kChunkBytes = 4096;
 
-Group::Options GroupOptions(const Setup& setup, ShardId shard, ReplicaId self, uint64_t seed) {
-  return {.shard = shard,
-          .self = self,
-          .initial_voters = {},
+Group::Options GroupOptions(const Setup& setup, const std::vector<ReplicaId>& voters,
+                            uint64_t seed) {
+  return {.shard = {},
+          .self = {},
+          .initial_voters = voters,
           .seed = seed,
           .tick_micros = setup.tick.count(),
           .heartbeat_ticks = setup.heartbeat_ticks,
@@ -47,11 +49,8 @@ Group::Options GroupOptions(const Setup& setup, ShardId shard, ReplicaId self, u
           .retry_micros = 20'000};
 }
 
-Shard::Options ShardOptions(ShardId shard, NodeId node, uint64_t incarnation, const Setup& setup) {
-  Shard::Options options{
-      .shard = shard, .node = node, .incarnation = incarnation, .machine = {}, .proposer = {}};
-  options.machine.shard = shard;
-  options.machine.shards = setup.shards;
+Shard::Options ShardOptions(NodeId node, uint64_t incarnation, const Setup& setup) {
+  Shard::Options options;
   if (setup.window_jobs_max > 0) {
     options.machine.window_jobs_max = setup.window_jobs_max;
     options.machine.window_jobs_low = setup.window_jobs_max / 2;
@@ -74,69 +73,71 @@ Shard::Options ShardOptions(ShardId shard, NodeId node, uint64_t incarnation, co
 
 class EngineReplica::WatchedMachine final : public StateMachine {
  public:
-  WatchedMachine(EngineReplica* owner, Shard* shard) : owner_(owner), shard_(shard) {}
+  explicit WatchedMachine(EngineReplica* owner) : owner_(owner) {}
 
-  void OnAppended(absl::Span<const raft::Entry> entries) override { shard_->OnAppended(entries); }
+  void OnAppended(absl::Span<const raft::Entry> entries) override {
+    owner_->shard().OnAppended(entries);
+  }
   void OnCommitted(absl::Span<const raft::Entry> entries) override {
     owner_->OnDelivered(entries);
-    shard_->OnCommitted(entries);
+    owner_->shard().OnCommitted(entries);
   }
   void OnLeaderStart(Term term) override {
     owner_->OnLeaderStart(term);
-    shard_->OnLeaderStart(term);
+    owner_->shard().OnLeaderStart(term);
   }
-  void OnLeaderStop(const absl::Status& why) override { shard_->OnLeaderStop(why); }
+  void OnLeaderStop(const absl::Status& why) override { owner_->shard().OnLeaderStop(why); }
   void Pin(absl::AnyInvocable<void(absl::StatusOr<std::shared_ptr<const PinnedState>>) &&> done)
       override {
-    shard_->Pin(std::move(done));
+    owner_->shard().Pin(std::move(done));
   }
   absl::StatusOr<std::shared_ptr<StagedState>> Stage(
       const raft::SnapshotDescriptor& snapshot) override {
-    return shard_->Stage(snapshot);
+    return owner_->shard().Stage(snapshot);
   }
   void Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<StagedState> staged,
                absl::AnyInvocable<void(const absl::Status&) &&> done) override {
     ++owner_->around_.stats->snapshots;
     owner_->delivered_ = owner_->installed_ = snapshot.index;
-    shard_->Install(snapshot, std::move(staged), std::move(done));
+    owner_->shard().Install(snapshot, std::move(staged), std::move(done));
   }
 
  private:
   EngineReplica* const owner_;
-  Shard* const shard_;
 };
 
 class EngineReplica::WatchedClock final : public LogClock {
  public:
-  WatchedClock(EngineReplica* owner, LogClock* clock) : owner_(owner), clock_(clock) {}
+  explicit WatchedClock(EngineReplica* owner) : owner_(owner) {}
 
-  LogTime Now() override { return clock_->Now(); }
-  void Begin(const LogTimeStart& start) override { clock_->Begin(start); }
+  LogTime Now() override { return owner_->group().clock()->Now(); }
+  void Begin(const LogTimeStart& start) override { owner_->group().clock()->Begin(start); }
   void CatchUp() override;
 
  private:
   EngineReplica* const owner_;
-  LogClock* const clock_;
 };
 
 class EngineReplica::WatchedLog final : public ReplicatedLog {
  public:
-  WatchedLog(EngineReplica* owner, Group* group)
-      : owner_(owner), group_(group), clock_(owner, group->clock()) {}
+  explicit WatchedLog(EngineReplica* owner) : owner_(owner), clock_(owner) {}
 
-  absl::Status Start(const AppliedState& applied) override { return group_->Start(applied); }
+  absl::Status Start(const AppliedState& applied) override {
+    owner_->delivered_ = applied.position.index;
+    return owner_->group().Start(applied);
+  }
   absl::StatusOr<LogPosition> Propose(std::shared_ptr<const std::string> data) override {
     const std::optional<LogTime> stamp = LogTimeOf(*data);
     const SimTime now = owner_->around_.timeline->now();
-    absl::StatusOr<LogPosition> position = group_->Propose(std::move(data));
+    absl::StatusOr<LogPosition> position = owner_->group().Propose(std::move(data));
     if (position.ok() && stamp.has_value()) {
       owner_->log_time_->Proposed(*position, *stamp, now);
     }
     return position;
   }
   void ReadBarrier(absl::AnyInvocable<void(absl::StatusOr<LogIndex>) &&> done) override {
-    group_->ReadBarrier([this, asked = owner_->checker_->committed(),
-                         done = std::move(done)](absl::StatusOr<LogIndex> index) mutable {
+    owner_->group().ReadBarrier([this, asked = owner_->checker_->committed(),
+                                 done = std::move(done)](absl::StatusOr<LogIndex> index) mutable {
       if (index.ok()) {
         ++owner_->around_.stats->reads;
         // What is committed and not delivered yet may be read up to.
@@ -145,54 +146,29 @@ class EngineReplica::WatchedLog final : public ReplicatedLog {
       std::move(done)(index);
     });
   }
-  void WantCommitsAtOnce(bool on) override { group_->WantCommitsAtOnce(on); }
+  void WantCommitsAtOnce(bool on) override { owner_->group().WantCommitsAtOnce(on); }
   void Applied(LogIndex index) override {
     owner_->OnApplied(index);
-    group_->Applied(index);
+    owner_->group().Applied(index);
   }
   void Flushed(LogIndex index) override {
     owner_->OnFlushed(index);
-    group_->Flushed(index);
+    owner_->group().Flushed(index);
   }
   LogClock* clock() override { return &clock_; }
 
  private:
   EngineReplica* const owner_;
-  Group* const group_;
   WatchedClock clock_;
 };
 
-// The shard's part of the process.
+// The leader work of the shard in this process.
 struct EngineReplica::Run {
-  Run(EngineReplica* owner, EngineNode* node, const Group::Options& group_options,
-      const Shard::Parts& parts)
-      : shard(ShardOptions(owner->shard_, NodeId(node->slot_ + 1), node->incarnation_,
-                           *node->around_.setup),
-              parts),
-        machine(owner, &shard),
-        group(group_options, parts.executor, &node->cluster_clock(), node->store_.get(), owner,
-              &machine),
-        log(owner, &group),
-        // A client that asks a node without a way to the leader is to ask another soon.
-        leader_client({.shard = owner->shard_, .self = node->replica_, .wait_micros = 400'000},
-                      {.executor = parts.executor,
-                       .shard = &shard,
-                       .holders = parts.holders,
-                       .forwarder = owner}),
-        forward_server({.gate = &node->enqueue_gate(), .shard = owner->shard_}, parts.executor,
-                       &shard),
-        ticker(shard.works(), &node->enqueue_gate(), WallShift(),
+  Run(EngineReplica* owner, LeaderWorkHost* works, const EnqueueGate* gate)
+      : ticker(works, gate, WallShift(),
                [owner](const ScheduleKey&, const absl::Status& why) { owner->OnFatal(why); }),
-        finisher(shard.works(), &node->enqueue_gate()) {
-    shard.Attach(&log, &leader_client);
-  }
+        finisher(works, gate) {}
 
-  Shard shard;
-  WatchedMachine machine;
-  Group group;
-  WatchedLog log;
-  LeaderClient leader_client;
-  ForwardServer forward_server;
   Ticker ticker;
   BatchFinisher finisher;
   std::optional<OutboxDispatcher> dispatcher;  // needs the router, which is made later
@@ -200,12 +176,12 @@ struct EngineReplica::Run {
 };
 
 void EngineReplica::WatchedClock::CatchUp() {
-  if (owner_->run_->shard.machine().NextDeadline() != LogTime::Never()) {
+  if (owner_->shard().machine().NextDeadline() != LogTime::Never()) {
     owner_->checker_->Fail("log time", owner_->Name() + " steps while something is timed");
   }
-  const LogTime before = clock_->Now();
-  clock_->CatchUp();
-  owner_->log_time_->Stepped(SimTime((clock_->Now() - before).micros()));
+  const LogTime before = Now();
+  owner_->group().clock()->CatchUp();
+  owner_->log_time_->Stepped(SimTime((Now() - before).micros()));
 }
 
 // A command that was passed on. As over a stream: it arrives once or not at all, and so does its
@@ -240,7 +216,9 @@ EngineReplica::EngineReplica(EngineNode* node, ShardId shard)
       shard_(shard),
       around_(node->around_),
       checker_(&around_.host->checker(shard)),
-      log_time_(&around_.host->log_time(shard)) {}
+      log_time_(&around_.host->log_time(shard)),
+      watched_machine_(std::make_unique<WatchedMachine>(this)),
+      watched_log_(std::make_unique<WatchedLog>(this)) {}
 
 EngineReplica::~EngineReplica() = default;
 
@@ -253,17 +231,24 @@ std::string EngineReplica::Name() const {
 
 // --- What its node does to it.
 
-LeaderClient* EngineReplica::Open(const std::vector<ReplicaId>& initial_voters,
-                                  Shard::Parts parts) {
+void EngineReplica::Open(const std::vector<ReplicaId>& initial_voters, Shard::Parts parts) {
   failed_ = absl::OkStatus();
   delivered_ = LogIndex();
   disk_free_ = around_.timeline->now();
-  Group::Options options = GroupOptions(*around_.setup, shard_, replica(), node_->random_.Next());
-  options.incarnation = node_->incarnation_;
-  options.initial_voters = initial_voters;
+  ShardReplica::Options options = {
+      .shard = ShardOptions(NodeId(node_->slot_ + 1), node_->incarnation_, *around_.setup),
+      .group = GroupOptions(*around_.setup, initial_voters, node_->random_.Next())};
+  // A client that asks a node without a way to the leader is to ask another soon.
+  options.client.wait_micros = 400'000;
   parts.on_fatal = [this](const absl::Status& status) { OnFatal(status); };
-  run_ = std::make_unique<Run>(this, node_, options, parts);
-  return &run_->leader_client;
+  parts_ = node_->replicas().Add(options, {.shard = parts,
+                                           .clock = &node_->cluster_clock(),
+                                           .log_store = node_->store_.get(),
+                                           .io = this,
+                                           .forwarder = this,
+                                           .machine = watched_machine_.get(),
+                                           .log = watched_log_.get()});
+  run_ = std::make_unique<Run>(this, shard().works(), &node_->enqueue_gate());
 }
 
 void EngineReplica::Start() {
@@ -272,18 +257,15 @@ void EngineReplica::Start() {
                                      log_.base().index.value(), ", ", log_.last().value(), "]"));
   }
   node_->OnLoop([this] {
-    const absl::StatusOr<AppliedState> applied = run_->shard.Restore();
-    if (!applied.ok()) return OnFatal(applied.status());
-    delivered_ = applied->position.index;
-    const absl::Status status = run_->log.Start(*applied);
+    const absl::Status status = parts_->Start();
     if (!status.ok()) return OnFatal(status);
-    if (around_.setup->newest_level) run_->shard.RaiseTo(kNewestLevel);
+    if (around_.setup->newest_level) shard().RaiseTo(kNewestLevel);
     run_->ticker.Start();
     if (around_.start_work) run_->further_work = around_.start_work(node_, shard_);
     const Setup& setup = *around_.setup;
     if (setup.shards == 1 && setup.history_per_100 == 0 && !setup.pushes) return;
     run_->finisher.Start();
-    run_->dispatcher.emplace(run_->shard.works(), &node_->engine()).Start();
+    run_->dispatcher.emplace(shard().works(), &node_->engine()).Start();
   });
 }
 
@@ -320,7 +302,7 @@ void EngineReplica::ForgetLog() {
 void EngineReplica::Transfer(ReplicaId to) {
   if (!node_->up()) return;
   ++around_.stats->transfers;
-  node_->OnLoop([this, to] { run_->group.TransferLeadership(to); });
+  node_->OnLoop([this, to] { group().TransferLeadership(to); });
 }
 
 void EngineReplica::ChangeMembers(const raft::ConfigChange& change) {
@@ -328,7 +310,7 @@ void EngineReplica::ChangeMembers(const raft::ConfigChange& change) {
   ++changes_posted_;
   node_->OnLoop([this, change] {
     --changes_posted_;
-    if (run_->group.ProposeConfigChange(change) == raft::ProposeResult::kOk) {
+    if (group().ProposeConfigChange(change) == raft::ProposeResult::kOk) {
       ++around_.stats->member_changes;
     }
   });
@@ -336,15 +318,13 @@ void EngineReplica::ChangeMembers(const raft::ConfigChange& change) {
 
 // --- What is so.
 
-Shard& EngineReplica::shard() { return run_->shard; }
-
 std::optional<raft::Status> EngineReplica::GetStatus() const {
-  return node_->up() ? run_->group.GetStatus() : std::nullopt;
+  return node_->up() ? group().GetStatus() : std::nullopt;
 }
 
 LogIndex EngineReplica::applied() const {
   const bool runs = node_->up() && node_->fatal().ok() && delivered_ != LogIndex();
-  return runs ? run_->shard.applied().index : LogIndex();
+  return runs ? shard().applied().index : LogIndex();
 }
 
 bool EngineReplica::ChangesMembersAfter(LogIndex index) const {
@@ -414,24 +394,13 @@ void EngineReplica::Resume(GroupIo::Done done) {
 }
 
 void EngineReplica::Read(LogIndex begin, LogIndex end, uint64_t bytes_max, ReadDone done) {
-  node_->Later(node_->Draw(kReadMax), [=, this,
-                                       done = std::make_shared<ReadDone>(std::move(done))] {
-    std::vector<StoredEntry> stored;
-    const absl::Status status = node_->store_->ReadEntries(shard_, begin, end, bytes_max, &stored);
-    absl::StatusOr<std::vector<raft::Entry>> entries = std::vector<raft::Entry>();
-    if (!status.ok()) {
-      entries = status;
-    } else {
-      for (StoredEntry& entry : stored) {
-        entries->push_back({.term = entry.term,
-                            .index = entry.index,
-                            .type = static_cast<raft::EntryType>(entry.type),
-                            .data = std::make_shared<const std::string>(std::move(entry.payload))});
-      }
-    }
-    node_->loop().Post(
-        [done, entries = std::move(entries)]() mutable { std::move (*done)(std::move(entries)); });
-  });
+  node_->Later(node_->Draw(kReadMax),
+               [=, this, done = std::make_shared<ReadDone>(std::move(done))] {
+                 auto entries = ReadRaftEntries(*node_->store_, shard_, begin, end, bytes_max);
+                 node_->loop().Post([done, entries = std::move(entries)]() mutable {
+                   std::move (*done)(std::move(entries));
+                 });
+               });
 }
 
 void EngineReplica::OnFatal(const absl::Status& status) {
@@ -466,15 +435,15 @@ void EngineReplica::Send(PeerMessage message) {
         *node->around_.hash =
             Mix(*node->around_.hash,
                 static_cast<uint64_t>(message.message.type) << 32 ^ message.message.index.value());
-        node->OnLoop([there, message] { there->run_->group.Step(message); });
+        node->OnLoop([there, message] { there->group().Step(message); });
       });
   if (sent || !node_->random_.Chance(1, 4)) return;
-  node_->Later(node_->Draw(SimTime(5'000)), [this, peer] {
-    node_->OnLoop([this, peer] { run_->group.ReportUnreachable(peer); });
-  });
+  node_->Later(node_->Draw(SimTime(5'000)),
+               [this, peer] { node_->OnLoop([this, peer] { group().ReportUnreachable(peer); }); });
 }
 
-void EngineReplica::OnView(const GroupView& view) { run_->leader_client.OnLeader(view.leader); }
+// These profiles have no members and no pings, so they skip the LeaderFinder.
+void EngineReplica::OnView(const GroupView& view) { parts_->client()->OnLeader(view.leader); }
 
 void EngineReplica::Forward(ReplicaId to, ShardId, std::shared_ptr<const std::string> request,
                             Forwarder::Done done) {
@@ -503,7 +472,7 @@ void EngineReplica::Forward(ReplicaId to, ShardId, std::shared_ptr<const std::st
 void EngineReplica::Execute(const std::shared_ptr<Forwarding>& forwarding) {
   EngineNode* const peer = around_.host->NodeOf(forwarding->to);
   if (peer == nullptr || !peer->up()) return;
-  peer->at(shard_).run_->forward_server.Handle(
+  peer->at(shard_).parts_->server()->Handle(
       forwarding->request, [this, peer, forwarding](std::shared_ptr<const std::string> reply) {
         peer->around_.network->Send(peer->slot_, node_->slot_, SimTime(0),
                                     [this, forwarding, reply = std::move(reply)] {
@@ -571,14 +540,14 @@ void EngineReplica::EndSending(const std::shared_ptr<Sending>& sending,
         " its state to replica ", peer.value()));
   }
   node_->Later(node_->Draw(SimTime(50'000)), [this, peer, result] {
-    node_->OnLoop([this, peer, result] { run_->group.ReportSnapshot(peer, result); });
+    node_->OnLoop([this, peer, result] { group().ReportSnapshot(peer, result); });
   });
 }
 
 void EngineReplica::ReceiveChunk(const std::shared_ptr<Sending>& sending, const Piece& piece) {
   if (!node_->fatal_.ok()) return;
   if (sending->staged == nullptr) {
-    auto staged = run_->machine.Stage(*sending->message.message.snapshot);
+    auto staged = watched_machine_->Stage(*sending->message.message.snapshot);
     if (!staged.ok()) return;
     sending->staged = *std::move(staged);
     sending->receiver_incarnation = node_->incarnation_;
@@ -591,7 +560,7 @@ void EngineReplica::ReceiveChunk(const std::shared_ptr<Sending>& sending, const 
   if (!status.ok()) return checker_->Fail("staging", Name() + ": " + status.ToString());
   sending->expects = piece.chunk.next;
   if (!piece.chunk.last) return;
-  run_->group.StepSnapshot(sending->message, std::exchange(sending->staged, nullptr));
+  group().StepSnapshot(sending->message, std::exchange(sending->staged, nullptr));
 }
 
 // --- What the checker is told.
@@ -617,7 +586,7 @@ void EngineReplica::OnDelivered(absl::Span<const raft::Entry> entries) {
                                   " which is not in its durable log"));
       return;
     }
-    const std::optional<raft::Status> status = run_->group.GetStatus();
+    const std::optional<raft::Status> status = group().GetStatus();
     const Term term = status.has_value() ? status->hard_state.term : Term();
     checker_->OnCommit(replica(), delivered_, {entry.index, term, raft::Role::kFollower, {}}, log_);
     const auto wrong = log_time_->Committed({entry.term, entry.index});
@@ -636,7 +605,7 @@ void EngineReplica::OnDelivered(absl::Span<const raft::Entry> entries) {
 }
 
 void EngineReplica::OnApplied(LogIndex index) {
-  const AppliedRow& applied = run_->shard.applied();
+  const AppliedRow& applied = shard().applied();
   if (applied.index != index) return;
   checker_->OnState(replica(), index, applied.state_hash);
   *around_.hash = Mix(*around_.hash, applied.state_hash);

@@ -1,4 +1,4 @@
-// One shard on one node of the engine profiles: the daemon's Group and Shard, with the shard's log
+// One shard on one node of the engine profiles: the daemon's ShardReplica, with the shard's log
 // and its links to other nodes.
 //
 //   Router ─▶ LeaderClient ─▶ Shard ─▶ (watched) ─▶ Group ─▶ GroupIo: this log and these links
@@ -25,7 +25,7 @@
 #include "replication/node/group_io.h"
 #include "replication/node/state_machine.h"
 #include "replication/raft/types.h"
-#include "server/engine/routing/leader_client.h"
+#include "server/engine/assembly/shard_replica.h"
 #include "server/engine/shard/shard.h"
 #include "tests/sim/engine_host.h"
 #include "tests/sim/log_image.h"
@@ -43,8 +43,7 @@ class EngineReplica final : public GroupIo, private Forwarder {
   // --- What its node does to it. A process begins with Open and Start, and ends with LoseWrites
   // and Close.
 
-  // Returns the router's way to the shard.
-  LeaderClient* Open(const std::vector<ReplicaId>& initial_voters, Shard::Parts parts);
+  void Open(const std::vector<ReplicaId>& initial_voters, Shard::Parts parts);
   // REQUIRES: the node has its router.
   void Start();
   void LoseWrites();
@@ -60,7 +59,7 @@ class EngineReplica final : public GroupIo, private Forwarder {
   // --- What is so.
 
   // REQUIRES: the node is up.
-  Shard& shard();
+  Shard& shard() const { return *parts_->shard(); }
   std::optional<raft::Status> GetStatus() const;
   LogIndex applied() const;
   const LogImage& log() const { return log_; }
@@ -109,6 +108,7 @@ class EngineReplica final : public GroupIo, private Forwarder {
   void OnApplied(LogIndex index);
   void OnFlushed(LogIndex index);
   ReplicaId replica() const;
+  Group& group() const { return *parts_->group(); }
   std::string Name() const;
 
   EngineNode* const node_;
@@ -122,7 +122,11 @@ class EngineReplica final : public GroupIo, private Forwarder {
   raft::HardState hard_state_;
   LogIndex installed_;  // of the last snapshot that this disk has received
 
+  const std::unique_ptr<WatchedMachine> watched_machine_;
+  const std::unique_ptr<WatchedLog> watched_log_;
+
   // The process.
+  ShardReplica* parts_ = nullptr;
   std::unique_ptr<Run> run_;
   std::deque<QueuedWrite> writes_;
   absl::Status failed_;  // until Resume

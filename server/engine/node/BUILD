@@ -17,6 +17,7 @@ holdfast_package(
         "//queue",
         "//replication/node",
         "//server/engine",
+        "//server/engine/assembly",
         "//server/engine/codec",
         "//server/engine/routing",
         "//server/engine/routing/forward",

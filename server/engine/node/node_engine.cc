@@ -7,21 +7,13 @@
 #include "absl/synchronization/notification.h"
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "server/engine/codec/command_codec.h"
 
 namespace holdfast {
 namespace {
 
-constexpr int64_t kAnnounceAgainMicros = 1'000'000;
-
-Shard::Options ShardOptions(const NodeEngine::Options& node, uint32_t shard) {
-  Shard::Options options{.shard = ShardId(shard),
-                         .node = node.node,
-                         .incarnation = node.incarnation,
-                         .machine = {},
-                         .proposer = {.small_entries_in_flight_max = 2}};
-  options.machine.shard = ShardId(shard);
-  options.machine.shards = node.shards;
+Shard::Options ShardOptions(const NodeEngine::Options& node) {
+  Shard::Options options;
+  options.proposer.small_entries_in_flight_max = 2;
   options.machine.hot_jobs_max = std::max<uint64_t>(node.hot_jobs_max / node.shards, 1024);
   options.backing = node.backing;
   // With one shard, a beanstalkd connection pipelines commands for different tubes.
@@ -37,12 +29,11 @@ Shard::Options ShardOptions(const NodeEngine::Options& node, uint32_t shard) {
 constexpr int64_t kPinMicros = 200'000;
 
 Group::Options GroupOptions(const NodeEngine::Options& node, uint32_t shard) {
-  return {.shard = ShardId(shard),
-          .self = ReplicaOf(node.node, node.disk),
+  return {.shard = {},
+          .self = {},
           .initial_voters = node.initial_voters,
           .forced_alone = node.forced_alone,
           .seed = node.disk.value() + shard,
-          .incarnation = node.incarnation,
           .tick_micros = node.tick_micros,
           .tick_phase_micros =
               static_cast<int64_t>(node.disk.value() % static_cast<uint64_t>(node.tick_micros)),
@@ -61,9 +52,11 @@ NodeEngine::NodeEngine(const Options& options, LogStore* log, StateStore* state,
       state_(state),
       on_fatal_(std::move(on_fatal)),
       clock_(options.clock != nullptr ? options.clock : &new_clock_),
-      leaders_(options.shards),
-      holders_(options.node, options.incarnation),
-      pins_({.seed = options.disk.value() ^ options.incarnation}) {
+      replicas_({.node = options.node,
+                 .self = ReplicaOf(options.node, options.disk),
+                 .incarnation = options.incarnation,
+                 .shards = options.shards,
+                 .pins = {.seed = options.disk.value() ^ options.incarnation}}) {
   CHECK_GE(options.loops, 1u);
   CHECK_GE(options.readers, 1u);
   const auto fatal = [this](const absl::Status& status) { Fatal(status); };
@@ -95,10 +88,6 @@ Shard::Parts NodeEngine::ShardParts(uint32_t shard) {
   parts.reader = ReaderOf(ShardId(shard));
   parts.large_reader = large_readers_[shard % large_readers_.size()].get();
   parts.store = state_;
-  parts.holders = &holders_;
-  parts.overlay_bytes = &overlay_bytes_;
-  parts.paces = &paces_;
-  parts.pins = &pins_;
   const auto tell_flusher = [this](auto what) {
     Flusher* const flusher = running_flusher_.load(std::memory_order_acquire);
     if (flusher != nullptr) what(flusher);
@@ -107,12 +96,6 @@ Shard::Parts NodeEngine::ShardParts(uint32_t shard) {
     tell_flusher([&task](Flusher* flusher) { flusher->RunBetween(std::move(task)); });
   };
   parts.on_fatal = [this](const absl::Status& status) { Fatal(status); };
-  if (shard == 0) {
-    parts.on_cluster_record = [this](const ClusterRecordRow& record) {
-      if (peers_ != nullptr) peers_->OnClusterRecord(record);
-    };
-  }
-  parts.on_lost = [this] { AnnounceLossToAll(); };
   parts.run_drop = [tell_flusher, shard](StateTransfer::DropTask task) {
     tell_flusher([&](Flusher* flusher) { flusher->RunDrop(ShardId(shard), std::move(task)); });
   };
@@ -124,72 +107,31 @@ Shard::Parts NodeEngine::ShardParts(uint32_t shard) {
 }
 
 void NodeEngine::MakeShard(uint32_t shard) {
-  shards_.push_back(std::make_unique<Shard>(ShardOptions(options_, shard), ShardParts(shard)));
+  const ShardId id(shard);
+  const auto on_view = [this, id](const GroupView& view) {
+    replicas_.at(id)->OnView(view);
+    if (view.leading || view.has_others) Started(id.value());
+  };
+  const auto send = [this, id](PeerMessage message, std::shared_ptr<const PinnedState> state) {
+    NodePeers* const peers = replicas_.peers();
+    if (peers != nullptr) peers->Send(id, std::move(message), std::move(state));
+  };
+  const Shard::Parts parts = ShardParts(shard);
+  group_ios_.push_back(
+      std::make_unique<NodeGroupIo>(id, NodeGroupIo::Parts{.executor = parts.executor,
+                                                           .reader = parts.reader,
+                                                           .store = log_,
+                                                           .writer = log_writer_.get(),
+                                                           .on_fatal = parts.on_fatal,
+                                                           .on_view = on_view,
+                                                           .send = send}));
   Group::Options group = GroupOptions(options_, shard);
   group.raised_catch_up_bytes = &catch_up_bytes_;
-  groups_.push_back(std::make_unique<NodeGroupIo>(
-      group, NodeGroupIo::Parts{
-                 .executor = LoopOf(shard),
-                 .reader = ReaderOf(ShardId(shard)),
-                 .clock = clock_,
-                 .store = log_,
-                 .writer = log_writer_.get(),
-                 .machine = shards_.back().get(),
-                 .on_fatal = [this](const absl::Status& status) { Fatal(status); },
-                 .on_view = [this, shard](const GroupView& view) { OnView(shard, view); },
-                 .send =
-                     [this, shard](PeerMessage message, std::shared_ptr<const PinnedState> state) {
-                       if (peers_ == nullptr) return;
-                       peers_->Send(ShardId(shard), std::move(message), std::move(state));
-                     }}));
-  leader_clients_.push_back(std::make_unique<LeaderClient>(
-      LeaderClient::Options{.shard = ShardId(shard),
-                            .self = ReplicaOf(options_.node, options_.disk)},
-      LeaderClient::Parts{.executor = LoopOf(shard),
-                          .shard = shards_.back().get(),
-                          .holders = &holders_,
-                          .forwarder = this,
-                          .on_lost = [this] { AnnounceLossToAll(); }}));
-  finders_.push_back(
-      std::make_unique<LeaderFinder>([this, shard](const LeaderFinder::Leader& leader) {
-        leader_clients_[shard]->OnLeader(leader.replica);
-        leaders_.Set(ShardId(shard), {leader.term, leader.node});
-      }));
-  shards_.back()->Attach(groups_.back()->group(), leader_clients_.back().get());
-  forward_servers_.push_back(std::make_unique<ForwardServer>(
-      ForwardServer::Options{
-          .gate = &enqueue_gate_,
-          .shard = ShardId(shard),
-          .holders = &holders_,
-          .on_lost = [this] { AnnounceLossToAll(); },
-          .has_copy = [client = leader_clients_.back().get()] { return client->role().has_copy; },
-          .watches = &served_watches_},
-      LoopOf(shard), shards_.back().get()));
-}
-
-void NodeEngine::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
-                         Forwarder::Done done) {
-  if (peers_ != nullptr) return peers_->Forward(to, shard, std::move(request), std::move(done));
-  LoopOf(shard.value())->Post([done = std::move(done)]() mutable {
-    std::move(done)(Forwarder::Result::kNotSent, nullptr);
-  });
-}
-
-ReplicaId NodeEngine::ReplicaOfNode(NodeId node) const {
-  return peers_ == nullptr ? ReplicaId() : peers_->ReplicaOfNode(node);
-}
-
-void NodeEngine::OnView(uint32_t shard, const GroupView& view) {
-  NodeId node;
-  if (view.leader == ReplicaOf(options_.node, options_.disk)) {
-    node = options_.node;
-  } else if (view.leader != ReplicaId() && peers_ != nullptr) {
-    node = peers_->NodeOf(view.leader);
-  }
-  const bool was_own = finders_[shard]->leader().node == options_.node;
-  finders_[shard]->OnOwnView({.term = view.term, .node = node, .replica = view.leader});
-  if (peers_ != nullptr && (was_own || node == options_.node)) peers_->OnOwnLeadership();
-  if (view.leading || view.has_others) Started(shard);
+  replicas_.Add({.shard = ShardOptions(options_), .group = group}, {.shard = parts,
+                                                                    .clock = clock_,
+                                                                    .log_store = log_,
+                                                                    .io = group_ios_.back().get(),
+                                                                    .forwarder = &replicas_});
 }
 
 void NodeEngine::Started(uint32_t shard) {
@@ -200,33 +142,28 @@ void NodeEngine::Started(uint32_t shard) {
 }
 
 absl::Status NodeEngine::Start(NodePeers* peers) {
-  peers_ = peers;
+  replicas_.Connect(peers);
   const auto fatal = [this](const absl::Status& status) { Fatal(status); };
   std::vector<ShardOnLoop> on_loops;
-  std::vector<LeaderClientOnLoop> leader_clients;
-  for (uint32_t i = 0; i < options_.shards; ++i) {
-    on_loops.push_back({LoopOf(i), shards_[i].get()});
-    leader_clients.push_back({LoopOf(i), leader_clients_[i].get()});
-  }
+  for (const auto& replica : replicas_.all())
+    on_loops.push_back({replica->loop(), replica->shard()});
   const WallShift wall_shift = {[clock = clock_] { return clock->AheadOfWallMicros(); }};
-  router_ =
-      std::make_unique<Router>(leader_clients, &holders_, options_.admission,
-                               EngineInfo{.node = options_.node,
-                                          .disk = options_.disk,
-                                          .cluster_id = options_.cluster_id,
-                                          .shards = options_.shards,
-                                          .payload_size_bytes_max = options_.payload_size_bytes_max,
-                                          .serving = false,
-                                          .wall_shift = wall_shift},
-                               &enqueue_gate_);
+  router_ = replicas_.NewRouter(options_.admission,
+                                {.node = options_.node,
+                                 .disk = options_.disk,
+                                 .cluster_id = options_.cluster_id,
+                                 .shards = options_.shards,
+                                 .payload_size_bytes_max = options_.payload_size_bytes_max,
+                                 .serving = false,
+                                 .wall_shift = wall_shift});
   const auto disk_full = [this](const absl::Status& status) {
-    enqueue_gate_.Set(EnqueueGate::Keeper::kFlusher, status);
+    enqueue_gate()->Set(EnqueueGate::Keeper::kFlusher, status);
     if (options_.on_disk_full) options_.on_disk_full(status);
   };
   if (options_.backing == Backing::kStore) {
-    flusher_ =
-        std::make_unique<Flusher>(options_.flush, options_.disk.value(), state_, log_,
-                                  log_writer_.get(), on_loops, &overlay_bytes_, disk_full, fatal);
+    flusher_ = std::make_unique<Flusher>(options_.flush, options_.disk.value(), state_, log_,
+                                         log_writer_.get(), on_loops, replicas_.overlay_bytes(),
+                                         disk_full, fatal);
     running_flusher_.store(flusher_.get(), std::memory_order_release);
   }
   RETURN_IF_ERROR(RecoverShards());
@@ -258,33 +195,13 @@ absl::Status NodeEngine::RecoverShards() {
 }
 
 void NodeEngine::RecoverShard(uint32_t shard) {
-  const absl::StatusOr<AppliedState> applied = shards_[shard]->Restore();
-  if (!applied.ok()) return Fatal(applied.status());
-  const absl::Status status = groups_[shard]->group()->Start(*applied);
+  ShardReplica* const replica = replicas_.at(ShardId(shard));
+  const absl::Status status = replica->Start();
   if (!status.ok()) return Fatal(status);
   // A node that was added hears of the others when it is listened to.
   if (options_.initial_voters.empty() && !options_.forced_alone) Started(shard);
-  if (options_.incarnation > 1 && peers_ != nullptr) AnnounceLoss(shard);
-}
-
-// Another shard may be of the same opinion later, or not: for all of them it is the same run.
-void NodeEngine::AnnounceLossToAll() {
-  for (uint32_t i = 0; i < options_.shards; ++i) LoopOf(i)->Post([this, i] { AnnounceLoss(i); });
-}
-
-// Whoever leads each shard has to know that what this node held before it started, or was judged
-// lost, is nobody's. (At its start, where it leads itself, the shard sees to it.)
-void NodeEngine::AnnounceLoss(uint32_t shard) {
-  Submission submission;
-  submission.command = EncodeCommand(
-      {.request = {},
-       .body = NodeLostCommand{.node = options_.node, .incarnation = holders_.lost()}});
-  submission.done = [this, shard](const ExecuteResult& result) {
-    if (result.status.ok()) return;
-    LoopOf(shard)->RunAt(LoopOf(shard)->MonotonicMicros() + kAnnounceAgainMicros,
-                         [this, shard] { AnnounceLoss(shard); });
-  };
-  leader_clients_[shard]->Submit(std::move(submission));
+  // Where this node leads, the shard itself ends the leases of the earlier run.
+  if (options_.incarnation > 1 && replicas_.peers() != nullptr) replica->AnnounceLoss();
 }
 
 void NodeEngine::CatchUp(std::function<void(const absl::Status&)> done) {
@@ -310,10 +227,10 @@ void NodeEngine::CatchUp(std::function<void(const absl::Status&)> done) {
   };
   for (uint32_t i = 0; i < options_.shards; ++i) {
     LoopOf(i)->Post([this, i, caught_up] {
-      const LeaderClient& client = *leader_clients_[i];
+      const LeaderClient& client = *leader_client(ShardId(i));
       if (client.role().is_placed && (!client.role().has_copy || client.has_obstacle()))
         return caught_up(absl::OkStatus());
-      shards_[i]->barriers()->AfterBarrier(caught_up);
+      client.shard()->barriers()->AfterBarrier(caught_up);
     });
   }
 }
@@ -330,7 +247,7 @@ void NodeEngine::Drain() {
 
 void NodeEngine::RaiseTo(FeatureLevel level) {
   for (uint32_t i = 0; i < options_.shards; ++i) {
-    LoopOf(i)->Post([shard = shards_[i].get(), level] { shard->RaiseTo(level); });
+    LoopOf(i)->Post([shard = shard(ShardId(i)), level] { shard->RaiseTo(level); });
   }
 }
 
@@ -339,16 +256,16 @@ void NodeEngine::AwaitAnswers(MonotonicTime deadline) {
   constexpr absl::Duration kLookEvery = absl::Milliseconds(5);
   // Seen twice: a call may be on its way from the frontend to the router.
   for (int idle = 0; idle < 2 && MonotonicTime::Now() < deadline;) {
-    const bool returns = std::any_of(leader_clients_.begin(), leader_clients_.end(),
-                                     [](const auto& client) { return client->is_returning(); });
+    const bool returns = std::ranges::any_of(
+        replicas_.all(), [](const auto& replica) { return replica->client()->is_returning(); });
     idle = returns || router_->in_flight() > 0 ? 0 : idle + 1;
     absl::Notification().WaitForNotificationWithTimeout(kLookEvery);
   }
 }
 
 void NodeEngine::Abandon() {
-  for (uint32_t i = 0; i < shards_.size(); ++i) {
-    LoopOf(i)->Post([leader_client = leader_clients_[i].get(), group = groups_[i]->group()] {
+  for (const auto& replica : replicas_.all()) {
+    replica->loop()->Post([leader_client = replica->client(), group = replica->group()] {
       leader_client->Stop();
       leader_client->shard()->Stop();
       group->RefuseReads(absl::UnavailableError("the node is stopping"));
@@ -372,14 +289,12 @@ void NodeEngine::Stop(Flusher::LastFlush last) {
   for (auto& reader : large_readers_) reader->Stop();
   log_writer_->Stop();
   flusher_.reset();
-  groups_.clear();
+  for (const auto& replica : replicas_.all()) replica->DestroyGroup();
+  group_ios_.clear();
   loops_.clear();
   readers_.clear();
   large_readers_.clear();
-  forward_servers_.clear();
-  finders_.clear();
-  leader_clients_.clear();
-  shards_.clear();
+  replicas_.Clear();
   router_.reset();  // last: what was dropped above gives its permits back
   log_writer_.reset();
 }

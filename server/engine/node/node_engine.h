@@ -29,26 +29,22 @@
 #include "replication/node/cluster_clock.h"
 #include "replication/node/log_writer.h"
 #include "replication/node/node_group_io.h"
+#include "server/engine/assembly/node_replicas.h"
 #include "server/engine/engine.h"
 #include "server/engine/node/flusher.h"
-#include "server/engine/node/node_peers.h"
 #include "server/engine/node/system_clocks.h"
-#include "server/engine/routing/forward/forward_server.h"
 #include "server/engine/routing/leader_client.h"
-#include "server/engine/routing/leader_finder.h"
 #include "server/engine/routing/leader_table.h"
 #include "server/engine/routing/router.h"
-#include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/pacing/admission.h"
 #include "server/engine/shard/shard.h"
-#include "server/engine/shard/snapshot/snapshot_pins.h"
 #include "server/net/event_loop.h"
 #include "storage/log_store.h"
 #include "storage/state_store.h"
 
 namespace holdfast {
 
-class NodeEngine final : private Forwarder {
+class NodeEngine final {
  public:
   struct Options {
     NodeId node;
@@ -99,7 +95,7 @@ class NodeEngine final : private Forwarder {
 
   NodeEngine(const Options& options, LogStore* log, StateStore* state, OnFatal on_fatal);
   // Stops at once if Stop was not called.
-  ~NodeEngine() override;
+  ~NodeEngine();
 
   // Recovers every shard and waits until all take part in their groups; those that have no other
   // replicas accept commands then. `peers`: how to reach other nodes; nullptr: there are none.
@@ -133,7 +129,8 @@ class NodeEngine final : private Forwarder {
 
   // --- What whoever connects the node to others needs; all from the constructor on.
   const Options& options() const { return options_; }
-  LeaderTable* leaders() { return &leaders_; }
+  NodeReplicas* replicas() { return &replicas_; }
+  LeaderTable* leaders() { return replicas_.leaders(); }
   size_t loop_count() const { return loops_.size(); }
   size_t LoopIndexOf(ShardId shard) const { return shard.value() % loops_.size(); }
   EventLoop* loop(size_t index) const { return loops_[index].get(); }
@@ -141,14 +138,9 @@ class NodeEngine final : private Forwarder {
     return readers_[shard.value() % readers_.size()].get();
   }
   // Bound to the shard's loop.
-  Group* group(ShardId shard) const { return groups_[shard.value()]->group(); }
-  Shard* shard(ShardId shard) const { return shards_[shard.value()].get(); }
-  LeaderClient* leader_client(ShardId shard) const { return leader_clients_[shard.value()].get(); }
-  LeaderFinder* leader_finder(ShardId shard) const { return finders_[shard.value()].get(); }
-  // For what other nodes pass on.
-  ForwardServer* forward_server(ShardId shard) const {
-    return forward_servers_[shard.value()].get();
-  }
+  Group* group(ShardId shard) const { return replicas_.at(shard)->group(); }
+  Shard* shard(ShardId shard) const { return replicas_.at(shard)->shard(); }
+  LeaderClient* leader_client(ShardId shard) const { return replicas_.at(shard)->client(); }
 
   // The cluster's time. Thread-safe.
   const ClusterClock& clock() const { return *clock_; }
@@ -157,10 +149,10 @@ class NodeEngine final : private Forwarder {
   void RaiseCatchUpBytes(uint64_t bytes) {
     catch_up_bytes_.store(bytes, std::memory_order_relaxed);
   }
-  EnqueueGate* enqueue_gate() { return &enqueue_gate_; }
+  EnqueueGate* enqueue_gate() { return replicas_.gate(); }
   // Memory for what is not in the state store: with Backing::kNothing, for all there is. Roughly;
   // from any thread.
-  uint64_t unflushed_bytes() const { return overlay_bytes_.load(std::memory_order_relaxed); }
+  uint64_t unflushed_bytes() const { return replicas_.unflushed_bytes(); }
   // The loop of shard 0, on which others may live as long as the engine runs.
   EventLoop* first_loop() { return loops_.front().get(); }
 
@@ -169,15 +161,9 @@ class NodeEngine final : private Forwarder {
   Executor* LoopOf(uint32_t shard) const { return loop(LoopIndexOf(ShardId(shard))); }
   // With its group. In order of shards.
   void MakeShard(uint32_t shard);
-  void OnView(uint32_t shard, const GroupView& view);
   void Started(uint32_t shard);
-  void Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
-               Forwarder::Done done) override;
-  ReplicaId ReplicaOfNode(NodeId node) const override;
   absl::Status RecoverShards();
   void RecoverShard(uint32_t shard);
-  void AnnounceLossToAll();
-  void AnnounceLoss(uint32_t shard);
   void Fatal(const absl::Status& status);
 
   const Options options_;
@@ -188,25 +174,14 @@ class NodeEngine final : private Forwarder {
   const SystemClocks system_clocks_;
   ClusterClock new_clock_{&system_clocks_};
   ClusterClock* const clock_;
-  NodePeers* peers_ = nullptr;  // set before the shards start
-  LeaderTable leaders_;
-  std::atomic<uint64_t> overlay_bytes_{0};
   std::atomic<uint64_t> catch_up_bytes_{0};
-  std::atomic<size_t> served_watches_{0};
-  Shard::Paces paces_;
   std::atomic<Flusher*> running_flusher_{nullptr};
-  HolderRegistry holders_;
-  EnqueueGate enqueue_gate_;
-  SnapshotPins pins_;
+  NodeReplicas replicas_;
   std::unique_ptr<LogWriter> log_writer_;
   std::vector<std::unique_ptr<EventLoop>> readers_;
   std::vector<std::unique_ptr<EventLoop>> large_readers_;
   std::vector<std::unique_ptr<EventLoop>> loops_;
-  std::vector<std::unique_ptr<Shard>> shards_;
-  std::vector<std::unique_ptr<LeaderClient>> leader_clients_;
-  std::vector<std::unique_ptr<LeaderFinder>> finders_;
-  std::vector<std::unique_ptr<ForwardServer>> forward_servers_;
-  std::vector<std::unique_ptr<NodeGroupIo>> groups_;
+  std::vector<std::unique_ptr<NodeGroupIo>> group_ios_;
   std::unique_ptr<Router> router_;
   std::unique_ptr<Flusher> flusher_;  // nullptr with Backing::kNothing
 

@@ -108,7 +108,7 @@ void TestCluster::Start(NodeId id) {
       std::make_unique<NodeEngine>(EngineOptions(node), node.log.get(), node.state.get(), Must);
   node.cluster =
       std::make_unique<ClusterNode>(options_.cluster, node.engine.get(), node.membership.get());
-  Must(node.engine->Start(node.cluster.get()));
+  Must(node.engine->Start(node.cluster->peers()));
   GrpcServerOptions grpc;
   grpc.listen = node.address.empty() ? "127.0.0.1:0" : node.address;
   grpc.loops = {node.engine->first_loop()};

@@ -27,6 +27,7 @@ holdfast_package(
         "//server/cluster/placement",
         "//server/cluster/status",
         "//server/engine",
+        "//server/engine/assembly",
         "//server/engine/codec",
         "//server/engine/routing",
         "//server/engine/routing/forward",

@@ -77,8 +77,8 @@ bool Links::SendRaft(NodeId from, NodeId to, std::vector<PeerEnvelope> messages)
   }
   Carry(connection, Stream::kRaft, shard,
         [this, from, to, shard, messages = std::move(messages)]() mutable {
-          cluster_->node(to).process()->PortOf(shard).detours().OnMessages(from,
-                                                                           std::move(messages));
+          cluster_->node(to).process()->assembly().LoopOf(shard).detours->OnMessages(
+              from, std::move(messages));
         });
   return true;
 }
@@ -109,7 +109,7 @@ void Links::DeliverLate(NodeId to, Past past, int64_t span) {
     Process* const process = cluster_->node(to).process();
     if (process == nullptr) return;
     process->LoopOf(past.envelope.shard).Post([process, past] {
-      process->PortOf(past.envelope.shard).peers().OnMessages(past.from, {past.envelope});
+      process->assembly().LoopOf(past.envelope.shard).peers->OnMessages(past.from, {past.envelope});
     });
   });
 }

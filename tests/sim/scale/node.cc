@@ -16,11 +16,6 @@ constexpr uint64_t kNodeIdEnd = 1000;
 
 }  // namespace
 
-NodeId NodeOfReplica(const MembersView& members, ReplicaId replica) {
-  const NodeId node(replica.value() % kNodeIdEnd);
-  return members.ReplicaOf(node) == replica ? node : NodeId();
-}
-
 Node::Node(Cluster* cluster, NodeId id)
     : cluster_(cluster),
       id_(id),

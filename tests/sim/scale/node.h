@@ -34,9 +34,6 @@ struct Disk {
   std::optional<ClusterClock::Saved> clock = std::nullopt;
 };
 
-// As MembersView::NodeOf, but without a search: a simulated disk's id names its node.
-NodeId NodeOfReplica(const MembersView& members, ReplicaId replica);
-
 class Node {
  public:
   // Until when each ailment lasts.

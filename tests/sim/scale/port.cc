@@ -4,22 +4,12 @@
 #include "tests/sim/scale/cluster.h"
 #include "tests/sim/scale/node.h"
 #include "tests/sim/scale/process.h"
-#include "tests/sim/scale/replica.h"
 
 namespace holdfast::sim::scale {
 namespace {
 
 Port& PortAt(Cluster* cluster, NodeId node, ShardId shard) {
   return cluster->node(node).process()->PortOf(shard);
-}
-
-PeerLoop::Options PeerLoopOptions(const Process& process) {
-  // Small chunks, so that a fault can come in the middle of a state.
-  return {.send = {.incarnation = process.incarnation(),
-                   .chunk_bytes = 4096,
-                   .bytes_per_second = 100'000,
-                   .patience_micros = 3 * kSecond},
-          .receive = {}};
 }
 
 bool IsUnknownToOldNodes(const std::string& request) {
@@ -29,55 +19,9 @@ bool IsUnknownToOldNodes(const std::string& request) {
 
 }  // namespace
 
-Port::Port(Cluster* cluster, Process* process, ShardId first_shard)
-    : cluster_(cluster),
-      process_(process),
-      loop_(&process->LoopOf(first_shard)),
-      liveness_(2 * LeaderDuties::Options().balance_every_micros),
-      peers_(PeerLoopOptions(*process), PeersParts(first_shard)),
-      detours_(DetoursParts(first_shard)) {
-  peers_.Attach(&detours_);
-  detours_.Attach(this);
-}
-
-PeerLoop::Parts Port::PeersParts(ShardId first_shard) {
-  PeerLoop::Parts parts;
-  parts.executor = loop_;
-  parts.peers = &liveness_;
-  for (const auto& kept : process_->replicas()) {
-    if (&process_->LoopOf(kept->id()) != loop_) continue;
-    parts.shards[kept->id()] = {&kept->group(), &kept->shard(), &process_->reader(),
-                                &kept->server()};
-  }
-  parts.lacks_room = [this] { return process_->LacksRoom(); };
-  parts.step = [this](ShardId shard, PeerMessage message) {
-    process_->at(shard).Step(std::move(message));
-  };
-  if (first_shard != ShardId(0)) return parts;
-  parts.on_peer_change = [this](const PeerChange& change) {
-    PlacementAgent& agent = process_->agent();
-    change.kind == PeerChange::Kind::kUp ? agent.OnConnected(change.node)
-                                         : agent.OnDisconnected(change.node);
-  };
-  parts.on_node_request = [this](NodeId from, Bytes request, ForwardServer::Reply reply) {
-    process_->agent().Handle(from, std::move(request), std::move(reply));
-  };
-  return parts;
-}
-
-Detours::Parts Port::DetoursParts(ShardId first_shard) {
-  const auto on_broken_link = [this, first_shard](NodeId node, NodeId via) {
-    if (first_shard != ShardId(0)) return;
-    cluster_->world().Trace("node ", process_->id().value(), ": detour to ", node.value(), " via ",
-                            via.value());
-    process_->agent().OnBrokenLink(node, via);
-  };
-  return {process_->id(), first_shard, loop_, &peers_, on_broken_link};
-}
-
-void Port::SetMembers(const Membership::View& members) {
-  peers_.SetMembers(members);
-  detours_.SetMembers(*members);
+Port::Port(Cluster* cluster, Process* process, Executor* loop, Detours* detours)
+    : cluster_(cluster), process_(process), loop_(loop), detours_(detours) {
+  detours_->Attach(this);
 }
 
 void Port::Send(NodeId to, std::vector<PeerEnvelope> messages) {
@@ -85,7 +29,7 @@ void Port::Send(NodeId to, std::vector<PeerEnvelope> messages) {
   for (const PeerEnvelope& envelope : messages) {
     if (is_connected || envelope.message.entries.empty()) continue;
     loop_->Post([this, shard = envelope.shard, replica = envelope.message.to] {
-      detours_.OnUnreachable(shard, replica);
+      detours_->OnUnreachable(shard, replica);
     });
   }
   cluster_->links().SendRaft(process_->id(), to, std::move(messages));
@@ -94,13 +38,13 @@ void Port::Send(NodeId to, std::vector<PeerEnvelope> messages) {
 SnapshotSend Port::SendSnapshot(NodeId to, SnapshotPart part) {
   const Connection connection = cluster_->links().Find(process_->id(), to);
   if (connection.number == 0) {
-    loop_->Post([this, to] { detours_.OnSnapshotStream(to, SnapshotStream::kBroken); });
+    loop_->Post([this, to] { detours_->OnSnapshotStream(to, SnapshotStream::kBroken); });
   }
   const ShardId shard = part.shard;
   cluster_->links().Carry(connection, Stream::kSnapshot, shard,
                           [cluster = cluster_, connection, part = std::move(part)] {
                             PortAt(cluster, connection.to, part.shard)
-                                .detours_.OnSnapshotPart(connection.from, part, nullptr);
+                                .detours_->OnSnapshotPart(connection.from, part, nullptr);
                           });
   return SnapshotSend::kQueued;
 }
@@ -110,7 +54,7 @@ void Port::AnswerSnapshot(NodeId to, ShardId shard, std::string answer) {
   cluster_->links().Carry(connection, Stream::kSnapshotAnswers, shard,
                           [cluster = cluster_, connection, shard, answer = std::move(answer)] {
                             PortAt(cluster, connection.from, shard)
-                                .detours_.OnSnapshotAnswer(connection.to, shard, answer);
+                                .detours_->OnSnapshotAnswer(connection.to, shard, answer);
                           });
 }
 
@@ -145,7 +89,7 @@ void Port::OnForward(const Connection& connection, ShardId shard, uint64_t numbe
     reply.Answer(std::make_shared<const std::string>());
     return;
   }
-  detours_.OnForward(connection.from, shard, std::move(request), std::move(reply));
+  detours_->OnForward(connection.from, shard, std::move(request), std::move(reply));
 }
 
 void Port::OnReply(uint64_t number, Bytes reply) {
@@ -158,7 +102,7 @@ void Port::OnReply(uint64_t number, Bytes reply) {
 void Port::OnConnected(const Connection& connection) {
   const ReplicaId replica = cluster_->node(connection.to).replica();
   connections_[connection.to] = {connection, replica};
-  detours_.OnPeerChange({PeerChange::Kind::kUp, connection.to, replica, ""});
+  detours_->OnPeerChange({PeerChange::Kind::kUp, connection.to, replica, ""});
 }
 
 void Port::OnDisconnected(NodeId node) {
@@ -168,8 +112,8 @@ void Port::OnDisconnected(NodeId node) {
     if (asked.connection.number == broken.number) unanswered.push_back(number);
   }
   for (const uint64_t number : unanswered) OnReply(number, nullptr);
-  detours_.OnSnapshotStream(node, SnapshotStream::kBroken);
-  detours_.OnPeerChange({PeerChange::Kind::kDown, node, replica, ""});
+  detours_->OnSnapshotStream(node, SnapshotStream::kBroken);
+  detours_->OnPeerChange({PeerChange::Kind::kDown, node, replica, ""});
 }
 
 }  // namespace holdfast::sim::scale

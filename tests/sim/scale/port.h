@@ -1,5 +1,4 @@
-// One loop's way to the other nodes: the daemon's PeerLoop and Detours, over Links in place of the
-// transport.
+// One loop's way to the other nodes: Links in place of the daemon's transport.
 //
 // Thread-safety: loop-bound. Ownership: its process owns it.
 
@@ -16,9 +15,6 @@
 #include "base/types.h"
 #include "replication/transport/peer_transport.h"
 #include "server/cluster/detours/detours.h"
-#include "server/cluster/members/membership.h"
-#include "server/cluster/peers/peer_liveness.h"
-#include "server/cluster/peers/peer_loop.h"
 #include "tests/sim/scale/links.h"
 #include "tests/sim/scale/world.h"
 
@@ -30,13 +26,7 @@ class Port final : private PeerLinks {
  public:
   using Bytes = std::shared_ptr<const std::string>;
 
-  // REQUIRES: the process has its replicas, and `first_shard` is the lowest one of the loop.
-  Port(Cluster* cluster, Process* process, ShardId first_shard);
-
-  PeerLiveness* liveness() { return &liveness_; }
-  PeerLoop& peers() { return peers_; }
-  Detours& detours() { return detours_; }
-  void SetMembers(const Membership::View& members);
+  Port(Cluster* cluster, Process* process, Executor* loop, Detours* detours);
 
   void OnConnected(const Connection& connection);
   void OnDisconnected(NodeId node);
@@ -47,8 +37,6 @@ class Port final : private PeerLinks {
     ForwardDone done;
   };
 
-  PeerLoop::Parts PeersParts(ShardId first_shard);
-  Detours::Parts DetoursParts(ShardId first_shard);
   void OnForward(const Connection& connection, ShardId shard, uint64_t number, Bytes request);
   void OnReply(uint64_t number, Bytes reply);
 
@@ -60,10 +48,8 @@ class Port final : private PeerLinks {
 
   Cluster* const cluster_;
   Process* const process_;
-  Loop* const loop_;
-  PeerLiveness liveness_;
-  PeerLoop peers_;
-  Detours detours_;
+  Executor* const loop_;
+  Detours* const detours_;
   // The connections that this loop was told of, and the replicas behind them.
   std::map<NodeId, std::pair<Connection, ReplicaId>> connections_;
   std::map<uint64_t, Asked> asked_;  // by number

@@ -5,7 +5,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "server/cluster/members/members_codec.h"
 #include "server/cluster/placement/placement_codec.h"
 #include "server/engine/shard/overlay/flush_batch.h"
 #include "tests/sim/scale/cluster.h"
@@ -21,40 +20,36 @@ Process::Process(Cluster* cluster, Node* node, uint64_t incarnation)
       reader_(&cluster->world(), random_.Next(), 200),
       disk_(&cluster->world(), 0, 0),
       clocks_(&reader_),
-      shared_{.clock = ClusterClock(&clocks_, node->disk().clock),
-              .holders = HolderRegistry(node->id(), incarnation),
-              .pins = SnapshotPins({.seed = random_.Next()}),
-              .leaders = LeaderTable(cluster->shape().shards)},
+      clock_(&clocks_, node->disk().clock),
       membership_(node->disk().members),
       members_(membership_.Get()),
-      in_use_(cluster->shape().loops) {
+      shared_({.node = node->id(),
+               .self = node->replica(),
+               .incarnation = incarnation,
+               .shards = cluster->shape().shards,
+               .pins = {.seed = random_.Next()}}) {
   const Shape& shape = cluster->shape();
+  std::vector<Executor*> loops;
   for (uint32_t i = 0; i < shape.loops; ++i) {
-    loops_.push_back(std::make_unique<Loop>(&cluster->world(), 0, 0));
+    loops.push_back(loops_.emplace_back(std::make_unique<Loop>(&cluster->world(), 0, 0)).get());
   }
-  std::vector<LeaderClientOnLoop> clients;
   const int64_t tick_phase = DrawUpTo(random_, Replica::kTick - 1);
   for (uint32_t i = 0; i < shape.shards; ++i) {
     replicas_.push_back(std::make_unique<Replica>(cluster, this, ShardId(i), tick_phase));
-    clients.push_back({&LoopOf(ShardId(i)), &replicas_.back()->client()});
   }
-  for (uint32_t i = 0; i < shape.loops; ++i) {
-    ports_.push_back(std::make_unique<Port>(cluster, this, ShardId(i)));
+  assembly_ = std::make_unique<ClusterAssembly>(AssemblyOptions(), loops, &shared_, &membership_);
+  for (const ClusterAssembly::LoopParts& loop : assembly_->loops()) {
+    ports_.push_back(std::make_unique<Port>(cluster, this, loop.executor, loop.detours.get()));
   }
-  MakeAgent();
-  for (size_t i = 0; i < loops_.size(); ++i) MakeDuties(i);
-  EngineInfo info;
-  info.node = id();
-  info.shards = shape.shards;
-  router_ = std::make_unique<Router>(std::move(clients), &shared_.holders, Admission::Limits(),
-                                     info, &shared_.gate);
+  shared_.Connect(assembly_.get());
+  router_ = shared_.NewRouter({}, {});
   router_->SetServing(true);
   for (const auto& replica : replicas_) {
     LoopOf(replica->id()).Post([kept = replica.get()] { kept->Start(); });
   }
   disk_.Post([this] {
     membership_.Observe([this](const Membership::View& view) { OnMembers(view); });
-    agent_->Start(router_.get());
+    agent().Start(router_.get());
     FlushAgain();
   });
 }
@@ -72,7 +67,7 @@ void Process::Crash() {
     }
   }
   cluster_->world().stats().lost_writes += writes_.size();
-  node_->disk().clock = shared_.clock.ToSave();
+  node_->disk().clock = clock_.ToSave();
 }
 
 // --- The wiring.
@@ -82,10 +77,6 @@ Shard::Parts Process::ShardParts(ShardId shard) {
   parts.executor = &LoopOf(shard);
   parts.reader = parts.large_reader = &reader_;
   parts.store = &node_->disk().state;
-  parts.holders = &shared_.holders;
-  parts.overlay_bytes = &shared_.overlay_bytes;
-  parts.pins = &shared_.pins;
-  parts.paces = &shared_.paces;
   parts.between_flushes = [this](Task task) {
     between_flushes_.push_back(std::move(task));
     FlushSoon();
@@ -93,36 +84,36 @@ Shard::Parts Process::ShardParts(ShardId shard) {
   parts.on_fatal = [this, shard](const absl::Status& status) { at(shard).OnFatal(status); };
   parts.on_dirty = [this] { is_dirty_ = true; };
   parts.flush_soon = [this] { FlushSoon(); };
-  parts.on_lost = [this] { OnLost(); };
-  if (shard == ShardId(0)) {
-    parts.on_cluster_record = [this](const ClusterRecordRow& row) {
-      Learn(DecodeMembers(row.record).value());
-    };
-  }
   return parts;
 }
 
-void Process::OnLost() {
-  for (const auto& replica : replicas_) {
-    LoopOf(replica->id()).Post([kept = replica.get()] { kept->AnnounceLoss(); });
-  }
+ClusterAssembly::Options Process::AssemblyOptions() {
+  ClusterAssembly::Options options;
+  options.loop.send.chunk_bytes = 4096;  // small, so that a fault can interrupt a state
+  options.loop.send.bytes_per_second = 100'000;
+  options.loop.send.patience_micros = 3 * kSecond;
+  options.duties.lost_after_micros = kLostAfter;
+  options.placement.zone = node_->zone();
+  options.placement.stored = node_->disk().table;
+  options.placement_parts = AgentParts();
+  options.on_problem = [this](const absl::Status& status) { at(ShardId(0)).OnFatal(status); };
+  options.hooks.step = [this](ShardId shard, PeerMessage message) {
+    at(shard).Step(std::move(message));
+  };
+  options.hooks.on_broken_link = [this](NodeId node, NodeId via) {
+    cluster_->world().Trace("node ", id().value(), ": detour to ", node.value(), " via ",
+                            via.value());
+  };
+  options.hooks.on_left = [this](const ClusterMember& member) {
+    cluster_->ChangeMembers(
+        this, {.kind = MemberChange::Kind::kForget, .node = member.node, .disk = member.disk},
+        [](const absl::StatusOr<MembersView>&) {});
+  };
+  return options;
 }
 
-void Process::MakeAgent() {
+PlacementAgent::Parts Process::AgentParts() {
   PlacementAgent::Parts parts;
-  for (const auto& replica : replicas_) {
-    parts.shards.push_back({.loop = &LoopOf(replica->id()),
-                            .group = &replica->group(),
-                            .leader_client = &replica->client(),
-                            .finder = &replica->finder()});
-  }
-  parts.membership = &membership_;
-  parts.forwarder = this;
-  parts.on_heard = [this](NodeId peer) {
-    ports_[0]->liveness()->Heard(peer);
-    if (loops_.size() == 1 || !agent_->table()->is_placed()) return;
-    loops_[1]->Post([this, peer] { ports_[1]->liveness()->Heard(peer); });
-  };
   parts.save = [this](std::string bytes, PlacementAgent::Saved saved) {
     Save(std::move(bytes), std::move(saved));
   };
@@ -135,35 +126,7 @@ void Process::MakeAgent() {
     cluster_->world().Trace("node ", id().value(), ": the disk of node ", node.value(), " is ",
                             facts.at(node).ailments.has_sick_disk ? "sick" : "well");
   };
-  agent_ = std::make_unique<PlacementAgent>(PlacementAgent::Options{.self = id(),
-                                                                    .incarnation = incarnation_,
-                                                                    .zone = node_->zone(),
-                                                                    .stored = node_->disk().table},
-                                            std::move(parts));
-}
-
-void Process::MakeDuties(size_t loop) {
-  LeaderDuties::Parts parts;
-  parts.executor = loops_[loop].get();
-  parts.peers = ports_[loop]->liveness();
-  parts.leaders = &shared_.leaders;
-  parts.disks = &full_disks_;
-  parts.in_use = &in_use_;
-  parts.next_balance_micros = &next_balance_micros_;
-  parts.placement = agent_.get();
-  parts.on_round = [this, loop] { ports_[loop]->detours().Tick(); };
-  parts.on_left = [this](const ClusterMember& member) {
-    cluster_->ChangeMembers(
-        this, {.kind = MemberChange::Kind::kForget, .node = member.node, .disk = member.disk},
-        [](const absl::StatusOr<MembersView>&) {});
-  };
-  for (size_t i = loop; i < replicas_.size(); i += loops_.size()) {
-    Replica& replica = *replicas_[i];
-    parts.shards[replica.id()] = {&replica.group(), &replica.shard(), &replica.client()};
-  }
-  duties_.push_back(std::make_unique<LeaderDuties>(
-      LeaderDuties::Options{.loop = loop, .self = id(), .lost_after_micros = kLostAfter},
-      std::move(parts)));
+  return parts;
 }
 
 void Process::Learn(const MembersView& members) {
@@ -173,12 +136,7 @@ void Process::Learn(const MembersView& members) {
 void Process::OnMembers(const Membership::View& view) {
   members_ = view;
   cluster_->OnMembers(*view);
-  for (size_t i = 0; i < loops_.size(); ++i) {
-    loops_[i]->Post([this, i, view] {
-      ports_[i]->SetMembers(view);
-      duties_[i]->SetMembers(view);
-    });
-  }
+  assembly_->SetMembers(view);
   cluster_->links().Redial(id());
   reader_.Post([this, view] {
     node_->disk().members = *view;
@@ -194,11 +152,6 @@ void Process::OnPeerChange(NodeId peer, PeerChange::Kind kind) {
       is_up ? ports_[i]->OnConnected(connection) : ports_[i]->OnDisconnected(connection.to);
     });
   }
-}
-
-void Process::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
-                      Done done) {
-  PortOf(shard).peers().Forward(to, shard, std::move(request), std::move(done));
 }
 
 void Process::Pause(int64_t span) {
@@ -231,10 +184,11 @@ DiskFacts Process::LookAtDisk() {
   const uint64_t reserves = now < ailments.full_until ? 0 : now < ailments.scarce_until ? 2 : 50;
   const DiskFacts own = {100 * kReserve, reserves * kReserve, kReserve};
   // As DiskWatch, which lets leaders avoid full nodes.
-  const std::shared_ptr<const ClusterFacts> facts = agent_->facts();
+  const std::shared_ptr<const ClusterFacts> facts = agent().facts();
   for (const auto& [node, heard] : *facts) {
     const bool is_full = (node == id() ? own : heard.disk).is_full();
-    full_disks_.Observe(node, is_full ? FullDisks::Room::kNone : FullDisks::Room::kEnough, now);
+    assembly_->full_disks()->Observe(
+        node, is_full ? FullDisks::Room::kNone : FullDisks::Room::kEnough, now);
   }
   return own;
 }

@@ -1,8 +1,6 @@
-// One run of the daemon on a node, wired as NodeEngine and ClusterNode wire it.
+// One run of the daemon on a node.
 //
-//   Router ─▶ a Replica for each shard ─▶ Port ─▶ Links
-//                  ▲          ▲
-//        LeaderDuties ◀── PlacementAgent ◀── Membership
+//   Router ─▶ NodeReplicas ─▶ ClusterAssembly ─▶ a Port for each loop ─▶ Links
 //
 // It stands in for the threads of the log writer and the flusher.
 //
@@ -11,7 +9,6 @@
 #ifndef HOLDFAST_TESTS_SIM_SCALE_PROCESS_H_
 #define HOLDFAST_TESTS_SIM_SCALE_PROCESS_H_
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -25,12 +22,10 @@
 #include "replication/node/cluster_clock.h"
 #include "replication/node/group_io.h"
 #include "replication/node/testing/simulated_clocks.h"
-#include "server/cluster/leader_duties.h"
-#include "server/cluster/members/full_disks.h"
+#include "server/cluster/cluster_assembly.h"
 #include "server/cluster/members/membership.h"
-#include "server/cluster/members/replicas_in_use.h"
 #include "server/cluster/moves/placement_agent.h"
-#include "server/engine/routing/leader_table.h"
+#include "server/engine/assembly/node_replicas.h"
 #include "server/engine/routing/router.h"
 #include "server/engine/shard/shard.h"
 #include "tests/sim/scale/node.h"
@@ -41,31 +36,21 @@ namespace holdfast::sim::scale {
 
 class Replica;
 
-class Process final : public Forwarder {
+class Process final {
  public:
-  // What the shards share.
-  struct Shared {
-    ClusterClock clock;
-    HolderRegistry holders;
-    SnapshotPins pins;
-    LeaderTable leaders;
-    std::atomic<uint64_t> overlay_bytes = 0;
-    std::atomic<size_t> watches = 0;
-    Shard::Paces paces = {};
-    EnqueueGate gate = {};
-  };
-
   Process(Cluster* cluster, Node* node, uint64_t incarnation);
-  ~Process() override;
+  ~Process();
   // Before it is destroyed.
   void Crash();
 
   NodeId id() const { return node_->id(); }
   uint64_t incarnation() const { return incarnation_; }
   Node& node() const { return *node_; }
-  Shared& shared() { return shared_; }
+  NodeReplicas& shared() { return shared_; }
+  ClusterAssembly& assembly() { return *assembly_; }
+  ClusterClock* clock() { return &clock_; }
   Engine& engine() { return *router_; }
-  PlacementAgent& agent() { return *agent_; }
+  PlacementAgent& agent() { return *assembly_->placement(); }
   const MembersView& members() const { return *members_; }
   Replica& at(ShardId shard) const { return *replicas_[shard.value()]; }
   const std::vector<std::unique_ptr<Replica>>& replicas() const { return replicas_; }
@@ -73,13 +58,9 @@ class Process final : public Forwarder {
   Port& PortOf(ShardId shard) { return *ports_[shard.value() % ports_.size()]; }
   Loop& reader() { return reader_; }
   Shard::Parts ShardParts(ShardId shard);
-  // As PeerLoop::Parts::lacks_room.
-  bool LacksRoom() const { return full_disks_.IsFull(id()) && agent_->table()->is_placed(); }
 
   // Follows `members` if they are newer.
   void Learn(const MembersView& members);
-  // A shard has declared this node lost.
-  void OnLost();
   void OnPeerChange(NodeId peer, PeerChange::Kind kind);
   // The whole process runs nothing for `span`.
   void Pause(int64_t span);
@@ -88,10 +69,6 @@ class Process final : public Forwarder {
   // nullopt: GroupIo::Resume.
   void Write(ShardId shard, std::optional<LogWrite> write, GroupIo::Done done);
 
-  void Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
-               Done done) override;
-  ReplicaId ReplicaOfNode(NodeId node) const override { return members_->ReplicaOf(node); }
-
  private:
   struct QueuedWrite {
     ShardId shard;
@@ -99,8 +76,8 @@ class Process final : public Forwarder {
     GroupIo::Done done;
   };
 
-  void MakeAgent();
-  void MakeDuties(size_t loop);
+  ClusterAssembly::Options AssemblyOptions();
+  PlacementAgent::Parts AgentParts();
   void OnMembers(const Membership::View& view);
   void Save(std::string bytes, PlacementAgent::Saved saved);
   DiskFacts LookAtDisk();
@@ -120,17 +97,14 @@ class Process final : public Forwarder {
   Loop reader_;
   Loop disk_;
   SimulatedClocks clocks_;
-  Shared shared_;
+  ClusterClock clock_;
   Membership membership_;
   Membership::View members_;
-  FullDisks full_disks_;
-  ReplicasInUse in_use_;
-  std::atomic<int64_t> next_balance_micros_ = 0;
   std::unique_ptr<Router> router_;  // outlives all that may hold its permits
+  NodeReplicas shared_;
   std::vector<std::unique_ptr<Replica>> replicas_;
+  std::unique_ptr<ClusterAssembly> assembly_;
   std::vector<std::unique_ptr<Port>> ports_;
-  std::unique_ptr<PlacementAgent> agent_;
-  std::vector<std::unique_ptr<LeaderDuties>> duties_;
 
   std::deque<QueuedWrite> writes_;
   int64_t writing_since_ = 0;

@@ -1,6 +1,5 @@
-// One shard in one process: the daemon's Shard, Group, LeaderClient, ForwardServer, LeaderFinder
-// and leader works. The shard's judge sees what passes between them, the disk and the network.
-// Every push succeeds.
+// One shard in one process: the daemon's ShardReplica and leader works. The shard's judge sees what
+// passes between them, the disk and the network. Every push succeeds.
 //
 // Thread-safety: loop-bound, except for Store. Ownership: its process owns it.
 
@@ -16,9 +15,7 @@
 #include "replication/node/group.h"
 #include "replication/node/group_io.h"
 #include "replication/node/state_machine.h"
-#include "server/engine/routing/forward/forward_server.h"
-#include "server/engine/routing/leader_client.h"
-#include "server/engine/routing/leader_finder.h"
+#include "server/engine/assembly/shard_replica.h"
 #include "server/engine/shard/shard.h"
 #include "server/services/outbox/outbox_works.h"
 #include "server/services/push/push_sender.h"
@@ -39,19 +36,14 @@ class Replica final : public GroupIo, private StateMachine, private PushSender {
 
   void Start();
   void Step(PeerMessage message);
-  // Tells the leader that this node's earlier holders are gone.
-  void AnnounceLoss();
   // Puts a write on the disk. nullopt: later writes may succeed again.
   absl::Status Store(const std::optional<LogWrite>& write);
 
   ShardId id() const { return id_; }
   ReplicaId self() const { return self_; }
   Process& process() const { return *process_; }
-  Shard& shard() { return shard_; }
-  Group& group() { return group_; }
-  LeaderClient& client() { return client_; }
-  ForwardServer& server() { return server_; }
-  LeaderFinder& finder() { return finder_; }
+  Shard& shard() { return *parts_->shard(); }
+  Group& group() { return *parts_->group(); }
 
   // --- GroupIo.
   void Write(LogWrite write, GroupIo::Done done) override;
@@ -64,14 +56,14 @@ class Replica final : public GroupIo, private StateMachine, private PushSender {
 
  private:
   // --- StateMachine.
-  void OnAppended(absl::Span<const raft::Entry> entries) override { shard_.OnAppended(entries); }
+  void OnAppended(absl::Span<const raft::Entry> entries) override { shard().OnAppended(entries); }
   void OnCommitted(absl::Span<const raft::Entry> entries) override;
   void OnLeaderStart(Term term) override;
-  void OnLeaderStop(const absl::Status& why) override { shard_.OnLeaderStop(why); }
-  void Pin(StateTransfer::PinDone done) override { shard_.Pin(std::move(done)); }
+  void OnLeaderStop(const absl::Status& why) override { shard().OnLeaderStop(why); }
+  void Pin(StateTransfer::PinDone done) override { shard().Pin(std::move(done)); }
   absl::StatusOr<std::shared_ptr<StagedState>> Stage(
       const raft::SnapshotDescriptor& snapshot) override {
-    return shard_.Stage(snapshot);
+    return shard().Stage(snapshot);
   }
   void Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<StagedState> staged,
                absl::AnyInvocable<void(const absl::Status&) &&> done) override;
@@ -79,7 +71,7 @@ class Replica final : public GroupIo, private StateMachine, private PushSender {
   // --- PushSender.
   void Send(PushAttempt attempt, PushAnswered done) override;
 
-  Group::Options GroupOptions(int64_t tick_phase) const;
+  ShardReplica::Options MakeOptions(int64_t tick_phase) const;
   // Shows the judges what the shard has applied by now.
   void ShowState();
 
@@ -89,11 +81,7 @@ class Replica final : public GroupIo, private StateMachine, private PushSender {
   const ReplicaId self_;
   Loop* const loop_;
   ShardJudge* const judge_;
-  Shard shard_;
-  Group group_;
-  LeaderClient client_;
-  ForwardServer server_;
-  LeaderFinder finder_;
+  ShardReplica* const parts_;
   // These need the router, which is made later.
   std::optional<OutboxWorks> outbox_;
   std::optional<Ticker> ticker_;

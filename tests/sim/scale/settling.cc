@@ -68,7 +68,7 @@ std::string FlawOfGroup(Cluster& cluster, ShardId shard) {
     if (votes || learns) (votes ? wanted.voters : wanted.learners).push_back(node.replica());
     if (node.process() == nullptr) continue;
     Replica& replica = node.process()->at(shard);
-    if (node.process()->shared().leaders.NodeOf(shard) != leader->process().id()) {
+    if (node.process()->shared().leaders()->NodeOf(shard) != leader->process().id()) {
       return absl::StrCat("node ", id.value(), " does not know its leader");
     }
     if (votes || learns) {

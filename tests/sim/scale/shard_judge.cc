@@ -234,7 +234,7 @@ void ShardJudge::CheckLoss(Replica& leader, const NodeLostCommand& lost) {
   lost_at_[lost.node] = world.now();
   Node& node = cluster_->node(lost.node);
   // The node itself announces the end of its earlier incarnations.
-  if (node.process() != nullptr && lost.incarnation <= node.process()->shared().holders.lost()) {
+  if (node.process() != nullptr && lost.incarnation <= node.process()->shared().holders()->lost()) {
     return;
   }
   world.Trace("shard ", shard_.value(), ": node ", lost.node.value(), " is declared lost");

@@ -11,6 +11,7 @@ holdfast_package(
         "//replication",
         "//replication/node",
         "//replication/raft",
+        "//server/engine/assembly",
         "//server/engine/routing",
         "//server/engine/routing/forward",
         "//server/engine/shard",

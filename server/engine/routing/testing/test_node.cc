@@ -18,70 +18,46 @@ TestNode::TestNode(const Options& options)
 TestNode::~TestNode() { Crash(); }
 
 void TestNode::MakeShards() {
-  std::vector<LeaderClientOnLoop> on_loops;
-  for (uint32_t i = 0; i < options_.shards; ++i) {
-    Shard::Options options{.shard = ShardId(i),
-                           .node = options_.node,
-                           .incarnation = incarnation_,
-                           .machine = options_.machine,
-                           .proposer = options_.proposer,
-                           .waiters_max = options_.waiters_max,
-                           .overlay_bytes_max = options_.overlay_bytes_max,
-                           .new_default_retry = options_.new_default_retry};
-    options.machine.shard = ShardId(i);
-    options.machine.shards = options_.shards;
-    shards_.push_back(std::make_unique<Shard>(
-        options,
-        Shard::Parts{.executor = loop_.get(),
-                     .reader = reader_.get(),
-                     .store = store_.get(),
-                     .holders = holders_.get(),
-                     .overlay_bytes = &overlay_bytes_,
-                     .pins = &pins_,
-                     .between_flushes = [this](Task task) { reader_->Post(std::move(task)); },
-                     .on_fatal = [this](const auto& why) { fatal_.push_back(why); },
-                     .on_dirty = [] {},
-                     .flush_soon = [this] { ++flushes_asked_for_; },
-                     .on_cluster_record = nullptr,
-                     .paces = &paces_,
-                     .large_reader = large_reader_.get()}));
-    logs_[i]->Attach(loop_.get(), shards_[i].get());
-    leader_clients_.push_back(std::make_unique<LeaderClient>(
-        LeaderClient::Options{.shard = ShardId(i), .self = options_.self},
-        LeaderClient::Parts{.executor = loop_.get(),
-                            .shard = shards_[i].get(),
-                            .holders = holders_.get(),
-                            .forwarder = options_.forwarder,
-                            .on_lost = options_.on_lost}));
-    shards_[i]->Attach(logs_[i].get(), leader_clients_[i].get());
-    on_loops.push_back({loop_.get(), leader_clients_[i].get()});
+  replicas_.emplace(NodeReplicas::Options{.node = options_.node,
+                                          .self = options_.self,
+                                          .incarnation = incarnation_,
+                                          .shards = options_.shards,
+                                          .on_lost = [this] {
+                                            if (options_.on_lost) options_.on_lost();
+                                          }});
+  Shard::Options options;
+  options.machine = options_.machine;
+  options.proposer = options_.proposer;
+  options.waiters_max = options_.waiters_max;
+  options.overlay_bytes_max = options_.overlay_bytes_max;
+  options.new_default_retry = options_.new_default_retry;
+  Shard::Parts parts;
+  parts.executor = loop_.get();
+  parts.reader = reader_.get();
+  parts.large_reader = large_reader_.get();
+  parts.store = store_.get();
+  parts.between_flushes = [this](Task task) { reader_->Post(std::move(task)); };
+  parts.on_fatal = [this](const auto& why) { fatal_.push_back(why); };
+  parts.on_dirty = [] {};
+  parts.flush_soon = [this] { ++flushes_asked_for_; };
+  for (const auto& log : logs_) {
+    ShardReplica* const replica = replicas_->Add(
+        {.shard = options}, {.shard = parts, .forwarder = options_.forwarder, .log = log.get()});
+    log->Attach(loop_.get(), replica->shard());
   }
-  EngineInfo info;
-  info.node = options_.node;
-  info.shards = options_.shards;
-  router_ = std::make_unique<Router>(std::move(on_loops), holders_.get(), options_.admission, info,
-                                     &enqueue_gate_);
+  router_ = replicas_->NewRouter(options_.admission, {});
 }
 
 absl::Status TestNode::StartFollowing() {
-  CHECK(shards_.empty());
+  CHECK(router_ == nullptr);
   ++incarnation_;
-  overlay_bytes_ = 0;
   store_ = disk_.Open();
-  holders_ = std::make_unique<HolderRegistry>(options_.node, incarnation_);
   loop_ = std::make_unique<SimulatedExecutor>(&events_);
   reader_ = std::make_unique<SimulatedExecutor>(&events_);
   large_reader_ = std::make_unique<SimulatedExecutor>(&events_);
   MakeShards();
   absl::Status status;
-  for (uint32_t i = 0; i < options_.shards; ++i) {
-    OnLoop([this, i, &status] {
-      const absl::StatusOr<AppliedState> applied = shards_[i]->Restore();
-      status.Update(applied.status());
-      if (!applied.ok()) return;
-      status.Update(logs_[i]->Start(*applied));
-    });
-  }
+  for (const auto& replica : replicas_->all()) OnLoop([&] { status.Update(replica->Start()); });
   events_.RunUntilIdle();  // what is read back is applied
   return status;
 }
@@ -94,16 +70,14 @@ void TestNode::Start() {
 }
 
 void TestNode::Crash() {
-  if (shards_.empty()) return;
+  if (router_ == nullptr) return;
   disk_.Crash();
   loop_.reset();
   reader_.reset();
   large_reader_.reset();
   frozen_.reset();
-  leader_clients_.clear();
-  shards_.clear();
+  replicas_->Clear();
   router_.reset();
-  holders_.reset();
   store_.reset();
 }
 
@@ -158,7 +132,7 @@ TestNode::Freezing TestNode::BeginFlush(uint32_t shard) {
   CHECK(!frozen_.has_value());
   const auto freezing = std::make_shared<Freezing>(Freezing::kWaits);
   OnLoop([this, shard, freezing] {
-    shards_[shard]->Freeze([this, shard, freezing](Shard::Frozen frozen) {
+    this->shard(shard).Freeze([this, shard, freezing](Shard::Frozen frozen) {
       *freezing = frozen.generation == nullptr ? Freezing::kNothing : Freezing::kFrozen;
       if (*freezing == Freezing::kFrozen) frozen_.emplace(FrozenShard{shard, std::move(frozen)});
     });
@@ -173,7 +147,7 @@ absl::Status TestNode::EndFlush() {
   AddToBatch(*frozen.frozen.generation, frozen.frozen.applied, &batch);
   if (absl::Status status = store_->Flush(batch); !status.ok()) return status;
   frozen_.reset();
-  OnLoop([this, &frozen] { shards_[frozen.shard]->Flushed(); });
+  OnLoop([this, &frozen] { shard(frozen.shard).Flushed(); });
   return absl::OkStatus();
 }
 

@@ -15,7 +15,6 @@
 #ifndef HOLDFAST_SERVER_ENGINE_ROUTING_TESTING_TEST_NODE_H_
 #define HOLDFAST_SERVER_ENGINE_ROUTING_TESTING_TEST_NODE_H_
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -30,13 +29,13 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "base/testing/simulated_executor.h"
+#include "server/engine/assembly/node_replicas.h"
 #include "server/engine/routing/leader_client.h"
 #include "server/engine/routing/router.h"
 #include "server/engine/routing/testing/scripted_log.h"
 #include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/pacing/admission.h"
 #include "server/engine/shard/shard.h"
-#include "server/engine/shard/snapshot/snapshot_pins.h"
 #include "storage/faulty/faulty_state_store.h"
 
 namespace holdfast {
@@ -81,7 +80,7 @@ class TestNode {
     Forwarder* forwarder = nullptr;
     RetryPolicy new_default_retry = {};
     NodeId node = NodeId(1);
-    std::function<void()> on_lost = nullptr;  // for the leader clients
+    std::function<void()> on_lost = nullptr;  // replaces the announcement of a loss
   };
 
   explicit TestNode(const Options& options);
@@ -101,12 +100,12 @@ class TestNode {
   FaultyStateDisk& disk() { return disk_; }
   const StateStore& store() const { return *store_; }
   Router& router() { return *router_; }
-  EnqueueGate& enqueue_gate() { return enqueue_gate_; }
-  HolderRegistry& holders() { return *holders_; }
-  Shard& shard(uint32_t i = 0) { return *shards_[i]; }
-  LeaderClient& leader_client(uint32_t i = 0) { return *leader_clients_[i]; }
+  EnqueueGate& enqueue_gate() { return *replicas_->gate(); }
+  HolderRegistry& holders() { return *replicas_->holders(); }
+  Shard& shard(uint32_t i = 0) { return *replicas_->at(ShardId(i))->shard(); }
+  LeaderClient& leader_client(uint32_t i = 0) { return *replicas_->at(ShardId(i))->client(); }
   ScriptedLog& log(uint32_t i = 0) { return *logs_[i]; }
-  uint64_t overlay_bytes() const { return overlay_bytes_; }
+  uint64_t overlay_bytes() const { return replicas_->unflushed_bytes(); }
   // How often a shard has asked for a flush.
   int flushes_asked_for() const { return flushes_asked_for_; }
   // The failures that shards reported, in order.
@@ -171,14 +170,8 @@ class TestNode {
 
   // Of one run.
   std::unique_ptr<StateStore> store_;
-  std::atomic<uint64_t> overlay_bytes_{0};
-  Shard::Paces paces_;
-  std::unique_ptr<HolderRegistry> holders_;
-  SnapshotPins pins_{SnapshotPins::Options()};
   std::optional<FrozenShard> frozen_;
-  std::vector<std::unique_ptr<Shard>> shards_;
-  std::vector<std::unique_ptr<LeaderClient>> leader_clients_;
-  EnqueueGate enqueue_gate_;
+  std::optional<NodeReplicas> replicas_;  // kept until the next start
   std::unique_ptr<Router> router_;
   // Last: what waits in them is dropped before what it points to.
   std::unique_ptr<SimulatedExecutor> loop_;

@@ -3,8 +3,8 @@
 //
 // Thread-safety: called on the shards' loops. Ownership: outlives the engine's run.
 
-#ifndef HOLDFAST_SERVER_ENGINE_NODE_NODE_PEERS_H_
-#define HOLDFAST_SERVER_ENGINE_NODE_NODE_PEERS_H_
+#ifndef HOLDFAST_SERVER_ENGINE_ASSEMBLY_NODE_PEERS_H_
+#define HOLDFAST_SERVER_ENGINE_ASSEMBLY_NODE_PEERS_H_
 
 #include <memory>
 
@@ -12,7 +12,7 @@
 #include "queue/model/records.h"
 #include "replication/node/group_io.h"
 #include "replication/node/state_machine.h"
-#include "server/engine/routing/leader_client.h"
+#include "server/engine/routing/forward/forwarder.h"
 
 namespace holdfast {
 
@@ -33,4 +33,4 @@ class NodePeers : public Forwarder {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_ENGINE_NODE_NODE_PEERS_H_
+#endif  // HOLDFAST_SERVER_ENGINE_ASSEMBLY_NODE_PEERS_H_
