@@ -172,7 +172,7 @@ template <class Asked>
 absl::StatusOr<typename Asked::Result> AskAlone(Engine* engine, Asked query) {
   typename Asked::Result result;
   absl::Notification done;
-  engine->Ask(std::move(query), [&](auto answer) {
+  engine->Ask(std::move(query), [&](typename Asked::Result answer) {
     result = std::move(answer);
     done.Notify();
   });

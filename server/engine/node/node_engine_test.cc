@@ -78,9 +78,9 @@ class NodeEngineTest : public ::testing::Test {
     return answer.Get().status;
   }
   uint64_t ReadyIn(const std::string& queue) {
-    Awaited<QueryResult> answer;
+    Awaited<QueueResult> answer;
     router().Ask(QueueQuery{queue}, answer.Done());
-    const QueryResult& result = answer.Get();
+    const QueueResult& result = answer.Get();
     return result.queues.empty() ? 0 : result.queues[0].counts[static_cast<int>(JobState::kReady)];
   }
   static std::string Queue(int i) { return absl::StrCat("queue-", i); }

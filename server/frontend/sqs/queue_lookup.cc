@@ -37,7 +37,7 @@ void ScanNextPage(const std::shared_ptr<RunningScan>& running) {
   if (const auto why = call.interruption()) return call.Fail(*why);
   QueueListQuery query = {
       .after = running->scan.after, .prefix = running->scan.prefix, .limit = kScanPageQueues};
-  QueryDone done = [running](QueueListResult page) {
+  auto done = [running](QueueListResult page) {
     if (!page.status.ok()) return running->call->Fail(page.status);
     if (!running->TakePage(page)) return ScanNextPage(running);
     running->then(std::move(running->found));
