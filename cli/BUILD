@@ -53,6 +53,7 @@ holdfast_package(
         "//queue",
         "//server/config",
         "//server/frontend/beanstalk/binlog",
+        "//server/net/http_client:values",
         "//server/services/push/http:rules",
         "//server/services/push/settings:secret",
         "@absl",

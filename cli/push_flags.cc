@@ -18,8 +18,8 @@
 #include "client/duration.h"
 #include "queue/model/command.h"
 #include "server/config/push_allow.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/http/push_header_rules.h"
-#include "server/services/push/http/push_url.h"
 #include "server/services/push/settings/push_secret.h"
 
 namespace holdfast {

@@ -22,6 +22,7 @@ holdfast_package(
         "//server/auth",
         "//server/engine/codec",
         "//server/frontend/sqs",
+        "//server/net/http_client:values",
         "//server/services/push/http:rules",
         "//server/services/push/rpc",
         "//server/services/push/settings:secret",

@@ -14,8 +14,8 @@
 #include "cli/apply/file_keys.h"
 #include "cli/apply/secret_value.h"
 #include "google/protobuf/util/message_differencer.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/http/push_header_rules.h"
-#include "server/services/push/http/push_url.h"
 #include "server/services/push/rpc/push_messages.h"
 #include "server/services/push/settings/push_secret.h"
 

@@ -17,7 +17,7 @@ holdfast_package(
         "//client",
         "//proto/holdfast/v1",
         "//server/config",
-        "//server/services/push/http",
+        "//server/net/http_client",
         "@absl",
         "@nlohmann_json//:json",
     ],

@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
-#include "server/services/push/http/document_fetcher.h"
+#include "server/net/http_client/document_fetcher.h"
 
 namespace holdfast {
 namespace {

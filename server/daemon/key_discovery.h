@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "server/auth/auth.h"
 #include "server/auth/openid_discovery.h"
-#include "server/services/push/http/document_fetcher.h"
+#include "server/net/http_client/document_fetcher.h"
 
 namespace holdfast {
 

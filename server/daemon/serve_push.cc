@@ -22,11 +22,11 @@
 #include "server/config/address.h"
 #include "server/config/push_allow.h"
 #include "server/config/push_proxy.h"
+#include "server/net/http_client/push_trust.h"
+#include "server/net/http_client/push_url.h"
 #include "server/net/tls/pem.h"
 #include "server/net/tls/tls_context.h"
 #include "server/services/push/http/http_push_sender.h"
-#include "server/services/push/http/push_trust.h"
-#include "server/services/push/http/push_url.h"
 #include "server/services/push/pusher.h"
 #include "server/services/push/server_turns.h"
 

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_node.h"
-#include "server/services/push/http/push_proxy.h"
+#include "server/net/http_client/push_proxy.h"
 #include "server/services/push/push_monitor.h"
 
 namespace holdfast {

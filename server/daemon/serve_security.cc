@@ -17,7 +17,7 @@
 #include "server/daemon/key_discovery.h"
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_sqs.h"
-#include "server/services/push/http/document_fetcher.h"
+#include "server/net/http_client/document_fetcher.h"
 
 namespace holdfast {
 namespace {

@@ -39,8 +39,8 @@ _ARROWS = {
     "rpc": ["base/", "proto/grpc/"],
     "server/api": [*_CALLS, "queue/"],
     "server/auth": [*_CALLS, "queue/"],
-    "server/cluster": [*_CALLS, "queue/tables/catalog.h", "queue/model/feature_level.h", "replication/",
-                       "storage/"],
+    "server/cluster": [*_CALLS, "queue/tables/catalog.h", "queue/model/feature_level.h",
+                       "replication/", "storage/"],
     "server/config": ["base/"],
     "server/daemon": [*_REPLICAS, "rpc/"],
     "server/engine": _REPLICAS,
@@ -61,6 +61,7 @@ _ARROWS = {
                         "replication/transport/record.h", "server/"],
     "server/net/http": ["base/", "rpc/", "server/"],
     "server/net/http2": _CALLS,
+    "server/net/http_client": ["base/", "replication/transport/name_resolver.h", "server/"],
     "server/services": [*_CALLS, *_REPLICAS],
     "server/services/jobs": _ABOVE_ENGINE,
     "storage": ["base/"],
@@ -71,9 +72,10 @@ _ARROWS = {
 
 # What a frontend may know of the queue and the codec: the words that the engine's interface is
 # made of, never the machine.
-_VOCABULARY = ("queue/model/command.h", "queue/model/failure_record.h", "queue/model/job.h", "queue/model/outcome.h",
-               "queue/model/queue_options.h", "queue/model/records.h", "server/engine/codec/command_codec.h",
-               "server/engine/codec/payload_codec.h", "server/engine/codec/payload_ref.h")
+_VOCABULARY = ("queue/model/command.h", "queue/model/failure_record.h", "queue/model/job.h",
+               "queue/model/outcome.h", "queue/model/queue_options.h", "queue/model/records.h",
+               "server/engine/codec/command_codec.h", "server/engine/codec/payload_codec.h",
+               "server/engine/codec/payload_ref.h")
 
 _OURS = re.compile(r"^(base|cli|client|proto|queue|replication|rpc|server|storage|tests|tools)/")
 _INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]')

@@ -14,6 +14,7 @@ holdfast_package(
         "//server/engine:hand_out",
         "//server/engine/codec",
         "//server/engine/shard",
+        "//server/net/http_client:values",
         "@absl",
     ],
 )

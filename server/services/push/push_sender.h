@@ -6,14 +6,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 
-#include "absl/functional/any_invocable.h"
 #include "base/types.h"
 #include "queue/model/job.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/net/http_client/push_answer.h"
 
 namespace holdfast {
 
@@ -28,22 +27,6 @@ struct PushAttempt {
   LogTime now = {};
   bool wants_result = false;
 };
-
-struct PushAnswer {
-  uint32_t status_code = 0;  // 0: there was no answer
-  // The start of the answer's body: 1 KiB, or for a 2xx that was wanted as a result, up to
-  // kResultBytesMax. Without an answer, a sentence that says why.
-  std::string text = {};
-  bool is_cut = false;
-  bool is_json = false;  // by its Content-Type
-  std::optional<LogDuration> retry_after = std::nullopt;
-  // There is no answer, and neither the job nor the receiver is to blame: this node is stopping, or
-  // has run out of connections.
-  bool is_unsent = false;
-  // With is_unsent: the request had begun to leave, so the receiver may have it.
-  bool was_interrupted = false;
-};
-using PushAnswered = absl::AnyInvocable<void(PushAnswer) &&>;
 
 // Thread-safety: thread-safe.
 class PushSender {

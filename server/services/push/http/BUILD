@@ -8,8 +8,6 @@ holdfast_package(
     exclude = [
         "push_header_rules.cc",
         "push_header_rules.h",
-        "push_url.cc",
-        "push_url.h",
     ],
     unit = "services",
     deps = [
@@ -22,12 +20,11 @@ holdfast_package(
         "//server/config",
         "//server/engine/codec",
         "//server/net",
+        "//server/net/http_client",
+        "//server/net/http_client:values",
         "//server/net/tls",
-        "//server/net/tls:system_roots",
         "//server/services/push",
         "@absl",
-        "@curl",
-        "@nlohmann_json//:json",
         "@openssl",
     ],
 )
@@ -35,14 +32,8 @@ holdfast_package(
 # For the code that checks settings.
 holdfast_library(
     name = "rules",
-    srcs = [
-        "push_header_rules.cc",
-        "push_url.cc",
-    ],
-    hdrs = [
-        "push_header_rules.h",
-        "push_url.h",
-    ],
+    srcs = ["push_header_rules.cc"],
+    hdrs = ["push_header_rules.h"],
     unit = "services",
     deps = [
         "//base",
@@ -51,15 +42,11 @@ holdfast_library(
 )
 
 holdfast_fuzz_test(
-    name = "push_parsers_fuzz",
-    srcs = ["push_parsers_fuzz.cc"],
+    name = "push_header_rules_fuzz",
+    srcs = ["push_header_rules_fuzz.cc"],
     corpus = "testdata/corpus",
     deps = [
-        ":http",
         ":rules",
         "//base:pure",
-        "//server/config",
-        "@absl",
-        "@curl",
     ],
 )

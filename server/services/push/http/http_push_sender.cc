@@ -8,13 +8,13 @@
 #include "base/log_limit.h"
 #include "queue/model/job_note.h"
 #include "server/engine/codec/payload_codec.h"
-#include "server/services/push/http/answer_reader.h"
-#include "server/services/push/http/curl_driver.h"
-#include "server/services/push/http/push_pool.h"
-#include "server/services/push/http/push_request.h"
-#include "server/services/push/http/push_resolver.h"
-#include "server/services/push/http/push_trust.h"
-#include "server/services/push/http/push_url.h"
+#include "server/net/http_client/answer_reader.h"
+#include "server/net/http_client/curl_driver.h"
+#include "server/net/http_client/push_pool.h"
+#include "server/net/http_client/push_request.h"
+#include "server/net/http_client/push_resolver.h"
+#include "server/net/http_client/push_trust.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/http/request_writer.h"
 
 namespace holdfast {
@@ -53,7 +53,8 @@ class HttpPushSender::Worker {
     PushRequest request = {
         .target = url->target,
         .headers = writer_.Head(attempt, *url, *payload, unix_seconds),
-        .body = PayloadRef{.owner = std::move(attempt.payload.owner), .bytes = payload->body},
+        .body =
+            PushRequest::Body{.owner = std::move(attempt.payload.owner), .bytes = payload->body},
         .timeout = settings.timeout,
         .deadline_micros = loop_->MonotonicMicros() + settings.timeout.micros(),
         .success_bytes_max =

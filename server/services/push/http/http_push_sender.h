@@ -17,11 +17,11 @@
 #include "absl/synchronization/mutex.h"
 #include "server/config/push_allow.h"
 #include "server/net/connection_limit.h"
+#include "server/net/http_client/push_proxy.h"
+#include "server/net/http_client/push_resolver.h"
+#include "server/net/http_client/push_trust.h"
 #include "server/net/lazy_loop.h"
 #include "server/net/tls/pem.h"
-#include "server/services/push/http/push_proxy.h"
-#include "server/services/push/http/push_resolver.h"
-#include "server/services/push/http/push_trust.h"
 #include "server/services/push/push_sender.h"
 
 namespace holdfast {

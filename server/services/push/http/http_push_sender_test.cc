@@ -27,7 +27,7 @@
 #include "gtest/gtest.h"
 #include "server/config/push_proxy.h"
 #include "server/engine/codec/payload_codec.h"
-#include "server/services/push/http/push_url.h"
+#include "server/net/http_client/push_url.h"
 
 namespace holdfast {
 namespace {

@@ -17,7 +17,7 @@
 #include <string_view>
 
 #include "server/engine/codec/payload_codec.h"
-#include "server/services/push/http/push_url.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/push_sender.h"
 
 namespace holdfast {

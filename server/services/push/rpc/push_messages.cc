@@ -13,7 +13,7 @@
 #include "base/utf8.h"
 #include "server/api/message_job.h"
 #include "server/api/validation.h"
-#include "server/services/push/http/push_url.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/settings/push_editor.h"
 #include "server/services/push/settings/push_secret.h"
 #include "server/services/push/settings/subscriber_secrets.h"

@@ -16,6 +16,7 @@ holdfast_package(
         "//server/api",
         "//server/engine",
         "//server/engine/codec",
+        "//server/net/http_client:values",
         "//server/services/push/http:rules",
         "@absl",
     ],

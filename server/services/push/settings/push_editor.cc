@@ -13,8 +13,8 @@
 #include "absl/time/time.h"
 #include "queue/model/option_table.h"
 #include "queue/model/push.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/http/push_header_rules.h"
-#include "server/services/push/http/push_url.h"
 #include "server/services/push/settings/push_secret.h"
 #include "server/services/push/settings/subscriber_secrets.h"
 

@@ -1,4 +1,4 @@
-#include "server/services/push/http/curl_link.h"
+#include "server/net/http_client/curl_link.h"
 
 #include <openssl/ssl.h>
 #include <openssl/x509.h>

@@ -2,8 +2,8 @@
 //
 // Thread-safety: values, and functions without state.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_URL_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_URL_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_URL_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_URL_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -39,4 +39,4 @@ std::string PushUrlWithoutSecrets(std::string_view text);
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_URL_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_URL_H_

@@ -1,4 +1,4 @@
-#include "server/services/push/http/document_fetcher.h"
+#include "server/net/http_client/document_fetcher.h"
 
 #include <algorithm>
 #include <optional>
@@ -10,12 +10,12 @@
 #include "base/quantity.h"
 #include "base/status_macros.h"
 #include "base/version.h"
+#include "server/net/http_client/curl_driver.h"
+#include "server/net/http_client/push_connection.h"
+#include "server/net/http_client/push_request.h"
+#include "server/net/http_client/push_trust.h"
+#include "server/net/http_client/push_url.h"
 #include "server/net/tls/pem.h"
-#include "server/services/push/http/curl_driver.h"
-#include "server/services/push/http/push_connection.h"
-#include "server/services/push/http/push_request.h"
-#include "server/services/push/http/push_trust.h"
-#include "server/services/push/http/push_url.h"
 
 namespace holdfast {
 namespace {

@@ -4,8 +4,8 @@
 // Bounds: one fetch at a time, of kTimeoutMicros and Options::bytes_max.
 // Thread-safety: thread-safe.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_DOCUMENT_FETCHER_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_DOCUMENT_FETCHER_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_DOCUMENT_FETCHER_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_DOCUMENT_FETCHER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -17,8 +17,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/net/event_loop.h"
-#include "server/services/push/http/push_proxy.h"
-#include "server/services/push/http/push_resolver.h"
+#include "server/net/http_client/push_proxy.h"
+#include "server/net/http_client/push_resolver.h"
 
 namespace holdfast {
 
@@ -58,4 +58,4 @@ class DocumentFetcher {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_DOCUMENT_FETCHER_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_DOCUMENT_FETCHER_H_

@@ -1,4 +1,4 @@
-#include "server/services/push/http/push_connection.h"
+#include "server/net/http_client/push_connection.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -6,8 +6,8 @@
 // connections, so that those that hang cannot take all.
 // Thread-safety: loop-bound. Ownership: the parts outlive it.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_POOL_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_POOL_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_POOL_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_POOL_H_
 
 #include <cstddef>
 #include <list>
@@ -16,9 +16,9 @@
 #include <string>
 
 #include "base/log_limit.h"
-#include "server/services/push/http/push_connection.h"
-#include "server/services/push/http/push_request.h"
-#include "server/services/push/http/push_url.h"
+#include "server/net/http_client/push_connection.h"
+#include "server/net/http_client/push_request.h"
+#include "server/net/http_client/push_url.h"
 
 namespace holdfast {
 
@@ -65,4 +65,4 @@ class PushPool {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_POOL_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_POOL_H_

@@ -7,8 +7,8 @@
 // bytes of the body, and discards the rest.
 // Thread-safety: thread-compatible.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_ANSWER_READER_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_ANSWER_READER_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_ANSWER_READER_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_ANSWER_READER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -17,7 +17,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
-#include "server/services/push/push_sender.h"
+#include "server/net/http_client/push_answer.h"
 
 namespace holdfast {
 
@@ -65,4 +65,4 @@ class PushAnswerReader {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_ANSWER_READER_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_ANSWER_READER_H_

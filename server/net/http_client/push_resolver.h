@@ -4,8 +4,8 @@
 // names are looked up at a time, and as many are kept. A result has at most 16 addresses.
 // Thread-safety: loop-bound.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_RESOLVER_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_RESOLVER_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_RESOLVER_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_RESOLVER_H_
 
 #include <cstdint>
 #include <functional>
@@ -68,4 +68,4 @@ class PushResolver {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_RESOLVER_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_RESOLVER_H_

@@ -6,11 +6,11 @@
 //
 // Thread-safety: a value.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_PROXY_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_PROXY_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_PROXY_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_PROXY_H_
 
 #include "server/config/push_proxy.h"
-#include "server/services/push/http/push_url.h"
+#include "server/net/http_client/push_url.h"
 
 namespace holdfast {
 
@@ -24,4 +24,4 @@ struct PushProxy {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_PROXY_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_PROXY_H_

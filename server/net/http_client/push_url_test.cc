@@ -1,4 +1,4 @@
-#include "server/services/push/http/push_url.h"
+#include "server/net/http_client/push_url.h"
 
 #include <string>
 #include <utility>

@@ -3,8 +3,8 @@
 //
 // Thread-safety: thread-compatible.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_TRUST_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_TRUST_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_TRUST_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_TRUST_H_
 
 #include <cstdint>
 #include <functional>
@@ -59,4 +59,4 @@ class PushTrust {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_TRUST_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_TRUST_H_

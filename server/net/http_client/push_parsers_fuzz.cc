@@ -1,4 +1,4 @@
-// Gives any bytes to each parser of pushes: URLs, headers, allow lists, Retry-After and answers.
+// Gives any bytes to each parser of the client: URLs, allow lists, Retry-After and answers.
 // libcurl parses the answers, so these are only the lines that it could pass on.
 
 #include <curl/curl.h>
@@ -16,10 +16,9 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "server/config/push_allow.h"
-#include "server/services/push/http/answer_reader.h"
-#include "server/services/push/http/push_header_rules.h"
-#include "server/services/push/http/push_url.h"
-#include "server/services/push/http/retry_after.h"
+#include "server/net/http_client/answer_reader.h"
+#include "server/net/http_client/push_url.h"
+#include "server/net/http_client/retry_after.h"
 
 namespace holdfast {
 namespace {
@@ -37,12 +36,6 @@ void FuzzUrl(const std::string& text) {
   CHECK(curl_url_set(parsed.get(), CURLUPART_URL, origin.c_str(), 0) == CURLUE_OK);
   const std::string shown = PushUrlWithoutSecrets(text);
   CHECK(shown.starts_with(origin) && shown.find('?') == std::string::npos);
-}
-
-void FuzzHeader(std::string_view text) {
-  const size_t colon = std::min(text.find(':'), text.size());
-  if (!CheckSubscriberHeader(text.substr(0, colon), text.substr(colon)).ok()) return;
-  CHECK(text.find_first_of(std::string_view("\r\n\0", 3)) == std::string_view::npos);
 }
 
 void FuzzAllowList(const std::string& text) {
@@ -89,7 +82,6 @@ void FuzzAnswer(std::string_view text, uint32_t status) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string text(reinterpret_cast<const char*>(data), size);
   holdfast::FuzzUrl(text);
-  holdfast::FuzzHeader(text);
   holdfast::FuzzAllowList(text);
   holdfast::FuzzRetryAfter(text);
   for (const uint32_t status : {100u, 200u, 308u, 429u}) holdfast::FuzzAnswer(text, status);

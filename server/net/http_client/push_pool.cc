@@ -1,4 +1,4 @@
-#include "server/services/push/http/push_pool.h"
+#include "server/net/http_client/push_pool.h"
 
 #include <utility>
 

@@ -2,8 +2,8 @@
 //
 // Thread-safety: a function without state.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_RETRY_AFTER_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_RETRY_AFTER_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_RETRY_AFTER_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_RETRY_AFTER_H_
 
 #include <optional>
 #include <string_view>
@@ -23,4 +23,4 @@ std::optional<LogDuration> ParseRetryAfter(std::string_view value, std::string_v
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_RETRY_AFTER_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_RETRY_AFTER_H_

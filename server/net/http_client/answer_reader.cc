@@ -1,4 +1,4 @@
-#include "server/services/push/http/answer_reader.h"
+#include "server/net/http_client/answer_reader.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "server/services/push/http/retry_after.h"
+#include "server/net/http_client/retry_after.h"
 
 namespace holdfast {
 namespace {

@@ -9,8 +9,8 @@
 //
 // Thread-safety: loop-bound. Ownership: the parts, the URL and the owner outlive it.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_CURL_LINK_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_CURL_LINK_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_CURL_LINK_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_CURL_LINK_H_
 
 #include <curl/curl.h>
 
@@ -21,12 +21,12 @@
 #include <vector>
 
 #include "server/config/push_allow.h"
-#include "server/services/push/http/answer_reader.h"
-#include "server/services/push/http/curl_driver.h"
-#include "server/services/push/http/push_dial.h"
-#include "server/services/push/http/push_request.h"
-#include "server/services/push/http/push_trust.h"
-#include "server/services/push/http/push_url.h"
+#include "server/net/http_client/answer_reader.h"
+#include "server/net/http_client/curl_driver.h"
+#include "server/net/http_client/push_dial.h"
+#include "server/net/http_client/push_request.h"
+#include "server/net/http_client/push_trust.h"
+#include "server/net/http_client/push_url.h"
 
 namespace holdfast {
 
@@ -128,4 +128,4 @@ class CurlLink final : private CurlDriver::Client {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_CURL_LINK_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_CURL_LINK_H_

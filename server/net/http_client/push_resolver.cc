@@ -1,4 +1,4 @@
-#include "server/services/push/http/push_resolver.h"
+#include "server/net/http_client/push_resolver.h"
 
 #include <algorithm>
 #include <cstddef>

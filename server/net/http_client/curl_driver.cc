@@ -1,4 +1,4 @@
-#include "server/services/push/http/curl_driver.h"
+#include "server/net/http_client/curl_driver.h"
 
 #include <poll.h>
 #include <pthread.h>

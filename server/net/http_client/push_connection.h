@@ -11,8 +11,8 @@
 //
 // Thread-safety: loop-bound. Ownership: a shared_ptr owns it. The parts outlive it.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_CONNECTION_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_CONNECTION_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_CONNECTION_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_CONNECTION_H_
 
 #include <cstdint>
 #include <functional>
@@ -23,13 +23,13 @@
 
 #include "base/earliest_timer.h"
 #include "server/config/push_allow.h"
-#include "server/services/push/http/answer_reader.h"
-#include "server/services/push/http/curl_link.h"
-#include "server/services/push/http/push_proxy.h"
-#include "server/services/push/http/push_request.h"
-#include "server/services/push/http/push_resolver.h"
-#include "server/services/push/http/push_url.h"
-#include "server/services/push/push_sender.h"
+#include "server/net/http_client/answer_reader.h"
+#include "server/net/http_client/curl_link.h"
+#include "server/net/http_client/push_answer.h"
+#include "server/net/http_client/push_proxy.h"
+#include "server/net/http_client/push_request.h"
+#include "server/net/http_client/push_resolver.h"
+#include "server/net/http_client/push_url.h"
 
 namespace holdfast {
 
@@ -99,4 +99,4 @@ class PushConnection final : public std::enable_shared_from_this<PushConnection>
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_CONNECTION_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_CONNECTION_H_

@@ -1,4 +1,4 @@
-#include "server/services/push/http/retry_after.h"
+#include "server/net/http_client/retry_after.h"
 
 #include <algorithm>
 #include <cstddef>

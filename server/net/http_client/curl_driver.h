@@ -8,8 +8,8 @@
 //
 // Thread-safety: loop-bound. It blocks SIGPIPE in the loop's thread.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_CURL_DRIVER_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_CURL_DRIVER_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_CURL_DRIVER_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_CURL_DRIVER_H_
 
 #include <curl/curl.h>
 
@@ -96,4 +96,4 @@ class CurlDriver {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_CURL_DRIVER_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_CURL_DRIVER_H_

@@ -7,8 +7,8 @@
 // Bounds: two sockets at a time, of which the second takes a place of its own.
 // Thread-safety: loop-bound. Ownership: the parts outlive it.
 
-#ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_DIAL_H_
-#define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_DIAL_H_
+#ifndef HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_DIAL_H_
+#define HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_DIAL_H_
 
 #include <sys/socket.h>
 
@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "server/config/push_allow.h"
-#include "server/services/push/http/push_request.h"
+#include "server/net/http_client/push_request.h"
 
 namespace holdfast {
 
@@ -79,4 +79,4 @@ class PushDial {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_DIAL_H_
+#endif  // HOLDFAST_SERVER_NET_HTTP_CLIENT_PUSH_DIAL_H_

@@ -1,4 +1,4 @@
-#include "server/services/push/http/push_dial.h"
+#include "server/net/http_client/push_dial.h"
 
 #include <netinet/in.h>
 

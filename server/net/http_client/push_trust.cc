@@ -1,4 +1,4 @@
-#include "server/services/push/http/push_trust.h"
+#include "server/net/http_client/push_trust.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>

@@ -1,4 +1,4 @@
-#include "server/services/push/http/answer_reader.h"
+#include "server/net/http_client/answer_reader.h"
 
 #include <cstdint>
 #include <optional>
@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "server/services/push/http/retry_after.h"
+#include "server/net/http_client/retry_after.h"
 
 namespace holdfast {
 namespace {
