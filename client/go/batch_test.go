@@ -62,6 +62,12 @@ func (releasedNode) Enqueue(context.Context, *pb.EnqueueRequest) (*pb.EnqueueRes
 	return &pb.EnqueueResponse{BatchState: pb.BatchState_BATCH_STATE_OPEN}, nil
 }
 
+type releasedAdmin struct{ pb.UnimplementedAdminServer }
+
+func (releasedAdmin) GetNodeInfo(context.Context, *pb.GetNodeInfoRequest) (*pb.NodeInfo, error) {
+	return &pb.NodeInfo{Version: "0.2.10"}, nil
+}
+
 type releasedPush struct{ pushv1.UnimplementedPushServer }
 
 func (releasedPush) UpdatePush(
@@ -73,6 +79,7 @@ func (releasedPush) UpdatePush(
 func TestOptionsThatAnOlderNodeWouldIgnoreAreNotSent(t *testing.T) {
 	listener, server := must(net.Listen("tcp", "127.0.0.1:0")), grpc.NewServer()
 	pb.RegisterHoldfastServer(server, releasedNode{})
+	pb.RegisterAdminServer(server, releasedAdmin{})
 	pushv1.RegisterPushServer(server, releasedPush{})
 	go server.Serve(listener)
 	defer server.Stop()

@@ -88,8 +88,8 @@ func (c *cluster) invoke(ctx context.Context, call *call) error {
 
 func (c *cluster) tryStream(ctx context.Context, call *call) bool {
 	n := c.pick(routeKey(call.request, 0))
-	_, level := newFeatureIn(call.request)
-	return n.level.Load() >= level && ctx.Err() == nil && c.open.Err() == nil &&
+	_, level := newFieldIn(call.request, n.level.Load())
+	return level == 0 && ctx.Err() == nil && c.open.Err() == nil &&
 		n.stream.try(ctx, call, min(streamSilence, c.timeout/2))
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -73,7 +74,7 @@ func (e *Error) Is(class error) bool {
 	case ErrTooLarge:
 		return e.tooLarge()
 	case ErrQueueFull:
-		return strings.HasPrefix(e.Reason, "QUEUE_FULL_") || e.Reason == "OUTBOX_FULL"
+		return slices.Contains(queueFullReasons, e.Reason)
 	case ErrNotFound:
 		return e.Code == codes.NotFound
 	case ErrDenied:
@@ -108,14 +109,14 @@ func fromStatus(s *status.Status) *Error {
 			e.RetryAfter = detail.RetryDelay.AsDuration()
 		}
 	}
-	switch e.Reason {
-	case "NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL", "IDENTITY_LIMIT":
+	switch {
+	case slices.Contains(notNowReasons, e.Reason):
 		e.transient = true
-	case "OUTCOME_UNKNOWN", "DATA_DAMAGED", "CALL_CANCELLED", "CALL_DEADLINE_EXCEEDED":
+	case slices.Contains(unsureReasons, e.Reason):
 		e.transient, e.OutcomeUnknown = true, true
-	case "INTERNAL_ERROR", "OUTCOME_FORGOTTEN":
+	case slices.Contains(unsureFinalReasons, e.Reason):
 		e.OutcomeUnknown = true
-	case "": // From gRPC or a proxy, possibly after the server has done its work.
+	case e.Reason == "": // From gRPC or a proxy, possibly after the server has done its work.
 		if strings.HasPrefix(e.Message, "grpc: error while marshaling") {
 			return invalid("request", "cannot be encoded: %s", e.Message)
 		}

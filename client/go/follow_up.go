@@ -10,9 +10,8 @@ import (
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/inspect"
 	"holdfast.example/holdfast/internal/jobspec"
+	"holdfast.example/holdfast/internal/limits"
 )
-
-const followUpsMax = 10_000
 
 // FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
 // returns [ErrInvalid] for a queue name, data or options that no server accepts, beyond 10,000
@@ -52,8 +51,8 @@ func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []Jo
 	switch {
 	case j.ended:
 		return invalid("follow_ups", "cannot be added after the job has ended")
-	case len(j.output.followUps) == followUpsMax:
-		return invalid("follow_ups", "are limited to %d for each job", followUpsMax)
+	case len(j.output.followUps) == limits.FollowUpsMax:
+		return invalid("follow_ups", "are limited to %d for each job", limits.FollowUpsMax)
 	case bytes > jobspec.MessageBytesMax:
 		j.output.refusal = invalid("follow_ups", "would have %d bytes together, more than %d %s",
 			bytes, jobspec.MessageBytesMax, messageLimit)

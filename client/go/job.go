@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/limits"
 )
 
 // Job is one attempt of a job, with its decoded data.
@@ -97,7 +98,7 @@ func (j *RawJob) Result() any {
 // negative fraction or NaN means none. It does not block: the server gets the latest report about
 // once a second.
 func (j *RawJob) Progress(fraction float64, text string) {
-	progress := &pb.JobProgress{Text: cut(text, 1024)}
+	progress := &pb.JobProgress{Text: cut(text, limits.ProgressTextBytesMax)}
 	if fraction >= 0 {
 		progress.Fraction = proto.Float64(min(fraction, 1))
 	}

@@ -59,12 +59,6 @@ func applyOptions(spec *pb.JobSpec, options []JobOption) (*pb.JobSpec, error) {
 	return spec, nil
 }
 
-// Delay sets how long the job waits before it is ready. The first delay under 1 ms, such as
-// Delay(3600), logs a warning.
-func Delay(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setDuration(&s.Delay, "delay", d) }
-}
-
 // RunAt sets when the job is ready, in place of [Delay]. A time in the past means now.
 func RunAt(t time.Time) JobOption {
 	return func(s *pb.JobSpec) error {
@@ -73,21 +67,6 @@ func RunAt(t time.Time) JobOption {
 		}
 		return nil
 	}
-}
-
-// Priority orders the ready jobs of a queue. 0 is the most urgent, and the default is 1024.
-func Priority(priority uint32) JobOption {
-	return func(s *pb.JobSpec) error { s.Priority = &priority; return nil }
-}
-
-// Lease sets how long a worker may hold the job without a renewal. The default is the queue's.
-func Lease(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setLifetime(&s.Lease, "lease", d) }
-}
-
-// TTL sets how long the job is worth doing. The default is the queue's.
-func TTL(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setLifetime(&s.Ttl, "ttl", d) }
 }
 
 // Attribute adds a short text to the job. A job can have 32, with 16 KiB in total.
@@ -124,22 +103,6 @@ func TypedAttribute(name, dataType string, value []byte) JobOption {
 	}
 }
 
-// Group puts the job in a group, such as a tenant. The groups of a queue take turns.
-func Group(name string) JobOption {
-	return func(s *pb.JobSpec) error { return setName(&s.Group, "group", name) }
-}
-
-// DedupKey makes further jobs with this key duplicates, which add nothing. By default, the key
-// counts for the queue's dedup window.
-func DedupKey(key string) JobOption {
-	return func(s *pb.JobSpec) error { return setName(&s.DedupKey, "dedup_key", key) }
-}
-
-// DedupWindow sets how long the [DedupKey] counts, even if the job is gone.
-func DedupWindow(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setLifetime(&s.DedupWindow, "dedup_window", d) }
-}
-
 // DedupWhileWaiting makes the [DedupKey] count until a worker gets the job.
 func DedupWhileWaiting() JobOption {
 	return func(s *pb.JobSpec) error { s.DedupScope = pb.DedupScope_DEDUP_SCOPE_WAITING; return nil }
@@ -153,16 +116,6 @@ func DedupUntilDone() JobOption {
 // Replace makes the job replace a waiting one with the same [DedupKey].
 func Replace() JobOption {
 	return func(s *pb.JobSpec) error { s.OnRepeat = pb.OnRepeat_ON_REPEAT_REPLACE; return nil }
-}
-
-// MaxDelay limits how long [Replace] can postpone a job, counted from the first enqueue.
-func MaxDelay(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setDuration(&s.MaxDelay, "max_delay", d) }
-}
-
-// KeepFinished keeps the job's record and result for at least this long after its end.
-func KeepFinished(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setLifetime(&s.KeepFinished, "keep_finished", d) }
 }
 
 // setLifetime refuses a number without a unit. TTL(3600) would let the job expire at once.

@@ -10,9 +10,8 @@ import (
 	"unicode/utf8"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/limits"
 )
-
-const resultBytesMax = 256 << 10
 
 var noResult = &pb.WorkResult{Format: pb.ResultFormat_RESULT_FORMAT_NONE}
 
@@ -46,7 +45,7 @@ func encodeResult(codec Codec, value any) *pb.WorkResult {
 	}
 	var body []byte
 	err := catch(func() (err error) { body, err = codec.Encode(value); return err })
-	if len(body) > resultBytesMax {
+	if len(body) > limits.ResultBytesMax {
 		err = fmt.Errorf("it has %d bytes, and the limit is 256 KiB", len(body))
 	}
 	if err != nil {

@@ -11,13 +11,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/limits"
 )
 
 // Longer holds and delays are cut, because the server would refuse the whole verdict.
-const (
-	holdMax  = time.Hour
-	delayMax = 3650 * 24 * time.Hour
-)
+const holdMax, delayMax = limits.HoldMax, limits.DelayMax
 
 // A larger tree of errors counts as an ordinary error. It may have a cycle.
 const errorTreeMax = 1 << 22
@@ -181,7 +179,10 @@ func failureReport(err error, worker string) *pb.FailureReport {
 		return nil
 	})
 	return &pb.FailureReport{
-		Type: cut(kind, 255), Message: cut(message, 1024), Stack: cut(stack, 8192), Worker: worker,
+		Type:    cut(kind, limits.FailureNameBytesMax),
+		Message: cut(message, limits.FailureMessageBytesMax),
+		Stack:   cut(stack, limits.FailureStackBytesMax),
+		Worker:  worker,
 	}
 }
 

@@ -11,11 +11,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/limits"
 )
 
 const (
 	recordKeepMin = 5 * time.Minute
-	recordKeepMax = 90 * 24 * time.Hour
 	firstPoll     = 3 * time.Second  // Until a node has answered, it may be a silent one.
 	longPoll      = 55 * time.Second // Proxies commonly end a call after 60 s of silence.
 	outageMax     = 5 * time.Minute
@@ -70,7 +70,7 @@ func EnqueueAndWait[R any](
 ) (result R, err error) {
 	keep := func(spec *pb.JobSpec) error {
 		deadline, _ := ctx.Deadline()
-		needed := min(max(time.Until(deadline), recordKeepMin), recordKeepMax)
+		needed := min(max(time.Until(deadline), recordKeepMin), limits.KeepMax)
 		return KeepFinished(max(spec.KeepFinished.AsDuration(), needed))(spec)
 	}
 	job, err := c.Enqueue(ctx, queue, data, append(slices.Clip(options), keep)...)

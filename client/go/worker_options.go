@@ -7,12 +7,12 @@ import (
 	"math"
 	"os"
 	"time"
+
+	"holdfast.example/holdfast/internal/limits"
 )
 
 // NoTimeout lets a handler run without a time limit.
 const NoTimeout time.Duration = math.MaxInt64
-
-const heldJobsMax = 10_000
 
 // WorkerOptions configure a [Worker]. A zero field has its default.
 type WorkerOptions struct {
@@ -66,9 +66,9 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 }
 
 func (o WorkerOptions) check() error {
-	if o.Concurrency < 0 || o.Prefetch < 0 || o.Concurrency > heldJobsMax-o.Prefetch {
+	if o.Concurrency < 0 || o.Prefetch < 0 || o.Concurrency > limits.CreditsMax-o.Prefetch {
 		return invalid("Concurrency", "and Prefetch must not be negative or exceed %d together, "+
-			"but are %d and %d", heldJobsMax, o.Concurrency, o.Prefetch)
+			"but are %d and %d", limits.CreditsMax, o.Concurrency, o.Prefetch)
 	}
 	if o.MaxAttempts < 0 {
 		return invalid("MaxAttempts", "must not be negative, but is %d", o.MaxAttempts)

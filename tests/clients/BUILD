@@ -48,6 +48,7 @@ holdfast_python_test(
         "//proto/holdfast/schedule/v1:sources",
         "//proto/holdfast/v1:sources",
         "//server:holdfast",
+        "//tests/clients/released:for_node",
     ],
     main = "node_test.py",
     tags = ["requires-network"],

@@ -17,6 +17,7 @@ import tempfile
 
 from tests.clients import handler_endings, library, pages, starters
 from tests.clients.cluster import Cluster
+from tests.clients.released import signatures
 
 PACKAGE = pathlib.Path("client", "node")
 # Where it really is: Bazel knows nothing of the installed packages.
@@ -82,6 +83,7 @@ def main(holdfast):
         run("npm", "run", "--silent", "build", cwd=package)
         short = "--long" not in sys.argv
         if short:
+            assert signatures.compare("node", signatures.read_node(package))
             run("npm", "run", "--silent", "lint", cwd=package)
             run("npm", "test", "--silent", cwd=package, env=environment)
             starters.check_starter(holdfast, "node", "node", package / "my starter")

@@ -1,4 +1,4 @@
-"""Writes what the console, the libraries and the docs know of queue/model/option_table.h.
+"""Writes what derives from the tables of queue options and job fields, and the server's limits.
 
     python3 -m tools.options.generate [--check]
 
@@ -12,10 +12,14 @@ import sys
 import textwrap
 from collections.abc import Mapping
 
+from tools.options import aio, job_options, limits, new_fields
+from tools.options.job_fields import read_job_fields
 from tools.options.table import (
+    DAY_US,
     SECOND_US,
     Option,
     TableError,
+    duration_limit,
     least_span,
     ordered,
     read_options,
@@ -24,7 +28,6 @@ from tools.options.table import (
 
 NOTICE = "Generated from queue/model/option_table.h by tools/options/generate.py. Do not edit."
 DOCS = pathlib.Path("docs/queue-options.md")
-DAY_US = 86_400 * SECOND_US
 
 # The rows of the options that are structs, which have several flags each.
 STRUCT_ROWS: dict[str, list[tuple[str, ...]]] = {
@@ -137,13 +140,6 @@ export const OPTIONS = [
 {rows}
 ];
 """
-
-
-def duration_limit(micros: int) -> str:
-    if micros and micros % DAY_US == 0:
-        return "1 day" if micros == DAY_US else f"{micros // DAY_US} days"
-    units = ((3600 * SECOND_US, "h"), (SECOND_US, "s"), (1000, "ms"), (1, "µs"))
-    return next(f"{micros // size} {unit}" for size, unit in units if micros % size == 0)
 
 
 def duration_flag(micros: int) -> str:
@@ -282,19 +278,23 @@ def console_module(options: list[Option]) -> str:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Writes the files that list the queue options.")
+    parser = argparse.ArgumentParser(description="Writes the files that derive from tables.")
     parser.add_argument("--check", action="store_true", help="only report stale files")
     check = parser.parse_args().check
     try:
-        options = read_options()
+        options, fields = read_options(), read_job_fields()
         files = {
             DOCS: docs_page(options),
             pathlib.Path("client/python/holdfast_queue/_option_table.py"): python_module(options),
             pathlib.Path("client/node/src/option_table.ts"): node_module(options),
             pathlib.Path("console/web/lib/option_table.js"): console_module(options),
+            **job_options.outputs(fields),
+            **new_fields.outputs(fields, options),
+            **limits.outputs(),
+            **aio.outputs(),
         }
     except TableError as error:
-        print(f"queue/model/option_table.h: {error}", file=sys.stderr)
+        print(f"cannot generate: {error}", file=sys.stderr)
         return 1
     stale = [path for path, text in files.items()
              if not path.exists() or path.read_text(encoding="utf-8") != text]
@@ -302,6 +302,7 @@ def main() -> int:
         if check:
             print(f"{path} is stale: run tools/generate", file=sys.stderr)
         else:
+            path.parent.mkdir(exist_ok=True)
             path.write_text(files[path], encoding="utf-8")
     return 1 if check and stale else 0
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from typing import Any
 
 SECOND_US = 10**6
+DAY_US = 86_400 * SECOND_US
 _HEADERS = ("queue/model/option_table.h", "queue/model/queue_options.h",
             "queue/model/feature_level.h", "queue/model/command.h")
 _PROTO = "proto/holdfast/v1/queue.proto"
@@ -80,7 +81,7 @@ def evaluate(expression: str, source: str) -> int:
                 return _FACTORIES[name] * value(count)
         raise TableError(f"cannot evaluate {expression.strip()}")
 
-    text = expression.replace("LogDuration::", "").replace("'", "")
+    text = re.sub(r"LogDuration::|'|(?<=\d)LL\b", "", expression)
     try:
         return value(ast.parse(f"({text})", mode="eval").body)
     except SyntaxError:
@@ -172,6 +173,13 @@ def ordered(options: list[Option], first: str, last: str = "") -> list[Option]:
     """Sorts for people. `first` and `last` list names; other options go between them."""
     names = [*first.split(), "", *last.split()]
     return sorted(options, key=lambda one: names.index(one.name if one.name in names else ""))
+
+
+def duration_limit(micros: int) -> str:
+    if micros and micros % DAY_US == 0:
+        return "1 day" if micros == DAY_US else f"{micros // DAY_US} days"
+    units = ((3600 * SECOND_US, "h"), (SECOND_US, "s"), (1000, "ms"), (1, "µs"))
+    return next(f"{micros // size} {unit}" for size, unit in units if micros % size == 0)
 
 
 def scaled(micros: int, unit_us: int) -> int | float:

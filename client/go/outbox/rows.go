@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -24,6 +25,8 @@ const (
 	insert = `INSERT INTO holdfast_outbox (` + columns + `) SELECT ` + columns +
 		` FROM json_populate_recordset(NULL::holdfast_outbox, $1::text::json)`
 )
+
+var storedFields = append(strings.Fields(strings.ReplaceAll(columns, ",", "")), "group")
 
 func toRows(queue string, specs []*holdfastv1.JobSpec) (string, error) {
 	if violation := jobspec.CheckQueue(queue); violation != nil {
@@ -51,6 +54,11 @@ func checkStorable(spec *holdfastv1.JobSpec) error {
 	}
 	if len(spec.TypedAttributes) > 0 || spec.Envelope != nil {
 		return errors.New("the outbox table cannot hold typed attributes or an envelope")
+	}
+	for field := range spec.ProtoReflect().Range {
+		if !slices.Contains(storedFields, string(field.Name())) {
+			return fmt.Errorf("the outbox table cannot hold %s", field.Name())
+		}
 	}
 	if violation := jobspec.Check(spec); violation != nil {
 		if violation.Field == "body" {

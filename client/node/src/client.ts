@@ -15,6 +15,7 @@ import { KEEP_MS } from './history_commands';
 import { encodeItem, encodeItems } from './item';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, refuseJobName } from './job_spec';
 import { Leases } from './leases';
+import { KEEP_MS_MAX } from './limits';
 import type { LoopSetup } from './loop_setup';
 import { type RequestOf, type ResponseOf, type UnaryMethod, checkCall } from './methods';
 import { Nodes, type Service } from './nodes';
@@ -37,8 +38,6 @@ interface Prepared {
   spec: JobSpec;
   timeoutMs: number;
 }
-
-const KEEP_MS_MAX = 90 * 86_400_000;
 
 /** Create one per process. It connects when it is first used. */
 export class Client extends BatchCommands {

@@ -4,6 +4,7 @@ import { type ServiceError, status as grpcStatus } from '@grpc/grpc-js';
 import { fromDuration } from './duration';
 import { BadRequest, ErrorInfo, RetryInfo } from './generated/google/rpc/error_details';
 import { Status } from './generated/google/rpc/status';
+import { NOT_NOW, QUEUE_FULL, UNSURE, UNSURE_FINAL } from './reasons';
 
 export interface HoldfastErrorOptions {
   reason: string;
@@ -69,26 +70,10 @@ export class Unavailable extends HoldfastError {
   override name = 'Unavailable';
 }
 
-const OUTCOME_UNKNOWN = new Set([
-  'OUTCOME_UNKNOWN',
-  'CALL_CANCELLED',
-  'CALL_DEADLINE_EXCEEDED',
-  'DATA_DAMAGED',
-  'INTERNAL_ERROR',
-]);
+const OUTCOME_UNKNOWN = new Set([...UNSURE, ...UNSURE_FINAL]);
 
 /** What another try with the same request id can cure. Full queues are left to the caller. */
-export const REPEATED: ReadonlySet<string> = new Set([
-  'OUTCOME_UNKNOWN',
-  'CALL_CANCELLED',
-  'CALL_DEADLINE_EXCEEDED',
-  'DATA_DAMAGED',
-  'NODE_UNAVAILABLE',
-  'OVERLOADED',
-  'DISK_FULL',
-  'IDENTITY_LIMIT',
-  'REQUEST_TABLE_FULL',
-]);
+export const REPEATED: ReadonlySet<string> = new Set([...UNSURE, ...NOT_NOW]);
 
 /**
  * Whether a limit has refused the call for now, such as a full outbox or a storage quota.
@@ -98,14 +83,7 @@ export function lacksRoom(error: HoldfastError): boolean {
   return error.code === 'RESOURCE_EXHAUSTED' && error.retryable && error.outcomeKnown;
 }
 
-const RETRYABLE = new Set([
-  ...REPEATED,
-  'QUEUE_FULL_JOBS',
-  'QUEUE_FULL_BYTES',
-  'OUTBOX_FULL',
-  'HOLDER_GONE',
-  'CLUSTER_CHANGED',
-]);
+const RETRYABLE = new Set([...REPEATED, ...QUEUE_FULL, 'HOLDER_GONE', 'CLUSTER_CHANGED']);
 
 /** Codes that say, without a reason of Holdfast's, that repeating cannot help. */
 const FINAL_CODES = new Set([
@@ -120,9 +98,7 @@ const FINAL_CODES = new Set([
 const RESET_BY_PROXY = /^(Bandwidth exhausted|Protocol not secure enough)/;
 
 const BY_REASON: Readonly<Record<string, typeof HoldfastError>> = {
-  QUEUE_FULL_JOBS: QueueFull,
-  QUEUE_FULL_BYTES: QueueFull,
-  OUTBOX_FULL: QueueFull,
+  ...Object.fromEntries(QUEUE_FULL.map((reason) => [reason, QueueFull])),
   LEASE_INVALID: LeaseLost,
   NODE_UNAVAILABLE: Unavailable,
 };

@@ -8,6 +8,11 @@ import {
   type FailureReport,
 } from './generated/holdfast/v1/job';
 import { defaultName } from './identity';
+import {
+  FAILURE_MESSAGE_BYTES_MAX,
+  FAILURE_NAME_BYTES_MAX,
+  FAILURE_STACK_BYTES_MAX,
+} from './limits';
 
 /** One failed attempt. Text that nobody gave is empty. */
 export interface FailureRecord {
@@ -50,9 +55,9 @@ function cut(text: string, bytesMax: number): string {
 export function toReport(error: unknown, worker = defaultName()): FailureReport {
   const { type, message, stack } = describeError(error);
   return {
-    type: cut(type, 255),
-    message: cut(message, 1024),
-    stack: cut(stack, 8192),
-    worker: cut(worker, 255),
+    type: cut(type, FAILURE_NAME_BYTES_MAX),
+    message: cut(message, FAILURE_MESSAGE_BYTES_MAX),
+    stack: cut(stack, FAILURE_STACK_BYTES_MAX),
+    worker: cut(worker, FAILURE_NAME_BYTES_MAX),
   };
 }

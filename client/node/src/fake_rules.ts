@@ -6,7 +6,6 @@ import { checkLabels, plainBytes } from './fake_attributes';
 import { cronProblem, cronZone } from './fake_cron';
 import { invalid } from './fake_errors';
 import {
-  ITEMS_MAX,
   InvalidField,
   type Range,
   between,
@@ -22,6 +21,7 @@ import { type BatchSpec, type FollowUp, JobState, type Lease } from './generated
 import type { Queue, RateLimit } from './generated/holdfast/v1/queue';
 import { CompleteMode, type CompleteRequest } from './generated/holdfast/v1/settle';
 import { DAY_MS, DELAY, LEASE, attributes, bodyBytes, jobSpec } from './job_rules';
+import { ITEMS_MAX } from './limits';
 import type { RequestOf, UnaryMethod } from './node';
 import type { OptionKind } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';

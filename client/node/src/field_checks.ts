@@ -2,11 +2,11 @@
 
 import { describe, fromDuration } from './duration';
 import type { Duration } from './generated/google/protobuf/duration';
+import { GROUP_BYTES_MAX, ITEMS_MAX } from './limits';
 
 export type Range = readonly [minMs: number, maxMs: number];
 
 const NAME = /^[\w+/;.$()][\w+/;.$()-]{0,199}$/;
-export const ITEMS_MAX = 1_000;
 
 /** Not a HoldfastError, because child processes run these checks and do not load gRPC. */
 export class InvalidField extends Error {
@@ -47,7 +47,7 @@ export function ids(field: string, list: (bigint | undefined)[] = [], suffix = '
 }
 
 export function groupLength(field: string, text = ''): void {
-  between(field, Buffer.byteLength(text), 0, 128, ' bytes');
+  between(field, Buffer.byteLength(text), 0, GROUP_BYTES_MAX, ' bytes');
 }
 
 export function printable(field: string, text = ''): void {

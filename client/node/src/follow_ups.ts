@@ -4,6 +4,7 @@ import { JOB_HINTS } from './foreign_options';
 import type { FollowUp as FollowUpMessage, WorkResult } from './generated/holdfast/v1/job';
 import { type Encoder, encodeItem } from './item';
 import { type EnqueueOptions, JOB_OPTION_NAMES, refuseJobName, sizeOf } from './job_spec';
+import { FOLLOW_UPS_MAX } from './limits';
 import { OptionNames } from './options';
 import { NO_RESULT, lostResult } from './results';
 import { optional, toFlag, toObject, toText } from './values';
@@ -18,9 +19,6 @@ export interface FollowUp extends FollowUpOptions {
   queue: string;
   data?: unknown;
 }
-
-/** @internal */
-export const FOLLOW_UPS_MAX = 10_000;
 /** Every server takes a message of 16 MiB. */
 const BYTES_MAX = 15 << 20;
 /** Beside the largest job, a message has room for twice this. */

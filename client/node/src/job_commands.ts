@@ -10,6 +10,7 @@ import { HistoryCommands } from './history_commands';
 import { defaultName, identity } from './identity';
 import type { Inject } from './item';
 import { Cancellation, Job } from './job';
+import { LEASE_MS_MAX } from './limits';
 import { OptionNames } from './options';
 import { Pacer, type Reporter } from './progress';
 import { encodeResult } from './results';
@@ -131,7 +132,6 @@ function errorsOf(results: { error?: Status | undefined }[] = []): (HoldfastErro
 }
 
 const KICKED_PER_CALL = 1_000;
-const LEASE_MS_MAX = 30 * 86_400_000;
 
 export abstract class JobCommands extends HistoryCommands {
   /** @internal */

@@ -2,25 +2,15 @@
 // the server would see the job too late: to follow-ups and to the rows of an outbox.
 
 import { fromDuration } from './duration';
-import {
-  InvalidField,
-  type Range,
-  between,
-  groupLength,
-  name,
-  printable,
-  span,
-} from './field_checks';
+import { InvalidField, type Range, between, name, printable } from './field_checks';
 import { DedupScope, type JobSpec, OnRepeat } from './generated/holdfast/v1/job';
+import { JOB_OPTION_NAMES, checkRanges } from './job_fields';
+import * as limits from './limits';
 import { typedBytes } from './typed_attributes';
 
 export const DAY_MS = 86_400_000;
-export const LEASE: Range = [1, 30 * DAY_MS];
-export const DELAY: Range = [0, 3650 * DAY_MS];
-const TTL: Range = [1, 3650 * DAY_MS];
-const DEDUP_WINDOW: Range = [0, 30 * DAY_MS];
-/** The most that `--max-body-bytes` allows. */
-const BODY_BYTES_MAX = 64 << 20;
+export const LEASE: Range = [1, limits.LEASE_MS_MAX];
+export const DELAY: Range = [0, limits.DELAY_MS_MAX];
 
 /** What counts towards the body's limit. */
 export function bodyBytes({ body, typedAttributes = [] }: JobSpec): number {
@@ -29,10 +19,23 @@ export function bodyBytes({ body, typedAttributes = [] }: JobSpec): number {
 
 function checkTypedAttributes(field: string, job: JobSpec, bodyBytesMax: number): void {
   const { attributes = {}, typedAttributes = [] } = job;
-  between(field, Object.keys(attributes).length + typedAttributes.length, 0, 32, ' attributes');
+  const count = Object.keys(attributes).length + typedAttributes.length;
+  between(field, count, 0, limits.ATTRIBUTES_MAX, ' attributes');
   for (const [i, { name = '', type = '' }] of typedAttributes.entries()) {
-    between(`${field}[${i}].name`, Buffer.byteLength(name), 1, 256, ' bytes');
-    between(`${field}[${i}].type`, Buffer.byteLength(type), 1, 256, ' bytes');
+    between(
+      `${field}[${i}].name`,
+      Buffer.byteLength(name),
+      1,
+      limits.TYPED_NAME_BYTES_MAX,
+      ' bytes',
+    );
+    between(
+      `${field}[${i}].type`,
+      Buffer.byteLength(type),
+      1,
+      limits.ATTRIBUTE_TYPE_BYTES_MAX,
+      ' bytes',
+    );
     if (Object.hasOwn(attributes, name))
       throw new InvalidField(`${field}[${i}].name`, 'is used twice');
   }
@@ -42,23 +45,17 @@ function checkTypedAttributes(field: string, job: JobSpec, bodyBytesMax: number)
 export function attributes(field: string, job: JobSpec, pairsMax: number, bytesMax: number): void {
   const pairs = Object.entries(job.attributes ?? {});
   between(field, pairs.length, 0, pairsMax, ' pairs');
-  for (const [key] of pairs) between(field, Buffer.byteLength(key), 1, 255, ' bytes in a key');
+  for (const [key] of pairs)
+    between(field, Buffer.byteLength(key), 1, limits.ATTRIBUTE_KEY_BYTES_MAX, ' bytes in a key');
   between(field, Buffer.byteLength(pairs.flat().join('')), 0, bytesMax, ' bytes');
 }
 
 export function jobSpec(at: string, job: JobSpec, bodyBytesMax: number): void {
   between(`${at}.body`, job.body?.length ?? 0, 0, bodyBytesMax, ' bytes');
-  attributes(`${at}.attributes`, job, 32, 16 << 10);
+  attributes(`${at}.attributes`, job, limits.ATTRIBUTES_MAX, limits.ATTRIBUTE_BYTES_MAX);
   checkTypedAttributes(`${at}.typed_attributes`, job, bodyBytesMax);
-  between(`${at}.dedup_key`, Buffer.byteLength(job.dedupKey ?? ''), 0, 255, ' bytes');
-  groupLength(`${at}.group`, job.group);
+  checkRanges(at, job);
   printable(`${at}.group`, job.group);
-  span(`${at}.delay`, job.delay, DELAY);
-  span(`${at}.lease`, job.lease, LEASE);
-  span(`${at}.ttl`, job.ttl, TTL);
-  span(`${at}.dedup_window`, job.dedupWindow, DEDUP_WINDOW);
-  span(`${at}.keep_finished`, job.keepFinished, [0, 90 * DAY_MS]);
-  span(`${at}.max_delay`, job.maxDelay, DELAY);
   if (fromDuration(job.maxDelay) > 0 && job.onRepeat !== OnRepeat.REPLACE) {
     throw new InvalidField(`${at}.max_delay`, "requires onRepeat: 'replace'");
   }
@@ -71,17 +68,25 @@ export function jobSpec(at: string, job: JobSpec, bodyBytesMax: number): void {
   }
 }
 
+/** The first option that the job sets, apart from the `known` ones. */
+export function otherOptionIn(job: JobSpec, known: readonly string[]): string | undefined {
+  return JOB_OPTION_NAMES.find((option) => {
+    const value: unknown = job[option];
+    return !known.includes(option) && (Array.isArray(value) ? value.length > 0 : Boolean(value));
+  });
+}
+
 /** Throws a TypeError for a job that no server accepts, or a RangeError if it is too large. */
 export function checkNewJob(queue: string, job: JobSpec): void {
-  if (bodyBytes(job) > BODY_BYTES_MAX) {
-    const limit = `no server accepts more than ${BODY_BYTES_MAX >> 20} MiB`;
+  if (bodyBytes(job) > limits.BODY_BYTES_MAX) {
+    const limit = `no server accepts more than ${limits.BODY_BYTES_MAX >> 20} MiB`;
     throw new RangeError(
       `the job is too large: its body has ${bodyBytes(job)} bytes, and ${limit}`,
     );
   }
   try {
     name('queue', queue);
-    jobSpec('job', job, BODY_BYTES_MAX);
+    jobSpec('job', job, limits.BODY_BYTES_MAX);
   } catch (error) {
     if (!(error instanceof InvalidField)) throw error;
     const field = error.field === 'job.delay' && job.runAt ? 'run_at' : error.field;

@@ -1,69 +1,19 @@
 // What producers say about a job, and how it is sent.
 
 import { type Codec, toBody } from './codec';
-import { type Span, optionalDuration, toTimeMs, toTimestamp } from './duration';
+import { optionalDuration, toTimeMs, toTimestamp } from './duration';
 import { JOB_HINTS } from './foreign_options';
-import { DedupScope, type JobSpec, OnRepeat } from './generated/holdfast/v1/job';
+import type { JobSpec } from './generated/holdfast/v1/job';
+import { type EnqueueOptions, JOB_OPTION_NAMES, textLength, toSimpleFields } from './job_fields';
 import { OptionNames } from './options';
-import { type TypedAttribute, toTypedMessages, typedBytes } from './typed_attributes';
-import { oneOf, optional, show, tagOf, toGroup, toObject, toText, wholeNumber } from './values';
+import { toTypedMessages, typedBytes } from './typed_attributes';
+import { optional, show, tagOf, toObject, toText } from './values';
 
-export interface EnqueueOptions {
-  /** How long the job waits before it is ready. By default, it is ready at once. */
-  delay?: Span;
-  /** When the job becomes ready, in place of `delay`. A time in the past means now. */
-  runAt?: Date | string;
-  /** The smallest number comes first. By default 1024. */
-  priority?: number;
-  /** How long a worker may hold the job without renewing its lease. By default the queue's, 60 s. */
-  lease?: Span;
-  /** How long the job is worth doing. By default the queue's. */
-  ttl?: Span;
-  /** Short texts that go with the job, such as the context of a trace. */
-  attributes?: Record<string, string>;
-  /** Attributes that are binary, large or have a type. They count towards the body's limit. */
-  typedAttributes?: Record<string, TypedAttribute<string | number | bigint | Uint8Array>>;
-  /** Jobs with the same key, enqueued within the window, are one job. Null: no key. */
-  dedupKey?: string | null | undefined;
-  /** By default the queue's, 5 minutes. */
-  dedupWindow?: Span;
-  /** How long the key counts: for the window (default), while the job waits, or until it is done. */
-  dedupScope?: 'window' | 'waiting' | 'done';
-  /** `replace`: this job replaces a waiting job with the same key, and gets a new id. */
-  onRepeat?: 'keep' | 'replace';
-  /** With `replace`: the job is ready at most this long after the first of the enqueues. */
-  maxDelay?: Span;
-  /** Keeps its record and result this long after it has finished, or longer if its queue does. */
-  keepFinished?: Span;
-  /** Such as a tenant's id. The groups of a queue take turns. Null: no group. */
-  group?: string | number | bigint | null | undefined;
-  /** How long the call may take, including retries. By default the client's. */
-  timeout?: Span;
-}
+export { type EnqueueOptions, JOB_OPTION_NAMES };
 
 const JOB_NAME = /^[\p{L}\p{N}_.:/ -]{1,100}$/u;
 /** More likely data than a name: a number, a path, a URL, an id or a sentence. */
 const VALUE = /^\P{L}|:\/\/|[\da-f]{8}| .* .* /u;
-const SCOPES = { window: DedupScope.WINDOW, waiting: DedupScope.WAITING, done: DedupScope.DONE };
-const ON_REPEAT = { keep: OnRepeat.KEEP, replace: OnRepeat.REPLACE };
-
-/** @internal */
-export const JOB_OPTION_NAMES = [
-  'delay',
-  'priority',
-  'lease',
-  'ttl',
-  'attributes',
-  'typedAttributes',
-  'dedupKey',
-  'dedupWindow',
-  'dedupScope',
-  'onRepeat',
-  'group',
-  'runAt',
-  'maxDelay',
-  'keepFinished',
-] as const;
 
 /** @internal */
 export const ENQUEUE_OPTIONS = new OptionNames<EnqueueOptions>(
@@ -115,25 +65,16 @@ export function toJobSpec(data: unknown, options: EnqueueOptions, codec: Codec):
   if (runAt !== undefined && options.delay !== undefined) {
     throw new TypeError('runAt: a job can have runAt or delay, but not both');
   }
-  // Older servers know only the delay.
-  const delay = runAt === undefined ? options.delay : Math.max(0, runAt - Date.now());
-  return {
-    body: toBody(data, codec),
-    priority: optional(wholeNumber, options.priority, 'priority', 0, 2 ** 32 - 1),
-    delay: optionalDuration(delay, 'delay'),
-    runAt: runAt === undefined ? undefined : toTimestamp(runAt),
-    maxDelay: optionalDuration(options.maxDelay, 'maxDelay'),
-    keepFinished: optionalDuration(options.keepFinished, 'keepFinished'),
-    lease: optionalDuration(options.lease, 'lease'),
-    ttl: optionalDuration(options.ttl, 'ttl'),
-    attributes: toAttributes(options.attributes),
-    typedAttributes: toTypedMessages(options.typedAttributes),
-    dedupKey: optional(toText, options.dedupKey, 'dedupKey'),
-    dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
-    dedupScope: optional(oneOf<DedupScope>, options.dedupScope, 'dedupScope', SCOPES),
-    onRepeat: optional(oneOf<OnRepeat>, options.onRepeat, 'onRepeat', ON_REPEAT),
-    group: optional(toGroup, options.group, 'group'),
-  };
+  const spec = toSimpleFields(options);
+  spec.body = toBody(data, codec);
+  spec.attributes = toAttributes(options.attributes);
+  spec.typedAttributes = toTypedMessages(options.typedAttributes);
+  if (runAt !== undefined) {
+    spec.runAt = toTimestamp(runAt);
+    // Older servers know only the delay.
+    spec.delay = optionalDuration(Math.max(0, runAt - Date.now()), 'delay');
+  }
+  return spec;
 }
 
 /**
@@ -141,8 +82,7 @@ export function toJobSpec(data: unknown, options: EnqueueOptions, codec: Codec):
  * @internal
  */
 export function sizeOf(spec: JobSpec): number {
-  let bytes = 64 + (spec.body?.length ?? 0) + (spec.dedupKey?.length ?? 0) * 3;
-  bytes += (spec.group?.length ?? 0) * 3;
+  let bytes = 64 + (spec.body?.length ?? 0) + textLength(spec) * 3;
   for (const [name, value] of Object.entries(spec.attributes ?? {})) {
     bytes += 16 + (name.length + value.length) * 3;
   }

@@ -16,8 +16,9 @@ import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
 import { keyOf } from './hints';
 import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod } from './methods';
-import { NodeHints } from './node_hints';
-import { newOptionIn, refuseIfOld } from './old_servers';
+import { BY_METHOD } from './new_fields';
+import { NODE_INFO, NodeHints } from './node_hints';
+import { VERSION_OF_NODE_INFO, requireLevel } from './old_servers';
 import type { Routes } from './routes';
 import {
   type Caller,
@@ -75,8 +76,8 @@ export class Node {
   private readonly attempts = new Deadlines<() => void>((giveUp) => giveUp());
   private enqueues: EnqueueStream | undefined;
   private lastEnqueue = -Infinity;
-  /** It is known to be newer than version 0.1.0. */
-  private isNew = false;
+  /** A feature level that it is known to have. */
+  private level = 0;
 
   constructor(
     readonly endpoint: Endpoint,
@@ -103,19 +104,45 @@ export class Node {
     timeoutMs: number,
     signal?: AbortSignal,
   ): Promise<ResponseOf<M>> {
-    const option = this.isNew ? undefined : newOptionIn(request);
-    if (option !== undefined) {
+    for (let field; (field = BY_METHOD[method]?.(request, this.level));) {
       const deadline = performance.now() + timeoutMs;
-      await refuseIfOld(this.call('waitForJob', {}, timeoutMs, signal), option);
-      this.isNew = true;
+      await requireLevel(field, {
+        emptyWait: () => this.call('waitForJob', {}, timeoutMs, signal),
+        version: () => this.version(timeoutMs, signal),
+      });
+      this.level = Math.max(this.level, field.level);
       timeoutMs = Math.max(1, deadline - performance.now());
     }
     const { credentials } = this;
     const authorization = credentials.changes
       ? await credentials.authorization()
       : credentials.fixed;
+    return await this.attempt<ResponseOf<M>>(timeoutMs, signal, (caller) =>
+      this.start(method, request, authorization, caller),
+    );
+  }
+
+  private async version(timeoutMs: number, signal: AbortSignal | undefined): Promise<string> {
+    const metadata = toMetadata(await this.credentials.authorization());
+    return await this.attempt<string>(timeoutMs, signal, (caller) => {
+      const rpc = startRpc(this.open().getChannel(), NODE_INFO, metadata, VERSION_OF_NODE_INFO, {
+        message: (version) => caller.answered(version),
+        ended: (end) => caller.failed(fromServiceError(toServiceError(end))),
+      });
+      rpc.send(Buffer.alloc(0));
+      rpc.halfClose();
+      return () => rpc.cancel();
+    });
+  }
+
+  /** `start` sends the request, and returns what cancels it. */
+  private attempt<T>(
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    start: (caller: Caller<T>) => () => void,
+  ): Promise<T> {
     signal?.throwIfAborted();
-    return await new Promise((resolve, reject) => {
+    return new Promise((resolve, reject) => {
       let open = true;
       const end = (): void => {
         open = false;
@@ -129,7 +156,7 @@ export class Node {
       };
       const abort = (): void => giveUp(signal?.reason as Error);
       const expire = (): void => giveUp(this.silent(timeoutMs));
-      const cancel = this.start(method, request, authorization, {
+      const cancel = start({
         answered: (response) => {
           end();
           this.failures = 0;

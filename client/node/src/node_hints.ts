@@ -10,7 +10,7 @@ import { startRpc, toMetadata } from './rpc';
 const ASK_MS = 5_000;
 /** A stream carries no hints, so each queue sends one enqueue in this time as a call. */
 const RECHECK_MS = 1_000;
-const NODE_INFO = '/holdfast.v1.Admin/GetNodeInfo';
+export const NODE_INFO = '/holdfast.v1.Admin/GetNodeInfo';
 /** Only the headers of its response matter. */
 const UNREAD = { decode: () => undefined };
 

@@ -1,53 +1,39 @@
-// Version 0.1.0 ignores the fields that it does not know. So a node is asked before it gets one.
+// A server ignores the fields that it does not know, so the client first checks a node's level.
 
+import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { HoldfastError, tooOld } from './errors';
-import type { JobFilter, JobSpec } from './generated/holdfast/v1/job';
+import { FIRST_VERSIONS, type NewField } from './new_fields';
 
-/** An option that an old server would ignore. `field`: where it is in the request. */
-export interface NewOption {
-  name: string;
-  field: string;
+/** Reads only the version, so that the package needs no messages of the service Admin. */
+export const VERSION_OF_NODE_INFO = {
+  decode(bytes: Uint8Array): string {
+    const reader = new BinaryReader(bytes);
+    while (reader.pos < reader.len) {
+      const [field, type] = reader.tag();
+      if (field === 2) return reader.string();
+      reader.skip(type);
+    }
+    return '';
+  },
+};
+
+export interface Probes {
+  /** Version 0.1.0 lacks WaitForJob. Without a job, that needs no permission and no leader. */
+  emptyWait(): Promise<unknown>;
+  version(): Promise<string>;
 }
 
-function newInJob(job: JobSpec): string | undefined {
-  const { group, keepFinished, maxDelay, typedAttributes, envelope } = job;
-  if (envelope) return 'envelope';
-  if (group) return 'group';
-  if (typedAttributes?.length) return 'typedAttributes';
-  if (keepFinished?.seconds || keepFinished?.nanos) return 'keepFinished and waits';
-  return maxDelay?.seconds || maxDelay?.nanos ? 'maxDelay' : undefined;
-}
-
-/** The first one of any request. */
-export function newOptionIn(request: object): NewOption | undefined {
-  const { jobs, job, filter } = request as { jobs?: JobSpec[]; job?: JobSpec; filter?: JobFilter };
-  if (filter?.group) return { name: 'group', field: 'filter' };
-  if (filter?.batch) return { name: 'batch', field: 'filter' };
-  if ('mustExist' in request && request.mustExist)
-    return { name: 'mustExist', field: 'must_exist' };
-  if ('expectedRevision' in request && request.expectedRevision) {
-    return { name: 'expectedRevision', field: 'expected_revision' };
-  }
-  if ('forgetDedupKeys' in request && request.forgetDedupKeys) {
-    return { name: 'forgetDedupKeys', field: 'forget_dedup_keys' };
-  }
-  for (const [i, spec] of (jobs ?? (job ? [job] : [])).entries()) {
-    const name = newInJob(spec);
-    if (name !== undefined) return { name, field: jobs ? `jobs[${i}]` : 'job' };
-  }
-  return undefined;
-}
-
-/**
- * `answer`: to a WaitForJob without a job, which needs no permission and no leader. That method is
- * as new as the options. Rejects unless the node knows it.
- */
-export async function refuseIfOld(answer: Promise<unknown>, option: NewOption): Promise<void> {
+/** Rejects unless the node has the field's level. */
+export async function requireLevel({ name, level, field }: NewField, node: Probes): Promise<void> {
+  const first = FIRST_VERSIONS[level];
   try {
-    await answer;
+    if (first === undefined) await node.emptyWait();
+    else if ((await node.version()).localeCompare(first, 'en', { numeric: true }) < 0) {
+      throw tooOld(name, undefined, field);
+    }
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    if (error.code === 'UNIMPLEMENTED') throw tooOld(option.name, undefined, option.field);
+    if (error.code === 'UNIMPLEMENTED') throw tooOld(name, undefined, field);
     if (error.reason !== 'INVALID_FIELD') throw error;
   }
 }

@@ -5,7 +5,7 @@ import { PLAIN_JSON, toCodec } from './codec';
 import { JOB_HINTS } from './foreign_options';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { type Encoder, encodeItem, encodeItems } from './item';
-import { checkNewJob } from './job_rules';
+import { checkNewJob, otherOptionIn } from './job_rules';
 import { type EnqueueOptions, JOB_OPTION_NAMES, refuseJobName, sizeOf } from './job_spec';
 import { OptionNames } from './options';
 import { toTracing } from './tracing';
@@ -33,6 +33,10 @@ const JOB_OPTIONS = new OptionNames<EnqueueOptions>('enqueue', JOB_OPTION_NAMES,
 const BYTES_MAX = 128 << 20;
 const TABLE = /^([a-z_][a-z0-9_]{0,62}\.)?[a-z_][a-z0-9_]{0,49}$/;
 const COLUMNS = Object.keys(toRow('', {})).join(', ');
+const STORED = [
+  'group',
+  ...COLUMNS.replace(/_./g, (two) => two.slice(1).toUpperCase()).split(', '),
+];
 
 function storable(text: string | undefined, name: string): string | undefined {
   if (text?.includes('\0')) {
@@ -47,9 +51,6 @@ function toInterval(span: JobSpec['delay']): string | undefined {
 }
 
 function toRow(queue: string, spec: JobSpec): Record<string, unknown> {
-  if (spec.typedAttributes?.length) {
-    throw new TypeError('the outbox table cannot hold typedAttributes; put them into the data');
-  }
   const { runAt } = spec;
   const texts = Object.entries(spec.attributes ?? {}).flat();
   for (const text of texts) storable(text, 'an attribute');
@@ -70,6 +71,13 @@ function toRow(queue: string, spec: JobSpec): Record<string, unknown> {
     max_delay: toInterval(spec.maxDelay),
     keep_finished: toInterval(spec.keepFinished),
   };
+}
+
+function checkStored(spec: JobSpec): void {
+  const other = otherOptionIn(spec, STORED);
+  if (other === undefined) return;
+  const advice = other === 'typedAttributes' ? '; put them into the data' : '';
+  throw new TypeError(`the outbox table cannot hold ${other}${advice}`);
 }
 
 function checkClient(client: Partial<PgClient> | undefined): void {
@@ -152,6 +160,7 @@ export class Outbox {
     if (specs.reduce((sum, spec) => sum + sizeOf(spec), 0) > BYTES_MAX) {
       throw new RangeError(`the jobs of one call can have at most ${BYTES_MAX >> 20} MiB`);
     }
+    specs.forEach(checkStored);
     await client.query(this.insert, [JSON.stringify(specs.map((spec) => toRow(queue, spec)))]);
   }
 }

@@ -16,6 +16,7 @@ import type {
 } from './generated/holdfast/v1/enqueue';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { sizeOf } from './job_spec';
+import { ITEMS_MAX } from './limits';
 import type { CallOptions, Delay } from './nodes';
 
 export interface EnqueueResult {
@@ -49,7 +50,6 @@ interface Pending {
   reject(error: HoldfastError): void;
 }
 
-const JOBS_PER_MESSAGE = 1_000;
 /** Proxies commonly allow 1 MiB. */
 const BYTES_PER_MESSAGE = 900 << 10;
 
@@ -155,7 +155,7 @@ export class Producer {
     let bytes = 0;
     for (const job of buffer) {
       bytes += job.bytes;
-      if (count > 0 && (count === JOBS_PER_MESSAGE || bytes > BYTES_PER_MESSAGE)) break;
+      if (count > 0 && (count === ITEMS_MAX || bytes > BYTES_PER_MESSAGE)) break;
       count += 1;
     }
     const rest = buffer.slice(count);

@@ -6,6 +6,7 @@
 // A child process has a further Relay, to its worker.
 
 import { setTimeout as pause } from 'node:timers/promises';
+import { PROGRESS_TEXT_BYTES_MAX } from './limits';
 import { show } from './values';
 
 /** What a handler has reported. */
@@ -27,7 +28,6 @@ export interface Reporter {
 /** A call of a Reporter, as a message. */
 export type Relayed = { progress: Reported } | { leaseMs: number };
 
-const TEXT_BYTES_MAX = 1024;
 /** Sums such as ten times 0.1 miss their goal by less. */
 const ROUNDING = 1e-6;
 const INTERVAL_MS = 1_000;
@@ -48,7 +48,7 @@ export function toReported(fraction: unknown, text: unknown): Reported {
   if (typeof words !== 'string') throw new TypeError(`progress: ${show(text)} is not a string`);
   return {
     fraction: isShare ? Math.min(Math.max(fraction, 0), 1) : undefined,
-    text: words.slice(0, TEXT_BYTES_MAX),
+    text: words.slice(0, PROGRESS_TEXT_BYTES_MAX),
   };
 }
 

@@ -4,10 +4,8 @@ import { types } from 'node:util';
 import { type Codec, PLAIN_JSON, TypedJson, isBytes, kindOf, toBody } from './codec';
 import { describeError } from './error_text';
 import { ResultFormat, type WorkResult } from './generated/holdfast/v1/job';
+import { RESULT_BYTES_MAX } from './limits';
 import { toText } from './values';
-
-/** @internal */
-export const RESULT_BYTES_MAX = 256 << 10;
 /** @internal */
 export const NO_RESULT: WorkResult = { format: ResultFormat.NONE };
 const REASON_LENGTH_MAX = 300;

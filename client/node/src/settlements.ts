@@ -12,6 +12,7 @@ import type { Status } from './generated/google/rpc/status';
 import { type LeaseResult, ReleaseMode } from './generated/holdfast/v1/settle';
 import type { Settlement, SettlementResult } from './generated/holdfast/v1/work';
 import type { Lease, WorkResult } from './generated/holdfast/v1/job';
+import { ITEMS_MAX } from './limits';
 import type { Service } from './nodes';
 import { NO_RESULT } from './results';
 import type { Verdict } from './verdicts';
@@ -40,7 +41,6 @@ interface Sent {
 }
 
 const SETTLEMENTS_PER_MESSAGE = 100;
-const LEASES_PER_SETTLEMENT = 1_000;
 /** Proxies commonly allow 1 MiB. */
 const RESULT_BYTES_PER_MESSAGE = 800 << 10;
 const RETRY_MS = 200;
@@ -80,7 +80,7 @@ export class Settlements {
       const bytes = resultOf(entry)?.value?.length ?? 0;
       if (entry.notBefore > now || bytes > room) {
         rest.push(entry);
-      } else if (entry.verdict.kind === 'done' && deletions.length < LEASES_PER_SETTLEMENT) {
+      } else if (entry.verdict.kind === 'done' && deletions.length < ITEMS_MAX) {
         deletions.push(entry);
         room -= bytes;
       } else if (

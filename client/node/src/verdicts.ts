@@ -10,6 +10,7 @@
 import { type Span, toMs, toWaitMs } from './duration';
 import { isError, toMessage } from './error_text';
 import type { WorkResult } from './generated/holdfast/v1/job';
+import { HOLD_MS_MAX } from './limits';
 import { OptionNames } from './options';
 import { optional } from './values';
 
@@ -50,7 +51,6 @@ export interface RetryOptions {
   holdGroup?: Span;
 }
 
-const HOLD_MS_MAX = 3_600_000;
 const RETRY_OPTIONS = new OptionNames<RetryOptions>('Retry', [
   'delay',
   'cause',

@@ -186,3 +186,14 @@ test('options that an old server would ignore are refused', LIMIT, async (t) => 
   const added = (await all(hf.listJobs('old', 'ready'))).map(({ body }) => Number(body));
   assert.deepEqual(added.sort(), [1, 3, 4]);
 });
+
+test('a node of an older version gets no newer field', LIMIT, async (t) => {
+  const hf = connect(t);
+  const old = t.mock.method(hf.service.current, 'version', async () => '0.2.10');
+  await hf.batch('older', 'plain').add(0, { group: 'g' });
+  const addStrict = () => hf.batch('older', 'strict', { strict: true }).add(0);
+  await assert.rejects(addStrict(), { reason: 'SERVER_TOO_OLD', outcomeKnown: true });
+  assert.equal((await all(hf.listBatches('older'))).length, 1);
+  old.mock.restore();
+  await addStrict();
+});

@@ -6,45 +6,30 @@ import asyncio
 import functools
 import inspect
 import sys
-from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
+from collections.abc import Iterable
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
 from . import _steps
+from ._aio_calls import AsyncCalls
 from ._batch import Batch
 from ._checks import Group
 from ._client import Client
 from ._durations import Duration
 from ._follow_ups import FollowUp
-from ._group_commands import GroupInfo
-from ._job_info import JobInfo
+from ._job_fields import JobOptions
 from ._progress import Progress
-from ._queue_commands import QueueInfo
-from ._schedule_commands import ScheduleInfo
-from ._specs import EnqueueResult, JobOptions
+from ._specs import EnqueueResult
 from ._wait import OnProgress, Wait
-from ._workflow_info import BatchInfo
 
 T = TypeVar("T")
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine
 
-    from typing_extensions import Concatenate, ParamSpec, Unpack
+    from typing_extensions import ParamSpec, Unpack
 
     P = ParamSpec("P")
-
-
-def _on_thread(
-    method: Callable[Concatenate[Client, P], T],
-) -> Callable[Concatenate[AsyncClient, P], Coroutine[Any, Any, T]]:
-    """The same method as a coroutine."""
-
-    @functools.wraps(method)
-    async def call(self: AsyncClient, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await asyncio.to_thread(method, self.sync, *args, **kwargs)
-
-    return call
 
 
 def _at_once(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
@@ -68,15 +53,6 @@ def _at_once(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Corouti
         return inspect.markcoroutinefunction(call)
     vars(call)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
     return call
-
-
-async def _iterate(items: Iterator[T]) -> AsyncIterator[T]:
-    end = object()
-    while True:
-        item: Any = await asyncio.to_thread(next, items, end)
-        if item is end:
-            return
-        yield item
 
 
 class AsyncBatch:
@@ -126,7 +102,7 @@ class AsyncBatch:
             await self.close()
 
 
-class AsyncClient:
+class AsyncClient(AsyncCalls):
     """A Client whose methods are coroutines; see there. It works on any event loop, also several.
 
         async with AsyncClient("10.0.0.1:7400,10.0.0.2:7400") as hf:
@@ -140,7 +116,8 @@ class AsyncClient:
     ) -> None:
         if isinstance(endpoints, Client) and "codec" in options:
             raise TypeError("codec: pass it to the Client that this AsyncClient uses")
-        self.sync = endpoints if isinstance(endpoints, Client) else Client(endpoints, **options)
+        sync = endpoints if isinstance(endpoints, Client) else Client(endpoints, **options)
+        super().__init__(sync)
 
     @_at_once
     def enqueue(
@@ -236,49 +213,6 @@ class AsyncClient:
         await asyncio.wrap_future(future)
         return future.outcome()
 
-    flush = _on_thread(Client.flush)
-    close = _on_thread(Client.close)
-    call = _on_thread(Client.call)
-
-    get_queue = _on_thread(Client.get_queue)
-    update_queue = _on_thread(Client.update_queue)
-    delete_queue = _on_thread(Client.delete_queue)
-    purge_queue = _on_thread(Client.purge_queue)
-    pause_queue = _on_thread(Client.pause_queue)
-    resume_queue = _on_thread(Client.resume_queue)
-
-    get_job = _on_thread(Client.get_job)
-    cancel_job = _on_thread(Client.cancel_job)
-    rerun_job = _on_thread(Client.rerun_job)
-    kick = _on_thread(Client.kick)
-    kick_jobs = _on_thread(Client.kick_jobs)
-    delete_jobs = _on_thread(Client.delete_jobs)
-    reserve = _on_thread(Client.reserve)
-    delete = _on_thread(Client.delete)
-    release = _on_thread(Client.release)
-    touch = _on_thread(Client.touch)
-    bury = _on_thread(Client.bury)
-    complete = _on_thread(Client.complete)
-
-    get_batch = _on_thread(Client.get_batch)
-    cancel_batch = _on_thread(Client.cancel_batch)
-
-    put_schedule = _on_thread(Client.put_schedule)
-    get_schedule = _on_thread(Client.get_schedule)
-    delete_schedule = _on_thread(Client.delete_schedule)
-    pause_schedule = _on_thread(Client.pause_schedule)
-    resume_schedule = _on_thread(Client.resume_schedule)
-    run_schedule = _on_thread(Client.run_schedule)
-    preview_schedule = _on_thread(Client.preview_schedule)
-
-    update_push = _on_thread(Client.update_push)
-    get_push = _on_thread(Client.get_push)
-    delete_push = _on_thread(Client.delete_push)
-    rotate_push_secret = _on_thread(Client.rotate_push_secret)
-    rotate_subscriber_secret = _on_thread(Client.rotate_subscriber_secret)
-    get_push_status = _on_thread(Client.get_push_status)
-    ack_push = _on_thread(Client.ack_push)
-
     def batch(
         self,
         queue: str,
@@ -294,47 +228,6 @@ class AsyncClient:
             queue, name, on_success=on_success, on_end=on_end, keep=keep, strict=strict
         )
         return AsyncBatch(batch)
-
-    def list_batches(
-        self, queue: str = "", *, only_running: bool = False
-    ) -> AsyncIterator[BatchInfo]:
-        return _iterate(self.sync.list_batches(queue, only_running=only_running))
-
-    def list_schedules(self, queue: str = "") -> AsyncIterator[ScheduleInfo]:
-        return _iterate(self.sync.list_schedules(queue))
-
-    def list_queues(self, prefix: str = "") -> AsyncIterator[QueueInfo]:
-        return _iterate(self.sync.list_queues(prefix))
-
-    def list_jobs(
-        self,
-        queue: str,
-        state: str,
-        *,
-        group: Group | None = None,
-        outcome: str | None = None,
-        attributes: Mapping[str, str] | None = None,
-        body_contains: str | None = None,
-        error_contains: str | None = None,
-        batch: Group | None = None,
-    ) -> AsyncIterator[JobInfo]:
-        jobs = self.sync.list_jobs(
-            queue,
-            state,
-            group=group,
-            outcome=outcome,
-            attributes=attributes,
-            body_contains=body_contains,
-            error_contains=error_contains,
-            batch=batch,
-        )
-        return _iterate(jobs)
-
-    def list_groups(
-        self, queue: str, *, name: Group | None = None, prefix: str = "", only_waiting: bool = False
-    ) -> AsyncIterator[GroupInfo]:
-        groups = self.sync.list_groups(queue, name=name, prefix=prefix, only_waiting=only_waiting)
-        return _iterate(groups)
 
     async def __aenter__(self) -> AsyncClient:
         return self

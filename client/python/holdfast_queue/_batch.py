@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Any, Callable
 from ._codecs import Codec
 from ._durations import Duration
 from ._errors import HoldfastError, from_status, too_old
-from ._producer import MESSAGE_BYTES_MAX, MESSAGE_JOBS_MAX
-from ._specs import JobOptions, make_spec, make_specs
+from ._job_fields import JobOptions
+from ._limits import ITEMS_MAX
+from ._producer import MESSAGE_BYTES_MAX
+from ._specs import make_spec, make_specs
 from ._tracing import trace_attributes
 
 if TYPE_CHECKING:
@@ -23,7 +25,7 @@ def _by_message(specs: list[Any]) -> Iterator[list[Any]]:
     size = 0
     for spec in specs:
         size += spec.ByteSize()
-        if part and (len(part) == MESSAGE_JOBS_MAX or size > MESSAGE_BYTES_MAX):
+        if part and (len(part) == ITEMS_MAX or size > MESSAGE_BYTES_MAX):
             yield part
             part, size = [], spec.ByteSize()
         part.append(spec)

@@ -19,7 +19,7 @@ from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc, l
 from ._giving_up import Cause, given_up
 from ._grpc_use import using_grpc
 from ._nodes import Node, Nodes
-from ._old_servers import PROBE, new_option_in, refusal_of
+from ._old_servers import new_field_in, probe_for, rejection_of
 from ._protocol import METHODS
 from ._routes import ROUTED, key_of, read_hint
 
@@ -155,7 +155,7 @@ class Calls:
         """
         routes = self.nodes.routes
         node = (routes and routes.peek(request.queue)) or self.nodes.current
-        if not node.is_new and new_option_in("Enqueue", request):
+        if new_field_in("Enqueue", request, node.level):
             return None
         return node.shortcut.stream_for(request.queue)
 
@@ -175,11 +175,13 @@ class Calls:
         return answer
 
     def _attempt(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
-        if not node.is_new and (option := new_option_in(method.name, request)):
-            deadline = time.monotonic() + timeout
-            if refusal := refusal_of(option, self._attempt(node, PROBE, PROBE.request(), timeout)):
-                return refusal
-            node.is_new, timeout = True, max(deadline - time.monotonic(), 0.001)
+        while field := new_field_in(method.name, request, node.level):
+            (name, level), deadline = field, time.monotonic() + timeout
+            probe = probe_for(level)
+            response = self._attempt(node, probe, probe.request(), timeout)
+            if rejection := rejection_of(name, level, response):
+                return rejection
+            node.level, timeout = max(node.level, level), max(deadline - time.monotonic(), 0.001)
         try:
             with using_grpc():
                 answer = self._send(node, method, request, timeout)

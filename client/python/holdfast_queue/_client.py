@@ -26,12 +26,14 @@ from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
 from ._history_commands import KEEP_S
 from ._job import Job
+from ._job_fields import JobOptions
+from ._limits import KEEP_MAX_S
 from ._nodes import Node, Nodes
 from ._polls import LATE_S, Polls
 from ._producer import Producer, Submitted
 from ._progress import Pacer, Reported, touch_with_progress
 from ._protocol import METHODS
-from ._specs import EnqueueResult, JobOptions
+from ._specs import EnqueueResult
 from ._tracing import trace_attributes
 from ._wait import OnProgress, Wait, Watcher
 
@@ -42,7 +44,6 @@ log = logging.getLogger("holdfast_queue")
 
 CALL_TIMEOUT_S = 15.0
 _CLOSE_S = 5.0
-_KEEP_MAX_S = 90 * 86400
 
 
 class Client(BatchCommands):
@@ -126,7 +127,7 @@ class Client(BatchCommands):
             log.info(message)
             tell(self._on_event, Event("retry", message, node=node.endpoint, error=error))
 
-    # --- Adding jobs.
+    # --- Adding jobs. tools/generate writes the list of options in the docstring of enqueue.
 
     def enqueue(
         self,
@@ -140,18 +141,34 @@ class Client(BatchCommands):
 
         data: anything that JSON can represent, or bytes, which are sent unchanged; with a codec,
         whatever that takes.
-        delay: how long the job waits before it is ready. priority: 0 is the most urgent; default
-        1024. lease: how long a worker may hold it without renewing its lease. ttl: how long it is
-        worth doing. attributes: short texts that go with the job, as a dict of strings.
-        typed_attributes: for other values, such as {"width": ("Number", "640")}.
-        dedup_key, dedup_window: within the window, further jobs with this key add nothing and
-        return the id of the first. dedup_scope: the key counts for the "window", while the job is
-        "waiting", or until it is "done". on_repeat: "replace" replaces a waiting job with this key.
-        group: such as a tenant's id. The groups of a queue take turns; see docs/groups.md.
-        run_at: in place of delay, a datetime with a time zone; the past means now. max_delay: with
-        "replace", the job is ready at most this long after the first of the enqueues.
-        keep_finished: keeps its record and result this long, or longer if its queue does.
         timeout: overrides the client's.
+
+        The job's options:
+
+        priority: The smallest number comes first. Default: 1024.
+        delay: How long the job waits before it is ready. Default: ready at once.
+        lease: How long a worker may hold the job before it must renew the lease. Default: the
+            queue's.
+        ttl: How long after the enqueue the job is still worth doing. Default: the queue's.
+        attributes: Small facts about the job, which workers get with its body. A dict of strings.
+            Default: none.
+        dedup_key: While the key is taken, an enqueue returns the earlier job's id or replaces that
+            job. Default: no deduplication.
+        dedup_window: How long the queue remembers the job's dedup key. Default: the queue's.
+        dedup_scope: How long the dedup key counts: for the window, while the job waits, or until it
+            is done. One of "window", "waiting", "done". Default: window.
+        on_repeat: Whether to keep or replace a waiting job with the same dedup key. One of "keep",
+            "replace". Default: keep.
+        group: The job's group, such as a tenant. The groups of a queue take turns. See
+            docs/groups.md. Default: none.
+        keep_finished: Keeps a record of the finished job for at least this long. Default: as long
+            as the queue does.
+        run_at: When the job becomes ready, instead of a delay. A time in the past means now. A
+            datetime needs a time zone. Default: the delay applies.
+        max_delay: If repeats replace the job: the longest that they can put it off. Default: no
+            limit.
+        typed_attributes: Attributes that are binary, large or have a type. They count towards the
+            body's limit. Such as {"width": ("Number", "640")}. Default: none.
 
         Durations are seconds, texts such as "5s" or "1h30m", or a timedelta.
 
@@ -206,7 +223,7 @@ class Client(BatchCommands):
     def _awaited_spec(self, wait: Wait, data: Any, options: JobOptions) -> tuple[Any, float]:
         """Returns a job whose record outlasts the wait, and the time limit of its enqueue."""
         spec = self._spec(data, options)
-        length = 0 if wait.timeout == float("inf") else min(wait.timeout, _KEEP_MAX_S)
+        length = 0 if wait.timeout == float("inf") else min(wait.timeout, KEEP_MAX_S)
         keep = to_proto(max(KEEP_S, length, from_proto(spec.keep_finished)))
         spec.keep_finished.seconds, spec.keep_finished.nanos = keep["seconds"], keep["nanos"]
         return spec, min(self.timeout, wait.timeout + LATE_S)

@@ -11,12 +11,9 @@ from typing import Any
 import grpc
 from google.rpc import error_details_pb2, status_pb2
 
+from ._reasons import NOT_NOW, QUEUE_FULL, UNSURE, UNSURE_FINAL
+
 _CODE_NAMES = {code.value[0]: code.name for code in grpc.StatusCode}
-# Certainly not executed, and the same request may succeed later.
-_NOT_NOW = {"NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL", "IDENTITY_LIMIT"}
-_QUEUE_FULL = {"QUEUE_FULL_JOBS", "QUEUE_FULL_BYTES", "OUTBOX_FULL"}
-# Whether it was executed is open.
-_UNKNOWN = {"OUTCOME_UNKNOWN", "DATA_DAMAGED", "CALL_CANCELLED", "CALL_DEADLINE_EXCEEDED"}
 # Without an ErrorInfo: a repeat would be refused as well.
 LASTING_CODES = {"INVALID_ARGUMENT", "UNAUTHENTICATED", "PERMISSION_DENIED", "UNIMPLEMENTED"}
 
@@ -84,7 +81,7 @@ class Unavailable(HoldfastError):
 
 
 def _class_of(reason: str, message: str, field: str, retryable: bool) -> type[HoldfastError]:
-    if reason in _QUEUE_FULL:
+    if reason in QUEUE_FULL:
         return QueueFull
     if reason == "LEASE_INVALID":
         return LeaseLost
@@ -118,13 +115,13 @@ def from_status(status: Any, has_details: bool = True) -> HoldfastError:
         retryable = code not in LASTING_CODES and not too_large
         kind_of = TooLarge if too_large else Unavailable if retryable else HoldfastError
         return kind_of(status.message, code=code, retryable=retryable)
-    retryable = reason in _NOT_NOW or reason in _QUEUE_FULL or reason in _UNKNOWN
+    retryable = reason in NOT_NOW or reason in QUEUE_FULL or reason in UNSURE
     error = _class_of(reason, status.message, field, retryable)(
         status.message,
         reason=reason,
         code=code,
         retryable=retryable,
-        outcome_known=reason not in (*_UNKNOWN, "INTERNAL_ERROR", "OUTCOME_FORGOTTEN"),
+        outcome_known=reason not in UNSURE and reason not in UNSURE_FINAL,
         retry_after=retry_after,
         field=field,
     )

@@ -9,6 +9,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ._identity import worker_name
+from ._limits import FAILURE_MESSAGE_BYTES_MAX, FAILURE_NAME_BYTES_MAX, FAILURE_STACK_BYTES_MAX
 from ._options import own_trace
 
 log = logging.getLogger("holdfast_queue")
@@ -16,7 +17,8 @@ log = logging.getLogger("holdfast_queue")
 CAUSE_FAILED, CAUSE_BURIED, CAUSE_LEASE_EXPIRED = 1, 2, 3
 _CAUSES = {1: "failed", 2: "buried", 3: "lease_expired", 4: "worker_lost"}
 # The bytes that the server keeps. A traceback says most at its end.
-_NAME, _MESSAGE, _STACK = slice(255), slice(1024), slice(-8192, None)
+_NAME, _MESSAGE = slice(FAILURE_NAME_BYTES_MAX), slice(FAILURE_MESSAGE_BYTES_MAX)
+_STACK = slice(-FAILURE_STACK_BYTES_MAX, None)
 _REPORT = "_holdfast_report"
 _GROUP_DEPTH_MAX = 5
 _GROUP_PARTS_MAX = 10

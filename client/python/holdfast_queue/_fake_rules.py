@@ -11,7 +11,6 @@ from . import _option_kinds as kinds
 from ._durations import from_proto
 from ._errors import HoldfastError, TooLarge
 from ._fake_cron import cron_fault, zone_fault, zones_conflict
-from ._follow_ups import FOLLOW_UPS_MAX
 from ._job_rules import (
     DAY,
     DELAY,
@@ -31,6 +30,7 @@ from ._job_rules import (
     text,
     typed_bytes,
 )
+from ._limits import FOLLOW_UPS_MAX
 from ._option_table import OPTIONS
 from ._protocol import COMPLETE_BURY, COMPLETE_FAIL, RELEASE_FAIL, STATE_FINISHED
 

@@ -7,15 +7,16 @@ from typing import TYPE_CHECKING, Any
 
 from . import _checks
 from ._codecs import Codec
+from ._job_fields import JobOptions
+from ._limits import FOLLOW_UPS_MAX
 from ._protocol import messages
 from ._results import NONE, Result, lost_result
-from ._specs import JobOptions, make_spec
+from ._specs import make_spec
 from ._tracing import trace_attributes
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-FOLLOW_UPS_MAX = 10_000
 _BYTES_MAX = 15 << 20  # Every server takes a message of 16 MiB.
 _SPARE_BYTES = 32 << 10  # Beside the largest job, a message has room for twice this.
 

@@ -10,10 +10,10 @@ from ._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attribu
 from ._codecs import PLAIN_JSON, Codec
 from ._durations import from_proto
 from ._follow_ups import FollowUp, FollowUps, to_message
+from ._job_fields import JobOptions
 from ._job_rules import check_job, check_queue
 from ._progress import Reported, to_reported
 from ._results import NO_RESULT
-from ._specs import JobOptions
 from ._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
 
 if TYPE_CHECKING:

@@ -9,12 +9,13 @@ from __future__ import annotations
 import re
 from typing import Any, Callable
 
+from . import _limits as limits
 from ._durations import from_proto
 from ._errors import TooLarge
+from ._job_fields import CONVERSIONS, RANGES
 from ._protocol import ON_REPEAT_REPLACE, SCOPE_DONE, SCOPE_WAITING
 
 DAY = 86400
-BODY_BYTES_MAX = 64 << 20  # the highest value of --max-body-bytes
 _NAME = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
 _CONTROL = re.compile(r"[\x00-\x1f\x7f]")
 
@@ -63,35 +64,30 @@ def typed_bytes(spec: Any) -> int:
     return sum(len((one.name + one.type).encode() + one.value) for one in spec.typed_attributes)
 
 
-def attributes(pairs: Any, most: int = 32, bytes_max: int = 16 << 10) -> str:
-    if any(not 1 <= len(key.encode()) <= 255 for key in pairs):
-        return "has a key that is empty, or longer than 255 bytes"
+def attributes(
+    pairs: Any, most: int = limits.ATTRIBUTES_MAX, bytes_max: int = limits.ATTRIBUTE_BYTES_MAX
+) -> str:
+    if any(not 1 <= len(key.encode()) <= limits.ATTRIBUTE_KEY_BYTES_MAX for key in pairs):
+        return f"has a key that is empty, or longer than {limits.ATTRIBUTE_KEY_BYTES_MAX} bytes"
     too_much = len(pairs) > most or plain_bytes(pairs) > bytes_max
     return f"has more than {most} pairs or {bytes_max} bytes" if too_much else ""
 
 
 def _typed_name(value: str) -> str:
-    return text(256)(value) if value else "is required"
+    return text(limits.TYPED_NAME_BYTES_MAX)(value) if value else "is required"
 
 
-LEASE, DELAY, KEEP = span(0.001, 30 * DAY), span(0, 3650 * DAY), span(0, 90 * DAY)
+def _in_range(kind: str, least: Any, most: Any) -> Rule:
+    return text(most) if kind == "text" else (span if kind == "duration" else number)(least, most)
+
+
 JOB_SPEC: dict[str, Rule] = {
-    "body": anything,
-    "priority": anything,
-    "delay": DELAY,
-    "lease": LEASE,
-    "ttl": span(0.001, 3650 * DAY),
+    **dict.fromkeys(["body", *CONVERSIONS], anything),
+    **{name: _in_range(*row) for name, row in RANGES.items()},
     "attributes": attributes,
-    "typed_attributes": anything,
-    "dedup_key": text(255),
-    "dedup_window": span(0, 30 * DAY),
-    "dedup_scope": number(0, 3),
-    "on_repeat": number(0, 2),
-    "group": label(128),
-    "keep_finished": KEEP,
-    "run_at": anything,  # The library sends it with the matching delay.
-    "max_delay": DELAY,
+    "group": label(limits.GROUP_BYTES_MAX),
 }
+LEASE, DELAY, KEEP = JOB_SPEC["lease"], JOB_SPEC["delay"], JOB_SPEC["keep_finished"]
 TYPED_ATTRIBUTE: dict[str, Rule] = {"name": _typed_name, "type": _typed_name, "value": anything}
 
 
@@ -101,9 +97,10 @@ def job_combinations(job: Any, body_bytes_max: int) -> list[tuple[Any, str, str]
     size, keyless = len(job.body), not job.dedup_key
     scoped = job.dedup_scope in (SCOPE_WAITING, SCOPE_DONE)
     replaces = job.on_repeat == ON_REPEAT_REPLACE
+    most = limits.ATTRIBUTES_MAX
     return [
         (size > body_bytes_max, "body", f"has more than {body_bytes_max} bytes"),
-        (len(job.attributes) + len(names) > 32, typed, "makes more than 32 attributes"),
+        (len(job.attributes) + len(names) > most, typed, f"makes more than {most} attributes"),
         *(
             (name in job.attributes or name in names[:i], f"{typed}[{i}].name", "is used twice")
             for i, name in enumerate(names)
@@ -135,7 +132,7 @@ def check_job(job: Any) -> None:
         for name, rule in TYPED_ATTRIBUTE.items():
             if why := rule(getattr(one, name)):
                 raise ValueError(f"typed_attributes[{index}].{name}: {why}")
-    for is_broken, name, why in job_combinations(job, BODY_BYTES_MAX):
+    for is_broken, name, why in job_combinations(job, limits.BODY_BYTES_MAX):
         if is_broken and name == "body":
             facts: dict[str, Any] = {"reason": "INVALID_FIELD", "code": "INVALID_ARGUMENT"}
             raise BodyTooLarge(f"body: {why}", outcome_known=True, field=name, **facts)

@@ -16,9 +16,9 @@ from ._calls import Calls
 from ._durations import from_proto
 from ._errors import HoldfastError, from_status
 from ._job import Job
+from ._limits import ITEMS_MAX
 from ._protocol import messages
 
-_LEASES_MAX = 1000  # of a call
 _IDLE_S = 3600.0
 _RETRY_S = 0.2
 _ATTEMPT_MIN_S = 0.25
@@ -149,8 +149,8 @@ class Leases:
                     continue
             for _, function in called:
                 function()
-            for begin in range(0, len(due), _LEASES_MAX):
-                self._renew(due[begin : begin + _LEASES_MAX])
+            for begin in range(0, len(due), ITEMS_MAX):
+                self._renew(due[begin : begin + ITEMS_MAX])
 
     def _renew(self, due: list[_Held]) -> None:
         attempt = self.attempt_timeout()

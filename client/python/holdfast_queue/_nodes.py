@@ -27,7 +27,7 @@ class Node:
     def __init__(self, endpoint: str, options: ChannelOptions, is_hinted: bool = False) -> None:
         self.endpoint = endpoint
         self.is_hinted = is_hinted  # Another node has named it as a leader.
-        self.is_new = False  # It is known to be newer than version 0.1.0.
+        self.level = 0  # A feature level that it is known to have.
         self.shortcut = Shortcut(endpoint, options)
         self._options = options
         self._lock = threading.Lock()

@@ -1,45 +1,33 @@
-"""Version 0.1.0 ignores the fields that it does not know. So a node is asked before it gets one."""
+"""A server ignores the fields that it does not know, so the client first checks a node's level."""
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 from ._errors import HoldfastError, too_old
-from ._protocol import METHODS
-
-# As new as the options. Without a job, it needs no permission and no leader.
-PROBE = METHODS["WaitForJob"]
-_NEW_FIELDS = ("must_exist", "expected_revision", "forget_dedup_keys")
+from ._new_fields import BY_METHOD, FIRST_VERSIONS
+from ._protocol import METHODS, Method
 
 
-def _new_in_job(job: Any) -> str | None:
-    if job.group:
-        return "group"
-    if job.typed_attributes:
-        return "typed_attributes"
-    if job.HasField("envelope"):
-        return "envelope"
-    if job.HasField("keep_finished") and job.keep_finished.ByteSize():
-        return "keep_finished and waits"
-    return "max_delay" if job.HasField("max_delay") and job.max_delay.ByteSize() else None
+def new_field_in(method: str, request: Any, known: int) -> tuple[str, int] | None:
+    """The name and the feature level of a field that is set, and is newer than level `known`."""
+    search = BY_METHOD.get(method)
+    return search(request, known) if search else None
 
 
-def new_option_in(method: str, request: Any) -> str | None:
-    """The first option of the request that an old server would ignore."""
-    for name in _NEW_FIELDS:
-        if getattr(request, name, None):
-            return name
-    if method == "Enqueue":
-        return next(filter(None, map(_new_in_job, request.jobs)), None)
-    if method == "PutSchedule":
-        return _new_in_job(request.job)
-    if method == "ListJobs":
-        return next((name for name in ("group", "batch") if getattr(request.filter, name)), None)
-    return None
+def probe_for(level: int) -> Method:
+    """Version 0.1.0 lacks WaitForJob. Without a job, that needs no permission and no leader."""
+    return METHODS["GetNodeInfo" if level in FIRST_VERSIONS else "WaitForJob"]
 
 
-def refusal_of(option: str, answer: Any) -> HoldfastError | None:
-    """answer: to the PROBE. None: the node knows the option."""
-    if not isinstance(answer, HoldfastError) or answer.reason == "INVALID_FIELD":
+def rejection_of(name: str, level: int, response: Any) -> HoldfastError | None:
+    """response: to the level's probe. Returns None if the node has the level."""
+    if isinstance(response, HoldfastError):
+        if response.code == "UNIMPLEMENTED":
+            return too_old(name)
+        return None if response.reason == "INVALID_FIELD" else response
+    if level not in FIRST_VERSIONS:
         return None
-    return too_old(option) if answer.code == "UNIMPLEMENTED" else answer
+    version = tuple(map(int, re.findall(r"\d+", response.version)))
+    return too_old(name) if version < FIRST_VERSIONS[level] else None

@@ -21,6 +21,7 @@ _COLUMNS = (
     "queue, body, priority, run_at, attributes, group_name, dedup_key, dedup_scope, on_repeat, "
     + ", ".join(_SPANS)
 )
+_FIELDS = {*_COLUMNS.split(", "), "group"}
 
 
 def insert_statement(table: str) -> str:
@@ -48,8 +49,10 @@ def _interval(span: Any) -> str:
 
 
 def _row(queue: str, spec: Any) -> dict[str, Any]:
-    if spec.typed_attributes:
-        raise ValueError("the outbox table cannot hold typed_attributes; put them into the data")
+    for field, _ in spec.ListFields():
+        if field.name not in _FIELDS:
+            advice = "; put them into the data" if field.name == "typed_attributes" else ""
+            raise ValueError(f"the outbox table cannot hold {field.name}{advice}")
     check_job(spec)
     attributes = {
         _storable(key, "a key of attributes"): _storable(text, f"attributes[{key!r}]")

@@ -19,12 +19,11 @@ from dataclasses import dataclass
 from typing import Any, Callable
 
 from ._durations import Duration, describe, seconds
+from ._limits import DELAY_MAX_S, HOLD_MAX_S
 
 log = logging.getLogger("holdfast_queue")
 
 # Longer holds and delays are cut, because the server would refuse the whole verdict.
-_HOLD_MAX_S = 3600.0
-_DELAY_MAX_S = 3650 * 86400.0
 
 
 class Outcome(Exception):
@@ -51,9 +50,9 @@ class Retry(Outcome):
         hold_group: Duration = 0,
     ) -> None:
         super().__init__(message)
-        self.delay = None if delay is None else min(seconds(delay, "delay"), _DELAY_MAX_S)
-        self.hold_queue = min(seconds(hold_queue, "hold_queue"), _HOLD_MAX_S)
-        self.hold_group = min(seconds(hold_group, "hold_group"), _HOLD_MAX_S)
+        self.delay = None if delay is None else min(seconds(delay, "delay"), DELAY_MAX_S)
+        self.hold_queue = min(seconds(hold_queue, "hold_queue"), HOLD_MAX_S)
+        self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
 
 
 class Return(Outcome):
@@ -72,9 +71,9 @@ class Return(Outcome):
         hold_group: Duration = 0,
     ) -> None:
         super().__init__(message)
-        self.delay = min(seconds(delay, "delay"), _DELAY_MAX_S)
-        self.hold_queue = min(seconds(hold_queue, "hold_queue"), _HOLD_MAX_S)
-        self.hold_group = min(seconds(hold_group, "hold_group"), _HOLD_MAX_S)
+        self.delay = min(seconds(delay, "delay"), DELAY_MAX_S)
+        self.hold_queue = min(seconds(hold_queue, "hold_queue"), HOLD_MAX_S)
+        self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
 
 
 class Bury(Outcome):
@@ -194,7 +193,7 @@ class Backoff:
         first = self.first
         if callable(first):
             try:
-                return min(seconds(first(failures), "the result of backoff"), _DELAY_MAX_S)
+                return min(seconds(first(failures), "the result of backoff"), DELAY_MAX_S)
             except BaseException:  # It must not end the thread that settles jobs.
                 log.exception("the backoff function failed, so the default backoff applies")
                 first = 2.0

@@ -21,12 +21,12 @@ from ._calls import Calls, new_request_id, request_id_lifetime
 from ._enqueue_stream import STREAM_BYTES_MAX, StreamBroken
 from ._errors import HoldfastError, Unavailable, closed, from_status
 from ._giving_up import Cause, with_wait
+from ._limits import ITEMS_MAX
 from ._protocol import messages
 from ._specs import EnqueueResult
 
 JOBS_MAX = 10_000
 BYTES_MAX = 64 << 20
-MESSAGE_JOBS_MAX = 1000
 MESSAGE_BYTES_MAX = 900 << 10  # proxies commonly allow 1 MiB
 _SENDERS_MAX = 4
 _IDLE_S = 10.0
@@ -237,7 +237,7 @@ class Producer:
         jobs = self._queues.pop(queue)
         batch = [jobs.popleft()]
         size = batch[0].size
-        while jobs and len(batch) < MESSAGE_JOBS_MAX and size + jobs[0].size < MESSAGE_BYTES_MAX:
+        while jobs and len(batch) < ITEMS_MAX and size + jobs[0].size < MESSAGE_BYTES_MAX:
             if batch[0].trial or jobs[0].trial:
                 break
             batch.append(jobs.popleft())

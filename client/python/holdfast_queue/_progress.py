@@ -14,12 +14,12 @@ from ._calls import Calls
 from ._checks import wrong_type
 from ._durations import time_of, to_proto
 from ._errors import HoldfastError, from_status
+from ._limits import PROGRESS_TEXT_BYTES_MAX
 from ._protocol import messages
 
 if TYPE_CHECKING:
     from ._job import Job
 
-_TEXT_BYTES_MAX = 1024
 _ROUNDING = 1e-6  # Sums such as ten times 0.1 miss their goal by less.
 _SENDERS_MAX = 16
 _FAILURES_MAX = 20
@@ -61,7 +61,7 @@ def to_reported(fraction: Any, text: object) -> Reported:
         if not -_ROUNDING <= float(fraction) <= 1 + _ROUNDING:
             raise ValueError(f"progress must be 0 to 1, not {fraction}; write 0.4 for 40 %")
         fraction = min(max(float(fraction), 0.0), 1.0)
-    kept = (text or "")[:_TEXT_BYTES_MAX].encode(errors="replace")[:_TEXT_BYTES_MAX]
+    kept = (text or "")[:PROGRESS_TEXT_BYTES_MAX].encode(errors="replace")[:PROGRESS_TEXT_BYTES_MAX]
     return Reported(fraction, kept.decode(errors="ignore"))
 
 

@@ -7,9 +7,9 @@ from typing import Any, TypedDict
 
 from ._codecs import PLAIN_JSON, WARNS_OF_KEYS, Codec, PlainJson, TypedJson, encode, encode_text
 from ._failures import message_of
+from ._limits import RESULT_BYTES_MAX
 
 BYTES, TEXT, JSON, LOST, NONE = 1, 2, 3, 4, 5
-_BYTES_MAX = 256 << 10
 _REASON_LENGTH_MAX = 300
 
 
@@ -55,7 +55,7 @@ def encode_result(codec: Codec, value: Any) -> Result:
     finally:
         WARNS_OF_KEYS.reset(before)
     size = len(result["value"])
-    if size > _BYTES_MAX:
+    if size > RESULT_BYTES_MAX:
         return lost_result(f"the result has {size} bytes, and the limit is 256 KiB")
     return result
 

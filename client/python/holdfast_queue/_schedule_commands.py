@@ -11,7 +11,8 @@ from ._checks import flag, one_of, optional_text, text, whole
 from ._durations import Duration, from_proto, moment, span, time_of, to_proto
 from ._errors import too_old
 from ._job_commands import JobCommands
-from ._specs import JobOptions, make_spec
+from ._job_fields import JobOptions
+from ._specs import make_spec
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

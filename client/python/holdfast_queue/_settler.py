@@ -19,11 +19,11 @@ from ._errors import HoldfastError, QueueFull, from_status, lacks_room
 from ._failures import log_failure, recorded_name, to_report
 from ._job import Job
 from ._leases import Leases
+from ._limits import ITEMS_MAX
 from ._options import Options
 from ._outcomes import Backoff, JobTimeout, Retry, Verdict, apply_backoff
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
 
-_BATCH_MAX = 1000
 _RESULT_BYTES_MAX = 800 << 10  # of a request; proxies commonly allow 1 MiB
 _SENDERS_MAX = 4
 _IDLE_S = 10.0
@@ -139,9 +139,9 @@ class Settler:
                     return
                 self._sending.add(key)
                 batch = self._waiting.pop(key)
-                if len(batch) > _BATCH_MAX:
-                    self._waiting[key] = batch[_BATCH_MAX:]
-                    del batch[_BATCH_MAX:]
+                if len(batch) > ITEMS_MAX:
+                    self._waiting[key] = batch[ITEMS_MAX:]
+                    del batch[ITEMS_MAX:]
             if key[0] == "failed":
                 batch = [self._after_failure(one) for one in batch]
             for alike in _by_request(batch):

@@ -6,36 +6,16 @@ import time
 import warnings
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from datetime import datetime
-from typing import TYPE_CHECKING, Any, Literal, TypedDict
+from typing import TYPE_CHECKING, Any
 
 from . import _checks
-from ._attributes import to_attributes, to_typed_messages
 from ._codecs import Codec, encode
-from ._durations import Duration, moment, span, to_proto
+from ._durations import to_proto
+from ._job_fields import CONVERSIONS, JobOptions
 from ._protocol import messages
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
-
-
-class JobOptions(TypedDict, total=False):
-    """Client.enqueue describes them."""
-
-    delay: Duration | None
-    priority: int | None
-    lease: Duration | None
-    ttl: Duration | None
-    attributes: Mapping[str, str] | None
-    typed_attributes: Mapping[str, tuple[str, str | bytes]] | None
-    dedup_key: str | None
-    dedup_window: Duration | None
-    dedup_scope: Literal["window", "waiting", "done"] | None
-    on_repeat: Literal["keep", "replace"] | None
-    group: _checks.Group | None
-    run_at: datetime | str | None
-    max_delay: Duration | None
-    keep_finished: Duration | None
 
 
 class Item:
@@ -57,29 +37,11 @@ class EnqueueResult:
     duplicate: bool
 
 
-_OPTIONS: dict[str, Any] = {
-    "delay": span,
-    "priority": _checks.whole,
-    "lease": span,
-    "ttl": span,
-    "attributes": to_attributes,
-    "typed_attributes": to_typed_messages,
-    "dedup_key": _checks.text,
-    "dedup_window": span,
-    "dedup_scope": lambda value, name: _checks.one_of(value, name, ("window", "waiting", "done")),
-    "on_repeat": lambda value, name: _checks.one_of(value, name, ("keep", "replace")),
-    "group": _checks.group_name,
-    "run_at": moment,
-    "max_delay": span,
-    "keep_finished": span,
-}
-
-
 def _fields(options: JobOptions) -> dict[str, Any]:
-    _checks.known(options, _OPTIONS, "job option")
+    _checks.known(options, CONVERSIONS, "job option")
     if options.get("run_at") is not None and options.get("delay") is not None:
         raise ValueError("a job can have run_at or delay, but not both")
-    return {name: _OPTIONS[name](one, name) for name, one in options.items() if one is not None}
+    return {key: CONVERSIONS[key](one, key) for key, one in options.items() if one is not None}
 
 
 def _merged(common: dict[str, Any], own: dict[str, Any]) -> dict[str, Any]:

@@ -18,8 +18,9 @@ from typing import TYPE_CHECKING, Any
 from . import _checks
 from ._aio import _at_once
 from ._codecs import Codec, check_codec
+from ._job_fields import JobOptions
 from ._outbox_rows import NO_ROWS, insert_statement, to_rows
-from ._specs import JobOptions, make_spec, make_specs
+from ._specs import make_spec, make_specs
 from ._tracing import trace_attributes
 
 if TYPE_CHECKING:

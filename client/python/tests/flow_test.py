@@ -276,6 +276,21 @@ class BatchTest(NodeTest):
 
         asyncio.run(adopt())
 
+    def test_a_node_of_an_older_version_gets_no_newer_field(self) -> None:
+        attempt = self.hf._calls._attempt
+
+        def older(node: Any, method: Any, *rest: Any) -> Any:
+            response = attempt(node, method, *rest)
+            if method.name == "GetNodeInfo":
+                response.version = "0.2.10"
+            return response
+
+        with mock.patch.object(self.hf._calls, "_attempt", older):
+            self.hf.batch(self.queue, "plain").add(0, group="g")
+            with self.assertRaisesRegex(HoldfastError, "too old for strict batches, so nothing"):
+                self.hf.batch(self.queue, "strict", strict=True).add(0)
+        self.assertEqual([batch.name for batch in self.hf.list_batches(self.queue)], ["plain"])
+
     def test_a_server_that_ignores_strict_is_named(self) -> None:
         call = self.hf.call
 

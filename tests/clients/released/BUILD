@@ -10,3 +10,14 @@ holdfast_python_test(
     ],
     main = "signatures_test.py",
 )
+
+filegroup(
+    name = "for_node",
+    srcs = glob(["*/node.txt"]) + [
+        "builds.py",
+        "readers/cpp.py",
+        "readers/node.mjs",
+        "signatures.py",
+    ],
+    visibility = ["//tests/clients:__pkg__"],
+)

@@ -1,7 +1,5 @@
 // Package jobspec finds jobs that no server can accept, whatever its settings. It is for jobs that
 // reach the server long after the call that made them: follow-ups, and rows of an outbox.
-//
-// The limits are those of docs/errors-and-limits.md.
 package jobspec
 
 import (
@@ -14,18 +12,13 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/limits"
 )
 
-const (
-	// BodyBytesMax is the largest value of the server's --max-body-bytes.
-	BodyBytesMax = 64 << 20
-	// MessageBytesMax is the largest request that such a server reads.
-	MessageBytesMax = BodyBytesMax + 64<<10
+// MessageBytesMax is the largest request that a server with the highest --max-body-bytes reads.
+const MessageBytesMax = limits.BodyBytesMax + 64<<10
 
-	attributesMax = 32
-	day           = 24 * time.Hour
-	tenYears      = 3650 * day
-)
+const day = 24 * time.Hour
 
 var queueName = regexp.MustCompile(`^[\w+/;.$()][-\w+/;.$()]{0,199}$`)
 
@@ -54,12 +47,13 @@ func CheckQueue(name string) *Violation {
 func Check(job *pb.JobSpec) *Violation {
 	isControl := func(r rune) bool { return r < ' ' || r == 0x7f }
 	return cmp.Or(
-		checkLength("body", len(job.Body), 0, BodyBytesMax),
-		checkLength("group", len(job.Group), 0, 128),
+		checkLength("body", len(job.Body), 0, limits.BodyBytesMax),
+		checkRanges(job),
 		require(!strings.ContainsFunc(job.Group, isControl), "group", "has a control character"),
-		checkLength("envelope.trace_header", len(job.Envelope.GetTraceHeader()), 0, 1024),
-		checkLength("envelope.dedup_id", len(job.Envelope.GetDedupId()), 0, 255),
-		checkAttributes(job), checkTypedAttributes(job), checkTimes(job), checkDedup(job))
+		checkLength("envelope.trace_header", len(job.Envelope.GetTraceHeader()),
+			0, limits.TraceHeaderBytesMax),
+		checkLength("envelope.dedup_id", len(job.Envelope.GetDedupId()), 0, limits.DedupKeyBytesMax),
+		checkAttributes(job), checkTypedAttributes(job), checkStart(job), checkDedup(job))
 }
 
 func checkLength(field string, bytes, least, most int) *Violation {
@@ -70,17 +64,19 @@ func checkLength(field string, bytes, least, most int) *Violation {
 }
 
 func checkAttributes(job *pb.JobSpec) *Violation {
-	if count := len(job.Attributes) + len(job.TypedAttributes); count > attributesMax {
-		return &Violation{"attributes", fmt.Sprintf("are %d, more than %d", count, attributesMax)}
+	const most, keyMax = limits.AttributesMax, limits.AttributeKeyBytesMax
+	if count := len(job.Attributes) + len(job.TypedAttributes); count > most {
+		return &Violation{"attributes", fmt.Sprintf("are %d, more than %d", count, most)}
 	}
 	bytes := 0
 	for key, value := range job.Attributes {
-		if len(key) < 1 || len(key) > 255 {
-			return &Violation{"attributes", fmt.Sprintf("need keys of 1 to 255 bytes, not %.40q", key)}
+		if len(key) < 1 || len(key) > keyMax {
+			return &Violation{"attributes",
+				fmt.Sprintf("need keys of 1 to %d bytes, not %.40q", keyMax, key)}
 		}
 		bytes += len(key) + len(value)
 	}
-	return checkLength("attributes", bytes, 0, 16<<10)
+	return checkLength("attributes", bytes, 0, limits.AttributeBytesMax)
 }
 
 func checkTypedAttributes(job *pb.JobSpec) *Violation {
@@ -89,8 +85,8 @@ func checkTypedAttributes(job *pb.JobSpec) *Violation {
 		name := typed.GetName()
 		_, isPlain := job.Attributes[name]
 		if violation := cmp.Or(
-			checkLength("typed_attributes.name", len(name), 1, 256),
-			checkLength("typed_attributes.type", len(typed.GetType()), 1, 256),
+			checkLength("typed_attributes.name", len(name), 1, limits.TypedNameBytesMax),
+			checkLength("typed_attributes.type", len(typed.GetType()), 1, limits.AttributeTypeBytesMax),
 			require(!isPlain && !seen[name], "typed_attributes.name", "is used by another attribute"),
 		); violation != nil {
 			return violation
@@ -98,21 +94,23 @@ func checkTypedAttributes(job *pb.JobSpec) *Violation {
 		seen[name] = true
 		bytes += len(name) + len(typed.Type) + len(typed.Value)
 	}
-	return checkLength("typed_attributes with the body", bytes, 0, BodyBytesMax)
+	return checkLength("typed_attributes with the body", bytes, 0, limits.BodyBytesMax)
 }
 
-func checkTimes(job *pb.JobSpec) *Violation {
-	start := checkSpan("delay", job.Delay, 0, tenYears)
-	if job.RunAt != nil { // The extra day is for a node whose clock is ahead.
-		inRange := time.Until(job.RunAt.AsTime()) <= tenYears+day
-		start = require(inRange, "run_at", "is more than 3650 days from now")
+func checkStart(job *pb.JobSpec) *Violation {
+	if job.RunAt == nil {
+		return checkSpan("delay", job.Delay, 0, limits.DelayMax)
 	}
-	return cmp.Or(start,
-		checkSpan("lease", job.Lease, time.Millisecond, 30*day),
-		checkSpan("ttl", job.Ttl, time.Millisecond, tenYears),
-		checkSpan("dedup_window", job.DedupWindow, 0, 30*day),
-		checkSpan("keep_finished", job.KeepFinished, 0, 90*day),
-		checkSpan("max_delay", job.MaxDelay, 0, tenYears))
+	// The extra day is for a node whose clock is ahead.
+	inRange := time.Until(job.RunAt.AsTime()) <= limits.DelayMax+day
+	return require(inRange, "run_at", "is more than 3650 days from now")
+}
+
+func checkCount(field string, count, most uint32) *Violation {
+	if count <= most {
+		return nil
+	}
+	return &Violation{field, fmt.Sprintf("is %d, more than %d", count, most)}
 }
 
 // checkSpan accepts 0, which means unset. The server rounds up to microseconds.
@@ -120,6 +118,9 @@ func checkSpan(field string, span *durationpb.Duration, least, most time.Duratio
 	d := span.AsDuration()
 	if d == 0 || d > max(least-time.Microsecond, 0) && d <= most {
 		return nil
+	}
+	if most%day != 0 {
+		return &Violation{field, fmt.Sprintf("is %v, outside of %v to %v", d, least, most)}
 	}
 	return &Violation{field, fmt.Sprintf("is %v, outside of %v to %d days", d, least, most/day)}
 }
@@ -131,7 +132,6 @@ func checkDedup(job *pb.JobSpec) *Violation {
 	hasScope := job.DedupScope == pb.DedupScope_DEDUP_SCOPE_WAITING ||
 		job.DedupScope == pb.DedupScope_DEDUP_SCOPE_DONE
 	return cmp.Or(
-		checkLength("dedup_key", len(job.DedupKey), 0, 255),
 		require(knownScope, "dedup_scope", "is not a DedupScope"),
 		require(knownAction, "on_repeat", "is not an OnRepeat"),
 		require(hasKey || !hasScope, "dedup_scope", "requires a DedupKey"),

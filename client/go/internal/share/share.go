@@ -8,11 +8,13 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"holdfast.example/holdfast/internal/limits"
 )
 
 // The limits of one call. Proxies commonly allow 1 MiB. A larger item is sent alone.
 const (
-	ItemsMax = 1000
+	ItemsMax = limits.ItemsMax
 	BytesMax = 800 << 10
 )
 

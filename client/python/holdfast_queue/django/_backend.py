@@ -14,8 +14,8 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import connections, transaction
 
 from .._client import Client
+from .._job_fields import JobOptions
 from .._job_info import JobInfo
-from .._specs import JobOptions
 from ._framework import BaseTaskBackend, InvalidTask, TaskResultDoesNotExist, signals
 from ._message import Message, UnknownTask
 from ._receipts import note_job, receipts, refusal_of

@@ -19,8 +19,9 @@ from django.db import Error, connections, transaction
 from django.utils import timezone
 
 from .._errors import HoldfastError
+from .._limits import KEEP_MAX_S
 from ._search import read_job
-from ._settings import KEEP_MAX_S, Settings
+from ._settings import Settings
 
 log = logging.getLogger("holdfast_queue")
 

@@ -13,6 +13,7 @@ from django.core.exceptions import ImproperlyConfigured
 from .. import _checks
 from .._client import CALL_TIMEOUT_S, Client
 from .._durations import seconds
+from .._limits import KEEP_MAX_S
 from ..outbox import Outbox
 
 _DEFAULTS: dict[str, Any] = {
@@ -29,7 +30,6 @@ _DEFAULTS: dict[str, Any] = {
     "OUTBOX_TABLE": "holdfast_outbox",
 }
 _QUEUE_NAME = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
-KEEP_MAX_S = 90 * 86400
 
 _lock = threading.Lock()
 _by_alias: dict[str, Settings] = {}

@@ -1,15 +1,11 @@
 package io.holdfast;
 
-import com.google.protobuf.Empty;
 import com.google.protobuf.Message;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import io.grpc.protobuf.ProtoUtils;
 import io.holdfast.v1.ErrorReason;
-import io.holdfast.v1.HoldfastGrpc;
 import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,10 +17,6 @@ final class Calls {
   private static final Duration PAUSE_MIN = Duration.ofMillis(50);
   private static final Duration PAUSE_MAX = Duration.ofMillis(400);
   private static final int FITS_EVERY_MESSAGE = (16 << 20) - (64 << 10);
-  // For each feature level, a method that older servers lack. An empty request fails at once.
-  private static final Map<Integer, String> PROBES = Map.of(
-      6, HoldfastGrpc.getWaitForJobMethod().getFullMethodName(),
-      7, "holdfast.manage.v1.Manage/Why");
 
   /**
    * The limits of a call.
@@ -64,7 +56,7 @@ final class Calls {
   <Q extends Message, R> CompletableFuture<R> call(
       MethodDescriptor<Q, R> method, Q request, Limits limits) {
     int bodyBytes = Requests.loneBodyBytes(request); // A large job travels alone.
-    if (bodyBytes > Payloads.BODY_BYTES_MAX) {
+    if (bodyBytes > ServerLimits.BODY_BYTES_MAX) {
       return CompletableFuture.failedFuture(
           HoldfastException.bodyTooLarge(bodyBytes, "no server takes more than 64 MiB"));
     }
@@ -80,28 +72,6 @@ final class Calls {
   void close() {
     closed = true;
     nodes.close();
-  }
-
-  /** Fails if the node is older than a feature level. It needs no permission and no leader. */
-  private static CompletableFuture<Void> requireLevel(Node node, int level, Duration limit) {
-    var empty = ProtoUtils.marshaller(Empty.getDefaultInstance());
-    var probe = MethodDescriptor.newBuilder(empty, empty)
-        .setType(MethodDescriptor.MethodType.UNARY)
-        .setFullMethodName(PROBES.get(level))
-        .build();
-    return node.call(probe, Empty.getDefaultInstance(), 0, limit, new Metadata())
-        .handle((reply, thrown) -> {
-          HoldfastException error = thrown == null ? null : HoldfastException.of(thrown);
-          if (error == null || error.is(ErrorReason.INVALID_FIELD)
-              || error.is(ErrorReason.NOT_PERMITTED)) {
-            node.knownLevel = level;
-            return null;
-          } else if (error.code() == Status.Code.UNIMPLEMENTED) {
-            throw new HoldfastException(error.code(), "SERVER_TOO_OLD",
-                node.address + " is too old for an option of this request; upgrade it");
-          }
-          throw error.withOutcomeKnown(true);
-        });
   }
 
   /** One call. Its attempts run one after another, so it needs no lock. */
@@ -138,10 +108,7 @@ final class Calls {
       String key = nodes.routes.keyOf(request);
       Node node = nodes.pick(key);
       Q sent = tries == 0 ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
-      int level = Requests.levelOf(request);
-      CompletableFuture<Void> checked = node.knownLevel >= level
-          ? CompletableFuture.completedFuture(null) : requireLevel(node, level, limitAt(node));
-      checked
+      OldServers.check(node, request, () -> limitAt(node))
           .thenCompose(
               ok -> node.call(method, sent, limits.connection, limitAt(node), new Metadata()))
           .whenComplete((reply, thrown) -> {

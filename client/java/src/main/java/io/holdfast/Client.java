@@ -41,7 +41,6 @@ import java.util.stream.Stream;
  */
 public final class Client implements AutoCloseable {
   private static final Duration KEEP_MIN = Duration.ofMinutes(5);
-  private static final Duration KEEP_MAX = Duration.ofDays(90);
   private static final int LABEL_ATTEMPTS_MAX = 100;
 
   final Calls calls;
@@ -111,7 +110,8 @@ public final class Client implements AutoCloseable {
     Duration limit = Checks.timeout(timeout, "timeout");
     NewJob job = NewJob.of(data);
     Duration own = Times.fromProto(job.options().getKeepFinished());
-    Duration keep = Collections.max(List.of(own, Times.clamp(limit, KEEP_MIN, KEEP_MAX)));
+    Duration keep =
+        Collections.max(List.of(own, Times.clamp(limit, KEEP_MIN, ServerLimits.KEEP_MAX)));
     return waits.afterEnqueue(submit(queue, job.keepFinished(keep)).direct(), type, limit);
   }
 

@@ -16,7 +16,6 @@ import java.util.function.Function;
  * number of items.
  */
 final class Coalescer<T> {
-  private static final int ITEMS_MAX = 1000;
   private static final int BYTES_MAX = 800 << 10; // Proxies commonly allow 1 MiB.
 
   /** Sends one message. The next one follows when the future has ended, in whatever way. */
@@ -38,7 +37,7 @@ final class Coalescer<T> {
   static <T> List<T> takeMessage(Deque<T> items, Function<T, Message> content) {
     var taken = new ArrayList<T>();
     long bytes = 0;
-    while (!items.isEmpty() && taken.size() < ITEMS_MAX) {
+    while (!items.isEmpty() && taken.size() < ServerLimits.ITEMS_MAX) {
       bytes += content.apply(items.peek()).getSerializedSize();
       if (bytes > BYTES_MAX && !taken.isEmpty()) {
         break;

@@ -10,8 +10,8 @@ import org.slf4j.LoggerFactory;
 /** Describes exceptions within the server's limits, even if their own methods throw. */
 final class Failures {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
-  private static final int MESSAGE_MAX = 1024;
-  private static final int STACK_MAX = 8192;
+  private static final int MESSAGE_MAX = ServerLimits.FAILURE_MESSAGE_BYTES_MAX;
+  private static final int STACK_MAX = ServerLimits.FAILURE_STACK_BYTES_MAX;
   private static final int CAUSES_MAX = 8;
 
   private Failures() {}

@@ -16,54 +16,45 @@ import java.util.regex.Pattern;
 final class FollowUps {
   private static final Pattern QUEUE = Pattern.compile("(?!-)[A-Za-z0-9+/;.$_()-]{1,200}");
   private static final Pattern CONTROL = Pattern.compile("\\p{Cntrl}");
-  private static final int ATTRIBUTE_BYTES_MAX = 16 << 10;
-  private static final int BATCH_JOB_BYTES_MAX = 64 << 10;
-  // The server rounds up to microseconds, and takes at least 1 ms.
-  private static final Duration SHORTEST = Duration.ofNanos(999_001);
 
   private FollowUps() {}
 
   static void check(String queue, JobSpec job) {
     Checks.that(QUEUE.matcher(queue).matches(), "the follow-up's queue \"" + Failures.cut(queue)
         + "\" must have 1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), and not begin with -");
-    size(job.getGroupBytes().size(), 128, "group");
+    JobRanges.check(job);
     Checks.that(!CONTROL.matcher(job.getGroup()).find(),
         "the follow-up's group must not have control characters");
-    size(job.getBody().size() + typedBytes(job), Payloads.BODY_BYTES_MAX, "body");
-    size(attributeBytes(job), ATTRIBUTE_BYTES_MAX, "attributes");
+    size(job.getBody().size() + typedBytes(job), ServerLimits.BODY_BYTES_MAX, "body");
+    size(attributeBytes(job), ServerLimits.ATTRIBUTE_BYTES_MAX, "attributes");
     checkAttributeNames(job);
     checkDeduplication(job);
-    span(job.getDelay(), Duration.ZERO, 3650, job.hasRunAt() ? "runAt" : "delay");
-    span(job.getLease(), SHORTEST, 30, "lease");
-    span(job.getTtl(), SHORTEST, 3650, "ttl");
-    span(job.getDedupWindow(), Duration.ZERO, 30, "dedupWindow");
-    span(job.getKeepFinished(), Duration.ZERO, 90, "keepFinished");
-    span(job.getMaxDelay(), Duration.ZERO, 3650, "maxDelay");
+    span(job.getDelay(), job.hasRunAt() ? "runAt" : "delay", Duration.ZERO, Times.LONGEST);
   }
 
   /** Makes the further checks for the follow-up of a batch, and returns it. */
   static FollowUp.Builder checkForBatch(FollowUp.Builder followUp) {
     JobSpec job = followUp.getJob();
     Checks.that(!job.hasRunAt(), "the follow-up of a batch cannot have runAt; use delay");
-    size(job.getBody().size() + attributeBytes(job) + typedBytes(job), BATCH_JOB_BYTES_MAX,
-        "body and attributes");
+    size(job.getBody().size() + attributeBytes(job) + typedBytes(job),
+        ServerLimits.BATCH_JOB_BYTES_MAX, "body and attributes");
     return followUp;
   }
 
   private static void checkAttributeNames(JobSpec job) {
     Checks.range(job.getAttributesCount() + job.getTypedAttributesCount(), 0,
-        Payloads.ATTRIBUTES_MAX, "the number of the follow-up's attributes");
-    job.getAttributesMap().keySet().forEach(key -> size(bytes(key), 255, "attribute key"));
+        ServerLimits.ATTRIBUTES_MAX, "the number of the follow-up's attributes");
+    job.getAttributesMap().keySet()
+        .forEach(key -> size(bytes(key), ServerLimits.ATTRIBUTE_KEY_BYTES_MAX, "attribute key"));
     for (TypedAttribute typed : job.getTypedAttributesList()) {
-      size(typed.getNameBytes().size(), 256, "attribute name");
-      size(typed.getTypeBytes().size(), 256, "attribute type");
+      size(typed.getNameBytes().size(), ServerLimits.TYPED_NAME_BYTES_MAX, "attribute name");
+      size(typed.getTypeBytes().size(), ServerLimits.ATTRIBUTE_TYPE_BYTES_MAX, "attribute type");
       Checks.that(!job.containsAttributes(typed.getName()),
           "the follow-up has two attributes with the name " + typed.getName());
     }
   }
 
   private static void checkDeduplication(JobSpec job) {
-    size(job.getDedupKeyBytes().size(), 255, "dedupKey");
     boolean scoped = job.getDedupScope() == DedupScope.DEDUP_SCOPE_WAITING
         || job.getDedupScope() == DedupScope.DEDUP_SCOPE_DONE;
     boolean replaces = job.getOnRepeat() == OnRepeat.ON_REPEAT_REPLACE;
@@ -91,18 +82,22 @@ final class FollowUps {
     return ByteString.copyFromUtf8(text).size();
   }
 
-  private static void size(long bytes, int limit, String name) {
+  static void size(long bytes, int limit, String name) {
     Checks.that(bytes <= limit,
         "the follow-up has " + bytes + " bytes in its " + name + ", more than " + limit);
   }
 
-  /** Zero means unset. */
-  private static void span(
-      com.google.protobuf.Duration given, Duration shortest, int daysMax, String name) {
+  static void count(int unsigned, long limit, String name) {
+    Checks.range(Integer.toUnsignedLong(unsigned), 0, limit, "the follow-up's " + name);
+  }
+
+  /** Zero means unset. The server rounds up to microseconds. */
+  static void span(com.google.protobuf.Duration given, String name, Duration least, Duration most) {
     Duration span = Times.fromProto(given);
-    Checks.that(span.isZero() || span.compareTo(shortest) >= 0,
-        "the follow-up's " + name + " must be at least 1 ms, not " + span);
-    Checks.that(span.compareTo(Duration.ofDays(daysMax)) <= 0,
-        "the follow-up's " + name + " must be within " + daysMax + " days, not " + span);
+    Checks.that(span.isZero() || span.compareTo(least.minusNanos(999)) >= 0,
+        "the follow-up's " + name + " must be at least " + least.toMillis() + " ms, not " + span);
+    Object limit = most.equals(Duration.ofDays(most.toDays())) ? most.toDays() + " days" : most;
+    Checks.that(span.compareTo(most) <= 0,
+        "the follow-up's " + name + " must be within " + limit + ", not " + span);
   }
 }

@@ -17,12 +17,6 @@ import java.util.Set;
 /** A call that failed. The client has already retried what a retry can fix, until its timeout. */
 public class HoldfastException extends RuntimeException {
   private static final long serialVersionUID = 1;
-  private static final Set<String> NOT_NOW =
-      Set.of("NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL", "IDENTITY_LIMIT");
-  private static final Set<String> FULL =
-      Set.of("QUEUE_FULL_JOBS", "QUEUE_FULL_BYTES", "OUTBOX_FULL");
-  private static final Set<String> UNSURE =
-      Set.of("OUTCOME_UNKNOWN", "DATA_DAMAGED", "CALL_CANCELLED", "CALL_DEADLINE_EXCEEDED");
   private static final Set<Status.Code> LASTING =
       Set.of(
           Status.Code.INVALID_ARGUMENT,
@@ -66,12 +60,11 @@ public class HoldfastException extends RuntimeException {
           status.getMessage().contains("RST_STREAM")
               || !LASTING.contains(code) && code != Status.Code.RESOURCE_EXHAUSTED;
     } else {
-      error.retryable =
-          NOT_NOW.contains(error.reason) || UNSURE.contains(error.reason) || error.isQueueFull();
+      error.retryable = Reasons.NOT_NOW.contains(error.reason)
+          || Reasons.UNSURE.contains(error.reason) || error.isQueueFull();
     }
-    error.outcomeKnown = !UNSURE.contains(error.reason)
-        && !error.is(ErrorReason.INTERNAL_ERROR)
-        && !error.is(ErrorReason.OUTCOME_FORGOTTEN);
+    error.outcomeKnown =
+        !Reasons.UNSURE.contains(error.reason) && !Reasons.UNSURE_FINAL.contains(error.reason);
     return error;
   }
 
@@ -163,7 +156,7 @@ public class HoldfastException extends RuntimeException {
 
   /** Returns whether the queue, or the outbox for it, has no room until workers make some. */
   public boolean isQueueFull() {
-    return FULL.contains(reason);
+    return Reasons.QUEUE_FULL.contains(reason);
   }
 
   /** Returns the gRPC status code. */

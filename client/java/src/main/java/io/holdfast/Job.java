@@ -11,7 +11,6 @@ import java.util.concurrent.atomic.AtomicReference;
 
 /** A job whose data has the type T. Thread-safe. */
 public final class Job<T> {
-  private static final int FOLLOW_UPS_MAX = 10_000;
   private static final int FOLLOW_UP_BYTES_MAX = 15 << 20; // Every server takes 16 MiB.
 
   /** The newest progress that has not been sent. */
@@ -154,7 +153,7 @@ public final class Job<T> {
       throw new IllegalStateException(this + " takes follow-ups only while its handler runs");
     }
     long bytes = followUpBytes + followUp.getSerializedSize();
-    Checks.range(followUps.size() + 1, 1, FOLLOW_UPS_MAX, "the number of follow-ups");
+    Checks.range(followUps.size() + 1, 1, ServerLimits.FOLLOW_UPS_MAX, "the number of follow-ups");
     Checks.that(followUps.isEmpty() || bytes <= FOLLOW_UP_BYTES_MAX,
         "the follow-ups of a job can have at most 15 MiB in all");
     followUps.add(followUp);

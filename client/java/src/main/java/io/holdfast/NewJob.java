@@ -28,30 +28,72 @@ public final class NewJob {
     return data instanceof NewJob job ? job : new NewJob(data, JobSpec.getDefaultInstance());
   }
 
-  /** Sets how long the job waits before it is ready. */
-  public NewJob delay(Duration delay) {
-    return with(spec.toBuilder().setDelay(span(delay, "delay")));
+  // Begin of generated methods. tools/generate writes them from queue/model/job_fields.toml.
+
+  /** The smallest number comes first. Default: 1024. */
+  public NewJob priority(long value) {
+    var checked = count(value, "priority");
+    return with(spec.toBuilder().setPriority(checked));
   }
+
+  /** How long the job waits before it is ready. Default: ready at once. */
+  public NewJob delay(Duration value) {
+    var checked = span(value, "delay");
+    return with(spec.toBuilder().setDelay(checked));
+  }
+
+  /** How long a worker may hold the job before it must renew the lease. Default: the queue's. */
+  public NewJob lease(Duration value) {
+    var checked = span(value, "lease");
+    return with(spec.toBuilder().setLease(checked));
+  }
+
+  /** How long after the enqueue the job is still worth doing. Default: the queue's. */
+  public NewJob ttl(Duration value) {
+    var checked = span(value, "ttl");
+    return with(spec.toBuilder().setTtl(checked));
+  }
+
+  /**
+   * While the key is taken, an enqueue returns the earlier job's id or replaces that job. Default:
+   * no deduplication.
+   */
+  public NewJob dedupKey(String value) {
+    var checked = Checks.nonEmpty(value, "dedupKey");
+    return with(spec.toBuilder().setDedupKey(checked));
+  }
+
+  /** How long the queue remembers the job's dedup key. Default: the queue's. */
+  public NewJob dedupWindow(Duration value) {
+    var checked = span(value, "dedupWindow");
+    return with(spec.toBuilder().setDedupWindow(checked));
+  }
+
+  /** The job's group, such as a tenant. The groups of a queue take turns. Default: none. */
+  public NewJob group(String value) {
+    var checked = Checks.nonEmpty(value, "group");
+    return with(spec.toBuilder().setGroup(checked));
+  }
+
+  /**
+   * Keeps a record of the finished job for at least this long. Default: as long as the queue does.
+   */
+  public NewJob keepFinished(Duration value) {
+    var checked = span(value, "keepFinished");
+    return with(spec.toBuilder().setKeepFinished(checked));
+  }
+
+  /** If repeats replace the job: the longest that they can put it off. Default: no limit. */
+  public NewJob maxDelay(Duration value) {
+    var checked = span(value, "maxDelay");
+    return with(spec.toBuilder().setMaxDelay(checked));
+  }
+
+  // End of generated methods.
 
   /** Sets when the job is ready, in place of a delay. The past means now. */
   public NewJob runAt(Instant time) {
     return with(spec.toBuilder().setRunAt(Times.toProto(Checks.present(time, "runAt"))));
-  }
-
-  /** Sets the priority, from 0 (the most urgent) to 2^32 - 1. The default is 1024. */
-  public NewJob priority(long priority) {
-    Checks.range(priority, 0, 0xffff_ffffL, "priority");
-    return with(spec.toBuilder().setPriority((int) priority));
-  }
-
-  /** Sets how long a worker may hold the job without a renewal. The default is the queue's. */
-  public NewJob lease(Duration lease) {
-    return with(spec.toBuilder().setLease(span(lease, "lease")));
-  }
-
-  /** Sets how long the job is worth doing. */
-  public NewJob ttl(Duration ttl) {
-    return with(spec.toBuilder().setTtl(span(ttl, "ttl")));
   }
 
   /** Adds a short text that goes with the job. A job has at most 32 of them. */
@@ -76,16 +118,6 @@ public final class NewJob {
     return with(copy);
   }
 
-  /** Makes further jobs with this key add nothing, for as long as the key counts. */
-  public NewJob dedupKey(String key) {
-    return with(spec.toBuilder().setDedupKey(Checks.nonEmpty(key, "dedupKey")));
-  }
-
-  /** Sets how long the dedup key counts. The default is the queue's window. */
-  public NewJob dedupWindow(Duration window) {
-    return with(spec.toBuilder().setDedupWindow(span(window, "dedupWindow")));
-  }
-
   /** Makes the dedup key count while the job waits, or until it is done, instead of a window. */
   public NewJob dedupScope(DedupScope scope) {
     return with(spec.toBuilder().setDedupScope(Checks.present(scope, "dedupScope")));
@@ -94,21 +126,6 @@ public final class NewJob {
   /** Makes this job replace a waiting job with the same dedup key. */
   public NewJob replacing() {
     return with(spec.toBuilder().setOnRepeat(OnRepeat.ON_REPEAT_REPLACE));
-  }
-
-  /** With {@link #replacing}, limits the total delay since the first of the enqueues. */
-  public NewJob maxDelay(Duration delay) {
-    return with(spec.toBuilder().setMaxDelay(span(delay, "maxDelay")));
-  }
-
-  /** Sets the job's group, such as a tenant. The groups of a queue take turns. */
-  public NewJob group(String group) {
-    return with(spec.toBuilder().setGroup(Checks.nonEmpty(group, "group")));
-  }
-
-  /** Keeps the job's record and result for at least this long after it has finished. */
-  public NewJob keepFinished(Duration time) {
-    return with(spec.toBuilder().setKeepFinished(span(time, "keepFinished")));
   }
 
   Object data() {
@@ -126,6 +143,11 @@ public final class NewJob {
 
   private NewJob with(JobSpec.Builder changed) {
     return new NewJob(data, changed.build());
+  }
+
+  private static int count(long value, String name) {
+    Checks.range(value, 0, 0xffff_ffffL, name);
+    return (int) value;
   }
 
   private static com.google.protobuf.Duration span(Duration value, String name) {

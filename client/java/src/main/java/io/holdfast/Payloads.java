@@ -17,16 +17,13 @@ import java.util.function.Supplier;
 /** Encodes and decodes jobs and results, in the formats of the Python and Node libraries. */
 record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
   static final WorkResult NO_RESULT = result(ResultFormat.RESULT_FORMAT_NONE, ByteString.EMPTY);
-  static final int ATTRIBUTES_MAX = 32;
-  static final int BODY_BYTES_MAX = 64 << 20; // the highest --max-body-bytes
-  private static final int RESULT_BYTES_MAX = 256 << 10;
 
   /** Takes plain data or a NewJob, and adds the caller's trace if there is room for it. */
   JobSpec spec(Object item) {
     JobSpec.Builder spec = untracedSpec(item);
     Map<String, String> trace = traceAttributes.get();
     int own = spec.getAttributesCount() + spec.getTypedAttributesCount();
-    if (own + trace.size() <= ATTRIBUTES_MAX) {
+    if (own + trace.size() <= ServerLimits.ATTRIBUTES_MAX) {
       trace.forEach((key, text) -> spec.putAttributes(key, spec.getAttributesOrDefault(key, text)));
     }
     return spec.build();
@@ -67,7 +64,8 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
     }
     try {
       WorkResult result = resultOf(value);
-      Checks.range(result.getValue().size(), 0, RESULT_BYTES_MAX, "the result's size in bytes");
+      Checks.range(result.getValue().size(), 0, ServerLimits.RESULT_BYTES_MAX,
+          "the result's size in bytes");
       return result;
     } catch (RuntimeException | StackOverflowError error) {
       return result(

@@ -2,22 +2,15 @@ package io.holdfast;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
-import holdfast.push.v1.PushSettings;
 import holdfast.push.v1.RotatePushSecretRequest;
 import holdfast.push.v1.RotateSubscriberSecretRequest;
-import holdfast.push.v1.UpdatePushRequest;
-import holdfast.schedule.v1.PutScheduleRequest;
 import io.grpc.MethodDescriptor;
-import io.holdfast.v1.CancelMode;
 import io.holdfast.v1.ClusterGrpc;
 import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.GetClusterRequest;
-import io.holdfast.v1.JobSpec;
 import io.holdfast.v1.KickRequest;
 import io.holdfast.v1.Lease;
-import io.holdfast.v1.ListJobsRequest;
-import io.holdfast.v1.UpdateQueueRequest;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
@@ -26,10 +19,6 @@ import java.util.stream.Stream;
 /** Reads and sets the fields that many kinds of request share. */
 final class Requests {
   private static final int KICKS_WITH_ID_MAX = 1000;
-  private static final List<String> NEW_FIELDS =
-      List.of("must_exist", "expected_revision", "forget_dedup_keys");
-  private static final List<String> NEW_PUSH_PATHS = List.of(
-      "error_queue", "ironmq", "send_attributes", "no_retry_statuses", "secret_per_subscriber");
 
   private Requests() {}
 
@@ -87,53 +76,6 @@ final class Requests {
     FieldDescriptor leases = field(request, "leases");
     return leases == null
         ? Stream.empty() : ((List<?>) request.getField(leases)).stream().map(Lease.class::cast);
-  }
-
-  /** Returns the feature level below which a server would ignore a part of the request, or 0. */
-  static int levelOf(Message request) {
-    if (hasOptionOfLevel7(request)) {
-      return 7;
-    }
-    return hasOptionOfLevel6(request) ? 6 : 0;
-  }
-
-  private static boolean hasOptionOfLevel7(Message request) {
-    if (request instanceof ListJobsRequest list) {
-      return !list.getFilter().getBatch().isEmpty() || !list.getFilter().getFollows().isEmpty();
-    } else if (request instanceof UpdateQueueRequest update) {
-      return update.getQueue().getCancelMode() == CancelMode.CANCEL_MODE_WAIT
-          || update.getQueue().getBackAfterAttempts() != 0
-          || update.getQueue().getGroupBalance() != 0;
-    } else if (request instanceof UpdatePushRequest update) {
-      PushSettings settings = update.getSettings();
-      return settings.getSendAttributes() || settings.getNoRetryStatusesCount() > 0
-          || settings.getSecretPerSubscriber() || update.getSubscriberSecretsCount() > 0
-          || update.getUpdateMask().getPathsList().stream().anyMatch(NEW_PUSH_PATHS::contains);
-    }
-    return request instanceof RotateSubscriberSecretRequest
-        || request instanceof EnqueueRequest enqueue && enqueue.getBatch().getStrict();
-  }
-
-  private static boolean hasOptionOfLevel6(Message request) {
-    for (String name : NEW_FIELDS) {
-      FieldDescriptor field = field(request, name);
-      if (field != null && request.hasField(field)) {
-        return true;
-      }
-    }
-    if (request instanceof EnqueueRequest enqueue) {
-      return enqueue.hasBatch() || enqueue.getJobsList().stream().anyMatch(Requests::isNewKind);
-    } else if (request instanceof PutScheduleRequest schedule) {
-      return isNewKind(schedule.getJob());
-    } else if (request instanceof ListJobsRequest list) {
-      return !list.getFilter().getGroup().isEmpty();
-    }
-    return false;
-  }
-
-  private static boolean isNewKind(JobSpec job) {
-    return !job.getGroup().isEmpty() || job.hasKeepFinished() || job.hasMaxDelay()
-        || job.getTypedAttributesCount() > 0 || job.hasEnvelope();
   }
 
   private static boolean isLargeKick(Message request) {

@@ -8,7 +8,7 @@ import java.util.concurrent.ThreadLocalRandom;
 /** Converts between the times of Java and those of the generated messages. */
 public final class Times {
   /** The server's longest span. Its nanoseconds fit a long many times over. */
-  static final Duration LONGEST = Duration.ofDays(3650);
+  static final Duration LONGEST = ServerLimits.DELAY_MAX;
 
   private Times() {}
 

@@ -13,7 +13,6 @@ import java.time.Duration;
  */
 public final class Verdict extends RuntimeException {
   private static final long serialVersionUID = 1;
-  private static final Duration HOLD_MAX = Duration.ofHours(1);
 
   final Ending ending;
   /** The delay and the holds. */
@@ -60,12 +59,12 @@ public final class Verdict extends RuntimeException {
 
   /** For a retry or snooze, also stops the whole queue, for at most an hour. */
   public Verdict holdQueue(Duration time) {
-    return with(release.toBuilder().setHoldQueue(cut(time, HOLD_MAX)));
+    return with(release.toBuilder().setHoldQueue(cut(time, ServerLimits.HOLD_MAX)));
   }
 
   /** For a retry or snooze, also stops the job's group, for at most an hour. */
   public Verdict holdGroup(Duration time) {
-    return with(release.toBuilder().setHoldGroup(cut(time, HOLD_MAX)));
+    return with(release.toBuilder().setHoldGroup(cut(time, ServerLimits.HOLD_MAX)));
   }
 
   private Verdict with(ReleaseRequest.Builder changed) {

@@ -21,7 +21,6 @@ import java.util.function.IntFunction;
 /** The handlers and settings of a {@link Worker}. Wrong ones cause an IllegalArgumentException. */
 public final class WorkerBuilder {
   static final Duration DEFAULT_GRACE = Duration.ofSeconds(30);
-  private static final int CREDITS_MAX = 10_000;
 
   /** The settings, fixed when the worker is built. */
   record Settings(
@@ -114,14 +113,14 @@ public final class WorkerBuilder {
 
   /** Sets how many jobs run at once, each on a thread. The default is 10. */
   public WorkerBuilder concurrency(int jobs) {
-    Checks.range(jobs, 1, CREDITS_MAX, "concurrency");
+    Checks.range(jobs, 1, ServerLimits.CREDITS_MAX, "concurrency");
     concurrency = jobs;
     return this;
   }
 
   /** Sets how many more jobs to hold. The default is 0. Raise it for jobs under 5 ms. */
   public WorkerBuilder prefetch(int jobs) {
-    Checks.range(jobs, 0, CREDITS_MAX, "prefetch");
+    Checks.range(jobs, 0, ServerLimits.CREDITS_MAX, "prefetch");
     prefetch = jobs;
     return this;
   }
@@ -201,7 +200,7 @@ public final class WorkerBuilder {
   /** Returns a worker that has not started. It needs at least one handler. */
   public Worker build() {
     Checks.range(bindings.size(), 1, 1000, "the number of handlers");
-    Checks.range(concurrency + prefetch, 1, CREDITS_MAX, "concurrency plus prefetch");
+    Checks.range(concurrency + prefetch, 1, ServerLimits.CREDITS_MAX, "concurrency plus prefetch");
     for (String queue : timeouts.keySet()) {
       Checks.that(bindings.containsKey(queue), "the queue " + queue + " has only a timeout");
     }

@@ -15,11 +15,14 @@ import io.grpc.Server;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
+import io.holdfast.v1.AdminGrpc;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.EnqueueResponse;
+import io.holdfast.v1.GetNodeInfoRequest;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobFilter;
 import io.holdfast.v1.ListJobsRequest;
+import io.holdfast.v1.NodeInfo;
 import io.holdfast.v1.WaitForJobRequest;
 import io.holdfast.v1.WaitForJobResponse;
 import java.io.IOException;
@@ -54,7 +57,8 @@ class ProducerTest {
     var endpoints = new StringBuilder();
     for (int i = 0; i < 2; i++) {
       var builder = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0));
-      servers.add(builder.addService(new ScriptedNode()).build().start());
+      builder.addService(new ScriptedNode()).addService(new ReleasedAdmin());
+      servers.add(builder.build().start());
       endpoints.append(" 127.0.0.1:").append(servers.get(i).getPort());
     }
     hf = Client.builder(endpoints.toString()).timeout(PATIENCE).build();
@@ -104,7 +108,7 @@ class ProducerTest {
         UpdatePushRequest.newBuilder().setUpdateMask(FieldMask.newBuilder().addPaths("ironmq")))) {
       expectReason("SERVER_TOO_OLD", () -> hf.call(method, request.build()));
     }
-    assertEquals(0, Requests.levelOf(UpdatePushRequest.newBuilder().setQueue("q").build()));
+    assertEquals(0, NewFields.levelIn(UpdatePushRequest.newBuilder().setQueue("q").build(), 0));
   }
 
   @Test
@@ -154,6 +158,14 @@ class ProducerTest {
     thread.start();
     await(() -> thread.getState() == Thread.State.WAITING || !thread.isAlive());
     gate.complete(null);
+  }
+
+  private static final class ReleasedAdmin extends AdminGrpc.AdminImplBase {
+    @Override
+    public void getNodeInfo(GetNodeInfoRequest request, StreamObserver<NodeInfo> response) {
+      response.onNext(NodeInfo.newBuilder().setVersion("0.2.10").build());
+      response.onCompleted();
+    }
   }
 
   private final class ScriptedNode extends HoldfastGrpc.HoldfastImplBase {

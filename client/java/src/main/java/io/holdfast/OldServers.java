@@ -1,0 +1,66 @@
+package io.holdfast;
+
+import com.google.protobuf.Message;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.holdfast.v1.AdminGrpc;
+import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.GetNodeInfoRequest;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.WaitForJobRequest;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+
+/** A server ignores the fields that it does not know, so the client first checks a node's level. */
+final class OldServers {
+  private static final Pattern NUMBER = Pattern.compile("\\d{1,9}");
+
+  private OldServers() {}
+
+  /** Fails if the node would ignore a part of the request. */
+  static CompletableFuture<Void> check(Node node, Message request, Supplier<Duration> limit) {
+    int level = NewFields.levelIn(request, node.knownLevel);
+    if (level == 0) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return hasLevel(node, level, limit.get()).exceptionally(OldServers::hasMethod).thenCompose(
+        isNew -> {
+          if (!isNew) {
+            throw new HoldfastException(Status.Code.UNIMPLEMENTED, "SERVER_TOO_OLD",
+                node.address + " is too old for an option of this request; upgrade it");
+          }
+          node.knownLevel = Math.max(node.knownLevel, level);
+          return check(node, request, limit);
+        });
+  }
+
+  /** Needs no permission and no leader. Version 0.1.0 lacks WaitForJob. */
+  private static CompletableFuture<Boolean> hasLevel(Node node, int level, Duration limit) {
+    int[] first = NewFields.FIRST_VERSIONS.get(level);
+    if (first == null) {
+      var empty = WaitForJobRequest.getDefaultInstance();
+      return node.call(HoldfastGrpc.getWaitForJobMethod(), empty, 0, limit, new Metadata())
+          .thenApply(reply -> true);
+    }
+    var empty = GetNodeInfoRequest.getDefaultInstance();
+    return node.call(AdminGrpc.getGetNodeInfoMethod(), empty, 0, limit, new Metadata())
+        .thenApply(reply -> Arrays.compare(numbers(reply.message().getVersion()), first) >= 0);
+  }
+
+  private static int[] numbers(String version) {
+    return NUMBER.matcher(version).results().mapToInt(n -> Integer.parseInt(n.group())).toArray();
+  }
+
+  private static boolean hasMethod(Throwable thrown) {
+    HoldfastException error = HoldfastException.of(thrown);
+    if (error.is(ErrorReason.INVALID_FIELD) || error.is(ErrorReason.NOT_PERMITTED)) {
+      return true;
+    } else if (error.code() == Status.Code.UNIMPLEMENTED) {
+      return false;
+    }
+    throw error.withOutcomeKnown(true);
+  }
+}
