@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "base/skipped_time.h"
 #include "queue/model/command.h"
 #include "queue/model/group_rules.h"
 #include "server/api/message_attributes.h"
@@ -36,7 +37,8 @@ void FillRemaining(LogTime due, LogTime now, google::protobuf::Duration* out) {
 }
 
 absl::Duration TimeUntil(const google::protobuf::Timestamp& time) {
-  return absl::FromUnixSeconds(time.seconds()) + absl::Nanoseconds(time.nanos()) - absl::Now();
+  const absl::Time now = absl::Now() + absl::Microseconds(skipped_micros.load());
+  return absl::FromUnixSeconds(time.seconds()) + absl::Nanoseconds(time.nanos()) - now;
 }
 
 v1::JobState ToMessage(JobState state) {

@@ -119,6 +119,10 @@ absl::StatusOr<MembersView> ClusterAdmin::Next(MembersView now, const MemberChan
   const NodeId self = parts_.engine->Info().node;
   const auto me = now.members.find(self);
   const bool invites = change.kind == MemberChange::Kind::kAdd;
+  if (invites && change.node != self && parts_.has_test_clock) {
+    return absl::FailedPreconditionError(
+        "this node runs with --test-clock, so it cannot be part of a cluster");
+  }
   if (invites && change.node != self && parts_.alone_only) {
     return absl::FailedPreconditionError(
         "this node runs with --sync interval, which only a single node can use: restart it with "
@@ -142,8 +146,8 @@ absl::StatusOr<MembersView> ClusterAdmin::Next(MembersView now, const MemberChan
 }
 
 void ClusterAdmin::Try(const MemberChange& change, int tries_left, Done done) {
-  parts_.engine->Ask(ClusterRecordQuery(), [this, change, tries_left,
-                                            done = std::move(done)](QueryResult result) mutable {
+  parts_.engine->Ask(ClusterRecordQuery(), [this, change, tries_left, done = std::move(done)](
+                                               ClusterRecordResult result) mutable {
     if (!result.status.ok()) return std::move(done)(result.status);
     const absl::StatusOr<MembersView> now = Present(result.cluster_record);
     if (!now.ok()) return std::move(done)(now.status());

@@ -29,7 +29,8 @@ class ClusterAdmin {
     Engine* engine = nullptr;
     ClusterNode* cluster = nullptr;
     Membership* membership = nullptr;
-    bool alone_only = false;  // --sync interval: there must be no other voters
+    bool alone_only = false;      // --sync interval: there must be no other voters
+    bool has_test_clock = false;  // nor with --test-clock
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<MembersView>) &&>;
 

@@ -47,6 +47,9 @@ absl::Status CheckTogether(const ServeConfig& config) {
   if (config.rejoin && config.initial_cluster.empty() && config.join.empty()) {
     return wrong("--rejoin needs the addresses of members: set --initial-cluster or --join");
   }
+  if (config.test_clock && !(config.initial_cluster.empty() && config.join.empty())) {
+    return wrong("--test-clock is for a single node: leave out --initial-cluster and --join");
+  }
   if (!config.join.empty() && has_interval) {
     return wrong("--sync interval is for a single node, and cannot be combined with --join");
   }

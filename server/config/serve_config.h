@@ -27,6 +27,7 @@ struct InitialNode {
 struct ServeConfig {
   std::string data_dir = "./holdfast-data";
   bool existing = false;                     // never begin on an empty data directory
+  bool test_clock = false;                   // the parent process may advance the time
   bool rejoin = false;                       // wait to be admitted, also after a removal
   uint64_t node_id = 1;                      // [1, 2^63)
   bool node_id_is_explicit = false;          // or is the default

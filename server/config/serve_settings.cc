@@ -359,7 +359,10 @@ std::vector<ServeSetting> Storage() {
              ASSIGN_OR_RETURN(config->sync_interval, ParseSync(text));
              return absl::OkStatus();
            },
-           .write = SyncText}};
+           .write = SyncText},
+          AddedLater(Switch("test-clock", &ServeConfig::test_clock,
+                            "For tests: let the parent process advance the time through standard "
+                            "input. Needs an empty data directory, which cannot be used again"))};
 }
 
 absl::Status ReadMemorySetting(const std::string& text, ServeConfig* config) {

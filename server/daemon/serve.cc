@@ -55,6 +55,8 @@
 #include "server/daemon/serve_sqs.h"
 #include "server/daemon/serve_stop.h"
 #include "server/daemon/serve_support.h"
+#include "server/daemon/test_clock.h"
+#include "server/daemon/test_clock_input.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/node/node_engine.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
@@ -332,7 +334,8 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
       ClusterAdmin::Parts{.engine = node->engine->router(),
                           .cluster = node->cluster.get(),
                           .membership = node->membership.get(),
-                          .alone_only = config.sync_interval != absl::ZeroDuration()});
+                          .alone_only = config.sync_interval != absl::ZeroDuration(),
+                          .has_test_clock = config.test_clock});
   node->bootstrap = std::make_unique<BootstrapService>(
       node->data->identity(), config.initial_cluster,
       [admin = node->admin.get()](NodeId id, DiskId disk, const std::string& where,
@@ -402,7 +405,8 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   // Until it serves, nothing has to be answered or handed over.
   const StopWhileStarting stop_while_starting;
   RETURN_IF_ERROR(OpenNodeStores(reasons, node));
-  node->clock = std::make_unique<ClockKeeper>(node->data.get());
+  node->clock = std::make_unique<ClockKeeper>(node->data.get(),
+                                              config.test_clock ? SkippingClocks() : nullptr);
   NodeEngine::Options engine = EngineOptions(config, identity, node->memory);
   engine.clock = node->clock->clock();
   engine.on_disk_full = [node](const absl::Status& status) { node->disk_watch->OnFlush(status); };
@@ -412,7 +416,7 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   for (size_t i = 0; i < node->engine->loop_count(); ++i) ReuseBlocksOn(node->engine->loop(i));
   RETURN_IF_ERROR(ConnectToOthers(config, reasons, node));
   WatchOthers(config, reasons, node);
-  RETURN_IF_ERROR(node->engine->Start(node->cluster.get()));
+  RETURN_IF_ERROR(node->engine->Start(node->cluster->peers()));
   node->disk_watch->Look();  // before the first job or report
   ServeCluster(config, node);
   RETURN_IF_ERROR(StartServices(config, node));
@@ -531,10 +535,12 @@ int Serve(const ServeConfig& config) {
   NotifyServiceManager("READY=1\nSTATUS=listening on " + node->grpc->address());
   WatchReadiness(node.get());
   node->engine->ReaderOf(ShardId(0))->Post([node = node.get()] { WatchDisk(node); });
+  auto test_clock = config.test_clock ? std::make_unique<TestClockInput>(node.get()) : nullptr;
   const absl::Status reason = reasons.Wait([&node] { DrainBeanstalk(node.get()); });
   NotifyServiceManager("STOPPING=1\nSTATUS=stopping");
   if (!reason.ok()) EndFailed(node.get(), reason, ExitCodeAfter(reason, config));
   spdlog::info("stopping");
+  test_clock.reset();
   StopInOrder(std::move(node));
   // The disk may have failed during the last flush.
   const absl::Status failure = reasons.failure();

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "server/cluster/data_dir/small_files.h"
 #include "server/cluster/members/known_members.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/peers/disk_copy.h"
@@ -32,6 +33,20 @@ bool BeginsAlone(const ServeConfig& config) {
 bool HoldsNode(const std::string& data_dir) {
   std::error_code error;
   return std::filesystem::exists(data_dir + "/identity.json", error) || error;
+}
+
+// Marks a directory whose times may lie in the future.
+constexpr char kTestClockMark[] = "TEST_CLOCK";
+
+absl::Status CheckTestClockUse(const ServeConfig& config) {
+  std::error_code error;
+  if (std::filesystem::exists(config.data_dir + "/" + kTestClockMark, error)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        config.data_dir, " was used with --test-clock, so its times are wrong: delete it"));
+  }
+  if (!config.test_clock || !HoldsNode(config.data_dir)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "--test-clock needs an empty data directory, but ", config.data_dir, " has a node's data"));
 }
 
 // Before a node begins on an empty directory: it may be a member whose disk is not mounted.
@@ -125,9 +140,13 @@ absl::StatusOr<MembersView> OpenUndamaged(const ServeConfig& config, StopReasons
 }  // namespace
 
 absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
+  RETURN_IF_ERROR(CheckTestClockUse(config));
   node->names = std::make_unique<AddressBook>(std::make_unique<DnsResolver>(),
                                               AddressBook::Options{.dialer = node->tls->dialer()});
   ASSIGN_OR_RETURN(MembersView members, OpenUndamaged(config, reasons, node));
+  if (config.test_clock) {
+    RETURN_IF_ERROR(ReplaceFile(config.data_dir, kTestClockMark, "", Durability::kSynced));
+  }
   // --existing forbids the empty directory that would follow.
   if (config.rejoin && !config.existing && IsNoLongerMember(CheckIsAmong(members, *node->data))) {
     RETURN_IF_ERROR(SetDirectoryAside(config.data_dir));

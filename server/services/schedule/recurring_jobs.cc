@@ -36,6 +36,17 @@ void RecurringJobs::Start() {
   }
 }
 
+void RecurringJobs::ScanNow() {
+  for (uint32_t number = 0; number < tickers_.size(); ++number) {
+    Executor* const loop = node_->loop(node_->LoopIndexOf(ShardId(number)));
+    // A ticker scans when it starts, and keeps its ticks in flight over a restart.
+    loop->Post([ticker = tickers_[number].get()] {
+      ticker->Stop();
+      ticker->Start();
+    });
+  }
+}
+
 void RecurringJobs::Stop() {
   for (uint32_t number = 0; number < tickers_.size(); ++number) {
     Executor* const loop = node_->loop(node_->LoopIndexOf(ShardId(number)));

@@ -27,6 +27,8 @@ class RecurringJobs {
 
   // REQUIRES: NodeEngine::Start has succeeded.
   void Start();
+  // Looks for due ticks at once, after the test clock has jumped. REQUIRES: between Start and Stop.
+  void ScanNow();
   // Ends the ticks on this node. The next leader continues them.
   // REQUIRES: called at most once, before NodeEngine::Stop.
   void Stop();

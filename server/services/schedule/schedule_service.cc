@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/executor.h"
+#include "base/skipped_time.h"
 #include "proto/holdfast/schedule/v1/schedule.pb.h"
 #include "server/api/failure.h"
 #include "server/api/request_identity.h"
@@ -100,7 +101,7 @@ class ScheduleService final : public rpc::Service {
            sv1::GetScheduleResponse* response) {
     if (RefusesScheduleCall(call, CheckScheduleKey(*request))) return;
     Find(call, {request->queue(), request->name()},
-         [this, call, response](const QueryResult& found) {
+         [this, call, response](const ScheduleResult& found) {
            Show(call, found.schedules[0], response->mutable_schedule(), response->mutable_ticks());
          });
   }
@@ -116,7 +117,7 @@ class ScheduleService final : public rpc::Service {
   // that the caller may see. Each round passes a full page and the rest of its last queue.
   void ListVisible(rpc::Call* call, const ScheduleListQuery& query,
                    sv1::ListSchedulesResponse* response) {
-    engine_->Ask(query, [this, call, query, response](const QueryResult& result) {
+    engine_->Ask(query, [this, call, query, response](const ScheduleListResult& result) {
       absl::Status status = result.status;
       const LogDuration shift = Shift();
       const ScheduleKey* last = nullptr;
@@ -178,7 +179,7 @@ class ScheduleService final : public rpc::Service {
                             ReadRequestIdentity(method, request->queue(), *request, &identity)))
       return;
     Find(call, {request->queue(), request->name()},
-         [this, call, identity, response](const QueryResult& found) {
+         [this, call, identity, response](const ScheduleResult& found) {
            const auto& [key, row] = found.schedules[0];
            const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
            if (!spec.ok()) return FinishScheduleCall(call, spec.status());
@@ -220,7 +221,7 @@ class ScheduleService final : public rpc::Service {
       return call->Finish(FailureOf(FieldError{"timing.cron", *fault}).ToGrpc());
     }
     if (RefusesScheduleCall(call, CheckAtMost("count", request->count(), kPreviewTicksMax))) return;
-    LogDuration wall = LogDuration::Micros(call->loop()->WallMicros());
+    LogDuration wall = LogDuration::Micros(call->loop()->WallMicros() + skipped_micros.load());
     if (request->has_after_time() &&
         RefusesScheduleCall(call, CheckTimeOfDay("after_time", request->after_time(), &wall))) {
       return;
@@ -236,8 +237,9 @@ class ScheduleService final : public rpc::Service {
   }
 
   // Ends the call if the schedule cannot be read.
-  void Find(rpc::Call* call, ScheduleQuery query, std::function<void(const QueryResult&)> found) {
-    engine_->Ask(std::move(query), [call, found = std::move(found)](const QueryResult& result) {
+  void Find(rpc::Call* call, ScheduleQuery query,
+            std::function<void(const ScheduleResult&)> found) {
+    engine_->Ask(std::move(query), [call, found = std::move(found)](const ScheduleResult& result) {
       if (!result.status.ok()) return FinishScheduleCall(call, result.status);
       if (result.schedules.empty())
         return call->Finish(FailureOf(OutcomeCode::kScheduleNotFound).ToGrpc());
