@@ -123,13 +123,8 @@ def check_failures(language: str, start: Start) -> None:
     patterns = EVERYWHERE | FAILURES[language]
     with start("work", "failures") as trial:
         survive(trial, patterns)
-        if language == "java":  # The shutdown hook must not wait for the handler that exits.
-            trial.add("exit_process")
-            assert trial.worker.end(PATIENCE_S) == 3, trial.log()
-            trial.await_counts(buried=len(patterns) + 1, total_deleted=1)
-        else:
-            trial.worker.ask_to_stop()
-            assert trial.worker.end(PATIENCE_S) == 0, trial.log()
+        trial.worker.ask_to_stop()
+        assert trial.worker.end(PATIENCE_S) == 0, trial.log()
 
 
 def check_timeouts(start: Start) -> None:

@@ -1,13 +1,14 @@
-import com.google.protobuf.ByteString;
-import io.holdfast.v1.JobSpec;
+import io.holdfast.Client;
+import io.holdfast.Worker;
 
 /** Adds a job, then works until SIGTERM or Ctrl-C: Mail ENDPOINTS. */
 public final class Mail {
-  public static void main(String[] args) throws Exception {
-    try (var hf = new HoldfastClient(args[0], System.getenv("HOLDFAST_TOKEN"))) {
-      hf.enqueue("mail", JobSpec.newBuilder().setBody(ByteString.copyFromUtf8("anna")));
-      Runtime.getRuntime().addShutdownHook(new Thread(hf::close));
-      hf.work("mail", 8, (job, lost) -> System.out.println("to " + job.getBody().toStringUtf8()));
+  public static void main(String[] args) {
+    try (Client hf = Client.builder(args[0]).build()) {
+      hf.enqueue("mail", "anna");
+      Worker.builder(hf).on("mail", String.class, job -> {
+        System.out.println("to " + job.data());
+      }).build().run();
     }
   }
 }
