@@ -146,8 +146,8 @@ class Backlog(Case):
             node.cli("backup", "create", folder / "before")
             self.check_features(node, known, restored=restored)
             node.wait_until(lambda: not node.call("Manage/ListTransit")["transits"])
-            # 0.2.0's restore has changed the field in which an outbox entry now names its predecessor.
-            # That must not add a predecessor to the follow-ups that arrive.
+            # 0.2.0's restore has changed the field in which an outbox entry now names its
+            # predecessor. That must not add a predecessor to the follow-ups that arrive.
             size = node.call("GetQueue", name="backlog.step-full")["counts"]["bytes"]
             self.assertEqual(sizes.setdefault(known["time"], size), size)
             node.cli("backup", "create", folder / "after")  # A backup audits the state.
