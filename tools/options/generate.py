@@ -12,7 +12,7 @@ import sys
 import textwrap
 from collections.abc import Mapping
 
-from tools.options import aio, job_options, limits, new_fields
+from tools.options import aio, job_fields_cpp, job_options, limits, new_fields
 from tools.options.job_fields import read_job_fields
 from tools.options.table import (
     DAY_US,
@@ -288,6 +288,7 @@ def main() -> int:
             pathlib.Path("client/python/holdfast_queue/_option_table.py"): python_module(options),
             pathlib.Path("client/node/src/option_table.ts"): node_module(options),
             pathlib.Path("console/web/lib/option_table.js"): console_module(options),
+            **job_fields_cpp.outputs(fields),
             **job_options.outputs(fields),
             **new_fields.outputs(fields, options),
             **limits.outputs(),

@@ -1,5 +1,6 @@
 """Writes each library's job options, their conversion to a JobSpec, and their ranges."""
 
+import collections
 import math
 import pathlib
 import textwrap
@@ -33,7 +34,7 @@ NODE_KINDS = {
     "count": ("number", "optional(values.wholeNumber, {given}, 0, 2 ** 32 - 1)"),
     "flag": ("boolean", "optional(values.toFlag, {given})"),
     "text": ("string | null | undefined", "optional(values.toText, {given})"),
-    "choice": ("{words}", "optional(values.oneOf<number>, {given}, {constant})"),
+    "choice": ("{words}", "optional(values.oneOf<{enum}>, {given}, {constant})"),
     "group": ("string | number | bigint | null | undefined", "optional(values.toGroup, {given})"),
     "time": ("Date | string", ""),
     "attributes": ("Record<string, string>", ""),
@@ -87,7 +88,7 @@ RANGES: dict[str, tuple[str, Any, Any]] = {{
 NODE_MODULE = """\
 import {{ type Span, optionalDuration }} from './duration';
 import {{ between, span }} from './field_checks';
-import type {{ JobSpec }} from './generated/holdfast/v1/job';
+import {{ {enums}type JobSpec }} from './generated/holdfast/v1/job';
 import type {{ TypedAttribute }} from './typed_attributes';
 import * as values from './values';
 
@@ -216,19 +217,21 @@ def python(fields: list[JobField]) -> dict[pathlib.Path, str]:
 
 
 def node(fields: list[JobField]) -> dict[pathlib.Path, str]:
-    parts = dict.fromkeys(("members", "choices", "names", "conversions", "ranges", "lengths"), "")
+    parts: dict[str, str] = collections.defaultdict(str)
     for field in fields:
-        name, constant = camel(field.name), field.name.upper()
+        name, constant, enum = camel(field.name), field.name.upper(), pascal(field.name)
         entry = NODE_KINDS.get(field.name) or NODE_KINDS[field.kind]
         kind, conversion = (part.format(words=" | ".join(map(repr, field.words)), constant=constant,
-                                        given=f"options.{name}, '{name}'") for part in entry)
+                                        given=f"options.{name}, '{name}'", enum=enum)
+                            for part in entry)
         parts["members"] += f"{_doc_comment(_description(field))}  {name}?: {kind};\n"
         parts["names"] += f"  '{name}',\n"
         if conversion:
             parts["conversions"] += f"    {name}: {conversion},\n"
         if field.words:
-            numbers = ", ".join(f"{word}: {n}" for n, word in enumerate(field.words, 1))
-            parts["choices"] += f"const {constant} = {{ {numbers} }};\n"
+            rows = "".join(f"  {word}: {enum}.{word.upper()},\n" for word in field.words)
+            parts["choices"] += f"const {constant} = {{\n{rows}}};\n"
+            parts["enums"] += f"{enum}, "
         if field.kind in RANGED_KINDS:
             limits = _range(field, 1000)
             parts["ranges"] += NODE_RANGES[field.kind].format(field.name, name, *limits)

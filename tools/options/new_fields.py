@@ -107,7 +107,7 @@ LANGUAGES = (
         is_set={"": "m.{f}", "enum": "Number(m.{f}) > 1", "list": "m.{f}?.length",
                 "map": "Object.keys(m.{f} ?? {{}}).length",
                 "duration": "(m.{f}?.seconds || m.{f}?.nanos)",
-                "path": "m.{f}?.paths?.includes('{path}')"}),
+                "path": "m.{f}?.includes('{path}')"}),
     Language(
         GO / "new_fields.go", pascal,
         module='package holdfast\n\nimport (\n\t"slices"\n\n'

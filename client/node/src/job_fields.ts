@@ -2,7 +2,7 @@
 
 import { type Span, optionalDuration } from './duration';
 import { between, span } from './field_checks';
-import type { JobSpec } from './generated/holdfast/v1/job';
+import { DedupScope, OnRepeat, type JobSpec } from './generated/holdfast/v1/job';
 import type { TypedAttribute } from './typed_attributes';
 import * as values from './values';
 
@@ -54,8 +54,15 @@ export interface EnqueueOptions {
 }
 
 const { optional } = values;
-const DEDUP_SCOPE = { window: 1, waiting: 2, done: 3 };
-const ON_REPEAT = { keep: 1, replace: 2 };
+const DEDUP_SCOPE = {
+  window: DedupScope.WINDOW,
+  waiting: DedupScope.WAITING,
+  done: DedupScope.DONE,
+};
+const ON_REPEAT = {
+  keep: OnRepeat.KEEP,
+  replace: OnRepeat.REPLACE,
+};
 
 /** @internal */
 export const JOB_OPTION_NAMES = [
@@ -84,8 +91,8 @@ export function toSimpleFields(options: EnqueueOptions): JobSpec {
     ttl: optionalDuration(options.ttl, 'ttl'),
     dedupKey: optional(values.toText, options.dedupKey, 'dedupKey'),
     dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
-    dedupScope: optional(values.oneOf<number>, options.dedupScope, 'dedupScope', DEDUP_SCOPE),
-    onRepeat: optional(values.oneOf<number>, options.onRepeat, 'onRepeat', ON_REPEAT),
+    dedupScope: optional(values.oneOf<DedupScope>, options.dedupScope, 'dedupScope', DEDUP_SCOPE),
+    onRepeat: optional(values.oneOf<OnRepeat>, options.onRepeat, 'onRepeat', ON_REPEAT),
     group: optional(values.toGroup, options.group, 'group'),
     keepFinished: optionalDuration(options.keepFinished, 'keepFinished'),
     maxDelay: optionalDuration(options.maxDelay, 'maxDelay'),

@@ -164,19 +164,19 @@ function inUpdatePushRequest(m: UpdatePushRequest, known: number): Found {
     const found = inPushSettings(m.settings, known);
     if (found) return { ...found, field: 'settings' };
   }
-  if (known < 7 && m.updateMask?.paths?.includes('send_attributes')) {
+  if (known < 7 && m.updateMask?.includes('send_attributes')) {
     return { name: 'sendAttributes', level: 7, field: 'update_mask' };
   }
-  if (known < 7 && m.updateMask?.paths?.includes('no_retry_statuses')) {
+  if (known < 7 && m.updateMask?.includes('no_retry_statuses')) {
     return { name: 'noRetryStatuses', level: 7, field: 'update_mask' };
   }
-  if (known < 7 && m.updateMask?.paths?.includes('secret_per_subscriber')) {
+  if (known < 7 && m.updateMask?.includes('secret_per_subscriber')) {
     return { name: 'secretPerSubscriber', level: 7, field: 'update_mask' };
   }
-  if (known < 7 && m.updateMask?.paths?.includes('error_queue')) {
+  if (known < 7 && m.updateMask?.includes('error_queue')) {
     return { name: 'errorQueue', level: 7, field: 'update_mask' };
   }
-  if (known < 7 && m.updateMask?.paths?.includes('ironmq')) {
+  if (known < 7 && m.updateMask?.includes('ironmq')) {
     return { name: 'ironmq', level: 7, field: 'update_mask' };
   }
   if (known < 7 && Object.keys(m.subscriberSecrets ?? {}).length) {

@@ -348,6 +348,8 @@ class ServerTest(Everywhere, NodeTest):
         def old(node, method, *rest):
             if method.name == "WaitForJob":
                 return HoldfastError("", code="UNIMPLEMENTED")
+            if method.name == "GetNodeInfo":
+                return method.response(version="0.1.0")
             return attempt(node, method, *rest)
 
         def refused(name, *call, **options):
