@@ -3,7 +3,8 @@
 import { JOB_HINTS } from './foreign_options';
 import type { FollowUp as FollowUpMessage, WorkResult } from './generated/holdfast/v1/job';
 import { type Encoder, encodeItem } from './item';
-import { type EnqueueOptions, JOB_OPTION_NAMES, refuseJobName, sizeOf } from './job_spec';
+import { JOB_OPTION_NAMES } from './job_fields';
+import { type EnqueueOptions, refuseJobName, sizeOf } from './job_spec';
 import { FOLLOW_UPS_MAX } from './limits';
 import { OptionNames } from './options';
 import { NO_RESULT, lostResult } from './results';

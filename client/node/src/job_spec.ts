@@ -9,7 +9,7 @@ import { OptionNames } from './options';
 import { toTypedMessages, typedBytes } from './typed_attributes';
 import { optional, show, tagOf, toObject, toText } from './values';
 
-export { type EnqueueOptions, JOB_OPTION_NAMES };
+export type { EnqueueOptions };
 
 const JOB_NAME = /^[\p{L}\p{N}_.:/ -]{1,100}$/u;
 /** More likely data than a name: a number, a path, a URL, an id or a sentence. */

@@ -16,7 +16,8 @@ import {
   type Timing as TimingMessage,
 } from './generated/holdfast/schedule/v1/schedule';
 import { JobCommands } from './job_commands';
-import { type EnqueueOptions, JOB_OPTION_NAMES, toJobSpec } from './job_spec';
+import { JOB_OPTION_NAMES } from './job_fields';
+import { type EnqueueOptions, toJobSpec } from './job_spec';
 import { OptionNames } from './options';
 import { oneOf, optional, toFlag, toText, toUint32 } from './values';
 
