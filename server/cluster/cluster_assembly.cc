@@ -9,7 +9,7 @@
 namespace holdfast {
 
 ClusterAssembly::ClusterAssembly(Options options, const std::vector<Executor*>& loops,
-                                 NodeReplicas* replicas, Membership* membership)
+                                 ReplicaAssembly* replicas, Membership* membership)
     : options_(std::move(options)),
       replicas_(replicas),
       membership_(membership),

@@ -1,6 +1,6 @@
 // Assembles the parts that connect a node's replicas to the other nodes.
 //
-//   NodeReplicas ◀──▶ PeerLoop and Detours, for each loop ◀──▶ PeerLinks
+//   ReplicaAssembly ◀──▶ PeerLoop and Detours, for each loop ◀──▶ PeerLinks
 //        ▲                      ▲
 //        └── LeaderDuties ── Membership, PlacementAgent
 //
@@ -27,7 +27,7 @@
 #include "server/cluster/detours/detours.h"
 #include "server/cluster/leader_duties.h"
 #include "server/cluster/peers/peer_loop.h"
-#include "server/engine/assembly/node_replicas.h"
+#include "server/engine/assembly/replica_assembly.h"
 
 namespace holdfast {
 
@@ -70,7 +70,7 @@ class ClusterAssembly final : public NodePeers {
   };
 
   // REQUIRES: shard i runs on loops[i % loops.size()], and the replicas have not started.
-  ClusterAssembly(Options options, const std::vector<Executor*>& loops, NodeReplicas* replicas,
+  ClusterAssembly(Options options, const std::vector<Executor*>& loops, ReplicaAssembly* replicas,
                   Membership* membership);
 
   // Posts the members to each loop.
@@ -101,7 +101,7 @@ class ClusterAssembly final : public NodePeers {
   LeaderDuties::Parts DutiesParts(size_t index);
 
   const Options options_;
-  NodeReplicas* const replicas_;
+  ReplicaAssembly* const replicas_;
   Membership* const membership_;
   std::atomic<int64_t> next_balance_micros_ = 0;
   ReplicasInUse in_use_;

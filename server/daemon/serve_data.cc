@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "server/cluster/data_dir/damage_files.h"
 #include "server/cluster/data_dir/small_files.h"
 #include "server/cluster/members/known_members.h"
 #include "server/cluster/members/membership.h"
@@ -44,7 +45,8 @@ absl::Status CheckTestClockUse(const ServeConfig& config) {
     return absl::FailedPreconditionError(absl::StrCat(
         config.data_dir, " was used with --test-clock, so its times are wrong: delete it"));
   }
-  if (!config.test_clock || !HoldsNode(config.data_dir)) return absl::OkStatus();
+  if (!config.test_clock) return absl::OkStatus();
+  if (!HoldsNode(config.data_dir) && !IsBeingRebuilt(config.data_dir)) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "--test-clock needs an empty data directory, but ", config.data_dir, " has a node's data"));
 }

@@ -40,7 +40,7 @@ struct EngineNode::Run {
   SimulatedClocks clocks;
   ClusterClock cluster_clock;
   std::unique_ptr<StateStore> store;
-  NodeReplicas replicas;
+  ReplicaAssembly replicas;
   std::unique_ptr<Router> router;
   // Of the flush that is under way.
   std::vector<Shard::Frozen> frozen;
@@ -187,7 +187,7 @@ Executor& EngineNode::loop() { return run_->loop; }
 const StateStore& EngineNode::state() const { return *run_->store; }
 ClusterClock& EngineNode::cluster_clock() { return run_->cluster_clock; }
 EnqueueGate& EngineNode::enqueue_gate() { return *run_->replicas.gate(); }
-NodeReplicas& EngineNode::replicas() { return run_->replicas; }
+ReplicaAssembly& EngineNode::replicas() { return run_->replicas; }
 
 // --- The disk.
 

@@ -25,7 +25,7 @@
 #include "base/prng.h"
 #include "base/types.h"
 #include "replication/node/cluster_clock.h"
-#include "server/engine/assembly/node_replicas.h"
+#include "server/engine/assembly/replica_assembly.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 #include "server/engine/shard/shard.h"
@@ -85,7 +85,7 @@ class EngineNode {
   struct Run;
 
   Shard::Parts ShardParts();
-  NodeReplicas& replicas();
+  ReplicaAssembly& replicas();
   ClusterClock& cluster_clock();
   void OnLoop(std::function<void()> what);
   void SaveClockAgain();

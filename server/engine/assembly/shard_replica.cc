@@ -4,7 +4,7 @@
 
 #include "base/mutant.h"
 #include "base/status_macros.h"
-#include "server/engine/assembly/node_replicas.h"
+#include "server/engine/assembly/replica_assembly.h"
 #include "server/engine/codec/command_codec.h"
 
 namespace holdfast {
@@ -14,7 +14,7 @@ constexpr int64_t kAnnounceAgainMicros = 1'000'000;
 
 }  // namespace
 
-ShardReplica::ShardReplica(NodeReplicas* node, ShardId id, const Options& options,
+ShardReplica::ShardReplica(ReplicaAssembly* node, ShardId id, const Options& options,
                            const Parts& parts)
     : node_(node),
       id_(id),

@@ -6,7 +6,7 @@
 //                  └──────────────── LeaderFinder ─▶ LeaderTable
 //
 // Thread-safety: loop-bound, except for the constructor and the accessors.
-// Ownership: NodeReplicas owns it. Everything that Parts points to outlives it.
+// Ownership: ReplicaAssembly owns it. Everything that Parts points to outlives it.
 
 #ifndef HOLDFAST_SERVER_ENGINE_ASSEMBLY_SHARD_REPLICA_H_
 #define HOLDFAST_SERVER_ENGINE_ASSEMBLY_SHARD_REPLICA_H_
@@ -24,7 +24,7 @@
 
 namespace holdfast {
 
-class NodeReplicas;
+class ReplicaAssembly;
 
 class ShardReplica {
  public:
@@ -47,7 +47,7 @@ class ShardReplica {
     ReplicatedLog* log = nullptr;     // the shard calls it instead of the group
   };
 
-  ShardReplica(NodeReplicas* node, ShardId id, const Options& options, const Parts& parts);
+  ShardReplica(ReplicaAssembly* node, ShardId id, const Options& options, const Parts& parts);
 
   // Restores the shard and starts its log. Errors: those of Shard::Restore and Group::Start.
   absl::Status Start();
@@ -68,7 +68,7 @@ class ShardReplica {
  private:
   void OnLeader(const LeaderFinder::Leader& leader);
 
-  NodeReplicas* const node_;
+  ReplicaAssembly* const node_;
   const ShardId id_;
   Executor* const loop_;
   Executor* const reader_;

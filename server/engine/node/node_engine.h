@@ -29,7 +29,7 @@
 #include "replication/node/cluster_clock.h"
 #include "replication/node/log_writer.h"
 #include "replication/node/node_group_io.h"
-#include "server/engine/assembly/node_replicas.h"
+#include "server/engine/assembly/replica_assembly.h"
 #include "server/engine/engine.h"
 #include "server/engine/node/flusher.h"
 #include "server/engine/node/system_clocks.h"
@@ -129,7 +129,7 @@ class NodeEngine final {
 
   // --- What whoever connects the node to others needs; all from the constructor on.
   const Options& options() const { return options_; }
-  NodeReplicas* replicas() { return &replicas_; }
+  ReplicaAssembly* replicas() { return &replicas_; }
   LeaderTable* leaders() { return replicas_.leaders(); }
   size_t loop_count() const { return loops_.size(); }
   size_t LoopIndexOf(ShardId shard) const { return shard.value() % loops_.size(); }
@@ -176,7 +176,7 @@ class NodeEngine final {
   ClusterClock* const clock_;
   std::atomic<uint64_t> catch_up_bytes_{0};
   std::atomic<Flusher*> running_flusher_{nullptr};
-  NodeReplicas replicas_;
+  ReplicaAssembly replicas_;
   std::unique_ptr<LogWriter> log_writer_;
   std::vector<std::unique_ptr<EventLoop>> readers_;
   std::vector<std::unique_ptr<EventLoop>> large_readers_;

@@ -1,6 +1,6 @@
 // One run of the daemon on a node.
 //
-//   Router ─▶ NodeReplicas ─▶ ClusterAssembly ─▶ a Port for each loop ─▶ Links
+//   Router ─▶ ReplicaAssembly ─▶ ClusterAssembly ─▶ a Port for each loop ─▶ Links
 //
 // It stands in for the threads of the log writer and the flusher.
 //
@@ -25,7 +25,7 @@
 #include "server/cluster/cluster_assembly.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/moves/placement_agent.h"
-#include "server/engine/assembly/node_replicas.h"
+#include "server/engine/assembly/replica_assembly.h"
 #include "server/engine/routing/router.h"
 #include "server/engine/shard/shard.h"
 #include "tests/sim/scale/node.h"
@@ -46,7 +46,7 @@ class Process final {
   NodeId id() const { return node_->id(); }
   uint64_t incarnation() const { return incarnation_; }
   Node& node() const { return *node_; }
-  NodeReplicas& shared() { return shared_; }
+  ReplicaAssembly& shared() { return shared_; }
   ClusterAssembly& assembly() { return *assembly_; }
   ClusterClock* clock() { return &clock_; }
   Engine& engine() { return *router_; }
@@ -101,7 +101,7 @@ class Process final {
   Membership membership_;
   Membership::View members_;
   std::unique_ptr<Router> router_;  // outlives all that may hold its permits
-  NodeReplicas shared_;
+  ReplicaAssembly shared_;
   std::vector<std::unique_ptr<Replica>> replicas_;
   std::unique_ptr<ClusterAssembly> assembly_;
   std::vector<std::unique_ptr<Port>> ports_;

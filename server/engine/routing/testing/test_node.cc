@@ -18,13 +18,13 @@ TestNode::TestNode(const Options& options)
 TestNode::~TestNode() { Crash(); }
 
 void TestNode::MakeShards() {
-  replicas_.emplace(NodeReplicas::Options{.node = options_.node,
-                                          .self = options_.self,
-                                          .incarnation = incarnation_,
-                                          .shards = options_.shards,
-                                          .on_lost = [this] {
-                                            if (options_.on_lost) options_.on_lost();
-                                          }});
+  replicas_.emplace(ReplicaAssembly::Options{.node = options_.node,
+                                             .self = options_.self,
+                                             .incarnation = incarnation_,
+                                             .shards = options_.shards,
+                                             .on_lost = [this] {
+                                               if (options_.on_lost) options_.on_lost();
+                                             }});
   Shard::Options options;
   options.machine = options_.machine;
   options.proposer = options_.proposer;

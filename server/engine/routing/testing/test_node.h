@@ -29,7 +29,7 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "base/testing/simulated_executor.h"
-#include "server/engine/assembly/node_replicas.h"
+#include "server/engine/assembly/replica_assembly.h"
 #include "server/engine/routing/leader_client.h"
 #include "server/engine/routing/router.h"
 #include "server/engine/routing/testing/scripted_log.h"
@@ -171,7 +171,7 @@ class TestNode {
   // Of one run.
   std::unique_ptr<StateStore> store_;
   std::optional<FrozenShard> frozen_;
-  std::optional<NodeReplicas> replicas_;  // kept until the next start
+  std::optional<ReplicaAssembly> replicas_;  // kept until the next start
   std::unique_ptr<Router> router_;
   // Last: what waits in them is dropped before what it points to.
   std::unique_ptr<SimulatedExecutor> loop_;

@@ -6,8 +6,8 @@
 // Thread-safety: Add, Connect and Clear from one thread while the replicas do not run. The rest is
 // thread-safe. Ownership: it owns the replicas.
 
-#ifndef HOLDFAST_SERVER_ENGINE_ASSEMBLY_NODE_REPLICAS_H_
-#define HOLDFAST_SERVER_ENGINE_ASSEMBLY_NODE_REPLICAS_H_
+#ifndef HOLDFAST_SERVER_ENGINE_ASSEMBLY_REPLICA_ASSEMBLY_H_
+#define HOLDFAST_SERVER_ENGINE_ASSEMBLY_REPLICA_ASSEMBLY_H_
 
 #include <atomic>
 #include <cstddef>
@@ -25,7 +25,7 @@
 
 namespace holdfast {
 
-class NodeReplicas final : public Forwarder {
+class ReplicaAssembly final : public Forwarder {
  public:
   struct Options {
     NodeId node = {};
@@ -37,7 +37,7 @@ class NodeReplicas final : public Forwarder {
     std::function<void()> on_lost = nullptr;
   };
 
-  explicit NodeReplicas(const Options& options);
+  explicit ReplicaAssembly(const Options& options);
 
   // Assembles the replica of the next shard.
   ShardReplica* Add(ShardReplica::Options options, ShardReplica::Parts parts);
@@ -81,4 +81,4 @@ class NodeReplicas final : public Forwarder {
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_ENGINE_ASSEMBLY_NODE_REPLICAS_H_
+#endif  // HOLDFAST_SERVER_ENGINE_ASSEMBLY_REPLICA_ASSEMBLY_H_

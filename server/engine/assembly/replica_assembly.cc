@@ -1,16 +1,16 @@
-#include "server/engine/assembly/node_replicas.h"
+#include "server/engine/assembly/replica_assembly.h"
 
 #include <utility>
 
 namespace holdfast {
 
-NodeReplicas::NodeReplicas(const Options& options)
+ReplicaAssembly::ReplicaAssembly(const Options& options)
     : options_(options),
       leaders_(options.shards),
       holders_(options.node, options.incarnation),
       pins_(options.pins) {}
 
-ShardReplica* NodeReplicas::Add(ShardReplica::Options options, ShardReplica::Parts parts) {
+ShardReplica* ReplicaAssembly::Add(ShardReplica::Options options, ShardReplica::Parts parts) {
   const ShardId id(static_cast<uint32_t>(replicas_.size()));
   options.shard.shard = options.shard.machine.shard = id;
   options.group.shard = options.client.shard = id;
@@ -31,7 +31,8 @@ ShardReplica* NodeReplicas::Add(ShardReplica::Options options, ShardReplica::Par
   return replicas_.emplace_back(std::make_unique<ShardReplica>(this, id, options, parts)).get();
 }
 
-std::unique_ptr<Router> NodeReplicas::NewRouter(const Admission::Limits& limits, EngineInfo info) {
+std::unique_ptr<Router> ReplicaAssembly::NewRouter(const Admission::Limits& limits,
+                                                   EngineInfo info) {
   std::vector<LeaderClientOnLoop> clients;
   clients.reserve(replicas_.size());
   for (const auto& replica : replicas_) clients.push_back({replica->loop(), replica->client()});
@@ -41,21 +42,21 @@ std::unique_ptr<Router> NodeReplicas::NewRouter(const Admission::Limits& limits,
 }
 
 // One shard has declared this node lost. The holders are gone for the other shards too.
-void NodeReplicas::OnLost() {
+void ReplicaAssembly::OnLost() {
   if (options_.on_lost) return options_.on_lost();
   for (const auto& replica : replicas_) {
     replica->loop()->Post([kept = replica.get()] { kept->AnnounceLoss(); });
   }
 }
 
-void NodeReplicas::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
-                           Done done) {
+void ReplicaAssembly::Forward(ReplicaId to, ShardId shard,
+                              std::shared_ptr<const std::string> request, Done done) {
   if (peers_ != nullptr) return peers_->Forward(to, shard, std::move(request), std::move(done));
   at(shard)->loop()->Post(
       [done = std::move(done)]() mutable { std::move(done)(Result::kNotSent, nullptr); });
 }
 
-ReplicaId NodeReplicas::ReplicaOfNode(NodeId node) const {
+ReplicaId ReplicaAssembly::ReplicaOfNode(NodeId node) const {
   return peers_ == nullptr ? ReplicaId() : peers_->ReplicaOfNode(node);
 }
 
