@@ -49,11 +49,13 @@ class GrpcServerFixture : public testing::Test {
  protected:
   static constexpr size_t kMessageBytesMax = 100'000;
 
-  GrpcServerFixture() {
+  GrpcServerFixture() : GrpcServerFixture(1000, kMessageBytesMax) {}
+  // The limits are those of GrpcServerOptions.
+  explicit GrpcServerFixture(size_t body_bytes_max, size_t message_bytes_max = 0) {
     GrpcServerOptions options;
     options.listen = "127.0.0.1:0";
-    options.body_bytes_max = 1000;
-    options.message_bytes_max = kMessageBytesMax;
+    options.body_bytes_max = body_bytes_max;
+    options.message_bytes_max = message_bytes_max;
     auto server = GrpcServer::Start(options, &engine_);
     EXPECT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);

@@ -2,9 +2,6 @@
 
 #include "server/frontend/grpc/grpc_server.h"
 
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
-
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,36 +19,15 @@
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/testing/fake_engine.h"
+#include "server/frontend/grpc/grpc_server_fixture.h"
 
 namespace holdfast {
 namespace {
 
-class GrpcServerTest : public testing::Test {
+class GrpcServerTest : public GrpcServerFixture {
  protected:
-  GrpcServerTest() {
-    GrpcServerOptions options;
-    options.listen = "127.0.0.1:0";
-    options.body_bytes_max = 1000;
-    auto server = GrpcServer::Start(options, &engine_);
-    EXPECT_TRUE(server.ok()) << server.status();
-    server_ = *std::move(server);
-    channel_ = grpc::CreateChannel(server_->address(), grpc::InsecureChannelCredentials());
-    stub_ = v1::Holdfast::NewStub(channel_);
-  }
-  ~GrpcServerTest() override { server_->Stop(MonotonicTime::Now() + absl::Seconds(5)); }
-
-  FakeEngine engine_;
-  std::unique_ptr<GrpcServer> server_;
-  std::shared_ptr<grpc::Channel> channel_;
-  std::unique_ptr<v1::Holdfast::Stub> stub_;
+  GrpcServerTest() : GrpcServerFixture(/*body_bytes_max=*/1000) {}
 };
-
-google::rpc::Status Details(const grpc::Status& status) {
-  google::rpc::Status details;
-  EXPECT_TRUE(details.ParseFromString(status.error_details()));
-  EXPECT_EQ(details.code(), static_cast<int>(status.error_code()));
-  return details;
-}
 
 template <class T>
 std::optional<T> Detail(const google::rpc::Status& status) {
@@ -68,7 +44,7 @@ std::string Reason(const google::rpc::Status& status) {
   EXPECT_EQ(info->domain(), "holdfast");
   return info->reason();
 }
-std::string Reason(const grpc::Status& status) { return Reason(Details(status)); }
+std::string Reason(const grpc::Status& status) { return Reason(ErrorOf(status)); }
 
 void AddLease(google::protobuf::RepeatedPtrField<v1::Lease>* leases, uint64_t id, uint64_t token) {
   auto* lease = leases->Add();
@@ -145,7 +121,7 @@ TEST_F(GrpcServerTest, BodyOverTheLimitIsRefusedByFieldValueAndBound) {
   EXPECT_EQ(status.error_code(), grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_EQ(status.error_message(), "jobs[1].body: has 1001 bytes, more than 1000.");
   EXPECT_EQ(Reason(status), "INVALID_FIELD");
-  const auto bad = Detail<google::rpc::BadRequest>(Details(status));
+  const auto bad = Detail<google::rpc::BadRequest>(ErrorOf(status));
   ASSERT_TRUE(bad.has_value());
   EXPECT_EQ(bad->field_violations(0).field(), "jobs[1].body");
 }
@@ -166,7 +142,7 @@ TEST_F(GrpcServerTest, OverloadTellsWhenToRetry) {
   EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
   EXPECT_EQ(status.error_message(), "128 MiB are in flight");
   EXPECT_EQ(Reason(status), "OVERLOADED");
-  const auto retry = Detail<google::rpc::RetryInfo>(Details(status));
+  const auto retry = Detail<google::rpc::RetryInfo>(ErrorOf(status));
   ASSERT_TRUE(retry.has_value());
   EXPECT_EQ(retry->retry_delay().nanos(), 20'000'000);
 }

@@ -2,9 +2,6 @@
 
 #include "server/services/jobs/reserve_call.h"
 
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
-
 #include <memory>
 #include <string>
 #include <thread>
@@ -16,8 +13,7 @@
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/google/rpc/status.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "server/engine/testing/fake_engine.h"
-#include "server/frontend/grpc/grpc_server.h"
+#include "server/frontend/grpc/grpc_server_fixture.h"
 
 namespace holdfast {
 namespace {
@@ -28,7 +24,7 @@ constexpr LogTime Before(int64_t seconds) {
   return LogTime::FromMicros(kDue.micros() - static_cast<uint64_t>(seconds) * 1'000'000);
 }
 
-std::string ReasonOf(const grpc::Status& status) {
+std::string ReasonOfFirstDetail(const grpc::Status& status) {
   google::rpc::Status details;
   google::rpc::ErrorInfo info;
   const bool told = details.ParseFromString(status.error_details()) && details.details_size() > 0 &&
@@ -36,18 +32,9 @@ std::string ReasonOf(const grpc::Status& status) {
   return told ? info.reason() : "(none)";
 }
 
-class ReserveCallTest : public testing::Test {
+class ReserveCallTest : public GrpcServerFixture {
  protected:
-  ReserveCallTest() {
-    GrpcServerOptions options;
-    options.listen = "127.0.0.1:0";
-    auto server = GrpcServer::Start(options, &engine_);
-    EXPECT_TRUE(server.ok()) << server.status();
-    server_ = *std::move(server);
-    channel_ = grpc::CreateChannel(server_->address(), grpc::InsecureChannelCredentials());
-    stub_ = v1::Holdfast::NewStub(channel_);
-  }
-  ~ReserveCallTest() override { server_->Stop(MonotonicTime::Now() + absl::Seconds(5)); }
+  ReserveCallTest() : GrpcServerFixture(GrpcServerOptions().body_bytes_max) {}
 
   static v1::ReserveRequest Request(const std::string& request_id = "") {
     v1::ReserveRequest request;
@@ -97,10 +84,6 @@ class ReserveCallTest : public testing::Test {
     engine_.Release();
   }
 
-  FakeEngine engine_;
-  std::unique_ptr<GrpcServer> server_;
-  std::shared_ptr<grpc::Channel> channel_;
-  std::unique_ptr<v1::Holdfast::Stub> stub_;
   v1::ReserveResponse response_;
 };
 
@@ -109,7 +92,7 @@ class ReserveCallTest : public testing::Test {
 TEST_F(ReserveCallTest, AWaitThatEndsEarlyIsUnavailable) {
   const grpc::Status status = Reserve(Request(), NothingReady());
   EXPECT_EQ(status.error_code(), grpc::StatusCode::UNAVAILABLE);
-  EXPECT_EQ(ReasonOf(status), "NODE_UNAVAILABLE");
+  EXPECT_EQ(ReasonOfFirstDetail(status), "NODE_UNAVAILABLE");
 }
 
 TEST_F(ReserveCallTest, AWaitThatIsOverAnswersOkWithoutJobs) {
@@ -258,7 +241,7 @@ TEST_F(ReserveCallTest, GiveBackNeedsARequestIdAndDoesNotWait) {
   request.clear_request_id();
   grpc::ClientContext context;
   const grpc::Status status = stub_->Reserve(&context, request, &response_);
-  EXPECT_EQ(ReasonOf(status), "INVALID_FIELD");
+  EXPECT_EQ(ReasonOfFirstDetail(status), "INVALID_FIELD");
   EXPECT_EQ(status.error_message(), "give_back: requires a request_id.");
 }
 

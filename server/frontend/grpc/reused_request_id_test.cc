@@ -1,41 +1,28 @@
 // Every call that takes a request_id for several jobs, when the engine remembers the id for a
 // request with another number of them. It ended the node once.
 
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
-
 #include <memory>
 #include <string>
 
-#include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/google/rpc/status.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "server/engine/testing/fake_engine.h"
-#include "server/frontend/grpc/grpc_server.h"
+#include "server/frontend/grpc/grpc_server_fixture.h"
 
 namespace holdfast {
 namespace {
 
-class ReusedRequestIdTest : public testing::Test {
+class ReusedRequestIdTest : public GrpcServerFixture {
  protected:
-  ReusedRequestIdTest() {
+  ReusedRequestIdTest() : GrpcServerFixture(GrpcServerOptions().body_bytes_max) {
     engine_.on_command = [](const DecodedCommand&) {
       ExecuteResult result;
       result.outcome.replayed = true;
       result.outcome.items.resize(3);
       return result;
     };
-    GrpcServerOptions options;
-    options.listen = "127.0.0.1:0";
-    auto server = GrpcServer::Start(options, &engine_);
-    EXPECT_TRUE(server.ok()) << server.status();
-    server_ = *std::move(server);
-    stub_ = v1::Holdfast::NewStub(
-        grpc::CreateChannel(server_->address(), grpc::InsecureChannelCredentials()));
   }
-  ~ReusedRequestIdTest() override { server_->Stop(MonotonicTime::Now() + absl::Seconds(5)); }
 
   template <class Request, class Response>
   using Method = grpc::Status (v1::Holdfast::Stub::*)(grpc::ClientContext*, const Request&,
@@ -50,10 +37,6 @@ class ReusedRequestIdTest : public testing::Test {
     EXPECT_TRUE(details.ParseFromString(status.error_details()));
     return details;
   }
-
-  FakeEngine engine_;
-  std::unique_ptr<GrpcServer> server_;
-  std::unique_ptr<v1::Holdfast::Stub> stub_;
 };
 
 template <class Request>

@@ -1,8 +1,5 @@
 // The two streams over a real channel, against an engine that says what the test wants.
 
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
-
 #include <memory>
 #include <string>
 #include <thread>
@@ -14,8 +11,7 @@
 #include "gtest/gtest.h"
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "server/engine/testing/fake_engine.h"
-#include "server/frontend/grpc/grpc_server.h"
+#include "server/frontend/grpc/grpc_server_fixture.h"
 #include "server/services/jobs/enqueue_stream.h"
 #include "server/services/jobs/work_stream.h"
 
@@ -25,18 +21,10 @@ namespace {
 using EnqueueStream = grpc::ClientReaderWriter<v1::EnqueueStreamRequest, v1::EnqueueStreamResponse>;
 using WorkStream = grpc::ClientReaderWriter<v1::WorkRequest, v1::WorkResponse>;
 
-class StreamTest : public testing::Test {
+class StreamTest : public GrpcServerFixture {
  protected:
-  StreamTest() {
-    GrpcServerOptions options;
-    options.listen = "127.0.0.1:0";
-    options.body_bytes_max = 1000;
-    auto server = GrpcServer::Start(options, &engine_);
-    EXPECT_TRUE(server.ok()) << server.status();
-    server_ = *std::move(server);
-    stub_ = v1::Holdfast::NewStub(
-        grpc::CreateChannel(server_->address(), grpc::InsecureChannelCredentials()));
-  }
+  StreamTest() : GrpcServerFixture(/*body_bytes_max=*/1000) {}
+  // Stops the server while `context_` still keeps its call open.
   ~StreamTest() override { server_->Stop(MonotonicTime::Now() + absl::Seconds(5)); }
 
   // Subscribes and reads the first answer.
@@ -54,9 +42,6 @@ class StreamTest : public testing::Test {
     return stream;
   }
 
-  FakeEngine engine_;
-  std::unique_ptr<GrpcServer> server_;
-  std::unique_ptr<v1::Holdfast::Stub> stub_;
   grpc::ClientContext context_;
 };
 
