@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "base/prng.h"
 #include "replication/transport/send_queue.h"
 
@@ -192,15 +193,7 @@ TEST(MessageCodec, BytesThatAreNoMessageAreRefused) {
   EXPECT_FALSE(DecodeEnvelope(std::move(kind), kSender).ok());
 }
 
-std::string Hex(const std::string& bytes) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  for (const unsigned char byte : bytes) {
-    hex += kDigits[byte >> 4];
-    hex += kDigits[byte & 15];
-  }
-  return hex;
-}
+std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
 
 std::vector<std::pair<std::string, std::string>> GoldenBytes() {
   PeerEnvelope vote = Bare(MessageType::kPreVote);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "gtest/gtest.h"
 #include "queue/model/option_table.h"
 #include "queue/testing/option_examples.h"
@@ -31,15 +32,7 @@ using Lines = std::vector<std::pair<std::string, std::string>>;
 
 constexpr ShardId kShard(3);
 
-std::string Hex(std::string_view bytes) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  for (const char c : bytes) {
-    hex += kDigits[static_cast<uint8_t>(c) >> 4];
-    hex += kDigits[static_cast<uint8_t>(c) & 0xf];
-  }
-  return hex;
-}
+std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
 
 const LogTime kNow = LogTime::FromMicros(1'764'000'000'000'000);
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/escaping.h"
 #include "gtest/gtest.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/testing/random_values.h"
@@ -12,15 +13,7 @@
 namespace holdfast {
 namespace {
 
-std::string Hex(std::string_view bytes) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  for (const char c : bytes) {
-    hex += kDigits[static_cast<uint8_t>(c) >> 4];
-    hex += kDigits[static_cast<uint8_t>(c) & 0xf];
-  }
-  return hex;
-}
+std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
 
 absl::StatusOr<ExecuteResult> Decode(std::string bytes) {
   return DecodeForwardReply(std::make_shared<const std::string>(std::move(bytes)));

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "base/coding.h"
 #include "gtest/gtest.h"
 
@@ -183,15 +184,7 @@ TEST(Cursor, RoundTripsAndIsStrict) {
   EXPECT_NE(DecodeCursor("\x09").status().ToString().find("version 9"), std::string::npos);
 }
 
-std::string Hex(std::string_view bytes) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  for (const char c : bytes) {
-    hex += kDigits[static_cast<uint8_t>(c) >> 4];
-    hex += kDigits[static_cast<uint8_t>(c) & 0xf];
-  }
-  return hex;
-}
+std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
 
 TEST(Golden, BytesBetweenReplicasHaveNotChanged) {
   const Stream small = Write({{Key("a"), "value"}, {Key("b"), ""}}, kChunkBytesMin);
