@@ -1,7 +1,6 @@
 """Nodes, commands and backups in one temporary folder."""
 
 import contextlib
-import http.client
 import json
 import pathlib
 import subprocess
@@ -30,10 +29,7 @@ class Server(Node):
 
     def last_backup(self) -> int:
         """The metric of the last backup. Requires an HTTP port."""
-        connection = http.client.HTTPConnection(self.ports()["http"], timeout=PATIENCE_S)
-        with contextlib.closing(connection):
-            connection.request("GET", "/metrics")
-            page = connection.getresponse().read().decode()
+        page = self.request("GET", "/metrics")[1]
         return int(page.partition("\nholdfast_last_backup_timestamp_seconds ")[2].split()[0])
 
     def call(self, method: str, **fields: Any) -> Any:

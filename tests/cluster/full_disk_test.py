@@ -10,8 +10,6 @@ import json
 import socket
 import sys
 import unittest
-import urllib.error
-import urllib.request
 
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
@@ -28,13 +26,7 @@ PORTS = {"listen_http": "127.0.0.1:0", "listen_beanstalk": "127.0.0.1:0"}
 def http(node, path, request=None):
     """Returns the status and the body. It never retries."""
     body = None if request is None else json.dumps(request).encode()
-    message = urllib.request.Request(f"http://{node.ports()['http']}{path}", body,
-                                     {"Content-Type": "application/json"})
-    try:
-        with urllib.request.urlopen(message, timeout=PATIENCE_S) as response:
-            return response.status, response.read().decode()
-    except urllib.error.HTTPError as error:
-        return error.code, error.read().decode()
+    return node.request("POST" if body else "GET", path, body, {"Content-Type": "application/json"})
 
 
 def enqueue(node, queue="mail"):

@@ -9,18 +9,15 @@ import time
 import unittest
 from typing import Any
 
-import grpc
-
+from tests.api.contract.calls import DAY_S, HOUR, Caller, lead
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
 from tests.harness.ports import reserve_address
 from tests.harness.process import temporary_folder
-from tests.harness.wait import PATIENCE_S, wait_until
+from tests.harness.wait import PATIENCE_S
 
 HOLDFAST = sys.argv.pop(1)
 QUEUE = "q"
-HOUR = {"seconds": 3600}
-DAY_S = 86_400
 FLAGS = ("--shards=1", "--max-hot-jobs=1000")
 GROUPS = 1500  # More than fit in memory.
 BURST = 2
@@ -30,15 +27,7 @@ class GroupsTest(unittest.TestCase):
     node: Node  # gets the calls
 
     def call(self, method: str, **fields: Any) -> Any:
-        """Repeats the call while the cluster has no leader."""
-        request = getattr(v1, method + "Request")(**fields)
-        if hasattr(request, "request_id"):
-            request.request_id = str(time.monotonic_ns())
-        send = getattr(self.node.stubs[0], method)
-        (answer,) = wait_until(lambda: [send(request, timeout=PATIENCE_S)], ignore=grpc.RpcError)
-        for result in getattr(answer, "results", []):
-            self.assertFalse(result.error.code, result)
-        return answer
+        return Caller([self.node]).call(method, **fields)
 
     def configure(self, **options: Any) -> None:
         self.call("UpdateQueue", queue={"name": QUEUE, **options},
@@ -102,23 +91,16 @@ class Faults(GroupsTest):
         self.call("ResumeQueue", queue=QUEUE)
         self.assertEqual([job.id for job in self.reserve(10, PATIENCE_S // 2)], [self.held.id])
 
-    def lead(self, node: Node, number: int) -> None:
-        def leads() -> bool:
-            node.cli("cluster", "transfer", number, codes=range(256))
-            return bool(node.stubs[1].ListReplicas(v1.ListReplicasRequest()).replicas[0].leading)
-
-        node.wait_until(leads, ignore=grpc.RpcError)
-
     def test_transfer_stop_and_kill_of_the_leader(self) -> None:
         nodes = self.enterContext(Nodes(HOLDFAST, 3, *FLAGS))
-        self.lead(nodes[0], 1)
+        lead(nodes[0], 1)
         self.fill(nodes[2])
-        self.lead(nodes[1], 2)
+        lead(nodes[1], 2)
         self.take_turns(100)
         nodes[1].stop()
         self.take_turns(100)
         nodes[1].start().wait_ready()
-        self.lead(nodes[0], 1)
+        lead(nodes[0], 1)
         nodes[0].kill()
         self.check_everything_survived(nodes[2])
 
@@ -140,7 +122,7 @@ class Faults(GroupsTest):
         node.cli("cluster", "add", 2, address)
         other = self.enterContext(Node(HOLDFAST, *FLAGS, node_id=2, listen=address,
                                        join=node.address))
-        self.lead(other, 2)
+        lead(other, 2)
         self.check_everything_survived(other)
 
 

@@ -8,13 +8,13 @@ import itertools
 import os
 import pathlib
 import sys
-import time
 import unittest
 from collections.abc import Callable
 from typing import Any
 
 import grpc
 
+from tests.api.contract.calls import DAY_S, HOUR, Caller, lead
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
 from tests.harness.ports import reserve_address
@@ -23,8 +23,6 @@ from tests.harness.wait import PATIENCE_S, wait_until
 
 HOLDFAST = sys.argv.pop(1)
 RELEASED = os.environ.get("HOLDFAST_RELEASED", "")
-HOUR = {"seconds": 3600}
-DAY_S = 86_400
 FLAGS = ("--shards=2", "--max-hot-jobs=1000")
 FOLLOW_UPS = 1500  # More than fit in memory, or in one transfer.
 MOVED = 20
@@ -34,15 +32,7 @@ class OutboxTest(unittest.TestCase):
     node: Node  # gets the calls
 
     def call(self, method: str, **fields: Any) -> Any:
-        """Repeats the call while the cluster has no leader."""
-        request = getattr(v1, method + "Request")(**fields)
-        if hasattr(request, "request_id") and not request.request_id:
-            request.request_id = str(time.monotonic_ns())
-        send = getattr(self.node.stubs[0], method)
-        (answer,) = wait_until(lambda: [send(request, timeout=PATIENCE_S)], ignore=grpc.RpcError)
-        for result in getattr(answer, "results", []):
-            self.assertFalse(result.error.code, result)
-        return answer
+        return Caller([self.node]).call(method, **fields)
 
     def configure(self, queue: str, **options: Any) -> None:
         self.call("UpdateQueue", queue={"name": queue, **options},
@@ -58,8 +48,7 @@ class OutboxTest(unittest.TestCase):
         raise AssertionError(f"no queue is in shard {shard}")
 
     def take(self, queue: str) -> Any:
-        return wait_until(lambda: self.call("Reserve", queues=[queue], lease=HOUR,
-                                            wait={"seconds": 1}).jobs)[0]
+        return Caller([self.node]).take(queue)
 
     def lease(self, queue: str, body: bytes = b"", **enqueue: Any) -> Any:
         self.call("Enqueue", queue=queue, jobs=[{"body": body}], **enqueue)
@@ -67,14 +56,6 @@ class OutboxTest(unittest.TestCase):
 
     def counts(self, queue: str) -> Any:
         return self.call("GetQueue", name=queue).counts
-
-    def lead(self, node: Node, number: int, shard: int) -> None:
-        def leads() -> bool:
-            node.cli("cluster", "transfer", number, "--shard", shard, codes=range(256))
-            replicas = node.stubs[1].ListReplicas(v1.ListReplicasRequest()).replicas
-            return bool(replicas[shard].leading)
-
-        node.wait_until(leads, ignore=grpc.RpcError)
 
     def on_their_way(self) -> int:
         """Only a backup counts the outboxes of all shards at one moment."""
@@ -152,8 +133,8 @@ class Travels(OutboxTest):
         self.fill(nodes[2])
         for shard, end in itertools.product((0, 1), (nodes[0].stop, nodes[0].kill)):
             self.admit(150)
-            self.lead(nodes[1], 2, 1 - shard)
-            self.lead(nodes[0], 1, shard)
+            lead(nodes[1], 2, 1 - shard)
+            lead(nodes[0], 1, shard)
             self.admit(150)
             end()
             nodes[0].start().wait_ready()
@@ -180,7 +161,7 @@ class Travels(OutboxTest):
         other = self.enterContext(Node(HOLDFAST, *FLAGS, node_id=2, listen=address,
                                        join=node.address))
         for shard in (0, 1):
-            self.lead(other, 2, shard)
+            lead(other, 2, shard)
         other.wait_until(lambda: other.cli("cluster", "remove", 1), ignore=AssertionError)
         self.check_each_arrives_once(other)
 
@@ -223,7 +204,7 @@ class TwoVersions(OutboxTest):
                                  "update_mask": {"paths": ["dead_letter_queue"]}}}
         # The leader refuses, in the words of its own version.
         for leader in (1, 2):
-            self.lead(nodes[leader - 1], leader, 0)
+            lead(nodes[leader - 1], leader, 0)
             for method, fields in calls.items():
                 error = self.refusal(getattr(self.node.stubs[0], method),
                                      getattr(v1, method + "Request")(**fields))

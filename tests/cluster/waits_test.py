@@ -7,22 +7,17 @@ from typing import Any
 
 import grpc
 
+from tests.api.contract.calls import HOUR, Caller, lead
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
 from tests.harness.wait import PATIENCE_S, wait_until
 
 HOLDFAST = sys.argv.pop(1)
-HOUR = {"seconds": 3600}
 LEADERLESS_S = 5  # Then a node ends its waits.
 
 
 def call(node: Node, method: str, **fields: Any) -> Any:
-    """Repeats the call while the cluster has no leader."""
-    request = getattr(v1, method + "Request")(**fields)
-    if hasattr(request, "request_id"):
-        request.request_id = str(time.monotonic_ns())
-    send = getattr(node.stubs[0], method)
-    return wait_until(lambda: [send(request, timeout=PATIENCE_S)], ignore=grpc.RpcError)[0]
+    return Caller([node]).call(method, **fields)
 
 
 def lease(node: Node) -> Any:
@@ -56,17 +51,11 @@ class Waits(unittest.TestCase):
 
     def test_through_a_transfer_a_stop_and_a_killed_leader(self) -> None:
         nodes = self.enterContext(Nodes(HOLDFAST, 3, "--shards=1"))
-
-        def lead(number: int) -> None:
-            node = nodes[number - 1]
-            wait_until(lambda: node.cli("cluster", "transfer", number, codes=range(256))
-                       and leads(node), ignore=grpc.RpcError)
-
-        lead(1)
+        lead(nodes[0], 1)
         held, since = lease(nodes[0]), time.monotonic()
         # More large answers than a connection has turns for.
         waits = [wait for node in nodes for wait in begin_waits(node, held.job_id, 100)]
-        lead(2)
+        lead(nodes[1], 2)
         self.finish(nodes[2], held, b"r" * 100_000, waits, since)
 
         held, since = lease(nodes[0]), time.monotonic()

@@ -15,8 +15,6 @@ import signal
 import subprocess
 import sys
 import unittest
-import urllib.error
-import urllib.request
 import uuid
 
 from tests.harness.cluster import member_settings
@@ -62,14 +60,9 @@ class Disk:
 
 def call(node, method, **request):
     """Returns the response or the error. It never retries."""
-    message = urllib.request.Request(
-        f"http://{node.ports()['http']}/v1/Holdfast/{method}", json.dumps(request).encode(),
-        {"Content-Type": "application/json"})
-    try:
-        with urllib.request.urlopen(message, timeout=PATIENCE_S) as response:
-            return json.load(response)
-    except urllib.error.HTTPError as error:
-        return {"error": json.load(error)}
+    status, text = node.request("POST", f"/v1/Holdfast/{method}", json.dumps(request),
+                                {"Content-Type": "application/json"})
+    return json.loads(text) if status == 200 else {"error": json.loads(text)}
 
 
 def insist(node, method, **request):

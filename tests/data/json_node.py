@@ -2,7 +2,6 @@
 
 import glob
 import hashlib
-import http.client
 import json
 import pathlib
 import time
@@ -11,7 +10,6 @@ from typing import Any
 from tests.data import receiver
 from tests.harness import ports
 from tests.harness.node import Node
-from tests.harness.wait import PATIENCE_S
 
 _STATES = ("READY", "DELAYED", "RESERVED", "BURIED", "FINISHED")
 # A node derives these from the time of the call, or from its own observations.
@@ -44,15 +42,10 @@ class JsonNode(Node):
 
     def send(self, port: str, method: str, path: str, body: str | None,
              headers: dict[str, str]) -> str:
-        connection = http.client.HTTPConnection(self.ports()[port], timeout=PATIENCE_S)
-        try:
-            connection.request(method, path, body, {"Content-Type": "application/json"} | headers)
-            response = connection.getresponse()
-            text = response.read().decode()
-        finally:
-            connection.close()
-        if response.status not in (200, 201):
-            raise Refused(f"{path}: {response.status} {text}")
+        status, text = self.request(method, path, body,
+                                    {"Content-Type": "application/json"} | headers, port)
+        if status not in (200, 201):
+            raise Refused(f"{path}: {status} {text}")
         return text
 
     def fetch(self, path: str, body: str | None = None, token: str = "") -> str:

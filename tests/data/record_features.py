@@ -15,9 +15,10 @@ from tests.data import completeness, placed
 from tests.data.features.basics import Basics
 from tests.data.features.table import BACKLOG, FEATURES
 from tests.data.json_node import JsonNode
-from tests.data.receiver import Receiver, receiving
+from tests.data.receiver import receiving
 from tests.data.recording import pack, write_json
 from tests.harness.process import run
+from tests.harness.receiver import Receiver
 
 
 def flushes(node: JsonNode) -> list[str]:

@@ -5,8 +5,6 @@
 The clocks are set to a year after each recording, because its longest delays last only eight years.
 """
 
-import contextlib
-import http.client
 import json
 import pathlib
 import re
@@ -46,9 +44,7 @@ LATER = {
 
 def feature_levels(node: Node) -> tuple[int, ...]:
     """The level and the highest level, from the metrics."""
-    with contextlib.closing(http.client.HTTPConnection(node.ports()["http"])) as connection:
-        connection.request("GET", "/metrics")
-        page = connection.getresponse().read().decode()
+    page = node.request("GET", "/metrics")[1]
     return tuple(map(int, re.findall(r"^holdfast_feature_level(?:_max)? (\d+)$", page, re.M)))
 
 

@@ -1,6 +1,8 @@
 """One `holdfast serve` on loopback."""
 
+import contextlib
 import functools
+import http.client
 import json
 import os
 import pathlib
@@ -104,6 +106,18 @@ class Node(Process):
         end = arguments.index("--") if "--" in arguments else len(arguments)
         done = self.cli(*arguments[:end], "--format", "json", *arguments[end:], **options)
         return json.loads(done.stdout.strip() or "null")
+
+    def connection(self, port: str = "http") -> http.client.HTTPConnection:
+        """Returns a new connection without TLS to one of ports(). The caller closes it."""
+        return http.client.HTTPConnection(self.ports()[port], timeout=PATIENCE_S)
+
+    def request(self, method: str, path: str, body: bytes | str | None = None,
+                headers: Mapping[str, str] | None = None, port: str = "http") -> tuple[int, str]:
+        """Sends one HTTP request, and never retries. Returns the status and the body."""
+        with contextlib.closing(self.connection(port)) as connection:
+            connection.request(method, path, body, headers or {})
+            response = connection.getresponse()
+            return response.status, response.read().decode()
 
     def _choose_address(self) -> None:
         if "listen" not in self.settings and not self._flag("listen"):

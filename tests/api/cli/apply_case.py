@@ -1,5 +1,6 @@
 """The base of the tests of `holdfast apply`: a node, and a file to apply to it."""
 
+import json
 import subprocess
 import unittest
 from typing import Any
@@ -7,6 +8,16 @@ from typing import Any
 import yaml
 
 from tests.api.http.http_node import Node
+
+
+def sqs(node: Node, action: str, **fields: Any) -> Any:
+    """Sends an action to the node's SQS port. It must succeed."""
+    status, text = node.request("POST", "/", json.dumps(fields), {
+        "Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}",
+        "Authorization": "AWS4-HMAC-SHA256 Credential=x/20300101/r/sqs/aws4_request, "
+                         f"SignedHeaders=host, Signature={'0' * 64}"}, port="sqs")
+    assert status == 200, text
+    return json.loads(text)
 
 
 class ApplyCase(unittest.TestCase):

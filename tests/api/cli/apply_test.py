@@ -1,6 +1,5 @@
 """What `holdfast apply` changes and leaves alone, and that `holdfast export` is its inverse."""
 
-import http.client
 import json
 import os
 import pathlib
@@ -9,12 +8,11 @@ import subprocess
 import unittest
 from typing import Any
 
-from tests.api.cli.apply_case import ApplyCase
+from tests.api.cli.apply_case import ApplyCase, sqs
 from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.manage.managed_node import IDENTITY_OF_LEVEL_5
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import run, temporary_folder
-from tests.harness.wait import PATIENCE_S
 
 MANUAL = pathlib.Path("docs/apply.md").read_text(encoding="utf-8")
 OPTIONS = {
@@ -87,24 +85,16 @@ class ApplyTest(ApplyCase):
                          json.loads(second[1])["schedule"])
 
     def test_export_has_the_settings_of_an_sqs_queue(self) -> None:
-        def sqs(action: str, **fields: Any) -> Any:
-            connection = http.client.HTTPConnection(self.node.ports()["sqs"], timeout=PATIENCE_S)
-            self.addCleanup(connection.close)
-            connection.request("POST", "/", json.dumps(fields), {
-                "Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}",
-                "Authorization": "AWS4-HMAC-SHA256 Credential=x/20300101/r/sqs/aws4_request, "
-                                 f"SignedHeaders=host, Signature={'0' * 64}"})
-            return json.load(connection.getresponse())
-
         self.start(listen_sqs=ANY_PORT)
         wanted = {"FifoQueue": "true", "DelaySeconds": "5", "MessageRetentionPeriod": "600"}
-        url = sqs("CreateQueue", QueueName="a.fifo", Attributes=wanted, tags={"k": "v"})["QueueUrl"]
+        url = sqs(self.node, "CreateQueue", QueueName="a.fifo", Attributes=wanted,
+                  tags={"k": "v"})["QueueUrl"]
         self.assert_matches(self.exported())
         self.assertEqual(self.apply({"b.fifo": self.exported()["a.fifo"]}).stderr, "")
         copy = url.replace("a.fifo", "b.fifo")
-        self.assertEqual(sqs("GetQueueAttributes", QueueUrl=copy, AttributeNames=list(wanted)),
-                         {"Attributes": wanted})
-        self.assertEqual(sqs("ListQueueTags", QueueUrl=copy), {"Tags": {"k": "v"}})
+        found = sqs(self.node, "GetQueueAttributes", QueueUrl=copy, AttributeNames=list(wanted))
+        self.assertEqual(found, {"Attributes": wanted})
+        self.assertEqual(sqs(self.node, "ListQueueTags", QueueUrl=copy), {"Tags": {"k": "v"}})
         for name in ("a.fifo", "new.fifo"):
             self.assertIn(f"yaml:2: SQS clients do not find queue {name}",
                           self.apply({name: {"max-jobs": 9}}, "--dry-run").stderr)

@@ -1,16 +1,14 @@
 """Whatever a protocol can set up, `export` prints it for `apply`, or names it on stderr."""
 
-import http.client
 import json
 import re
 import unittest
 from typing import Any
 
-from tests.api.cli.apply_case import ApplyCase
+from tests.api.cli.apply_case import ApplyCase, sqs
 from tests.api.http.http_node import JSON, Node
 from tests.api.push.receiver import Receiver
 from tests.harness.ports import ANY_PORT, HOST
-from tests.harness.wait import PATIENCE_S
 
 IRON = "/3/projects/my.shop/queues/"
 # These describe one cluster's copy of a queue or a schedule.
@@ -22,17 +20,6 @@ def post(node: Node, path: str, body: Any = None, method: str = "POST") -> Any:
                                 JSON)
     assert status in (200, 201), text
     return json.loads(text)
-
-
-def sqs(node: Node, action: str, **fields: Any) -> None:
-    connection = http.client.HTTPConnection(node.ports()["sqs"], timeout=PATIENCE_S)
-    connection.request("POST", "/", json.dumps(fields), {
-        "Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}",
-        "Authorization": "AWS4-HMAC-SHA256 Credential=x/20300101/r/sqs/aws4_request, "
-                         f"SignedHeaders=host, Signature={'0' * 64}"})
-    response = connection.getresponse()
-    assert response.status == 200, response.read()
-    connection.close()
 
 
 def without_state(value: Any) -> Any:

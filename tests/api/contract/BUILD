@@ -9,10 +9,11 @@ _SOURCES = glob(
     "//tests/harness:python",
 ]
 
-# Nodes and the client made of proto/, for other tests.
+# Nodes, the client made of proto/ and calls that retry, for other tests.
 filegroup(
     name = "helpers",
     srcs = [
+        "calls.py",
         "nodes.py",
         "stubs.py",
         "//proto/google/rpc:sources",

@@ -5,7 +5,6 @@ holdfast_python_test(
     name = "faults_test",
     size = "medium",
     srcs = [
-        "calls.py",
         "scene.py",
         "//tests/api/contract:helpers",
         "//tests/api/contract:streams",

@@ -11,10 +11,10 @@ from typing import Any
 
 import grpc
 
+from tests.api.contract.calls import DAY_S, HOUR, Caller, begin_wait, lead
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.streams import Stream
 from tests.api.contract.stubs import v1
-from tests.api.history.calls import DAY_S, HOUR, Caller, begin_wait, lead
 from tests.api.history.scene import SLACK_S, Scene, seconds, traffic
 from tests.harness.ports import reserve_address
 from tests.harness.process import run, temporary_folder

@@ -9,8 +9,8 @@ import unittest
 from collections.abc import Iterator
 from typing import Any
 
+from tests.api.contract.calls import DAY_S, HOUR, REPLACING, Caller
 from tests.api.contract.stubs import v1
-from tests.api.history.calls import DAY_S, HOUR, REPLACING, Caller
 from tests.harness.wait import wait_until
 
 # Far less than any step of a clock, and more than a test takes.

@@ -11,9 +11,9 @@ from typing import Any
 
 import grpc
 
+from tests.api.contract.calls import DAY_S, HOUR, REPLACING, Caller, begin_wait, lead
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
-from tests.api.history.calls import DAY_S, HOUR, REPLACING, Caller, begin_wait, lead
 from tests.api.history.scene import Scene
 from tests.harness.wait import PATIENCE_S, wait_until
 

@@ -1,6 +1,5 @@
 """Starts nodes with the binary that is the first argument, and talks to their HTTP port."""
 
-import contextlib
 import http.client
 import json
 import os
@@ -48,14 +47,6 @@ class Node(harness.Node):
                                b"Content-Type: application/json\r\n\r\n%s" % (len(body), body))
         self.await_metric(f'holdfast_queue_waiting_workers{{queue="{queue}"}}', 1)
         return connection
-
-    def request(self, method: str, path: str, body: bytes | None = None,
-                headers: dict[str, str] | None = None) -> tuple[int, str]:
-        connection = http.client.HTTPConnection(self.ports()["http"], timeout=PATIENCE_S)
-        with contextlib.closing(connection):
-            connection.request(method, path, body, headers or {})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
 
     def call(self, method: str, **fields: Any) -> Any:
         """Calls a method of the service Holdfast, which must succeed."""

@@ -1,8 +1,6 @@
 """A node with the least --memory has lower limits, and still takes the largest requests."""
 
 import base64
-import contextlib
-import http.client
 import json
 import os
 import resource
@@ -37,13 +35,9 @@ class BudgetTest(unittest.TestCase):
         return wire
 
     def fetch(self, path: str, body: str | None = None) -> str:
-        connection = http.client.HTTPConnection(self.node.ports()["http"], timeout=PATIENCE_S)
-        with contextlib.closing(connection):
-            connection.request("POST" if body else "GET", path, body,
-                               {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            text = response.read().decode()
-        self.assertEqual(response.status, 200, text[:300])
+        status, text = self.node.request("POST" if body else "GET", path, body,
+                                         {"Content-Type": "application/json"})
+        self.assertEqual(status, 200, text[:300])
         return text
 
     def test_the_log_and_the_metrics_show_the_limit(self) -> None:

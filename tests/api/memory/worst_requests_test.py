@@ -4,9 +4,7 @@ Unknown fields and deep nesting meet the same parser in every method, so only so
 them. With HOLDFAST_ALL_METHODS=1, all do.
 """
 
-import contextlib
 import functools
-import http.client
 import os
 import pathlib
 import re
@@ -203,11 +201,7 @@ class JsonTest(LimitedNodeTest):
         self.assertGreaterEqual(len(served), 50)
 
     def post(self, path: str, body: bytes) -> tuple[int, str]:
-        connection = http.client.HTTPConnection(self.node.ports()["http"], timeout=h2.PATIENCE_S)
-        with contextlib.closing(connection):
-            connection.request("POST", path, body, {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
+        return self.node.request("POST", path, body, {"Content-Type": "application/json"})
 
 
 def enqueue_unless_overloaded(wire: Wire, data: bytes) -> Reply | None:

@@ -30,10 +30,7 @@ def block(language: str) -> str:
 
 
 def get(node: Node, path: str, token: str) -> str:
-    connection = http.client.HTTPConnection(node.ports()["http"], timeout=PATIENCE_S)
-    with contextlib.closing(connection):
-        connection.request("GET", path, None, {"Authorization": f"Bearer {token}"})
-        return connection.getresponse().read().decode()
+    return node.request("GET", path, None, {"Authorization": f"Bearer {token}"})[1]
 
 
 class ProxiedCluster(contextlib.ExitStack):

@@ -60,18 +60,11 @@ class TlsNode(Node):
         self.settings |= settings
         self.restart()
 
-    def connection(self) -> http.client.HTTPConnection:
-        address = self.ports()["http"]
+    def connection(self, port: str = "http") -> http.client.HTTPConnection:
         if self.client is None:
-            return http.client.HTTPConnection(address, timeout=PATIENCE_S)
+            return super().connection(port)
+        address = self.ports()[port]
         return http.client.HTTPSConnection(address, timeout=PATIENCE_S, context=self.client)
-
-    def request(self, method: str, path: str, body: bytes | None = None,
-                headers: dict[str, str] | None = None) -> tuple[int, str]:
-        with contextlib.closing(self.connection()) as connection:
-            connection.request(method, path, body, headers or {})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
 
     def secure(self, protocol: str, client: ssl.SSLContext | None = None) -> ssl.SSLSocket:
         context = client or self.client

@@ -11,10 +11,11 @@ import urllib
 import urllib.parse
 from typing import Any
 
-from tests.compat.iron.iron_node import HOLDFAST, SETTINGS, Receiver, main, receiving
+from tests.compat.iron.iron_node import HOLDFAST, SETTINGS, main
 from tests.harness.node import Node, create_certificates
 from tests.harness.ports import split_address
 from tests.harness.process import run, temporary_folder
+from tests.harness.receiver import Receiver, receiving
 from tests.harness.wait import wait_until
 from tests.pypi.packages import PACKAGES
 

@@ -9,12 +9,13 @@ import time
 import unittest
 from typing import Any
 
-from tests.compat.iron.iron_node import HOLDFAST, ID_OFFSET, SETTINGS, Api, finish, main, receiving
+from tests.compat.iron.iron_node import HOLDFAST, ID_OFFSET, SETTINGS, Api, finish, main
 from tests.harness.clock import SteppedClock
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import run, temporary_folder
+from tests.harness.receiver import receiving
 from tests.harness.wait import PATIENCE_S, wait_until
 
 DAY_S = 86_400

@@ -1,16 +1,14 @@
-"""Requests to a node's IronMQ API, and a receiver of its pushes."""
+"""Requests to a node's IronMQ API."""
 
 import contextlib
 import dataclasses
 import email.message
 import http.client
-import http.server
 import json
 import os
 import sys
-import threading
 import unittest
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from tests.harness.node import Node
@@ -99,58 +97,3 @@ def finish(connection: http.client.HTTPConnection) -> Reply:
     with contextlib.closing(connection):
         response = connection.getresponse()
         return Reply(response.status, json.loads(response.read()), response.headers)
-
-
-@dataclasses.dataclass
-class Push:
-    path: str
-    headers: email.message.Message
-    body: str
-
-
-class Receiver(http.server.ThreadingHTTPServer):
-    """Answers a POST to /STATUS/ANYTHING with that status. A GET lists the pushes to its path."""
-
-    def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), _Handler)
-        self.url = f"http://127.0.0.1:{self.server_address[1]}"
-        self.pushes: list[Push] = []
-
-    def at(self, path: str) -> list[Push]:
-        return [push for push in self.pushes if push.path == path]
-
-    def first(self, path: str) -> Push:
-        return wait_until(lambda: self.at(path), f"a push to {path}")[0]
-
-
-class _Handler(http.server.BaseHTTPRequestHandler):
-    server: Receiver
-
-    def do_POST(self) -> None:
-        body = self.rfile.read(int(self.headers["Content-Length"])).decode()
-        self.server.pushes.append(Push(self.path, self.headers, body))
-        self._answer(int(self.path.split("/")[1]), b"said the receiver")
-
-    def do_GET(self) -> None:
-        headers = [{name.lower(): value for name, value in push.headers.items()}
-                   for push in self.server.at(self.path)]
-        self._answer(200, json.dumps(headers).encode())
-
-    def _answer(self, status: int, body: bytes) -> None:
-        self.send_response(status)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_: Any) -> None:
-        pass
-
-
-@contextlib.contextmanager
-def receiving() -> Iterator[Receiver]:
-    with Receiver() as receiver:
-        threading.Thread(target=receiver.serve_forever, daemon=True).start()
-        try:
-            yield receiver
-        finally:
-            receiver.shutdown()

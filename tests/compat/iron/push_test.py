@@ -5,8 +5,9 @@ import json
 import unittest
 from typing import Any
 
-from tests.compat.iron.iron_node import HOLDFAST, SETTINGS, Api, Receiver, main, receiving
+from tests.compat.iron.iron_node import HOLDFAST, SETTINGS, Api, main
 from tests.harness.node import Node
+from tests.harness.receiver import Receiver, receiving
 from tests.harness.wait import wait_until
 
 

@@ -3,8 +3,6 @@
     tests/compat/package/version_test.py HOLDFAST
 """
 
-import contextlib
-import http.client
 import json
 import os
 import re
@@ -45,10 +43,7 @@ class Nodes(unittest.TestCase):
         cls.node = cls.cluster[0]
 
     def fetch(self, *request):
-        address = self.node.ports()["http"]
-        with contextlib.closing(http.client.HTTPConnection(address)) as connection:
-            connection.request(*request)
-            return connection.getresponse().read().decode()
+        return self.node.request(*request)[1]
 
     def test_cluster_status_shows_it_for_each_node(self):
         def status():

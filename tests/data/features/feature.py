@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar
 
 from tests.data.json_node import JsonNode, Refused
-from tests.data.receiver import Receiver
+from tests.harness.receiver import Receiver
 
 HOUR = "3600s"
 DAY = "86400s"

@@ -14,7 +14,8 @@ from tests.data.features.feature import (
     expect,
     job,
 )
-from tests.data.receiver import URL, Push
+from tests.data.receiver import URL
+from tests.harness.receiver import Push
 
 OLD_KEY, NEW_KEY = b"the key before the rotation.....", b"the key after the rotation......"
 

@@ -9,7 +9,7 @@ import grpc
 
 from tests.api.contract.nodes import Node
 from tests.api.contract.stubs import v1
-from tests.harness.wait import PATIENCE_S, wait_until
+from tests.harness.wait import PATIENCE_S, Failed, wait_until
 
 HOUR = {"seconds": 3600}
 DAY_S = 86_400
@@ -32,7 +32,8 @@ class Caller:
         (answer,) = wait_until(
             lambda: [getattr(next(turns).stubs[0], method)(request, timeout=PATIENCE_S)],
             method, ignore=grpc.RpcError)
-        assert not any(item.error.code for item in getattr(answer, "results", [])), answer
+        if any(item.error.code for item in getattr(answer, "results", [])):
+            raise Failed(f"{method}: {answer}")
         return answer
 
     def ask(self, *words: object) -> Any:
@@ -74,10 +75,10 @@ def begin_wait(node: Node, job_id: int) -> Any:
     return wait_until(attempt, ignore=grpc.RpcError)[0]
 
 
-def lead(node: Node, number: int) -> None:
-    """Makes the node, whose id is `number`, the leader of the only shard."""
+def lead(node: Node, number: int, shard: int = 0) -> None:
+    """Makes the node, whose id is `number`, the leader of the shard."""
     def leads() -> bool:
-        node.cli("cluster", "transfer", number, codes=range(256))
-        return bool(node.stubs[1].ListReplicas(v1.ListReplicasRequest()).replicas[0].leading)
+        node.cli("cluster", "transfer", number, "--shard", shard, codes=range(256))
+        return bool(node.stubs[1].ListReplicas(v1.ListReplicasRequest()).replicas[shard].leading)
 
     node.wait_until(leads, ignore=grpc.RpcError)
