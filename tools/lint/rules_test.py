@@ -132,7 +132,7 @@ class Includes(RuleTest):
 
     def test_the_pure_core_includes_values_containers_and_pure_headers(self):
         self.clean("queue/machine.cc", "<vector>", "<cstdint>", '"absl/container/btree_map.h"',
-                   '"base/types.h"', '"queue/model/job.h"')
+                   '"base/types.h"', '"queue/job.h"')
         self.clean("queue/script_test.cc", "<fstream>", '"gtest/gtest.h"')
 
     def test_the_pure_core_does_not_include_the_impure_half_of_base(self):
@@ -141,18 +141,18 @@ class Includes(RuleTest):
 
     def test_every_arrow_that_is_not_drawn_is_caught(self):
         for path, header in (
-                ("base/types.h", "queue/model/job.h"),
+                ("base/types.h", "queue/job.h"),
                 ("queue/machine.cc", "storage/log_store.h"),
-                ("storage/log_store.cc", "queue/model/job.h"),
+                ("storage/log_store.cc", "queue/job.h"),
                 ("storage/log_store.cc", "proto/holdfast/v1/job.pb.h"),
-                ("replication/node/loop.cc", "queue/model/job.h"),
+                ("replication/node/loop.cc", "queue/job.h"),
                 ("replication/raft/core.cc", "storage/log_store.h"),
                 ("server/engine/shard/shard.cc", "proto/holdfast/v1/job.pb.h"),
                 ("server/engine/codec/row_codec.cc", "storage/log_store.h"),
                 ("server/services/jobs/service.cc", "storage/log_store.h"),
                 ("server/services/jobs/service.cc", "server/engine/codec/row_codec.h"),
                 ("client/client.cc", "server/engine/engine.h"),
-                ("client/client.cc", "queue/model/job.h"),
+                ("client/client.cc", "queue/job.h"),
         ):
             self.caught(path, f'"{header}"', "may not include it")
 
@@ -237,7 +237,7 @@ class Names(RuleTest):
         self.assert_caught(names, {"queue/JobTable.cc": ""}, "snake_case")
         self.assert_caught(names, {"queue/_table.cc": ""}, "snake_case")
         self.assert_clean(names, {"client/__init__.py": "", "client/_calls.py": ""})
-        self.assert_clean(names, {"queue/tables/job_table.cc": ""})
+        self.assert_clean(names, {"queue/job_table.cc": ""})
 
     def test_tests_fuzz_targets_and_benchmarks_are_named_so(self):
         self.assert_caught(names, {"queue/a.cc": "TEST(A, B) {}\n"}, "_test")
@@ -250,11 +250,11 @@ class Names(RuleTest):
         self.assert_clean(names, {"queue/a_test.cc": "TEST_F(A, B) {}\n"})
 
     def test_include_guards_follow_the_path(self):
-        self.assert_clean(names, {"queue/model/job.h": self.GUARDED})
+        self.assert_clean(names, {"queue/job.h": self.GUARDED})
         self.assert_caught(names, {"queue/queue.h": self.GUARDED}, "HOLDFAST_QUEUE_QUEUE_H_")
-        self.assert_caught(names, {"queue/model/job.h": "#pragma once\n"}, "guard must be", "pragma")
+        self.assert_caught(names, {"queue/job.h": "#pragma once\n"}, "guard must be", "pragma")
         wrong = "#ifndef HOLDFAST_QUEUE_JOB_H_\n#define HOLDFAST_QUEUE_JOBS_H_\n#endif\n"
-        self.assert_caught(names, {"queue/model/job.h": wrong}, "guard must be")
+        self.assert_caught(names, {"queue/job.h": wrong}, "guard must be")
 
 
 class Words(RuleTest):
@@ -357,9 +357,9 @@ class Readmes(RuleTest):
     def test_files_that_do_not_exist_are_caught(self):
         files = {"tools/run": "", "tools/README.md": self.readme(), "docs/README.md": self.readme(),
                  "docs/api.md": "# api\n", "queue/README.md": self.readme("`job.h`"),
-                 "queue/model/job.h": ""}
+                 "queue/job.h": ""}
         self.assert_clean(readmes, files | {
-            "README.md": self.readme("`tools/run --demo`, `queue/model/job.h`, `queue/`",
+            "README.md": self.readme("`tools/run --demo`, `queue/job.h`, `queue/`",
                                      "[a](docs/api.md)",
                                      "[b](https://example.org/docs/b.md)")})
         self.assert_clean(readmes, {
