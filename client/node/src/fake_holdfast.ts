@@ -7,6 +7,7 @@ import { type Span, toDuration, toMs } from './duration';
 import { attributeFields } from './fake_attributes';
 import { LeaseLost } from './errors';
 import { toJobMessage } from './fake_messages';
+import { checkModelled } from './fake_modelled';
 import { checkRequest } from './fake_rules';
 import { FakeWatch } from './fake_watch';
 import { JobState } from './generated/holdfast/v1/job';
@@ -51,6 +52,9 @@ const MADE_JOB_OPTIONS = new OptionNames<MadeJobOptions>('makeJob', [
 /**
  * Replaces a `Client` in tests. Its workers do not start by themselves: `drain` runs their
  * handlers, one job after the other, and `advance` moves its clock. A wait for a job does both.
+ *
+ * The fake is frozen. It throws for features that it does not model: test those with
+ * `startTemporaryNode`.
  */
 export class FakeHoldfast extends Client {
   private readonly state = new FakeState();
@@ -146,6 +150,7 @@ export class FakeHoldfast extends Client {
     } = MADE_JOB_OPTIONS.read(options);
     wholeNumber(attempt, 'attempt', 1, 2 ** 32 - 1);
     const spec = toJobSpec(data, rest, this.codec);
+    checkModelled('enqueue', { jobs: [spec] });
     const { body, priority, group } = spec;
     const lease = { jobId: 1n, token: BigInt(attempt) };
     const attempts = { attempts: attempt, failures: attempt - 1 };

@@ -5,6 +5,7 @@ import { fromDuration } from './duration';
 import { checkLabels, plainBytes } from './fake_attributes';
 import { cronProblem, cronZone } from './fake_cron';
 import { invalid } from './fake_errors';
+import { checkModelled } from './fake_modelled';
 import {
   InvalidField,
   type Range,
@@ -30,10 +31,6 @@ const UP_TO_A_DAY: Range = [0, DAY_MS];
 /** Node also takes offsets, and abbreviations such as PST. */
 const NOT_IANA = /^[+-]|^SystemV|^(?!UTC|UCT|GMT|[CEMW]ET|[EMH]ST|PRC|RO[CK])[a-z]{3}$/i;
 const TICK_ATTRIBUTES = ['holdfast.schedule', 'holdfast.tick'];
-
-function notModelled(what: string): Error {
-  return new Error(`the fake does not model ${what}; use startTemporaryNode`);
-}
 
 function leases(list: Lease[] = []): void {
   ids(
@@ -70,15 +67,6 @@ function queueOptions(queue: Queue = {}): void {
   for (const [key, option] of Object.entries(OPTION_TABLE)) {
     const value = queue[key as keyof QueueOptions];
     if (value !== undefined) queueOption(option, value);
-  }
-  for (const option of [
-    'deadLetterMustExist',
-    'deadLetterChain',
-    'cancelMode',
-    'backAfterAttempts',
-    'groupBalance',
-  ] as const) {
-    if (queue[option]) throw notModelled(option);
   }
   if (queue.deadLetterQueue === queue.name) {
     throw invalid('queue.dead_letter_queue', 'must be another queue');
@@ -157,7 +145,6 @@ function batchKey(queue: string | undefined, field: string, text = ''): void {
 }
 
 function batch(queue: string | undefined, spec: BatchSpec): void {
-  if (spec.strict) throw notModelled('strict batches');
   batchKey(queue, 'batch.name', spec.name);
   span('batch.keep', spec.keep, [1_000, 30 * DAY_MS]);
   const ends = { 'batch.on_success': spec.onSuccess, 'batch.on_end': spec.onEnd };
@@ -213,7 +200,6 @@ const RULES: { [M in UnaryMethod]?: (request: RequestOf<M>) => void } = {
     if (jobId === 0n) throw invalid('job_id', 'is 0');
   },
   listJobs({ queue, state, filter }) {
-    if (filter?.batch || filter?.follows) throw notModelled('lists by batch or by predecessor');
     if (filter?.outcome && state !== JobState.FINISHED) {
       throw invalid('filter.outcome', 'requires JOB_STATE_FINISHED');
     }
@@ -253,11 +239,12 @@ const RULES: { [M in UnaryMethod]?: (request: RequestOf<M>) => void } = {
   },
 };
 
-/** Throws the HoldfastError with which the server refuses the request, if it does. */
+/** Throws the server's error for the request, or an Error for what the fake does not model. */
 export function checkRequest<M extends UnaryMethod>(method: M, request: RequestOf<M>): void {
   try {
     RULES[method]?.(request);
   } catch (error) {
     throw error instanceof InvalidField ? invalid(error.field, error.why) : error;
   }
+  checkModelled(method, request);
 }

@@ -5,6 +5,7 @@ import { Unavailable, fromStatus } from './errors';
 import { refusal } from './fake_errors';
 import { matches } from './fake_history';
 import { toJobMessage, toQueueMessage } from './fake_messages';
+import { notModelled } from './fake_modelled';
 import { type StoredJob, type StoredQueue, setOptions } from './fake_records';
 import { checkRequest } from './fake_rules';
 import { FakeSchedules } from './fake_schedules';
@@ -35,6 +36,7 @@ export class FakeService implements Service {
   readonly schedules: FakeSchedules;
   private readonly workflows: FakeWorkflows;
   private readonly answers: Answers;
+  private readonly requestIds = new Set<string>();
 
   constructor(private readonly state: FakeState) {
     this.schedules = new FakeSchedules(state, (queue, spec) => this.add(queue, spec));
@@ -54,10 +56,14 @@ export class FakeService implements Service {
     return new Promise((resolve) => {
       this.refuseIfDisconnected(method);
       const answer = this.answers[method];
-      if (answer === undefined) {
-        throw new Error(`the fake does not model the call ${method}; use startTemporaryNode`);
-      }
+      if (answer === undefined) throw notModelled(`the call ${method}`);
       checkRequest(method, request);
+      const { requestId } = request as { requestId?: string };
+      if (requestId) {
+        if (this.requestIds.has(`${method} ${requestId}`))
+          throw notModelled('a repeated requestId');
+        this.requestIds.add(`${method} ${requestId}`);
+      }
       resolve(answer(request));
       if (READS.test(method)) return;
       this.state.deliver();
@@ -236,9 +242,6 @@ export class FakeService implements Service {
       },
       // Only to complete a queue's own policy. In a queue without one, the worker's backoff applies.
       getQueueDefaults: () => ({ retryPolicy: NEW_CLUSTER_POLICY }),
-      updateQueueDefaults: () => {
-        throw new Error('FakeHoldfast has no cluster defaults to change; use startTemporaryNode');
-      },
       listQueues: ({ prefix = '' }) => ({
         queues: [...state.queues.values()]
           .filter(({ name }) => name.startsWith(prefix))

@@ -75,6 +75,9 @@ class FakeHoldfast(Client):
 
     A wait for a job does both by itself, with the newest Worker that has the job's queue.
 
+    The fake is frozen. It raises a ValueError for features that it does not model: test those with
+    a TemporaryNode.
+
     It takes the arguments of a Client. max_body_bytes: as `holdfast serve --max-body-bytes`.
     """
 

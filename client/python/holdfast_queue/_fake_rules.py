@@ -1,6 +1,7 @@
 """The server's limits for requests, as docs/errors-and-limits.md and the protos state them.
 
-_RULES has every field that the fake models. It raises an error for any other field that is set.
+_RULES has every field that the fake models. The fake is frozen: do not extend the lists here. It
+rejects every other call, field and enum value, so a new feature needs no edit.
 """
 
 from __future__ import annotations
@@ -80,11 +81,20 @@ _PAGE = {"page_size": number(0, 1000), "page_token": anything}
 _REQUEST_ID = {"request_id": text(128), "request_id_lifetime": span(1, 300)}
 _LEASES = {"leases": _items(), **_REQUEST_ID}
 _SCHEDULE: dict[str, Rule] = {"queue": queue_name, "name": queue_name}
-_NOT_MODELLED = ("dead_letter_must_exist", "dead_letter_chain", "cancel_mode",
-                 "back_after_attempts", "group_balance")
+_JOB_FIELDS = (
+    "body priority delay lease ttl attributes typed_attributes dedup_key dedup_window dedup_scope "
+    "on_repeat group keep_finished run_at max_delay"
+)
+_QUEUE_OPTIONS = (
+    "default_lease retry_policy ttl expiry_action max_jobs max_bytes max_reserved dedup_window "
+    "max_rate alert_age group_max_reserved group_failure group_max_rate group_runs "
+    "dead_letter_queue keep_finished keep_finished_max_jobs keep_finished_max_bytes labels"
+)
+# The last value of each enum whose rule comes from a generated table.
+_LAST_VALUES = {"dedup_scope": 3, "on_repeat": 2, "expiry_action": 2, "group_failure": 3}
 
 _RULES: dict[str, dict[str, Rule]] = {
-    "JobSpec": JOB_SPEC,
+    "JobSpec": {name: JOB_SPEC[name] for name in _JOB_FIELDS.split()},
     "TypedAttribute": TYPED_ATTRIBUTE,
     "JobFilter": {
         "group": text(128),
@@ -103,7 +113,7 @@ _RULES: dict[str, dict[str, Rule]] = {
     "RateLimit": {"jobs": number(0, 10**6), "period": span(1, DAY), "burst": number(0, 10**6)},
     "Queue": {
         "name": queue_name,
-        **{name: _option(kind) for name, kind in OPTIONS.items() if name not in _NOT_MODELLED},
+        **{name: _option(OPTIONS[name]) for name in _QUEUE_OPTIONS.split()},
     },
     "Timing": {
         "cron": lambda cron: cron and cron_fault(cron),
@@ -322,6 +332,8 @@ def check_request(message: Any, body_bytes_max: int, path: str = "") -> None:
         if why := rule(getattr(message, name)):
             raise invalid(path + name, why)
     for field, value in message.ListFields():
+        if field.name in _LAST_VALUES and value > _LAST_VALUES[field.name]:
+            raise not_modelled(f"the value {value} of {message.DESCRIPTOR.name}.{field.name}")
         if field.message_type is None or field.message_type.name not in _RULES:
             continue
         if hasattr(value, "ListFields"):
