@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"holdfast.example/holdfast"
 	"holdfast.example/holdfast/holdfasttest"
@@ -36,6 +37,18 @@ func TestReportIsRendered(t *testing.T) {
 	file, err := holdfast.EnqueueAndWait[string](t.Context(), hf, "reports", Report{Pages: 3})
 	if file != "report.pdf" {
 		t.Errorf("got %q, %v", file, err)
+	}
+}
+
+func TestDelayedReportIsRendered(t *testing.T) {
+	node := holdfasttest.StartWithClock(t)
+	hf := node.Client()
+	worker := holdfast.NewWorker(hf, nil)
+	reports.Handle(worker, render)
+
+	_, err := reports.Enqueue(t.Context(), hf, Report{Pages: 3}, holdfast.Delay(24*time.Hour))
+	if result := node.Drain(worker, nil); result.Done != 1 {
+		t.Errorf("got %+v, %v", result, err)
 	}
 }
 

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"os/signal"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -127,6 +129,9 @@ func (w *Worker) Main() {
 		os.Exit(1)
 	}
 }
+
+// Queues returns the sorted names of the queues that have a handler.
+func (w *Worker) Queues() []string { return slices.Sorted(maps.Keys(w.handlers)) }
 
 // Status may be called from any goroutine at any time.
 func (w *Worker) Status() WorkerStatus {

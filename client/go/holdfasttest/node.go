@@ -32,6 +32,7 @@ var servedAddress = regexp.MustCompile(`serves gRPC on (\S+:\d+): `)
 type Node struct {
 	Endpoint string // HOST:PORT.
 	t        testing.TB
+	clock    *clock // Nil without a test clock.
 }
 
 // Start runs an empty node until the test ends, or fails the test. The program is the one that
@@ -46,6 +47,10 @@ func Start(t testing.TB, flags ...string) *Node {
 	defer output.Close()
 	server := command(folder, flags)
 	server.Stdout, server.Stderr = output, output
+	node := &Node{t: t}
+	if slices.Contains(flags, clockFlag) {
+		node.clock = attachClock(t, server)
+	}
 	exited := run(t, server)
 	for over := time.After(startTimeout); ; {
 		alive := false
@@ -56,11 +61,14 @@ func Start(t testing.TB, flags ...string) *Node {
 			alive = true
 		}
 		printed, _ := os.ReadFile(output.Name())
-		if !alive {
+		if !alive && strings.Contains(string(printed), "not expected: "+clockFlag) {
+			t.Fatalf("%s is too old for a test clock: upgrade it", server.Path)
+		} else if !alive {
 			t.Fatalf("the node did not start; it printed:\n%s", printed)
 		}
 		if match := servedAddress.FindSubmatch(printed); match != nil {
-			return &Node{Endpoint: string(match[1]), t: t}
+			node.Endpoint = string(match[1])
+			return node
 		}
 	}
 }

@@ -19,11 +19,14 @@ test('a new user gets a mail after an hour', async () => {
   assert.deepEqual(sent, ['anna']);
 });
 
-test('signing up reaches a real node', async (t) => {
-  const node = await startTemporaryNode();
+test('a new user gets a mail', async (t) => {
+  const node = await startTemporaryNode({ testClock: true });
   t.after(() => node.stop());
   const hf = new Client(node.endpoint);
+  const sent = [];
+  const worker = new Worker(hf, 'mail', (job) => sent.push(job.data.to));
 
   await signUp(hf, 'anna');
-  assert.equal((await hf.getQueue('mail')).counts.delayed, 1);
+  const result = await node.drain(worker); // skips the hour, and any retries
+  assert.deepEqual([result.done, result.failed, sent], [1, 0, ['anna']]);
 });

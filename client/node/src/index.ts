@@ -56,6 +56,7 @@ export {
   type TemporaryNodeOptions,
   startTemporaryNode,
 } from './temporary_node';
+export { DrainError, type DrainResult, type NodeDrainOptions } from './test_clock';
 export type { OpenTelemetryApi } from './tracing';
 export type { JobEnvelope, TypedAttribute } from './typed_attributes';
 export { Bury, Retry, type RetryOptions, Return, Skip } from './verdicts';

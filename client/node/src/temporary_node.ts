@@ -8,7 +8,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Span, describe, toMs } from './duration';
 import { OptionNames } from './options';
 import { HOW_TO_GET_A_SERVER, serverProgram } from './server_program';
-import { optional, toList, toText } from './values';
+import { type DrainResult, type NodeDrainOptions, TestClock } from './test_clock';
+import { optional, toFlag, toList, toText } from './values';
+import type { Worker } from './worker';
 
 export interface TemporaryNodeOptions {
   /** The `holdfast` program. By default HOLDFAST_BIN, the one in PATH, or holdfast-server's. */
@@ -19,6 +21,8 @@ export interface TemporaryNodeOptions {
   dataDir?: string;
   /** How long the start may take. By default 60 s. */
   timeout?: Span;
+  /** Enables `advance`, `now` and `drain`. The node must be single and empty. */
+  testClock?: boolean;
 }
 
 export interface TemporaryNode {
@@ -28,6 +32,18 @@ export interface TemporaryNode {
   readonly process: ChildProcess;
   /** Kills the node and deletes its files. This also happens when the test's process ends. */
   stop(): Promise<void>;
+  /** The node's time, which is ahead of the real one by all that was skipped. */
+  now(): Promise<Date>;
+  /**
+   * Moves the node's clock forward, and resolves once all that became due is applied. A running job
+   * loses its lease if that ends on the way.
+   */
+  advance(span: Span): Promise<void>;
+  /**
+   * Lets the worker run until its queues have no work left, and then closes it. Whenever their jobs
+   * only wait for time to pass, it advances the clock. Rejects with a DrainError at a limit.
+   */
+  drain<T>(worker: Worker<T>, options?: NodeDrainOptions): Promise<DrainResult>;
 }
 
 const OPTIONS = new OptionNames<TemporaryNodeOptions>('startTemporaryNode', [
@@ -35,6 +51,7 @@ const OPTIONS = new OptionNames<TemporaryNodeOptions>('startTemporaryNode', [
   'flags',
   'dataDir',
   'timeout',
+  'testClock',
 ]);
 const PORT_FLAGS = [
   '--listen',
@@ -64,16 +81,34 @@ function startGuard(node: ChildProcess, folder: string): ChildProcess {
   return guard;
 }
 
-function launch(binary: string, flags: string[], log: string): ChildProcess {
+function launch(binary: string, flags: string[], log: string, hasClock: boolean): ChildProcess {
   // The node would take settings from these variables, which are meant for another one.
   const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('HOLDFAST_'));
   const output = openSync(log, 'a');
   try {
     const env = Object.fromEntries(variables);
-    return spawn(binary, ['serve', ...flags], { env, stdio: ['ignore', output, output] });
+    return hasClock
+      ? spawn(binary, ['serve', '--test-clock', ...flags], { env, stdio: ['pipe', 'pipe', output] })
+      : spawn(binary, ['serve', ...flags], { env, stdio: ['ignore', output, output] });
   } finally {
     closeSync(output);
   }
+}
+
+function clockCalls(
+  clock: TestClock | undefined,
+): Pick<TemporaryNode, 'now' | 'advance' | 'drain'> {
+  const get = (): TestClock => {
+    if (clock !== undefined) return clock;
+    throw new Error('the node has no test clock: use startTemporaryNode({ testClock: true })');
+  };
+  return {
+    now: async () => get().advance(0),
+    async advance(span) {
+      await get().advance(span);
+    },
+    drain: async (worker, options) => get().drain(worker, options),
+  };
 }
 
 /** Resolves when the node listens, on a free port of 127.0.0.1, with an empty data directory. */
@@ -83,12 +118,13 @@ export async function startTemporaryNode(options?: TemporaryNodeOptions): Promis
   const flags = toList(set.flags ?? [], 'flags', toText);
   const timeoutMs = toMs(set.timeout ?? '60s', 'timeout');
   const keptDir = optional(toText, set.dataDir, 'dataDir');
+  const hasClock = toFlag(set.testClock ?? false, 'testClock');
 
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-node-'));
   const dataDir = keptDir ?? join(folder, 'data');
   const [log, ports] = [join(folder, 'log'), join(dataDir, 'ports.json')];
   rmSync(ports, { force: true });
-  const child = launch(binary, ['--data-dir', dataDir, ...PORT_FLAGS, ...flags], log);
+  const child = launch(binary, ['--data-dir', dataDir, ...PORT_FLAGS, ...flags], log, hasClock);
   let problem: string | undefined;
   const ended = new Promise<void>((resolve) => {
     child.on('error', (error) => {
@@ -114,6 +150,9 @@ export async function startTemporaryNode(options?: TemporaryNodeOptions): Promis
     if (waitedMs > timeoutMs) problem ??= `it did not listen within ${describe(timeoutMs)}`;
     if (problem !== undefined) {
       const output = readFileSync(log, 'utf8').slice(-LOG_CHARS_MAX);
+      if (output.includes('not expected: --test-clock')) {
+        problem = 'it is too old for a test clock: upgrade it';
+      }
       const error = new Error(`could not start ${binary}: ${problem}\n${output}`.trim());
       await stop();
       throw error;
@@ -122,5 +161,10 @@ export async function startTemporaryNode(options?: TemporaryNodeOptions): Promis
   }
   child.unref();
   const { grpc: endpoint } = JSON.parse(readFileSync(ports, 'utf8')) as { grpc: string };
-  return { endpoint, process: child, stop };
+  return {
+    endpoint,
+    process: child,
+    stop,
+    ...clockCalls(hasClock ? new TestClock(child) : undefined),
+  };
 }

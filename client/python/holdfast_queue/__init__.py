@@ -29,6 +29,7 @@ from ._retry_policy import RetryPolicy
 from ._schedule_commands import ScheduleInfo
 from ._specs import EnqueueResult, Item
 from ._temporary_node import TemporaryNode
+from ._test_clock import DrainError, DrainResult
 from ._tracing import trace_jobs
 from ._wait_errors import JobFailed, ResultLost, WaitTimeout
 from ._worker import Worker
@@ -42,6 +43,8 @@ __all__ = [
     "Bury",
     "Client",
     "Codec",
+    "DrainError",
+    "DrainResult",
     "EnqueueResult",
     "Event",
     "FailureRecord",

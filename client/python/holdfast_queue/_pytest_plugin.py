@@ -1,4 +1,4 @@
-"""The fixture `holdfast_node`. pytest finds it through the package's entry point."""
+"""The fixtures. pytest finds them through the package's entry point."""
 
 from collections.abc import Iterator
 
@@ -11,4 +11,11 @@ from ._temporary_node import TemporaryNode
 def holdfast_node() -> Iterator[TemporaryNode]:
     """A real, empty Holdfast node for one test. It has `endpoint` and `client()`."""
     with TemporaryNode() as node:
+        yield node
+
+
+@pytest.fixture
+def holdfast_node_with_clock() -> Iterator[TemporaryNode]:
+    """The same with a test clock, so it also has `advance()`, `now()` and `drain()`."""
+    with TemporaryNode(test_clock=True) as node:
         yield node

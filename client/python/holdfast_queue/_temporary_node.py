@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+import copy
 import os
 import pathlib
 import re
@@ -11,11 +13,14 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterable
-from typing import Any
+from datetime import datetime, timezone
+from typing import Any, Callable
 
-from ._checks import several
+from ._checks import flag, several, whole, wrong_type
 from ._client import Client
 from ._durations import Duration, seconds
+from ._test_clock import DrainResult, NodeClock
+from ._worker import Worker
 
 _ADDRESS = re.compile(r"serves gRPC on (\S+:\d+): ")
 _DEFAULTS = {"--listen": "127.0.0.1:0", "--listen-beanstalk": "none", "--listen-http": "none"}
@@ -63,6 +68,7 @@ class TemporaryNode:
     binary: the server's program; default: HOLDFAST_BIN, or else `holdfast` on the PATH, or else
         that of the package holdfast-server.
     flags: further arguments for `holdfast serve`. timeout: how long the start may take.
+    test_clock: enables advance(), now() and drain(). The node must be single and empty.
     endpoint: HOST:PORT, once it has started.
     """
 
@@ -72,9 +78,12 @@ class TemporaryNode:
         *,
         flags: Iterable[object] = (),
         timeout: Duration = 60,
+        test_clock: bool = False,
     ) -> None:
         self._binary = _find_binary(binary)
-        self._flags = [str(flag) for flag in several(flags, "flags")]
+        self._flags = [str(one) for one in several(flags, "flags")]
+        self._has_clock = flag(test_clock, "test_clock")
+        self._clock: NodeClock | None = None
         self._timeout = seconds(timeout, "timeout")
         self._cleanup = contextlib.ExitStack()
         self.endpoint = ""
@@ -82,6 +91,69 @@ class TemporaryNode:
     def client(self, **options: Any) -> Client:
         """Returns a new Client for the node. It is closed with the node."""
         return self._cleanup.enter_context(Client(self.endpoint, **options))
+
+    def now(self) -> datetime:
+        """The node's time, which is ahead of the real one by all that was skipped."""
+        return datetime.fromtimestamp(self._test_clock().send("advance 0")[0] / 1e6, timezone.utc)
+
+    def advance(self, duration: Duration) -> None:
+        """Moves the node's clock forward, and returns once all that became due is applied.
+
+        A running job loses its lease if that ends on the way.
+        """
+        self._test_clock().send(f"advance {round(seconds(duration) * 1e6)}")
+
+    def drain(
+        self,
+        worker: Worker,
+        *,
+        advance: bool = True,
+        timeout: Duration = 30,
+        max_failures: int = 1000,
+    ) -> DrainResult:
+        """Runs the worker until its queues have no work left, and then stops it.
+
+        advance: whether the clock skips ahead whenever their jobs only wait for time to pass.
+        Raises a DrainError after `timeout` in real time, or more than max_failures failed attempts.
+        A worker that has not started can be drained again. A running one is closed.
+        """
+        return self._start_drain(worker, None, advance, timeout, max_failures)()
+
+    async def drain_async(
+        self,
+        worker: Worker,
+        *,
+        advance: bool = True,
+        timeout: Duration = 30,
+        max_failures: int = 1000,
+    ) -> DrainResult:
+        """The same, but `async def` handlers run on the caller's event loop."""
+        loop = asyncio.get_running_loop()
+        finish = self._start_drain(worker, loop, advance, timeout, max_failures)
+        return await loop.run_in_executor(None, finish)
+
+    def _start_drain(
+        self, worker: Worker, loop: Any, advance: bool, timeout: Duration, max_failures: int
+    ) -> Callable[[], DrainResult]:
+        clock = self._test_clock()
+        if not isinstance(worker, Worker):
+            raise wrong_type("worker", worker, "a Worker")
+        skips, limit = flag(advance, "advance"), seconds(timeout, "timeout")
+        failures = whole(max_failures, "max_failures")
+        if worker._engine is None:
+            worker = copy.copy(worker)
+            worker._start(loop)
+        elif worker.status().state == "closed":
+            raise RuntimeError("the worker is closed: drain one that has not started")
+        return lambda: clock.drain(worker, advance=skips, timeout=limit, failures=failures)
+
+    def _test_clock(self) -> NodeClock:
+        if self._clock is None:
+            raise RuntimeError(
+                "the node has no test clock: use `with TemporaryNode(test_clock=True)`, "
+                "or the fixture holdfast_node_with_clock"
+            )
+        return self._clock
 
     def __enter__(self) -> TemporaryNode:
         try:
@@ -97,9 +169,10 @@ class TemporaryNode:
     def _start(self) -> None:
         folder = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-node-"))
         self._cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
-        named = {flag.partition("=")[0] for flag in self._flags}
+        named = {one.partition("=")[0] for one in self._flags}
         defaults = {**_DEFAULTS, "--data-dir": str(folder / "data")}
-        flags = [f"{flag}={value}" for flag, value in defaults.items() if flag not in named]
+        flags = [f"{name}={value}" for name, value in defaults.items() if name not in named]
+        flags += ["--test-clock"] if self._has_clock else []
         # The developer's settings for other nodes must not reach this one.
         environment = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST_")}
         log = folder / "log"
@@ -107,11 +180,14 @@ class TemporaryNode:
             process = subprocess.Popen(
                 [self._binary, "serve", *flags, *self._flags],
                 env=environment,
-                stdin=subprocess.DEVNULL,
-                stdout=output,
+                stdin=subprocess.PIPE if self._has_clock else subprocess.DEVNULL,
+                stdout=subprocess.PIPE if self._has_clock else output,
                 stderr=output,
+                bufsize=0,
             )
-        self._cleanup.callback(process.wait)
+        if process.stdin and process.stdout:
+            self._clock = NodeClock(process.stdin, process.stdout)
+        self._cleanup.enter_context(process)
         self._cleanup.callback(process.kill)
         guard = subprocess.Popen(
             ["/bin/sh", "-c", _GUARD, "guard", str(process.pid), str(folder)],
@@ -126,6 +202,8 @@ class TemporaryNode:
         while not (found := _ADDRESS.search(log.read_text(errors="replace"))):
             if process.poll() is not None or time.monotonic() > deadline:
                 said = log.read_text(errors="replace")[-2000:]
+                if "not expected: --test-clock" in said:
+                    raise RuntimeError(f"{self._binary} is too old for a test clock: upgrade it")
                 raise RuntimeError(f"the temporary node did not start; it printed:\n{said}")
             time.sleep(_CHECK_S)
         self.endpoint = found[1]

@@ -126,6 +126,8 @@ class ExamplesTest(unittest.TestCase):
         example["test_sign_up_sends_a_mail_an_hour_later"]()
         with TemporaryNode(HOLDFAST) as node:
             example["test_sign_up_reaches_a_real_node"](node)
+        with TemporaryNode(HOLDFAST, test_clock=True) as node:
+            example["test_sign_up_sends_a_mail"](node)
 
 
 if __name__ == "__main__":

@@ -6,11 +6,14 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -31,6 +34,7 @@ public final class TemporaryNode implements AutoCloseable {
   private final Process server;
   private final Process guard;
   private String endpoint;
+  private TestClock clock;
 
   private TemporaryNode(Process server, Path folder) throws IOException {
     this.server = server;
@@ -60,9 +64,15 @@ public final class TemporaryNode implements AutoCloseable {
     var builder = new ProcessBuilder(command(program, folder, flags));
     // The developer's settings for other nodes must not reach this one.
     builder.environment().keySet().removeIf(name -> name.startsWith("HOLDFAST_"));
+    boolean hasClock = List.of(flags).contains(TestClock.FLAG);
+    if (hasClock) {
+      builder.redirectError(log.toFile());
+    } else {
+      builder.redirectErrorStream(true).redirectOutput(log.toFile());
+    }
     Process server;
     try {
-      server = builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
+      server = builder.start();
     } catch (IOException error) {
       Files.deleteIfExists(log);
       Files.delete(folder);
@@ -71,11 +81,17 @@ public final class TemporaryNode implements AutoCloseable {
     var node = new TemporaryNode(server, folder);
     try {
       node.endpoint = node.awaitAddress(log);
+      node.clock = hasClock ? new TestClock(server) : null;
       return node;
     } catch (IOException | RuntimeException error) {
       node.close();
       throw error;
     }
+  }
+
+  /** Starts a node whose time the test can advance, as {@link #start(String...)} does. */
+  public static TemporaryNode startWithClock(String... flags) throws IOException {
+    return start(Stream.concat(Stream.of(TestClock.FLAG), Stream.of(flags)).toArray(String[]::new));
   }
 
   /** Returns the node's HOST:PORT. */
@@ -90,6 +106,34 @@ public final class TemporaryNode implements AutoCloseable {
     return client;
   }
 
+  /** Returns the node's time, which is ahead of the real one by all that was skipped. */
+  public Instant now() {
+    return Instant.EPOCH.plus(clock().send("advance 0")[0], ChronoUnit.MICROS);
+  }
+
+  /**
+   * Moves the node's clock forward, and returns once all that became due is applied. A running job
+   * loses its lease if that ends on the way.
+   */
+  public void advance(Duration span) {
+    clock().send("advance " + TimeUnit.MICROSECONDS.convert(Checks.span(span, "span")));
+  }
+
+  /** Drains with the default options. */
+  public DrainResult drain(Worker worker) {
+    return drain(worker, new DrainOptions());
+  }
+
+  /**
+   * Starts a new worker, runs it until its queues have no work left, and then closes it. Whenever
+   * their jobs only wait for time to pass, it advances the clock.
+   *
+   * @throws DrainException at the timeout or the limit of failures
+   */
+  public DrainResult drain(Worker worker, DrainOptions options) {
+    return clock().drain(Checks.present(worker, "worker"), Checks.present(options, "options"));
+  }
+
   @Override
   public synchronized void close() {
     clients.forEach(Client::close);
@@ -98,6 +142,13 @@ public final class TemporaryNode implements AutoCloseable {
       input.println("the server has ended");
     }
     guard.onExit().join();
+  }
+
+  private TestClock clock() {
+    if (clock == null) {
+      throw new IllegalStateException("the node has no test clock: use startWithClock");
+    }
+    return clock;
   }
 
   private static List<String> command(Path program, Path folder, String... flags) {
@@ -119,7 +170,9 @@ public final class TemporaryNode implements AutoCloseable {
       boolean hopeless = !server.isAlive() || deadline.passed();
       String text = new String(Files.readAllBytes(log), StandardCharsets.UTF_8);
       Matcher found = ADDRESS.matcher(text);
-      if (hopeless) {
+      if (hopeless && text.contains("not expected: " + TestClock.FLAG)) {
+        throw new IOException("the server is too old for a test clock: upgrade it");
+      } else if (hopeless) {
         throw new IOException("the temporary node did not start; it printed:\n"
             + text.substring(Math.max(text.length() - 2000, 0)));
       } else if (found.find()) {

@@ -14,6 +14,7 @@ import org.slf4j.LoggerFactory;
 public final class Worker implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
 
+  final List<String> queues;
   private final Client client;
   private final Dispatcher dispatcher;
   private final AtomicBoolean used = new AtomicBoolean();
@@ -21,6 +22,7 @@ public final class Worker implements AutoCloseable {
 
   Worker(Client client, WorkerBuilder.Settings settings, ThreadFactory threads) {
     this.client = client;
+    queues = settings.subscription().getQueuesList();
     dispatcher = new Dispatcher(client.calls, settings, task -> threads.newThread(() -> {
       ownThread.set(true);
       task.run();

@@ -119,10 +119,11 @@ class ManualTest extends WithNode {
 
   @Test
   void temporaryNode() throws IOException {
-    try (var node = TemporaryNode.start()) {
+    try (var node = TemporaryNode.startWithClock()) {
       Client hf = node.client();
-      hf.enqueue("mail", new Mail("anna"));
-      assertEquals(1, hf.getQueue("mail").getCounts().getReady());
+      hf.enqueue("mail", NewJob.of(new Mail("anna")).delay(Duration.ofDays(1)));
+      Worker worker = Worker.builder(hf).on("mail", Mail.class, job -> job.data().to()).build();
+      assertEquals(1, node.drain(worker).done());
     }
   }
 }
