@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"holdfast.example/holdfast"
+	"holdfast.example/holdfast/internal/jobspec"
 )
 
 const clockFlag = "--test-clock"
@@ -65,8 +66,10 @@ func (n *Node) Drain(worker *holdfast.Worker, options *DrainOptions) DrainResult
 		step = "step keep"
 	}
 	for _, queue := range worker.Queues() {
-		// An invalid name must not break the command. The worker reports it.
-		step += " " + strings.Join(strings.Fields(queue), "")
+		if violation := jobspec.CheckQueue(queue); violation != nil {
+			n.t.Fatalf("the worker is invalid: %v", violation)
+		}
+		step += " " + queue
 	}
 
 	ctx, stop := context.WithCancel(n.t.Context())

@@ -72,6 +72,16 @@ func TestWithoutAdvanceOnlyReadyJobsRun(t *testing.T) {
 	}
 }
 
+func TestDrainRejectsAnInvalidQueueName(t *testing.T) {
+	node := StartWithClock(t)
+	worker := holdfast.NewWorker(node.Client(), nil)
+	holdfast.Handle(worker, "a b", func(context.Context, *job) error { return nil })
+	got := failureOf(node, func(n *Node) { n.Drain(worker, nil) })
+	if !strings.Contains(got, `"a b" must have`) {
+		t.Errorf("Drain failed with %q", got)
+	}
+}
+
 func TestDrainFailsAtALimit(t *testing.T) {
 	node := StartWithClock(t)
 	hf := node.Client()

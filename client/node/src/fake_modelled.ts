@@ -1,5 +1,5 @@
-// All that the fake models. The fake is frozen: do not extend these lists. It rejects every other
-// call, field and enum value, so a new feature needs no edit here.
+// All that the fake accepts, including the fields of version 0.2.0 that it ignores. Do not extend
+// these lists. The fake rejects every other field and enum value, so a new feature needs no edit.
 
 import { Timing } from './generated/holdfast/schedule/v1/schedule';
 import { BatchSpec, FollowUp, JobFilter, JobSpec } from './generated/holdfast/v1/job';
@@ -17,25 +17,26 @@ type Fields = string;
 const HARMLESS = 'requestId requestIdLifetime stale allowPartial pageSize pageToken view:2';
 
 const REQUESTS: Partial<Record<UnaryMethod, Fields>> = {
-  enqueue: 'queue jobs batch',
-  reserve: 'queues maxJobs wait lease worker',
-  delete: 'leases results worker',
+  enqueue: 'queue jobs batch requestSequence mustExist expectedRevision',
+  reserve: 'queues maxJobs wait lease worker giveBack expectedRevision noteStart',
+  delete: 'leases results worker allowLate',
   complete: 'lease mode:3 followUps failure delay result worker',
-  release: 'leases mode:2 delay priority failure holdQueue holdGroup',
-  touch: 'leases lease',
+  release: 'leases mode:2 delay priority failure holdQueue holdGroup allowLate',
+  touch: 'leases lease progress allowLate',
   bury: 'leases priority failure',
-  kick: 'queue maxJobs',
+  kick: 'queue maxJobs from:3',
   kickJobs: 'jobIds',
   deleteJobs: 'jobIds cancelReserved keepFinished',
   rerunJob: 'jobId',
-  peek: 'jobId withFinished',
-  listJobs: 'queue state:5 filter',
+  peek: 'jobId withFinished next withWorker bodyBytesMax',
+  listJobs: 'queue state:5 filter newestFirst scanLimit withWorker bodyBytesMax',
   listGroups: 'queue name prefix onlyWaiting',
   getBatch: 'queue name',
   cancelBatch: 'queue name',
   listBatches: 'queue onlyRunning',
   getQueue: 'name',
-  listQueues: 'prefix',
+  listQueues: 'prefix order:7 search',
+  updateQueueDefaults: 'retryPolicy',
   updateQueue: 'queue updateMask expectedRevision',
   deleteQueue: 'name',
   purgeQueue: 'queue states forgetDedupKeys',
@@ -48,14 +49,14 @@ const REQUESTS: Partial<Record<UnaryMethod, Fields>> = {
   resumeSchedule: 'queue name',
   runSchedule: 'queue name',
   listSchedules: 'queue',
-  previewSchedule: 'timing count',
+  previewSchedule: 'timing count afterTime',
 };
 
 type Part = [MessageType, Fields];
 const JOB: Part = [
   JobSpec,
   'body priority delay lease ttl attributes typedAttributes dedupKey dedupWindow dedupScope:3 ' +
-    'onRepeat:2 group keepFinished runAt maxDelay',
+    'onRepeat:2 group keepFinished runAt maxDelay buried envelope',
 ];
 const FOLLOW_UP: Part = [FollowUp, 'queue job joinBatch'];
 const RATE: Part = [RateLimit, 'jobs period burst'];
@@ -71,7 +72,10 @@ const PARTS: Partial<Record<string, Part>> = {
   groupMaxRate: RATE,
   retryPolicy: [RetryPolicy, 'maxAttempts backoffMin backoffMax multiplierPercent'],
   batch: [BatchSpec, 'name close onSuccess onEnd keep'],
-  filter: [JobFilter, 'group outcome:8 attributes bodyContains errorContains'],
+  filter: [
+    JobFilter,
+    'group outcome:8 attributes bodyContains errorContains bodyPrefix errorGroup minFailures bound',
+  ],
   timing: [Timing, 'cron timeZone every startTime'],
   queue: [
     Queue,
@@ -79,7 +83,8 @@ const PARTS: Partial<Record<string, Part>> = {
       'maxRate alertAge groupMaxReserved groupFailure:3 groupMaxRate groupRuns deadLetterQueue ' +
       'keepFinished keepFinishedMaxJobs keepFinishedMaxBytes labels ' +
       // The server ignores these in an update.
-      'createTime paused counts holdEndTime revision',
+      'createTime paused counts holdEndTime revision resumeTime retryPolicyIsDefault pauseReason ' +
+      'pauseTime activity pushes updateTime',
   ],
 };
 
@@ -104,7 +109,7 @@ function checkFields(path: string, message: object, [type, fields]: Part): void 
   }
 }
 
-/** Throws if the request uses anything that the fake would ignore. */
+/** Throws if the request uses anything that is not on the lists. */
 export function checkModelled(method: UnaryMethod, request: object): void {
   const fields = `${REQUESTS[method] ?? ''} ${HARMLESS}`;
   checkFields(`${method}.`, request, [METHODS[method].requestType, fields]);

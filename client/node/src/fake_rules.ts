@@ -5,7 +5,7 @@ import { fromDuration } from './duration';
 import { checkLabels, plainBytes } from './fake_attributes';
 import { cronProblem, cronZone } from './fake_cron';
 import { invalid } from './fake_errors';
-import { checkModelled } from './fake_modelled';
+import { checkModelled, notModelled } from './fake_modelled';
 import {
   InvalidField,
   type Range,
@@ -67,6 +67,9 @@ function queueOptions(queue: Queue = {}): void {
   for (const [key, option] of Object.entries(OPTION_TABLE)) {
     const value = queue[key as keyof QueueOptions];
     if (value !== undefined) queueOption(option, value);
+  }
+  for (const option of ['deadLetterMustExist', 'deadLetterChain'] as const) {
+    if (queue[option]) throw notModelled(option);
   }
   if (queue.deadLetterQueue === queue.name) {
     throw invalid('queue.dead_letter_queue', 'must be another queue');

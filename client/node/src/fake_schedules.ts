@@ -4,7 +4,6 @@
 import { fromDuration, fromTimestamp, toTimestamp } from './duration';
 import { fromStatus } from './errors';
 import { refusal } from './fake_errors';
-import { notModelled } from './fake_modelled';
 import type { FakeState } from './fake_state';
 import { toFakeTime } from './fake_times';
 import type {
@@ -66,7 +65,10 @@ export class FakeSchedules {
       },
       previewSchedule: ({ timing, count }) => {
         const every = intervalOf(timing);
-        if (every === 0) throw notModelled('the ticks of cron expressions');
+        if (every === 0)
+          throw new Error(
+            'FakeHoldfast does not evaluate cron expressions; use startTemporaryNode',
+          );
         const times = Array.from(
           { length: count || 5 },
           (_, i) => this.firstTick(startOf(timing), every) + i * every,

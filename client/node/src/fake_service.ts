@@ -36,7 +36,6 @@ export class FakeService implements Service {
   readonly schedules: FakeSchedules;
   private readonly workflows: FakeWorkflows;
   private readonly answers: Answers;
-  private readonly requestIds = new Set<string>();
 
   constructor(private readonly state: FakeState) {
     this.schedules = new FakeSchedules(state, (queue, spec) => this.add(queue, spec));
@@ -58,12 +57,6 @@ export class FakeService implements Service {
       const answer = this.answers[method];
       if (answer === undefined) throw notModelled(`the call ${method}`);
       checkRequest(method, request);
-      const { requestId } = request as { requestId?: string };
-      if (requestId) {
-        if (this.requestIds.has(`${method} ${requestId}`))
-          throw notModelled('a repeated requestId');
-        this.requestIds.add(`${method} ${requestId}`);
-      }
       resolve(answer(request));
       if (READS.test(method)) return;
       this.state.deliver();
@@ -242,6 +235,9 @@ export class FakeService implements Service {
       },
       // Only to complete a queue's own policy. In a queue without one, the worker's backoff applies.
       getQueueDefaults: () => ({ retryPolicy: NEW_CLUSTER_POLICY }),
+      updateQueueDefaults: () => {
+        throw new Error('FakeHoldfast has no cluster defaults to change; use startTemporaryNode');
+      },
       listQueues: ({ prefix = '' }) => ({
         queues: [...state.queues.values()]
           .filter(({ name }) => name.startsWith(prefix))

@@ -65,8 +65,9 @@ export function toJobSpec(data: unknown, options: EnqueueOptions, codec: Codec):
   if (runAt !== undefined && options.delay !== undefined) {
     throw new TypeError('runAt: a job can have runAt or delay, but not both');
   }
+  const body = toBody(data, codec);
   const spec = toSimpleFields(options);
-  spec.body = toBody(data, codec);
+  spec.body = body;
   spec.attributes = toAttributes(options.attributes);
   spec.typedAttributes = toTypedMessages(options.typedAttributes);
   if (runAt !== undefined) {

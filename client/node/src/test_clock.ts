@@ -4,6 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { type Span, describe, toMs } from './duration';
+import { InvalidField, name } from './field_checks';
 import { OptionNames } from './options';
 import { toFlag, wholeNumber } from './values';
 import type { Worker } from './worker';
@@ -76,8 +77,7 @@ export class TestClock {
     const waits = toFlag(set.advance ?? true, 'advance') ? 'skip' : 'keep';
     const timeoutMs = toMs(set.timeout ?? '30s', 'timeout');
     const maxFailures = wholeNumber(set.maxFailures ?? 1_000, 'maxFailures', 0, 2 ** 32 - 1);
-    // An invalid name must not break the command. The worker reports it.
-    const queues = worker.setup.queues.map((queue) => queue.replace(/\s/g, '')).join(' ');
+    const { queues } = worker.setup;
     const deadline = performance.now() + timeoutMs;
     let [why, left, buried] = ['', 0, 0];
     const result = (): DrainResult => {
@@ -88,8 +88,9 @@ export class TestClock {
       throw new TypeError('worker: it is closed, and each drain needs a new one');
     }
     try {
+      for (const queue of queues) name('queue', queue);
       while (why === '') {
-        const response = await this.send(`step ${waits} ${queues}`);
+        const response = await this.send(`step ${waits} ${queues.join(' ')}`);
         [, , left = 0, buried = 0] = response;
         const { error } = worker.status();
         if (error !== undefined) throw error;
@@ -97,6 +98,8 @@ export class TestClock {
         if (performance.now() > deadline) why = `they still have work after ${describe(timeoutMs)}`;
         if (result().failed > maxFailures) why = `more than ${maxFailures} attempts have failed`;
       }
+    } catch (error) {
+      throw error instanceof InvalidField ? new TypeError(error.message) : error;
     } finally {
       await worker.close();
     }

@@ -53,8 +53,13 @@ test('endless work ends at a limit', async (t) => {
   const tooMany = { name: 'DrainError', message: /more than 5 attempts/ };
   await assert.rejects(node.drain(worker(), { ...PATIENT, maxFailures: 5 }), tooMany);
   await assert.rejects(node.drain(worker(), { timeout: 100 }), /still have work/);
-  const invalid = new Worker(hf, ['q', 'a b'], fail, QUIET);
-  await assert.rejects(node.drain(invalid, PATIENT), { reason: 'INVALID_FIELD' });
+});
+
+test('an invalid queue name is rejected', async (t) => {
+  const { node, hf } = await start(t);
+  const worker = new Worker(hf, ['q', 'a b'], fail, QUIET);
+  await assert.rejects(node.drain(worker, PATIENT), { name: 'TypeError', message: /"a b" needs/ });
+  assert.equal(worker.status().state, 'closed');
 });
 
 test('a node without a clock, or a stopped one, says so', async (t) => {
@@ -66,18 +71,36 @@ test('a node without a clock, or a stopped one, says so', async (t) => {
 
 test('the fake rejects each field that is not on its lists', async () => {
   const fake = new FakeHoldfast();
-  const batch = { name: 'b', onEnd: { queue: 'q', job: { envelope: {} } } };
   for (const [what, method, request] of [
-    ['enqueue.mustExist', 'enqueue', { mustExist: true }],
-    ['enqueue.jobs.buried', 'enqueue', { jobs: [{}, { buried: true }] }],
-    ['enqueue.batch.onEnd.job.envelope', 'enqueue', { batch }],
+    ['enqueue.batch.strict', 'enqueue', { batch: { name: 'b', strict: true } }],
+    ['deadLetterChain', 'updateQueue', { queue: { name: 'q', deadLetterChain: true } }],
     ['the value 4 of enqueue.jobs.dedupScope', 'enqueue', { jobs: [{ dedupScope: 4 }] }],
-    ['listJobs.newestFirst', 'listJobs', { newestFirst: true }],
+    ['listJobs.filter.follows', 'listJobs', { filter: { follows: '1' } }],
   ]) {
     const message = `the fake does not model ${what}; use startTemporaryNode`;
     await assert.rejects(fake.call(method, { queue: 'q', ...request }), { message });
   }
-  const request = { queue: 'q', jobs: [{ buried: false }], mustExist: false, requestId: 'a' };
-  await fake.call('enqueue', request);
-  await assert.rejects(fake.call('enqueue', request), /a repeated requestId/);
+});
+
+test('the fake accepts what version 0.2.0 accepted, and keeps its errors', async () => {
+  const fake = new FakeHoldfast();
+  const leases = [{ jobId: 1n, token: 1n }];
+  const enqueue = { queue: 'q', jobs: [{ buried: true, envelope: {} }], mustExist: true };
+  for (const [method, request] of [
+    ['enqueue', { ...enqueue, requestId: 'a' }],
+    ['enqueue', { ...enqueue, requestId: 'a' }],
+    ['reserve', { queues: ['q'], noteStart: true }],
+    ['touch', { leases, progress: [{ text: 'half' }], allowLate: true }],
+    ['delete', { leases, allowLate: true }],
+    ['listJobs', { queue: 'q', newestFirst: true, scanLimit: 5, filter: { minFailures: 1 } }],
+    ['kick', { queue: 'q', maxJobs: 1, from: 1 }],
+    ['listQueues', { order: 1, search: 'q' }],
+    ['previewSchedule', { timing: { every: { seconds: 60n } }, afterTime: { seconds: 1n } }],
+  ]) {
+    await fake.call(method, request);
+  }
+  await assert.rejects(fake.previewSchedule({ cron: '@daily' }), /does not evaluate cron/);
+  const defaults = { retryPolicy: { maxAttempts: 1 } };
+  await assert.rejects(fake.call('updateQueueDefaults', defaults), /has no cluster defaults/);
+  await assert.rejects(fake.enqueue('q', 1n, { priority: -1 }), /BigInt/i);
 });

@@ -11,6 +11,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import threading
 import time
 from collections.abc import Iterable
 from datetime import datetime, timezone
@@ -19,6 +20,7 @@ from typing import Any, Callable
 from ._checks import flag, several, whole, wrong_type
 from ._client import Client
 from ._durations import Duration, seconds
+from ._job_rules import check_queue
 from ._test_clock import DrainResult, NodeClock
 from ._worker import Worker
 
@@ -117,7 +119,7 @@ class TemporaryNode:
         Raises a DrainError after `timeout` in real time, or more than max_failures failed attempts.
         A worker that has not started can be drained again. A running one is closed.
         """
-        return self._start_drain(worker, None, advance, timeout, max_failures)()
+        return self._start_drain(worker, None, advance, timeout, max_failures)(threading.Event())
 
     async def drain_async(
         self,
@@ -127,25 +129,40 @@ class TemporaryNode:
         timeout: Duration = 30,
         max_failures: int = 1000,
     ) -> DrainResult:
-        """The same, but `async def` handlers run on the caller's event loop."""
+        """The same, but `async def` handlers run on the caller's event loop.
+
+        If it is cancelled, it stops the worker first.
+        """
         loop = asyncio.get_running_loop()
         finish = self._start_drain(worker, loop, advance, timeout, max_failures)
-        return await loop.run_in_executor(None, finish)
+        stop = threading.Event()
+        future = loop.run_in_executor(None, finish, stop)
+        try:
+            return await asyncio.shield(future)
+        except asyncio.CancelledError:
+            stop.set()
+            with contextlib.suppress(Exception):
+                await asyncio.shield(future)
+            raise
 
     def _start_drain(
         self, worker: Worker, loop: Any, advance: bool, timeout: Duration, max_failures: int
-    ) -> Callable[[], DrainResult]:
+    ) -> Callable[[threading.Event], DrainResult]:
         clock = self._test_clock()
         if not isinstance(worker, Worker):
             raise wrong_type("worker", worker, "a Worker")
         skips, limit = flag(advance, "advance"), seconds(timeout, "timeout")
         failures = whole(max_failures, "max_failures")
+        for queue in worker.handlers.queues:
+            check_queue(queue)
         if worker._engine is None:
             worker = copy.copy(worker)
             worker._start(loop)
         elif worker.status().state == "closed":
             raise RuntimeError("the worker is closed: drain one that has not started")
-        return lambda: clock.drain(worker, advance=skips, timeout=limit, failures=failures)
+        return lambda stop: clock.drain(
+            worker, stop, advance=skips, timeout=limit, failures=failures
+        )
 
     def _test_clock(self) -> NodeClock:
         if self._clock is None:

@@ -53,8 +53,10 @@ class NodeClock:
             raise RuntimeError(f"the test clock failed: {rest or 'the node has stopped'}")
         return [int(word) for word in rest.split()]
 
-    def drain(self, worker: Worker, *, advance: bool, timeout: float, failures: int) -> DrainResult:
-        """Closes the worker, which must have started."""
+    def drain(
+        self, worker: Worker, stop: threading.Event, *, advance: bool, timeout: float, failures: int
+    ) -> DrainResult:
+        """Closes the worker, which must have started. Returns early once `stop` is set."""
         deadline = time.monotonic() + timeout
         why, left, buried = "", 0, 0
 
@@ -63,10 +65,8 @@ class NodeClock:
             return DrainResult(counts["done"], counts["failed"] + counts["buried"], buried, left)
 
         try:
-            # An invalid name must not break the command. The worker reports it.
-            queues = ("".join(queue.split()) for queue in worker.handlers.queues)
-            step = f"step {'skip' if advance else 'keep'} {' '.join(queues)}"
-            while not why:
+            step = f"step {'skip' if advance else 'keep'} {' '.join(worker.handlers.queues)}"
+            while not why and not stop.is_set():
                 _, has_work, left, buried, *_ = self.send(step)
                 if error := worker.status().error:
                     raise error

@@ -184,6 +184,29 @@ class DrainTest(ClockCase):
         self.hf.enqueue("q", 0, delay="1d")
         asyncio.run(drain())
 
+    def test_a_cancelled_drain_stops_its_worker(self) -> None:
+        async def cancel() -> None:
+            started = asyncio.Event()
+
+            async def handler(job: Job) -> None:
+                job.follow_up("q", 0, delay="1h")
+                started.set()
+
+            self.hf.enqueue("q", 0)
+            worker = self.worker(handler)
+            worker._start(asyncio.get_running_loop())
+            task = asyncio.create_task(self.node.drain_async(worker, timeout=2 * PATIENCE_S))
+            await asyncio.wait_for(started.wait(), PATIENCE_S)
+            task.cancel()
+            await asyncio.wait([task], timeout=PATIENCE_S)
+            self.assertEqual((task.cancelled(), worker.status().state), (True, "closed"))
+
+        asyncio.run(cancel())
+
+    def test_an_invalid_queue_name_is_rejected(self) -> None:
+        with self.assertRaisesRegex(ValueError, "'a b' is not"):
+            self.drain(self.worker(fail, "q", "a b"))
+
 
 class GuardTest(unittest.TestCase):
     def setUp(self) -> None:

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
  * sees it only after the work is done. docs/errors-and-limits.md has the limits.
  */
 final class FollowUps {
-  private static final Pattern QUEUE = Pattern.compile("(?!-)[A-Za-z0-9+/;.$_()-]{1,200}");
+  static final Pattern QUEUE = Pattern.compile("(?!-)[A-Za-z0-9+/;.$_()-]{1,200}");
   private static final Pattern CONTROL = Pattern.compile("\\p{Cntrl}");
 
   private FollowUps() {}

@@ -38,8 +38,10 @@ final class TestClock {
 
   DrainResult drain(Worker worker, DrainOptions options) {
     var step = new StringBuilder(options.advances ? "step skip" : "step keep");
-    // An invalid name must not break the command. The worker reports it.
-    worker.queues.forEach(queue -> step.append(' ').append(queue.replaceAll("\\s", "")));
+    for (String queue : worker.queues) {
+      Checks.that(FollowUps.QUEUE.matcher(queue).matches(), "not a queue name: " + queue);
+      step.append(' ').append(queue);
+    }
     Deadline deadline = Deadline.after(options.timeout);
     String why = null;
     long[] response;

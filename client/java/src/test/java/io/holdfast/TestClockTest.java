@@ -74,6 +74,13 @@ class TestClockTest {
     expectLimit("still have work", new DrainOptions().timeout(Duration.ofMillis(100)));
   }
 
+  @Test
+  void invalidQueueNameIsRejected() {
+    Worker worker = Worker.builder(hf).on("a b", String.class, TestClockTest::fail).build();
+    var error = assertThrows(IllegalArgumentException.class, () -> node.drain(worker));
+    assertEquals("not a queue name: a b", error.getMessage());
+  }
+
   private void expectLimit(String text, DrainOptions options) {
     Worker worker = worker(0, TestClockTest::fail);
     DrainException error = assertThrows(DrainException.class, () -> node.drain(worker, options));
