@@ -87,14 +87,21 @@ func (n *Node) Drain(worker *holdfast.Worker, options *DrainOptions) DrainResult
 			why = fmt.Sprintf("more than %d attempts have failed", failuresMax)
 		} else if time.Now().After(deadline) {
 			why = fmt.Sprintf("they still have work after %v", timeout)
+			if worker.Status().Running > 0 {
+				why += ", and a handler is still running"
+			}
 		}
 	}
 	stop()
+	if why != "" {
+		select {
+		case <-ended:
+		case <-time.After(time.Second): // The handlers are cancelled when their client closes.
+		}
+		n.t.Fatalf("the queues did not drain: %s; %+v", why, result.of(worker))
+	}
 	if err := <-ended; err != nil {
 		n.t.Fatalf("the worker failed: %v", err)
-	}
-	if why != "" {
-		n.t.Fatalf("the queues did not drain: %s; %+v", why, result.of(worker))
 	}
 	return result.of(worker)
 }

@@ -82,6 +82,23 @@ func TestDrainRejectsAnInvalidQueueName(t *testing.T) {
 	}
 }
 
+func TestDrainNamesAHungHandlerAndDoesNotWaitForIt(t *testing.T) {
+	node := StartWithClock(t)
+	hf := node.Client()
+	enqueue(t, hf, 0)
+	worker := holdfast.NewWorker(hf, &holdfast.WorkerOptions{StopTimeout: time.Hour})
+	node.clock.mutex.Lock() // The drain's first step waits for the handler.
+	holdfast.Handle(worker, "q", func(ctx context.Context, _ *job) error {
+		node.clock.mutex.Unlock()
+		<-ctx.Done()
+		return nil
+	})
+	got := failureOf(node, func(n *Node) { n.Drain(worker, &DrainOptions{Timeout: 1}) })
+	if !strings.Contains(got, "a handler is still running") {
+		t.Errorf("Drain failed with %q", got)
+	}
+}
+
 func TestDrainFailsAtALimit(t *testing.T) {
 	node := StartWithClock(t)
 	hf := node.Client()

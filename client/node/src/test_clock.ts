@@ -96,9 +96,12 @@ export class TestClock {
         if (error !== undefined) throw error;
         if (!response[1]) break;
         if (performance.now() > deadline) why = `they still have work after ${describe(timeoutMs)}`;
+        if (why !== '' && worker.status().running > 0) why += ', and a handler is still running';
         if (result().failed > maxFailures) why = `more than ${maxFailures} attempts have failed`;
       }
+      if (why !== '') worker.hurry();
     } catch (error) {
+      worker.hurry();
       throw error instanceof InvalidField ? new TypeError(error.message) : error;
     } finally {
       await worker.close();

@@ -60,7 +60,7 @@ export class WorkLoop implements Conversation {
   constructor(
     private readonly nodes: Nodes,
     private readonly leases: Leases,
-    private readonly options: LoopSetup,
+    readonly options: LoopSetup,
   ) {
     this.report = options.report;
     this.giveRoom = leases.reserve(options.concurrency + options.prefetch + UNSETTLED_MAX);

@@ -196,6 +196,11 @@ export class Worker<T = unknown> {
     await this.over;
   }
 
+  /** @internal Shortens `stopTimeout` to at most 1 s. */
+  hurry(): void {
+    if (this.loop) this.loop.options.stopTimeoutMs = Math.min(this.setup.stopTimeoutMs, 1_000);
+  }
+
   /** For health checks. */
   status(): WorkerStatus {
     const error = this.loop?.failure;

@@ -55,6 +55,17 @@ test('endless work ends at a limit', async (t) => {
   await assert.rejects(node.drain(worker(), { timeout: 100 }), /still have work/);
 });
 
+test('a hung handler is named and cancelled', { timeout: 120_000 }, async (t) => {
+  const { node, hf } = await start(t);
+  await hf.enqueue('q', 0);
+  let worker;
+  await new Promise((started) => {
+    const hang = (job) => new Promise((end) => started((job.signal.onabort = end)));
+    worker = new Worker(hf, 'q', hang, { ...QUIET, stopTimeout: '1h' });
+  });
+  await assert.rejects(node.drain(worker, { timeout: 1 }), /a handler is still running/);
+});
+
 test('an invalid queue name is rejected', async (t) => {
   const { node, hf } = await start(t);
   const worker = new Worker(hf, ['q', 'a b'], fail, QUIET);

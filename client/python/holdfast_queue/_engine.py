@@ -373,13 +373,13 @@ class Engine:
 
     # --- The end.
 
-    def close(self) -> bool:
+    def close(self, at_most: float = float("inf")) -> bool:
         """See Worker.close. A second caller waits for the first."""
         with self._changed:
             first = self._closed is None
             if self._closed is None:
                 self._closed = threading.Event()
-        limit = self._options.stop_timeout
+        limit = min(self._options.stop_timeout, at_most)
         if not first:
             self._closed.wait(limit + 2 * _SETTLE_S)
             return not self._running and not self._abandoned

@@ -21,7 +21,7 @@ from ._checks import flag, several, whole, wrong_type
 from ._client import Client
 from ._durations import Duration, seconds
 from ._job_rules import check_queue
-from ._test_clock import DrainResult, NodeClock
+from ._test_clock import DrainResult, NodeClock, check_real_time
 from ._worker import Worker
 
 _ADDRESS = re.compile(r"serves gRPC on (\S+:\d+): ")
@@ -155,6 +155,7 @@ class TemporaryNode:
         failures = whole(max_failures, "max_failures")
         for queue in worker.handlers.queues:
             check_queue(queue)
+        check_real_time()
         if worker._engine is None:
             worker = copy.copy(worker)
             worker._start(loop)

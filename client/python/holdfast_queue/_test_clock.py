@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import tempfile
 import threading
 import time
 from dataclasses import dataclass
@@ -9,6 +11,8 @@ from typing import IO
 
 from ._durations import describe
 from ._worker import Worker
+
+_FAILED_STOP_S = 1.0  # the stop timeout after a failure
 
 
 @dataclass(frozen=True)
@@ -31,6 +35,16 @@ class DrainError(RuntimeError):
     def __init__(self, why: str, result: DrainResult) -> None:
         super().__init__(f"the queues did not drain: {why}; {result}")
         self.result = result
+
+
+def check_real_time() -> None:
+    """gRPC computes deadlines from time.time(), so in the past each call fails."""
+    with tempfile.TemporaryFile() as fresh:
+        if time.time() < os.fstat(fresh.fileno()).st_mtime - 60:
+            raise RuntimeError(
+                "drain needs the real time, but time.time() is in the past: give freeze_time "
+                'ignore=["holdfast_queue", "grpc"]. The node has its own clock: use node.advance()'
+            )
 
 
 class NodeClock:
@@ -76,7 +90,13 @@ class NodeClock:
                     why = f"more than {failures} attempts have failed"
                 elif time.monotonic() > deadline:
                     why = f"they still have work after {describe(timeout)}"
+                    why += ", and a handler is still running" if worker.status().running else ""
+        except BaseException:
+            why = "an error"
+            raise
         finally:
+            if why and worker._engine:
+                worker._engine.close(_FAILED_STOP_S)
             worker.close()
         if why:
             raise DrainError(why, result())

@@ -12,6 +12,7 @@ import time
 import unittest
 from datetime import timedelta
 from typing import Any, Callable
+from unittest import mock
 
 from node_case import PATIENCE_S, main, wait_until
 
@@ -170,6 +171,31 @@ class DrainTest(ClockCase):
         self.assertEqual(raised.exception.result.left, 1)
         with self.assertRaisesRegex(DrainError, "still have work after 0.1 s"):
             self.drain(self.worker(lambda job: job.follow_up("q", 0, delay="1d")), timeout=0.1)
+
+    def test_a_hung_handler_is_named_and_cancelled(self) -> None:
+        started, cancelled = threading.Event(), []
+
+        def handler(job: Job) -> None:
+            started.set()
+            cancelled.append(job.cancelled.wait(PATIENCE_S))
+
+        worker = self.worker(handler, stop_timeout="1h")
+        worker.start()
+        self.hf.enqueue("q", 0)
+        self.assertTrue(started.wait(PATIENCE_S))
+        with self.assertRaisesRegex(DrainError, "a handler is still running"):
+            self.drain(worker, timeout=0.01)
+        wait_until(lambda: cancelled)
+        self.assertEqual(cancelled, [True])
+
+    def test_a_process_clock_in_the_past_is_rejected(self) -> None:
+        with mock.patch("time.time", return_value=1.5e9):
+            self.assertRaisesRegex(RuntimeError, "ignore=", self.drain, self.worker(fail))
+
+    def test_the_clusters_max_attempts_outranks_a_worker_without_a_limit(self) -> None:
+        self.hf.enqueue("q", 0)
+        result = self.drain(self.worker(fail, max_attempts=0))
+        self.assertEqual(result, DrainResult(failed=25, buried=1))
 
     def test_async_handlers_run_on_the_callers_loop(self) -> None:
         loops = []

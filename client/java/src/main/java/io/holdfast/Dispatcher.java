@@ -44,6 +44,7 @@ final class Dispatcher implements Feed.Receiver {
   final Loop loop = new Loop(this::fail);
   final CompletableFuture<Void> closed = new CompletableFuture<>();
   final BlockedQueues blocked;
+  volatile Duration stopTimeout; // Any thread may shorten it.
 
   private final WorkerBuilder.Settings settings;
   private final Events events;
@@ -63,6 +64,7 @@ final class Dispatcher implements Feed.Receiver {
 
   Dispatcher(Calls calls, WorkerBuilder.Settings settings, ThreadFactory factory) {
     this.settings = settings;
+    stopTimeout = settings.stopTimeout();
     Subscribe subscription = settings.subscription();
     events = new Events(settings.listener(), factory);
     blocked = new BlockedQueues(events);
@@ -287,7 +289,7 @@ final class Dispatcher implements Feed.Receiver {
   }
 
   private void continueStop() {
-    Deadline cancelAt = stoppedAt.plus(settings.stopTimeout());
+    Deadline cancelAt = stoppedAt.plus(stopTimeout);
     boolean dry = feed.isDry() || stoppedAt.plus(STOP_CONFIRMATION).passed();
     if (held == 0 && dry || cancelAt.plus(STOP_GRACE).passed()) {
       close();

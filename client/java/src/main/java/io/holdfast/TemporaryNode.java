@@ -144,7 +144,7 @@ public final class TemporaryNode implements AutoCloseable {
     guard.onExit().join();
   }
 
-  private TestClock clock() {
+  TestClock clock() {
     if (clock == null) {
       throw new IllegalStateException("the node has no test clock: use startWithClock");
     }

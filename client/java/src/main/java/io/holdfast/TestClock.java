@@ -45,7 +45,8 @@ final class TestClock {
     Deadline deadline = Deadline.after(options.timeout);
     String why = null;
     long[] response;
-    try (worker) {
+    boolean drained = false;
+    try {
       var closed = worker.start().closed();
       do {
         response = send(step.toString());
@@ -55,8 +56,15 @@ final class TestClock {
           why = "more than " + options.maxFailures + " attempts have failed";
         } else if (deadline.passed()) {
           why = "they still have work after " + options.timeout;
+          why += worker.status().running() > 0 ? ", and a handler is still running" : "";
         }
       } while (why == null && !closed.isDone());
+      drained = why == null;
+    } finally {
+      if (!drained) {
+        worker.hurry();
+      }
+      worker.close();
     }
     Futures.await(worker.closed());
     if (why != null) {

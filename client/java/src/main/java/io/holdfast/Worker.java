@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
@@ -105,6 +106,13 @@ public final class Worker implements AutoCloseable {
     CompletableFuture<Void> closed = stop();
     if (!ownsThread()) {
       closed.exceptionally(alreadyLogged -> null).join();
+    }
+  }
+
+  /** Shortens the stop timeout to at most 1 s. */
+  void hurry() {
+    if (dispatcher.stopTimeout.toSeconds() > 0) {
+      dispatcher.stopTimeout = Duration.ofSeconds(1);
     }
   }
 

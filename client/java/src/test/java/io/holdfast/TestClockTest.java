@@ -8,7 +8,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -72,6 +74,25 @@ class TestClockTest {
     hf.enqueue("q", "");
     expectLimit("more than 5 attempts", patient.maxFailures(5));
     expectLimit("still have work", new DrainOptions().timeout(Duration.ofMillis(100)));
+  }
+
+  @Test
+  void hungHandlerIsNamedAndCancelled() throws Exception {
+    hf.enqueue("q", "");
+    var started = new CompletableFuture<Void>();
+    Worker worker = Worker.builder(hf).stopTimeout(HOUR).on("q", String.class, job -> {
+      started.complete(null);
+      Thread.sleep(HOUR.toMillis());
+    }).build();
+    DrainOptions brief = new DrainOptions().timeout(Duration.ofMillis(1));
+    CompletableFuture<DrainException> error;
+    synchronized (node.clock()) { // The drain's first step waits for the handler.
+      error = CompletableFuture.supplyAsync(
+          () -> assertThrows(DrainException.class, () -> node.drain(worker, brief)));
+      started.get(WithNode.PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    }
+    String message = error.get(WithNode.PATIENCE.toSeconds(), TimeUnit.SECONDS).getMessage();
+    assertTrue(message.contains("a handler is still running"), message);
   }
 
   @Test
