@@ -61,7 +61,6 @@ holdfast_package(
         "//server/services/support",
         "//storage",
         "//storage/log",
-        "//storage/memory_log",
         "//storage/memory_state",
         "//storage/rocksdb",
         "@absl",

@@ -44,7 +44,6 @@
 #include "server/net/descriptors.h"
 #include "server/net/listener.h"
 #include "storage/log/segment_log_store.h"
-#include "storage/memory_log/memory_log_store.h"
 #include "storage/memory_state/memory_state_store.h"
 #include "storage/posix_file_system.h"
 #include "storage/rocksdb/rocksdb_state_store.h"
@@ -85,7 +84,7 @@ struct Node {
   ConnectionLimit connections{descriptors.connections_max, descriptors.connections_set_by};
   std::unique_ptr<DataDir> data;       // with -b
   std::unique_ptr<ClockKeeper> clock;  // with -b
-  std::unique_ptr<LogStore> log;
+  std::unique_ptr<LogStore> log;       // with -b
   std::unique_ptr<StateStore> state;
   std::unique_ptr<NodeEngine> engine;
   std::unique_ptr<BeanstalkServer> server;
@@ -190,9 +189,7 @@ absl::Status FillFromBinlog(const DropInConfig& config, const std::string& data_
 
 absl::Status OpenStores(const DropInConfig& config, Node* node, NodeEngine::Options* engine) {
   if (config.directory.empty()) {
-    node->log = std::make_unique<MemoryLogStore>();
     node->state = std::make_unique<MemoryStateStore>();
-    engine->log.thread = LogWriter::Thread::kCallers;
     engine->backing = Backing::kNothing;
     return absl::OkStatus();
   }

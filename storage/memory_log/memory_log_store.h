@@ -1,4 +1,4 @@
-// MemoryLogStore: the LogStore without files, for a server that keeps nothing and for tests.
+// MemoryLogStore: the LogStore without files, for tests and simulators.
 
 #ifndef HOLDFAST_STORAGE_MEMORY_LOG_MEMORY_LOG_STORE_H_
 #define HOLDFAST_STORAGE_MEMORY_LOG_MEMORY_LOG_STORE_H_

@@ -21,11 +21,7 @@ ShardReplica::ShardReplica(ReplicaAssembly* node, ShardId id, const Options& opt
       loop_(parts.shard.executor),
       reader_(parts.shard.reader),
       shard_(options.shard, parts.shard),
-      group_(parts.io == nullptr ? nullptr
-                                 : std::make_unique<Group>(
-                                       options.group, loop_, parts.clock, parts.log_store, parts.io,
-                                       parts.machine != nullptr ? parts.machine : &shard_)),
-      log_(parts.log != nullptr ? parts.log : group_.get()),
+      log_(parts.log),
       client_(options.client, {.executor = loop_,
                                .shard = &shard_,
                                .holders = parts.shard.holders,
@@ -39,6 +35,18 @@ ShardReplica::ShardReplica(ReplicaAssembly* node, ShardId id, const Options& opt
                .has_copy = [this] { return client_.role().has_copy; },
                .watches = node->served_watches()},
               loop_, &shard_) {
+  StateMachine* const machine = parts.machine != nullptr ? parts.machine : &shard_;
+  if (parts.io != nullptr && options.shard.backing == Backing::kNothing) {
+    unkept_log_ = std::make_unique<UnkeptLog>(
+        id, options.group.self,
+        UnkeptLog::Parts{
+            .executor = loop_, .clock = parts.clock, .io = parts.io, .machine = machine});
+    if (log_ == nullptr) log_ = unkept_log_.get();
+  } else if (parts.io != nullptr) {
+    group_ = std::make_unique<Group>(options.group, loop_, parts.clock, parts.log_store, parts.io,
+                                     machine);
+    if (log_ == nullptr) log_ = group_.get();
+  }
   shard_.Attach(log_, &client_);
 }
 

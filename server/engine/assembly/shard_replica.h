@@ -5,6 +5,8 @@
 //                  │     ForwardServer    ▼
 //                  └──────────────── LeaderFinder ─▶ LeaderTable
 //
+// With Backing::kNothing, an UnkeptLog takes the place of the Group.
+//
 // Thread-safety: loop-bound, except for the constructor and the accessors.
 // Ownership: ReplicaAssembly owns it. Everything that Parts points to outlives it.
 
@@ -17,6 +19,7 @@
 #include "base/executor.h"
 #include "base/types.h"
 #include "replication/node/group.h"
+#include "server/engine/assembly/unkept_log.h"
 #include "server/engine/routing/forward/forward_server.h"
 #include "server/engine/routing/leader_client.h"
 #include "server/engine/routing/leader_finder.h"
@@ -60,7 +63,7 @@ class ShardReplica {
   Executor* loop() const { return loop_; }
   Executor* reader() const { return reader_; }
   Shard* shard() { return &shard_; }
-  Group* group() { return group_.get(); }
+  Group* group() { return group_.get(); }  // nullptr: there is none
   LeaderClient* client() { return &client_; }
   LeaderFinder* finder() { return &finder_; }
   ForwardServer* server() { return &server_; }
@@ -74,7 +77,8 @@ class ShardReplica {
   Executor* const reader_;
   Shard shard_;
   std::unique_ptr<Group> group_;
-  ReplicatedLog* const log_;
+  std::unique_ptr<UnkeptLog> unkept_log_;
+  ReplicatedLog* log_;
   LeaderClient client_;
   LeaderFinder finder_;
   ForwardServer server_;

@@ -59,8 +59,10 @@ NodeEngine::NodeEngine(const Options& options, LogStore* log, StateStore* state,
                  .pins = {.seed = options.disk.value() ^ options.incarnation}}) {
   CHECK_GE(options.loops, 1u);
   CHECK_GE(options.readers, 1u);
-  const auto fatal = [this](const absl::Status& status) { Fatal(status); };
-  log_writer_ = std::make_unique<LogWriter>(log_, options_.log, fatal);
+  if (options_.backing == Backing::kStore) {
+    const auto fatal = [this](const absl::Status& status) { Fatal(status); };
+    log_writer_ = std::make_unique<LogWriter>(log_, options_.log, fatal);
+  }
   for (uint32_t i = 0; i < options_.readers; ++i) {
     readers_.push_back(std::make_unique<EventLoop>(absl::StrCat("reader/", i)));
     large_readers_.push_back(std::make_unique<EventLoop>(absl::StrCat("large_reader/", i)));
@@ -269,13 +271,13 @@ void NodeEngine::Abandon() {
     replica->loop()->Post([leader_client = replica->client(), group = replica->group()] {
       leader_client->Stop();
       leader_client->shard()->Stop();
-      group->RefuseReads(absl::UnavailableError("the node is stopping"));
+      if (group != nullptr) group->RefuseReads(absl::UnavailableError("the node is stopping"));
     });
   }
 }
 
 void NodeEngine::Stop(Flusher::LastFlush last) {
-  if (log_writer_ == nullptr) return;
+  if (loops_.empty()) return;
   bool healthy = false;
   {
     absl::MutexLock lock(&mutex_);
@@ -288,7 +290,7 @@ void NodeEngine::Stop(Flusher::LastFlush last) {
   for (auto& loop : loops_) loop->Stop();
   for (auto& reader : readers_) reader->Stop();
   for (auto& reader : large_readers_) reader->Stop();
-  log_writer_->Stop();
+  if (log_writer_ != nullptr) log_writer_->Stop();
   flusher_.reset();
   for (const auto& replica : replicas_.all()) replica->DestroyGroup();
   group_ios_.clear();

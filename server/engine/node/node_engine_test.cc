@@ -96,7 +96,7 @@ class NodeEngineTest : public ::testing::Test {
   absl::Status fatal_status_;
 };
 
-TEST_F(NodeEngineTest, WithNothingBehindItTheLogHoldsNextToNothingAndNothingIsFlushed) {
+TEST_F(NodeEngineTest, WithNothingBehindItNothingIsLoggedOrFlushed) {
   NodeEngine::Options options;
   options.backing = Backing::kNothing;
   options.unflushed_bytes_max = 1;
@@ -105,7 +105,7 @@ TEST_F(NodeEngineTest, WithNothingBehindItTheLogHoldsNextToNothingAndNothingIsFl
   constexpr uint64_t kJobs = 5000;
   for (uint64_t i = 0; i < kJobs; ++i) ASSERT_TRUE(Enqueue("q", 1000).ok());
   EXPECT_EQ(ReadyIn("q"), kJobs);
-  EXPECT_LT(log_.Usage().retained_bytes, 100'000u);
+  EXPECT_TRUE(log_.Usage().shards.empty());
   Stop(Flusher::LastFlush::kDo);
   EXPECT_EQ(disk_.flushes(), 0u);
 }
