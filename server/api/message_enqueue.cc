@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/container/fixed_array.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "server/api/message_attributes.h"
@@ -11,7 +12,9 @@
 #include "server/api/message_group.h"
 #include "server/api/message_job.h"
 #include "server/api/request_identity.h"
+#include "server/api/stack_arena.h"
 #include "server/api/validation.h"
+#include "server/api/wire_fields.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -144,6 +147,26 @@ Violation Encode(uint64_t sequence, const Request& request, size_t body_bytes_ma
   return request.has_batch() ? EncodeBatch(request.batch(), body_bytes_max, &**out) : nullptr;
 }
 
+// Whether its EnqueueResult has only the id.
+bool IsPlainNewJob(const ItemOutcome& item) {
+  return item.code == OutcomeCode::kOk && !item.deduplicated && !item.replaced && !item.state_known;
+}
+
+void AppendPlainAcknowledgement(uint64_t sequence, const Outcome& outcome, std::string* out) {
+  constexpr size_t kFieldsOnStack = 128;
+  absl::FixedArray<char, kFieldsOnStack * WireFields::kFieldBytesMax> buffer(
+      (outcome.items.size() + 1) * WireFields::kFieldBytesMax);
+  WireFields fields(buffer.data());
+  fields.Number(v1::EnqueueAcknowledgement::kSequenceFieldNumber, sequence);
+  static_assert(v1::EnqueueResult::kJobIdFieldNumber == 1);
+  for (const ItemOutcome& item : outcome.items) {
+    fields.Pair(v1::EnqueueAcknowledgement::kResultsFieldNumber, item.job.value(), 0);
+  }
+  AppendFieldStart(v1::EnqueueStreamResponse::kAcknowledgementsFieldNumber, fields.bytes().size(),
+                   out);
+  out->append(fields.bytes());
+}
+
 }  // namespace
 
 Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
@@ -218,6 +241,28 @@ void FillEnqueueResults(const Outcome& outcome,
       ItemFailure(outcome, item).Fill(result->mutable_error());
     }
   }
+}
+
+void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResult& result,
+                           std::string* out) {
+  const Outcome& outcome = result.outcome;
+  const std::optional<Failure> failure = WholeFailure(result, message.jobs);
+  if (!failure.has_value() && !outcome.replayed && !message.has_batch &&
+      std::ranges::all_of(outcome.items, IsPlainNewJob)) {
+    return AppendPlainAcknowledgement(message.sequence, outcome, out);
+  }
+  StackArena arena;
+  auto* const acknowledgement = arena.New<v1::EnqueueAcknowledgement>();
+  acknowledgement->set_sequence(message.sequence);
+  if (failure.has_value()) {
+    failure->Fill(acknowledgement->mutable_error());
+  } else {
+    FillEnqueueResults(outcome, acknowledgement->mutable_results());
+    acknowledgement->set_replayed(outcome.replayed);
+    if (message.has_batch) acknowledgement->set_batch_state(BatchStateAfter(outcome));
+  }
+  AppendMessageField(v1::EnqueueStreamResponse::kAcknowledgementsFieldNumber, *acknowledgement,
+                     out);
 }
 
 }  // namespace holdfast

@@ -8,6 +8,7 @@
 #include <google/protobuf/repeated_field.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -35,6 +36,16 @@ Violation EncodeEnqueue(const v1::EnqueueStreamRequest& request, size_t body_byt
 
 void FillEnqueueResults(const Outcome& outcome,
                         google::protobuf::RepeatedPtrField<v1::EnqueueResult>* out);
+
+// What an acknowledgement needs of its EnqueueStreamRequest.
+struct AcknowledgedMessage {
+  uint64_t sequence = 0;
+  size_t jobs = 0;
+  bool has_batch = false;
+};
+// Appends the message's acknowledgement to the encoded EnqueueStreamResponse in `out`.
+void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResult& result,
+                           std::string* out);
 
 }  // namespace holdfast
 

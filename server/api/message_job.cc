@@ -15,14 +15,22 @@
 #include "server/api/message_attributes.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_options.h"
+#include "server/api/stack_arena.h"
+#include "server/api/wire_fields.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {
+namespace {
+
+uint64_t ShiftedMicros(LogTime time, LogDuration shift) {
+  const auto by = static_cast<uint64_t>(std::abs(shift.micros()));
+  return shift < LogDuration() ? time.micros() - std::min(by, time.micros()) : time.micros() + by;
+}
+
+}  // namespace
 
 void FillTime(LogTime time, LogDuration shift, google::protobuf::Timestamp* out) {
-  const auto by = static_cast<uint64_t>(std::abs(shift.micros()));
-  const uint64_t micros =
-      shift < LogDuration() ? time.micros() - std::min(by, time.micros()) : time.micros() + by;
+  const uint64_t micros = ShiftedMicros(time, shift);
   out->set_seconds(static_cast<int64_t>(micros / 1'000'000));
   out->set_nanos(static_cast<int32_t>(micros % 1'000'000 * 1000));
 }
@@ -131,6 +139,67 @@ void FillStateTimes(const Job& job, LogTime now, LogDuration shift, v1::Job* out
   }
 }
 
+// AppendGrant writes a plain grant itself, since a message for each job costs several times as
+// much. Its texts, apart from the body, and its attributes with their framing fit into this.
+constexpr size_t kPlainGrantTextBytesMax = 2048;
+constexpr size_t kPlainGrantFieldsMax = 24;
+
+bool IsPlainGrant(const Grant& grant, const PayloadView& payload) {
+  size_t bytes =
+      grant.queue.size() + grant.batch.size() + payload.dedup_key.size() + payload.group.size();
+  const auto& attributes = payload.attributes;
+  for (auto each = attributes.begin(); each != attributes.end(); ++each) {
+    const auto is_same = [each](const Attribute& other) { return other.name == each->name; };
+    if (!each->type.empty() || std::any_of(attributes.begin(), each, is_same)) return false;
+    bytes += each->name.size() + each->value.size() + 3 * WireFields::kFieldBytesMax;
+  }
+  return bytes <= kPlainGrantTextBytesMax && payload.provenance.empty() &&
+         grant.job.state == JobState::kReserved;
+}
+
+// Must match FillGrant.
+void AppendPlainGrant(int field, const Grant& grant, const PayloadView& payload, LogTime now,
+                      LogDuration shift, std::string* out) {
+  const Job& job = grant.job;
+  char buffer[kPlainGrantTextBytesMax + kPlainGrantFieldsMax * WireFields::kFieldBytesMax];
+  WireFields fields(buffer);
+  const auto add_micros = [&fields](int number, auto micros) {
+    fields.Pair(number, static_cast<uint64_t>(micros / 1'000'000),
+                static_cast<uint64_t>(micros % 1'000'000 * 1000));
+  };
+  fields.Number(v1::Job::kIdFieldNumber, job.id.value());
+  fields.Text(v1::Job::kQueueFieldNumber, grant.queue);
+  fields.Number(v1::Job::kStateFieldNumber, v1::JOB_STATE_RESERVED);
+  fields.Number(v1::Job::kPriorityFieldNumber, job.priority);
+  if (!payload.body.empty()) fields.Start(v1::Job::kBodyFieldNumber, payload.body.size());
+  const size_t before_body = fields.bytes().size();
+  for (const Attribute& each : payload.attributes) {
+    fields.MapEntry(v1::Job::kAttributesFieldNumber, each.name, each.value);
+  }
+  fields.Text(v1::Job::kDedupKeyFieldNumber, payload.dedup_key);
+  fields.Pair(v1::Job::kLeaseFieldNumber, job.id.value(), job.token.value());
+  add_micros(v1::Job::kLeaseExpireTimeFieldNumber, ShiftedMicros(job.due, shift));
+  add_micros(v1::Job::kLeaseDurationFieldNumber, job.current_lease.micros());
+  add_micros(v1::Job::kCreateTimeFieldNumber, ShiftedMicros(job.created, shift));
+  if (job.expires != LogTime::Never()) {
+    add_micros(v1::Job::kExpireTimeFieldNumber, ShiftedMicros(job.expires, shift));
+  }
+  fields.Number(v1::Job::kAttemptsFieldNumber, job.attempts);
+  fields.Number(v1::Job::kFailuresFieldNumber, job.failures);
+  fields.Number(v1::Job::kPayloadBytesFieldNumber, job.payload_size_bytes);
+  if (now != LogTime()) {
+    add_micros(v1::Job::kLeaseRemainingFieldNumber, job.due > now ? (job.due - now).micros() : 0);
+  }
+  fields.Number(v1::Job::kLossesFieldNumber, job.losses);
+  fields.Text(v1::Job::kGroupFieldNumber, payload.group);
+  fields.Text(v1::Job::kBatchFieldNumber, grant.batch);
+  fields.Number(v1::Job::kKeepsRecordFieldNumber, job.started != LogTime() ? 1 : 0);
+  fields.Number(v1::Job::kCancelRequestedFieldNumber, job.is_cancelled ? 1 : 0);
+  const std::string_view bytes = fields.bytes();
+  AppendFieldStart(field, bytes.size() + payload.body.size(), out);
+  out->append(bytes.substr(0, before_body)).append(payload.body).append(bytes.substr(before_body));
+}
+
 }  // namespace
 
 absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& payload,
@@ -165,6 +234,19 @@ absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime no
   if (!grant.batch.empty()) out->set_batch(grant.batch);
   if (grant.job.started != LogTime()) out->set_keeps_record(true);
   return FillJob(grant.job, grant.queue, payload, JobParts::kHandOut, now, shift, out);
+}
+
+absl::Status AppendGrant(int field, const Grant& grant, const PayloadRef& payload, LogTime now,
+                         LogDuration shift, std::string* out) {
+  if (const auto view = DecodePayload(payload.bytes); view.ok() && IsPlainGrant(grant, *view)) {
+    AppendPlainGrant(field, grant, *view, now, shift, out);
+    return absl::OkStatus();
+  }
+  StackArena arena;
+  auto* const job = arena.New<v1::Job>();
+  absl::Status status = FillGrant(grant, payload, now, shift, job);
+  if (status.ok()) AppendMessageField(field, *job, out);
+  return status;
 }
 
 void FillStartTimes(const Job& job, LogDuration shift, v1::Job* out) {

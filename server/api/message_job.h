@@ -9,6 +9,7 @@
 #include <google/protobuf/timestamp.pb.h>
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -47,7 +48,11 @@ absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& p
 // FillJob for a job that is handed out.
 absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime now,
                        LogDuration shift, v1::Job* out);
-// Job.first_start_time and Job.start_time, which the two above leave unset.
+// Appends the bytes of FillGrant's message as `field` of the message that `out` holds. After an
+// error, `out` is unchanged.
+absl::Status AppendGrant(int field, const Grant& grant, const PayloadRef& payload, LogTime now,
+                         LogDuration shift, std::string* out);
+// Job.first_start_time and Job.start_time, which the three above leave unset.
 void FillStartTimes(const Job& job, LogDuration shift, v1::Job* out);
 
 void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out);

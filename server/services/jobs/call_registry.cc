@@ -1,10 +1,10 @@
 #include "server/services/jobs/call_registry.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
-#include "base/shrink.h"
 #include "base/striped_count.h"
 
 namespace holdfast {
@@ -15,23 +15,27 @@ bool CallRegistry::Add(LastingCall* call, Span span) {
   absl::MutexLock lock(&stripe.mutex);
   // Read under the lock: a stop sets the flag before it visits the stripes, so it misses no call.
   if (span == Span::kLasting ? draining_ : awaited_) return false;
-  stripe.calls.emplace(call, span);
+  call->span_ = span;
+  call->link_ = &stripe.first;
+  call->next_ = std::exchange(stripe.first, call);
+  if (call->next_ != nullptr) call->next_->link_ = &call->next_;
   return true;
 }
 
 void CallRegistry::Leave(LastingCall* call) {
   Stripe& stripe = stripes_[call->registry_stripe_];
   absl::MutexLock lock(&stripe.mutex);
-  stripe.calls.erase(call);
-  ShrinkIfSparse(&stripe.calls);
+  if (call->link_ == nullptr) return;
+  if (call->next_ != nullptr) call->next_->link_ = call->link_;
+  *std::exchange(call->link_, nullptr) = call->next_;
 }
 
 void CallRegistry::Drain(MonotonicTime deadline) {
   if (draining_.exchange(true)) return;
   for (Stripe& stripe : stripes_) {
     absl::MutexLock lock(&stripe.mutex);
-    for (const auto& [call, span] : stripe.calls) {
-      if (span == Span::kLasting) call->Drain(deadline);
+    for (LastingCall* call = stripe.first; call != nullptr; call = call->next_) {
+      if (call->span_ == Span::kLasting) call->Drain(deadline);
     }
   }
 }
@@ -40,7 +44,7 @@ bool CallRegistry::AwaitNone(MonotonicTime deadline) {
   awaited_ = true;
   for (Stripe& stripe : stripes_) {
     const auto none = [&stripe]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(stripe.mutex) {
-      return stripe.calls.empty();
+      return stripe.first == nullptr;
     };
     absl::MutexLock lock(&stripe.mutex);
     const absl::Duration left = std::max(deadline - MonotonicTime::Now(), absl::ZeroDuration());
@@ -52,14 +56,14 @@ bool CallRegistry::AwaitNone(MonotonicTime deadline) {
 void CallRegistry::EndAll() {
   for (Stripe& stripe : stripes_) {
     absl::MutexLock lock(&stripe.mutex);
-    for (const auto& entry : stripe.calls) entry.first->EndNow();
+    for (LastingCall* call = stripe.first; call != nullptr; call = call->next_) call->EndNow();
   }
 }
 
 void CallRegistry::AbortAll() {
   for (Stripe& stripe : stripes_) {
     absl::MutexLock lock(&stripe.mutex);
-    for (const auto& entry : stripe.calls) entry.first->Abort();
+    for (LastingCall* call = stripe.first; call != nullptr; call = call->next_) call->Abort();
   }
 }
 

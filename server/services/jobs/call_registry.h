@@ -12,7 +12,6 @@
 #include <cstdint>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
 #include "base/striped_count.h"
@@ -34,7 +33,13 @@ class LastingCall {
 
  private:
   friend class CallRegistry;
+  enum class Span : uint8_t { kLasting, kBrief };
+
   size_t registry_stripe_ = 0;
+  // In the stripe's list, and guarded by its mutex.
+  LastingCall* next_ = nullptr;
+  LastingCall** link_ = nullptr;  // what points to this call; nullptr: it is in no list
+  Span span_ = Span::kLasting;
 };
 
 class CallRegistry {
@@ -44,6 +49,7 @@ class CallRegistry {
   // For a call that does not wait. It may begin during a drain, and gets no Drain. False: the
   // server is already waiting for its last calls.
   bool EnterBriefly(LastingCall* call) { return Add(call, Span::kBrief); }
+  // Also for a call that was not let in.
   // REQUIRES: the call has submitted its last command, including the return of undelivered jobs.
   void Leave(LastingCall* call);
   void Drain(MonotonicTime deadline);
@@ -55,11 +61,11 @@ class CallRegistry {
   bool draining() const { return draining_; }
 
  private:
-  enum class Span : uint8_t { kLasting, kBrief };
+  using Span = LastingCall::Span;
   // A call enters the stripe of its thread, so that loops do not share a lock.
   struct alignas(64) Stripe {
     absl::Mutex mutex;
-    absl::flat_hash_map<LastingCall*, Span> calls ABSL_GUARDED_BY(mutex);
+    LastingCall* first ABSL_GUARDED_BY(mutex) = nullptr;
   };
 
   bool Add(LastingCall* call, Span span);

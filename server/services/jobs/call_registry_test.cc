@@ -1,6 +1,7 @@
 #include "server/services/jobs/call_registry.h"
 
 #include <array>
+#include <cstddef>
 #include <thread>
 
 #include "base/monotonic_time.h"
@@ -30,6 +31,19 @@ TEST(CallRegistry, AStopReachesAndAwaitsTheCallsOfAllThreads) {
     EXPECT_FALSE(registry.AwaitNone(MonotonicTime::Now()));
     registry.Leave(&call);
   }
+  EXPECT_TRUE(registry.AwaitNone(MonotonicTime::Now()));
+}
+
+TEST(CallRegistry, AStopReachesOnlyTheCallsThatHaveNotLeft) {
+  CallRegistry registry;
+  std::array<StopCountingCall, 5> calls;
+  for (StopCountingCall& call : calls) EXPECT_TRUE(registry.Enter(&call));
+  for (const size_t place : {2, 0, 4}) registry.Leave(&calls[place]);
+  StopCountingCall never_entered;
+  registry.Leave(&never_entered);
+  registry.EndAll();
+  for (size_t i = 0; i < calls.size(); ++i) EXPECT_EQ(calls[i].steps, i % 2 == 1 ? 1 : 0);
+  for (const size_t place : {1, 3}) registry.Leave(&calls[place]);
   EXPECT_TRUE(registry.AwaitNone(MonotonicTime::Now()));
 }
 

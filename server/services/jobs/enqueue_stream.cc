@@ -6,26 +6,34 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "server/api/message_batch.h"
 #include "server/api/message_enqueue.h"
 #include "server/api/message_fault.h"
 #include "server/api/request_gate.h"
+#include "server/api/stack_arena.h"
+#include "server/api/wire_fields.h"
+#include "server/engine/codec/command_codec.h"
 #include "server/services/jobs/unary.h"
 
 namespace holdfast {
 
-using google::protobuf::Arena;
-
 namespace {
 
-void FillRefusal(const grpc::Status& status, google::rpc::Status* out) {
-  out->ParseFromString(status.error_details());
-  out->set_code(status.error_code());
-  out->set_message(status.error_message());
+std::string EncodeStreamRefusal(uint64_t sequence, const grpc::Status& status) {
+  v1::EnqueueAcknowledgement acknowledgement;
+  acknowledgement.set_sequence(sequence);
+  google::rpc::Status* const error = acknowledgement.mutable_error();
+  error->ParseFromString(status.error_details());
+  error->set_code(status.error_code());
+  error->set_message(status.error_message());
+  std::string encoded;
+  AppendMessageField(v1::EnqueueStreamResponse::kAcknowledgementsFieldNumber, acknowledgement,
+                     &encoded);
+  return encoded;
 }
 
 }  // namespace
@@ -86,134 +94,108 @@ void EnqueueStreamCall::Act(Next next) {
 }
 
 void EnqueueStreamCall::OnRead(const rpc::Received* received) {
-  const bool ok = received != nullptr;
-  Message message;
-  if (ok) message = Parse(*received);
-  uint64_t number = 0;
-  {
-    absl::MutexLock lock(&mutex_);
-    if (finished_) return;  // drained while this was on its way: it is not acknowledged
-    ++acting_;
-    if (ok) {
-      number = order_.Begin(message.strands);
-      bytes_in_flight_ += message.bytes;
-    }
-  }
-  if (ok) Submit(std::move(message), number);
-  read_arena_.Reset();  // no budget counts it, and the next read may be far off
+  if (received != nullptr && !Take(*received)) return;
   Next next;
   {
     absl::MutexLock lock(&mutex_);
+    if (received == nullptr) {
+      if (finished_) return;
+      ++acting_;
+      read_all_ = true;
+    }
     reading_ = false;
-    if (!ok) read_all_ = true;
     next = Decide();
   }
   Act(next);
 }
 
-EnqueueStreamCall::Message EnqueueStreamCall::Parse(const rpc::Received& received) {
+bool EnqueueStreamCall::Take(const rpc::Received& received) {
+  StackArena arena;
+  auto* const request = arena.New<v1::EnqueueStreamRequest>();
   Message message{.bytes = received.size};
-  auto* const request = Arena::CreateMessage<v1::EnqueueStreamRequest>(&read_arena_);
+  Strands strands = kAllStrands;
+  grpc::Status refused;
+  std::optional<EnqueueEncoder> command;
   if (const Violation violation = environment_.gate->Parse(received, request)) {
-    message.refused = FailureOf(*violation).ToGrpc();
+    refused = FailureOf(*violation).ToGrpc();
     google::protobuf::io::ArrayInputStream reader(received.bytes.data(),
                                                   static_cast<int>(received.bytes.size()));
     message.sequence = FindNumber(v1::EnqueueStreamRequest::kSequenceFieldNumber, &reader);
-    return message;
+  } else {
+    message.sequence = request->sequence();
+    message.jobs = static_cast<uint32_t>(request->jobs_size());
+    message.has_batch = request->has_batch();
+    refused = call_->Admit(*request, received.size);
   }
-  message.sequence = request->sequence();
-  message.queue = request->queue();
-  message.jobs = static_cast<uint32_t>(request->jobs_size());
-  message.has_batch = request->has_batch();
-  message.refused = call_->Admit(*request, received.size);
-  if (!message.refused.ok()) return message;
-  const Violation violation =
-      EncodeEnqueue(*request, environment_.body_bytes_max, &message.command);
-  if (violation != nullptr) message.refused = FailureOf(*violation).ToGrpc();
-  // One that names no queue stays behind all earlier ones.
-  if (violation == nullptr || violation->field != "queue") {
-    message.strands = StrandOf(std::hash<std::string_view>()(message.queue));
+  if (refused.ok()) {
+    const Violation violation = EncodeEnqueue(*request, environment_.body_bytes_max, &command);
+    if (violation != nullptr) refused = FailureOf(*violation).ToGrpc();
+    // One that names no queue stays behind all earlier ones.
+    if (violation == nullptr || violation->field != "queue") {
+      strands = StrandOf(std::hash<std::string_view>()(request->queue()));
+    }
   }
-  return message;
-}
-
-void EnqueueStreamCall::Submit(Message message, uint64_t number) {
-  Done done{.sequence = message.sequence, .jobs = message.jobs};
-  if (!message.refused.ok()) {
-    done.refused = message.refused;
-    Complete(number, message.bytes, std::move(done));
-    return;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (finished_) return false;  // drained while this was on its way: it is not acknowledged
+    ++acting_;
+    message.number = order_.Begin(strands);
+    bytes_in_flight_ += message.bytes;
+  }
+  if (!refused.ok()) {
+    Complete(message, EncodeStreamRefusal(message.sequence, refused));
+    return true;
   }
   environment_.engine->Enqueue(
-      message.queue, *std::move(message.command),
-      [this, number, bytes = message.bytes, sequence = done.sequence, jobs = done.jobs,
-       has_batch = message.has_batch](ExecuteResult result) {
-        Complete(number, bytes,
-                 {.sequence = sequence,
-                  .jobs = jobs,
-                  .has_batch = has_batch,
-                  .refused = {},
-                  .result = std::move(result)});
+      request->queue(), *std::move(command),
+      [this, message](const ExecuteResult& result) {
+        std::string encoded;
+        AppendAcknowledgement(
+            {.sequence = message.sequence, .jobs = message.jobs, .has_batch = message.has_batch},
+            result, &encoded);
+        Complete(message, std::move(encoded));
       },
       ClientOf(call_));
+  return true;
 }
 
-void EnqueueStreamCall::Complete(uint64_t number, size_t bytes, Done done) {
+void EnqueueStreamCall::Complete(const Message& message, std::string&& acknowledgement) {
+  // A message without jobs counts too, or its unread refusals would pile up without a limit.
+  Done done{.encoded = std::move(acknowledgement), .results = std::max<size_t>(message.jobs, 1)};
   Next next;
   {
     absl::MutexLock lock(&mutex_);
     ++acting_;
-    bytes_in_flight_ -= bytes;
+    bytes_in_flight_ -= message.bytes;
     const size_t told = done_.size();
-    order_.Finish(number, std::move(done), &done_);
+    order_.Finish(message.number, std::move(done), &done_);
     if (broken_) done_.clear();
-    // A message without jobs counts too, or its unread refusals would pile up without a limit.
-    for (size_t i = told; i < done_.size(); ++i) results_ += std::max<size_t>(done_[i].jobs, 1);
+    for (size_t i = told; i < done_.size(); ++i) results_ += done_[i].results;
     next = Decide();
   }
   Act(next);
 }
 
-void EnqueueStreamCall::FillAcknowledgement(const Done& done, v1::EnqueueAcknowledgement* out) {
-  out->set_sequence(done.sequence);
-  if (!done.refused.ok()) {
-    FillRefusal(done.refused, out->mutable_error());
-  } else if (const auto failure = WholeFailure(done.result, done.jobs)) {
-    failure->Fill(out->mutable_error());
-  } else {
-    FillEnqueueResults(done.result.outcome, out->mutable_results());
-    out->set_replayed(done.result.outcome.replayed);
-    if (done.has_batch) out->set_batch_state(BatchStateAfter(done.result.outcome));
-  }
-}
-
 void EnqueueStreamCall::WriteAcknowledgements() {
-  bool tell_window = false;
-  writing_done_.clear();
+  std::string encoded;
   {
     absl::MutexLock lock(&mutex_);
-    tell_window = !window_told_;
-    window_told_ = true;
-    size_t results = 0;
-    size_t taken = 0;
-    for (; taken < done_.size() && results < kResultsPerMessageMax; ++taken) {
-      results += std::max<size_t>(done_[taken].jobs, 1);
-      writing_done_.push_back(std::move(done_[taken]));
+    if (!std::exchange(window_told_, true)) {
+      v1::EnqueueWindow window;
+      window.set_messages_max(kMessagesMax);
+      window.set_bytes_max(kBytesMax);
+      AppendMessageField(v1::EnqueueStreamResponse::kWindowFieldNumber, window, &encoded);
     }
-    done_.erase(done_.begin(), done_.begin() + static_cast<std::ptrdiff_t>(taken));
+    size_t results = 0;
+    auto end = done_.begin();
+    for (; end != done_.end() && results < kResultsPerMessageMax; ++end) {
+      results += end->results;
+      encoded += end->encoded;
+    }
+    done_.erase(done_.begin(), end);
     results_ -= results;
   }
-  write_arena_.Reset();
-  auto* response = Arena::CreateMessage<v1::EnqueueStreamResponse>(&write_arena_);
-  if (tell_window) {
-    response->mutable_window()->set_messages_max(kMessagesMax);
-    response->mutable_window()->set_bytes_max(kBytesMax);
-  }
-  response->mutable_acknowledgements()->Reserve(static_cast<int>(writing_done_.size()));
-  for (const Done& done : writing_done_) {
-    FillAcknowledgement(done, response->add_acknowledgements());
-  }
-  call_->StartWrite(response->SerializeAsString());
+  call_->StartWrite(std::move(encoded));
 }
 
 void EnqueueStreamCall::OnWriteDone(bool ok) {

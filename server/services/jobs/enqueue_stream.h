@@ -12,12 +12,9 @@
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_ENQUEUE_STREAM_H_
 #define HOLDFAST_SERVER_SERVICES_JOBS_ENQUEUE_STREAM_H_
 
-#include <google/protobuf/arena.h>
-
 #include <cstddef>
 #include <cstdint>
-#include <optional>
-#include <string_view>
+#include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -26,7 +23,6 @@
 #include "proto/holdfast/v1/enqueue.pb.h"
 #include "rpc/call.h"
 #include "server/api/failure.h"
-#include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
 #include "server/services/jobs/call_registry.h"
 #include "server/services/jobs/result_order.h"
@@ -45,24 +41,18 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   static void Start(const CallEnvironment& environment, rpc::Call* call);
 
  private:
-  // A message as it was read. `command` is empty if it is refused.
+  // What its acknowledgement needs of a message.
   struct Message {
+    uint64_t number = 0;  // of order_
     uint64_t sequence = 0;
     size_t bytes = 0;
-    std::string_view queue = {};  // until the next read
     uint32_t jobs = 0;
     bool has_batch = false;
-    Strands strands = kAllStrands;
-    grpc::Status refused = {};
-    std::optional<EnqueueEncoder> command = {};
   };
   // A message that is done, acknowledged with the next write.
   struct Done {
-    uint64_t sequence = 0;
-    uint32_t jobs = 0;
-    bool has_batch = false;
-    grpc::Status refused = {};  // not OK: by this frontend or the guard
-    ExecuteResult result = {};  // otherwise
+    std::string encoded;  // a field of an EnqueueStreamResponse
+    size_t results = 0;
   };
   // What to do next, decided under the lock and done without it: the engine may call
   // back at once.
@@ -74,17 +64,16 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   EnqueueStreamCall(const CallEnvironment& environment, rpc::Call* call)
       : environment_(environment), call_(call) {}
 
-  Message Parse(const rpc::Received& received);
-  // `number`: of order_.
-  void Submit(Message message, uint64_t number);
-  void Complete(uint64_t number, size_t bytes, Done done);
+  // Parses a message, and submits or refuses it. False: the stream is finished. True: it has
+  // raised acting_.
+  bool Take(const rpc::Received& received);
+  void Complete(const Message& message, std::string&& acknowledgement);
   // Whatever happens: lock, ++acting_, change, Decide, unlock, Act.
   Next Decide() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Act(Next next);
   // True: everything is over, and the caller is the one to Finish.
   bool DecideFinish() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WriteAcknowledgements();
-  static void FillAcknowledgement(const Done& done, v1::EnqueueAcknowledgement* out);
 
   void OnRead(const rpc::Received* received) override;
   void OnWriteDone(bool ok) override;
@@ -94,12 +83,6 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
 
   const CallEnvironment environment_;
   rpc::Call* const call_;
-
-  // Of the read that is under way; used by no one else.
-  google::protobuf::Arena read_arena_;
-  // Of the write that is under way.
-  google::protobuf::Arena write_arena_;
-  std::vector<Done> writing_done_;
 
   absl::Mutex mutex_;
   int acting_ ABSL_GUARDED_BY(mutex_) = 0;  // threads that are not done with this call

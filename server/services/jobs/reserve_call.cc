@@ -12,6 +12,7 @@
 #include "server/api/message_job.h"
 #include "server/api/request_identity.h"
 #include "server/api/validation.h"
+#include "server/engine/hand_out.h"
 #include "server/services/jobs/unary.h"
 
 namespace holdfast {
@@ -31,13 +32,14 @@ Violation ToRequest(const v1::ReserveRequest& message, ReserveRequest* out) {
   LogDuration wait;
   if (auto violation = CheckSpan("wait", message.wait(), kWaitRange, &wait)) return violation;
   out->wait = absl::Microseconds(wait.micros());
-  std::string names;
-  if (!message.request_id().empty()) {
+  std::string joined;
+  if (!message.request_id().empty() && out->queues.size() > 1) {
     // A repeat may name the same queues in another order.
     std::vector<std::string> sorted = out->queues;
     std::sort(sorted.begin(), sorted.end());
-    names = absl::StrJoin(sorted, ",");
+    joined = absl::StrJoin(sorted, ",");
   }
+  const std::string& names = joined.empty() ? out->queues.front() : joined;
   if (auto violation = ReadRequestIdentity("Reserve", names, message, &out->request)) {
     return violation;
   }
@@ -55,12 +57,12 @@ Violation ToRequest(const v1::ReserveRequest& message, ReserveRequest* out) {
 
 }  // namespace
 
-void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,
+void ReserveCall::Start(const CallEnvironment& environment, Engine* engine, rpc::Call* call,
                         const v1::ReserveRequest& message, v1::ReserveResponse* response) {
   ReserveRequest request;
   if (const Violation violation = ToRequest(message, &request)) return Refuse(call, *violation);
   request.client = ClientOf(call);
-  auto* const reserve = new ReserveCall(environment, call, response);
+  auto* const reserve = new ReserveCall(environment, engine, call, response);
   call->Observe(reserve);
   if (request.give_back) request.wait = absl::ZeroDuration();
   const bool waits = request.wait > absl::ZeroDuration();
@@ -84,22 +86,22 @@ void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,
 
 // Events arrive only after the handler has returned: `this` lives until the end of Begin, and
 // OnCancel finds the id.
-void ReserveCall::Begin(ReserveRequest request) {
+void ReserveCall::Begin(ReserveRequest&& request) {
   identity_ = request.request;
   notes_start_ = request.notes_start;
-  waits_until_ = MonotonicTime::Now() + request.wait;
-  const ReserveId id = environment_.engine->Reserve(
-      std::move(request), [this](ExecuteResult result) { Answered(std::move(result)); });
+  if (request.wait > absl::ZeroDuration()) waits_until_ = MonotonicTime::Now() + request.wait;
+  const ReserveId id = engine_->Reserve(
+      std::move(request), [this](ExecuteResult&& result) { Answered(std::move(result)); });
   bool cancel = false;
   {
     absl::MutexLock lock(&mutex_);
     id_ = id;
     cancel = draining_ && !answered_;
   }
-  if (cancel) environment_.engine->CancelReserve(id);
+  if (cancel) engine_->CancelReserve(id);
 }
 
-void ReserveCall::Answered(ExecuteResult result) {
+void ReserveCall::Answered(ExecuteResult&& result) {
   bool cancelled = false;
   bool draining = false;
   {
@@ -115,42 +117,50 @@ void ReserveCall::Answered(ExecuteResult result) {
   }
   replayed_ = identity_.has_digest() && result.outcome.replayed;
   if (cancelled) {
-    told_ = HandOut::OfReserve(returns_, result.outcome, identity_);
+    if (!replayed_) told_ = std::move(result.outcome.grants);
     call_->Finish(FailureOf(absl::CancelledError("")).ToGrpc());  // OnDone gives them back
     return;
   }
   // The engine ends a wait early only when the node drains.
-  const bool early = draining || waits_until_ - MonotonicTime::Now() > kEarly;
-  if (result.outcome.grants.empty() && !replayed_ && early) {
+  if (result.outcome.grants.empty() && !replayed_ &&
+      (draining || waits_until_ - MonotonicTime::Now() > kEarly)) {
     call_->Finish(DrainingFailure().ToGrpc());
     return;
   }
   if (presence_ != nullptr) presence_->Granted(result.outcome.grants);
   response_->set_replayed(replayed_);
-  const absl::Status told = TellGrants(result);
+  const absl::Status told = TellGrants(&result);
   call_->Finish(told.ok() ? grpc::Status::OK : FailureOf(told).ToGrpc());
 }
 
-absl::Status ReserveCall::TellGrants(const ExecuteResult& result) {
-  const absl::Span<const Grant> grants = result.outcome.grants;
-  CHECK_EQ(grants.size(), result.payloads.size());
+absl::Status ReserveCall::TellGrants(ExecuteResult* result) {
+  std::vector<Grant>& grants = result->outcome.grants;
+  CHECK_EQ(grants.size(), result->payloads.size());
   const LogDuration shift = environment_.wall_shift.Now();
   size_t count = 0;
   size_t bytes = 0;
   absl::Status status;
   for (; count < grants.size() && status.ok(); ++count) {
-    bytes += result.payloads[count].bytes.size();
+    bytes += result->payloads[count].bytes.size();
     if (count > 0 && bytes > kPayloadBytesMax) break;
     v1::Job* const job = response_->add_jobs();
-    status = FillGrant(grants[count], result.payloads[count], result.TimeOf(count), shift, job);
+    status = FillGrant(grants[count], result->payloads[count], result->TimeOf(count), shift, job);
     if (notes_start_) FillStartTimes(grants[count].job, shift, job);
   }
   if (!status.ok()) count = 0;
-  // Jobs of a repeated answer may have been delivered by the first one.
-  if (!replayed_) told_ = HandOut(returns_, grants.first(count), identity_);
   // Without the identity, which a later return of the other jobs needs.
-  if (count < grants.size()) HandOut(returns_, grants.subspan(count)).GiveBack();
+  GiveBack(absl::MakeConstSpan(grants).subspan(count), {});
+  grants.resize(count);
+  // Jobs of a repeated answer may have been delivered by the first one.
+  if (!replayed_) told_ = std::move(grants);
   return status;
+}
+
+// Nearly all calls give nothing back, so a call has no ReturnPath until it does.
+void ReserveCall::GiveBack(absl::Span<const Grant> grants, const RequestIdentity& reserve) {
+  if (grants.empty()) return;
+  const ReturnPath path(engine_);
+  HandOut(path, grants, reserve).GiveBack();
 }
 
 void ReserveCall::OnCancel() {
@@ -161,7 +171,7 @@ void ReserveCall::OnCancel() {
     if (answered_) return;
     id = id_;
   }
-  environment_.engine->CancelReserve(id);
+  engine_->CancelReserve(id);
 }
 
 void ReserveCall::Drain(MonotonicTime) {
@@ -172,7 +182,7 @@ void ReserveCall::Drain(MonotonicTime) {
     if (answered_ || id_ == ReserveId()) return;
     id = id_;
   }
-  environment_.engine->CancelReserve(id);
+  engine_->CancelReserve(id);
 }
 
 void ReserveCall::Abort() { call_->Abort(DrainingFailure().ToGrpc()); }
@@ -183,8 +193,7 @@ void ReserveCall::OnDone() {
     absl::MutexLock lock(&mutex_);
     cancelled = cancelled_;
   }
-  if (!cancelled) told_.MarkDelivered();
-  told_.GiveBack();
+  if (cancelled) GiveBack(told_, identity_);
   environment_.calls->Leave(this);
   delete this;
 }

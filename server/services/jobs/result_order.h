@@ -40,9 +40,15 @@ class ResultOrder {
 
   // The request has its result. Appends to `out` all results that may leave now.
   // REQUIRES: once for each number.
-  void Finish(uint64_t number, Result result, std::vector<Result>* out) {
+  void Finish(uint64_t number, Result&& result, std::vector<Result>* out) {
     Request& request = requests_.at(number - first_);
     CHECK(!request.done);
+    if (number == first_ && held_back_ == 0 && left_ == 0) {
+      out->push_back(std::move(result));
+      requests_.pop_front();
+      ++first_;
+      return;
+    }
     request.done = true;
     request.result = std::move(result);
     ++held_back_;

@@ -77,7 +77,7 @@ TEST(ResultOrder, KeepsTheOrderWhateverIsFinishedFirst) {
       const size_t request = open[at];
       open.erase(open.begin() + static_cast<std::ptrdiff_t>(at));
       done[request] = true;
-      order.Finish(request, request, &out);
+      order.Finish(request, size_t{request}, &out);
       std::vector<bool> left(strands.size());
       for (const size_t result : out) {
         for (size_t i = 0; i < result; ++i) {

@@ -22,7 +22,7 @@ HoldfastService::HoldfastService(const CallEnvironment& environment)
 
 void HoldfastService::Reserve(rpc::Call* call, const v1::ReserveRequest* request,
                               v1::ReserveResponse* response) {
-  ReserveCall::Start(EnvironmentOf(call), call, *request, response);
+  ReserveCall::Start(environment_, EngineOf(call), call, *request, response);
 }
 
 Engine* HoldfastService::EngineOf(rpc::Call* call) const {

@@ -16,7 +16,7 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
   }
   EngineOf(call)->Enqueue(
       request->queue(), *std::move(command),
-      [call, request, response](ExecuteResult result) {
+      [call, request, response](const ExecuteResult& result) {
         // In a series, a call without jobs asks for the earlier answer, whatever its size.
         const bool asks = request->jobs().empty() && request->request_sequence() != 0;
         const size_t items =

@@ -12,18 +12,19 @@ namespace holdfast {
 namespace {
 
 template <SettleKind kKind, class Request, class Response>
-void Settle(const CallEnvironment& environment, rpc::Call* call, const Request& request,
+void Settle(Engine* engine, const WallShift& wall_shift, rpc::Call* call, const Request& request,
             Response* response) {
   Command command;
   if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
-  return ExecuteUnary(
-      environment.engine, call, command, static_cast<size_t>(request.leases_size()),
-      [response, shift = environment.wall_shift.Now()](const ExecuteResult& result) {
-        FillLeaseResults(kKind, result, shift, response->mutable_results());
-        if constexpr (kKind != SettleKind::kTouch) {
-          response->set_replayed(result.outcome.replayed);
-        }
-      });
+  // The result of a delete has no times.
+  const LogDuration shift = kKind == SettleKind::kDelete ? LogDuration() : wall_shift.Now();
+  return ExecuteUnary(engine, call, command, static_cast<size_t>(request.leases_size()),
+                      [response, shift](const ExecuteResult& result) {
+                        FillLeaseResults(kKind, result, shift, response->mutable_results());
+                        if constexpr (kKind != SettleKind::kTouch) {
+                          response->set_replayed(result.outcome.replayed);
+                        }
+                      });
 }
 
 // KickJobs and DeleteJobs.
@@ -48,22 +49,26 @@ void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response
 
 void HoldfastService::Delete(rpc::Call* call, const v1::DeleteRequest* request,
                              v1::DeleteResponse* response) {
-  return Settle<SettleKind::kDelete>(EnvironmentOf(call), call, *request, response);
+  return Settle<SettleKind::kDelete>(EngineOf(call), environment_.wall_shift, call, *request,
+                                     response);
 }
 
 void HoldfastService::Release(rpc::Call* call, const v1::ReleaseRequest* request,
                               v1::ReleaseResponse* response) {
-  return Settle<SettleKind::kRelease>(EnvironmentOf(call), call, *request, response);
+  return Settle<SettleKind::kRelease>(EngineOf(call), environment_.wall_shift, call, *request,
+                                      response);
 }
 
 void HoldfastService::Touch(rpc::Call* call, const v1::TouchRequest* request,
                             v1::TouchResponse* response) {
-  return Settle<SettleKind::kTouch>(EnvironmentOf(call), call, *request, response);
+  return Settle<SettleKind::kTouch>(EngineOf(call), environment_.wall_shift, call, *request,
+                                    response);
 }
 
 void HoldfastService::Bury(rpc::Call* call, const v1::BuryRequest* request,
                            v1::BuryResponse* response) {
-  return Settle<SettleKind::kBury>(EnvironmentOf(call), call, *request, response);
+  return Settle<SettleKind::kBury>(EngineOf(call), environment_.wall_shift, call, *request,
+                                   response);
 }
 
 void HoldfastService::Complete(rpc::Call* call, const v1::CompleteRequest* request,

@@ -33,7 +33,7 @@ void ExecuteUnary(Engine* engine, rpc::Call* call, const Command& command, size_
                   Tell tell) {
   engine->Execute(
       command,
-      [call, items, tell](ExecuteResult result) {
+      [call, items, tell](const ExecuteResult& result) {
         if (const auto failure = WholeFailure(result, items)) {
           call->Finish(failure->ToGrpc());
           return;

@@ -2,13 +2,19 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string>
 #include <utility>
 
 #include "server/api/message_job.h"
+#include "server/api/stack_arena.h"
 #include "server/api/validation.h"
+#include "server/api/wire_fields.h"
 
 namespace holdfast {
 namespace {
+
+// What the fields of a job or a result take beside a payload, roughly.
+constexpr size_t kWorkItemBytesHint = 96;
 
 // Moves items from the front of `from` to `to` for as long as `more(item)` says so.
 template <class T, class More>
@@ -43,11 +49,53 @@ void FillResult(const WorkOutbox::Settled& settled, LogDuration shift, v1::Settl
   }
 }
 
+bool IsPlainDeletion(const WorkOutbox::Settled& settled) {
+  const Outcome& outcome = settled.result.outcome;
+  const auto is_ok = [](const ItemOutcome& item) { return item.code == OutcomeCode::kOk; };
+  return settled.settling.kind == SettleKind::kDelete && !settled.refused.has_value() &&
+         !outcome.replayed && std::ranges::all_of(outcome.items, is_ok) &&
+         !WholeFailure(settled.result, settled.settling.leases).has_value();
+}
+
+void AppendSettlementResult(const WorkOutbox::Settled& settled, LogDuration shift,
+                            std::string* out) {
+  constexpr int kField = v1::WorkResponse::kResultsFieldNumber;
+  if (!IsPlainDeletion(settled)) {
+    StackArena arena;
+    auto* const result = arena.New<v1::SettlementResult>();
+    FillResult(settled, shift, result);
+    return AppendMessageField(kField, *result, out);
+  }
+  // The result of each lease is an empty message, which takes a tag and the length 0.
+  constexpr char kEmptyTag = v1::SettlementResult::kResultsFieldNumber << 3 | 2;
+  char buffer[WireFields::kFieldBytesMax];
+  WireFields head(buffer);
+  head.Number(v1::SettlementResult::kSequenceFieldNumber, settled.settling.sequence);
+  const size_t empty_bytes = 2 * settled.settling.leases;
+  AppendFieldStart(kField, head.bytes().size() + empty_bytes, out);
+  out->append(head.bytes()).append(empty_bytes, '\0');
+  for (size_t i = out->size() - empty_bytes; i < out->size(); i += 2) (*out)[i] = kEmptyTag;
+}
+
 void FillCancelled(const WorkOutbox::CancelledLease& lease, v1::CancelledLease* out) {
   out->mutable_lease()->set_job_id(lease.job.value());
   out->mutable_lease()->set_token(lease.token.value());
   out->set_reason(lease.reason);
   out->set_lease_continues(lease.continues);
+}
+
+// The fields that follow the results.
+void AppendWorkNotices(const WorkOutbox& outbox, std::string* out) {
+  if (outbox.cancelled.empty() && !outbox.drain.has_value() && !outbox.pushing_stopped) return;
+  StackArena arena;
+  auto* const notices = arena.New<v1::WorkResponse>();
+  for (const auto& lease : outbox.cancelled) FillCancelled(lease, notices->add_cancelled());
+  if (outbox.drain.has_value()) {
+    FillSpan(LogDuration::Micros(absl::ToInt64Microseconds(*outbox.drain)),
+             notices->mutable_drain()->mutable_remaining());
+  }
+  notices->set_pushing_stopped(outbox.pushing_stopped);
+  notices->AppendToString(out);
 }
 
 }  // namespace
@@ -68,10 +116,17 @@ bool WorkOutbox::Withdraw(const LeaseRef& lease) {
 
 HandOut WorkOutbox::TakeEnded(MonotonicTime now) {
   HandOut ended;
+  // The jobs of one reserve share their moment.
+  MonotonicTime at = now;
+  LogDuration passed;
   for (size_t i = jobs.size(); i-- > 0;) {
     GrantedJob& job = jobs[i];
-    const absl::Duration passed = now - std::exchange(job.at, now);
-    job.now = job.now + LogDuration::Micros(absl::ToInt64Microseconds(passed));
+    if (job.at != at) {
+      at = job.at;
+      passed = LogDuration::Micros(absl::ToInt64Microseconds(now - at));
+    }
+    job.at = now;
+    job.now = job.now + passed;
     if (IsTooLateToDeliver(job.grant.job, job.now)) ended.Append(TakeJob(i, this));
   }
   return ended;
@@ -103,30 +158,33 @@ void WorkOutbox::MoveMessageTo(WorkOutbox* message) {
             [&](const CancelledLease&) { return notices++ < kResultsPerMessageMax; });
 }
 
-absl::Status WorkOutbox::Fill(LogDuration shift, v1::WorkResponse* out, HandOut* left_out) {
+absl::Status WorkOutbox::Encode(LogDuration shift, std::string* out, HandOut* left_out) {
+  size_t bytes = 0;
+  for (const GrantedJob& job : jobs) {
+    bytes += job.payload.bytes.size() + job.grant.queue.size() + kWorkItemBytesHint;
+  }
+  for (const Settled& one : settled) bytes += 2 * one.settling.leases + kWorkItemBytesHint;
+  out->reserve(out->size() + bytes);
   if (settlements_max.has_value()) {
-    out->mutable_window()->set_settlements_max(*settlements_max);
-    out->mutable_window()->set_credits_max(kCreditsMax);
-    out->mutable_window()->set_skips_queues(true);
+    v1::WorkWindow window;
+    window.set_settlements_max(*settlements_max);
+    window.set_credits_max(kCreditsMax);
+    window.set_skips_queues(true);
+    AppendMessageField(v1::WorkResponse::kWindowFieldNumber, window, out);
   }
-  out->set_pushing_stopped(pushing_stopped);
-  if (drain.has_value()) {
-    FillSpan(LogDuration::Micros(absl::ToInt64Microseconds(*drain)),
-             out->mutable_drain()->mutable_remaining());
-  }
-  for (const CancelledLease& lease : cancelled) FillCancelled(lease, out->add_cancelled());
-  for (const Settled& one : settled) FillResult(one, shift, out->add_results());
-  out->mutable_jobs()->Reserve(static_cast<int>(jobs.size()));
+  absl::Status status;
   for (size_t i = 0; i < jobs.size(); ++i) {
     const GrantedJob& job = jobs[i];
-    absl::Status status = FillGrant(job.grant, job.payload, job.now, shift, out->add_jobs());
+    status = AppendGrant(v1::WorkResponse::kJobsFieldNumber, job.grant, job.payload, job.now, shift,
+                         out);
     if (status.ok()) continue;
-    out->mutable_jobs()->RemoveLast();
     jobs.resize(i);
     *left_out = hand_out.SplitOff(i);
-    return status;
+    break;
   }
-  return absl::OkStatus();
+  for (const Settled& one : settled) AppendSettlementResult(one, shift, out);
+  AppendWorkNotices(*this, out);
+  return status;
 }
 
 }  // namespace holdfast

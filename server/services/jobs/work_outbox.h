@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -75,9 +76,9 @@ struct WorkOutbox {
   // dropped.
   void MoveMessageTo(WorkOutbox* message);
 
-  // Writes everything to `out`. Jobs that cannot be written move to `left_out`, and why is
-  // returned. `shift`: WallShift::Now().
-  absl::Status Fill(LogDuration shift, v1::WorkResponse* out, HandOut* left_out);
+  // Appends everything to `out` as an encoded WorkResponse. Jobs that cannot be written move to
+  // `left_out`, and why is returned. `shift`: WallShift::Now().
+  absl::Status Encode(LogDuration shift, std::string* out, HandOut* left_out);
 
   std::optional<uint32_t> settlements_max;  // of the window
   bool pushing_stopped = false;

@@ -83,12 +83,33 @@ TEST(WorkOutbox, NoticesAreToldOnce) {
   EXPECT_TRUE(outbox.empty());
   v1::WorkResponse response;
   HandOut left_out;
-  EXPECT_TRUE(message.Fill(LogDuration(), &response, &left_out).ok());
+  std::string encoded;
+  EXPECT_TRUE(message.Encode(LogDuration(), &encoded, &left_out).ok());
+  ASSERT_TRUE(response.ParseFromString(encoded));
   EXPECT_EQ(response.window().settlements_max(), 7u);
   EXPECT_TRUE(response.pushing_stopped());
   EXPECT_EQ(response.drain().remaining().seconds(), 2);
   outbox.MoveMessageTo(&message);
   EXPECT_TRUE(message.empty());
+}
+
+TEST(WorkOutbox, ResultsOfDeletesHaveTheBytesOfTheirMessage) {
+  WorkOutbox outbox;
+  v1::WorkResponse expected;
+  for (const size_t leases : {0, 1, 2, 100}) {
+    WorkOutbox::Settled settled{.settling = {.sequence = 2 * leases, .leases = leases}};
+    settled.result.outcome.items.resize(leases);
+    settled.result.outcome.replayed = leases == 2;
+    outbox.settled.push_back(std::move(settled));
+    v1::SettlementResult* const result = expected.add_results();
+    result->set_sequence(2 * leases);
+    result->set_replayed(leases == 2);
+    for (size_t i = 0; i < leases; ++i) result->add_results();
+  }
+  std::string encoded;
+  HandOut left_out;
+  EXPECT_TRUE(outbox.Encode(LogDuration(), &encoded, &left_out).ok());
+  EXPECT_EQ(encoded, expected.SerializeAsString());
 }
 
 TEST(WorkOutbox, JobsFromTheFirstThatCannotBeWrittenAreLeftOut) {
@@ -101,7 +122,9 @@ TEST(WorkOutbox, JobsFromTheFirstThatCannotBeWrittenAreLeftOut) {
   AddJobTo(&outbox, returned.path, 3, payload);
   v1::WorkResponse response;
   HandOut left_out;
-  EXPECT_FALSE(outbox.Fill(LogDuration(), &response, &left_out).ok());
+  std::string encoded;
+  EXPECT_FALSE(outbox.Encode(LogDuration(), &encoded, &left_out).ok());
+  ASSERT_TRUE(response.ParseFromString(encoded));
   ASSERT_EQ(response.jobs_size(), 1);
   EXPECT_EQ(response.jobs(0).body(), "hello");
   left_out.GiveBack();

@@ -19,7 +19,7 @@ void WorkStreamCall::Start(const CallEnvironment& environment, rpc::Call* call) 
     if (!entered) stream->End(DrainingFailure().ToGrpc(), &next);
     stream->Decide(&next);
   }
-  stream->Act(std::move(next));
+  stream->Act(&next);
 }
 
 // A read and a write are begun by whoever sets the flag, so at most once at a time.
@@ -59,13 +59,13 @@ bool WorkStreamCall::DecideClose() {
   return true;
 }
 
-void WorkStreamCall::Act(Next next) {
-  for (const ReserveId id : next.cancel) environment_.engine->CancelReserve(id);
-  next.give_back.GiveBack();
-  if (next.write) Write();
-  if (next.read) call_->StartRead();
-  for (const LeaseRef& lease : next.look_at) LookAt(lease);
-  if (next.reserve_number != 0) Reserve(next.reserve_number, next.reserve_max);
+void WorkStreamCall::Act(Next* next) {
+  for (const ReserveId id : next->cancel) environment_.engine->CancelReserve(id);
+  next->give_back.GiveBack();
+  if (next->write) Write();
+  if (next->read) call_->StartRead();
+  for (const LeaseRef& lease : next->look_at) LookAt(lease);
+  if (next->reserve_number != 0) Reserve(next->reserve_number, next->reserve_max);
   bool close = false;
   {
     absl::MutexLock lock(&mutex_);
@@ -87,7 +87,7 @@ void WorkStreamCall::Set(Timer* timer, absl::Duration delay) {
       timer->set = false;
       Decide(&next);
     }
-    Act(std::move(next));
+    Act(&next);
   };
   Executor* const loop = call_->loop();
   const int64_t at_micros = loop->MonotonicMicros() + absl::ToInt64Microseconds(delay);
@@ -131,7 +131,7 @@ void WorkStreamCall::OnCancel() {
     vanished_ = !by_server || MutantIs(Mutant::kRevocationCountsLoss);
     Break(&next);
   }
-  Act(std::move(next));
+  Act(&next);
 }
 
 void WorkStreamCall::Drain(MonotonicTime deadline) {
@@ -147,7 +147,7 @@ void WorkStreamCall::Drain(MonotonicTime deadline) {
     }
     Decide(&next);
   }
-  Act(std::move(next));
+  Act(&next);
 }
 
 void WorkStreamCall::EndNow() {
@@ -158,7 +158,7 @@ void WorkStreamCall::EndNow() {
     End(DrainingFailure().ToGrpc(), &next);
     Decide(&next);
   }
-  Act(std::move(next));
+  Act(&next);
 }
 
 void WorkStreamCall::Abort() { call_->Abort(DrainingFailure().ToGrpc()); }

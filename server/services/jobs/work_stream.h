@@ -20,8 +20,6 @@
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_WORK_STREAM_H_
 #define HOLDFAST_SERVER_SERVICES_JOBS_WORK_STREAM_H_
 
-#include <google/protobuf/arena.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -99,15 +97,15 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   void Settle(const v1::Settlement& settlement, const FieldError* fault);
   void Complete(uint64_t sequence, const v1::CompleteRequest& request);
   // `number`: of order_.
-  void Answer(uint64_t number, Settled settled);
+  void Answer(uint64_t number, Settled&& settled);
   void LetGoOf(const Settled& settled) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // --- Pushing.
   void DecideReserve(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Reserve(uint64_t number, uint32_t max);
-  void Reserved(uint64_t number, ExecuteResult result);
+  void Reserved(uint64_t number, ExecuteResult&& result);
   // Takes in what a reserve brought; REQUIRES that its Waiting is gone from waiting_.
-  void TakeGrants(ExecuteResult result, Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void TakeGrants(ExecuteResult&& result, Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void CancelReserves(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // For good. Jobs that are not written go back.
   void StopPushing(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -119,7 +117,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
 
   // --- Deciding and acting. Whatever happens: lock, ++acting_, change, Decide, unlock, Act.
   void Decide(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void Act(Next next);
+  void Act(Next* next);
   // True: everything is over, and the caller is the one to Close.
   bool DecideClose() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Ends the stream: no more reads of interest, reserves or jobs.
@@ -146,10 +144,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   // Timers hold it weakly. They run on the call's loop, like OnDone.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 
-  // Of the read that is under way; used by no one else.
-  google::protobuf::Arena read_arena_;
   // Of the write that is under way.
-  google::protobuf::Arena write_arena_;
   WorkOutbox writing_outbox_;
 
   // Set by the subscription, before the first reserve; constant from then on.

@@ -70,7 +70,7 @@ void WorkStreamCall::Reserve(uint64_t number, uint32_t max) {
   }
   const ReserveId id = environment_.engine->Reserve(
       std::move(request),
-      [this, number](ExecuteResult result) { Reserved(number, std::move(result)); });
+      [this, number](ExecuteResult&& result) { Reserved(number, std::move(result)); });
   bool cancel = false;
   {
     absl::MutexLock lock(&mutex_);
@@ -83,7 +83,7 @@ void WorkStreamCall::Reserve(uint64_t number, uint32_t max) {
   if (cancel) environment_.engine->CancelReserve(id);
 }
 
-void WorkStreamCall::Reserved(uint64_t number, ExecuteResult result) {
+void WorkStreamCall::Reserved(uint64_t number, ExecuteResult&& result) {
   Next next;
   {
     absl::MutexLock lock(&mutex_);
@@ -98,10 +98,10 @@ void WorkStreamCall::Reserved(uint64_t number, ExecuteResult result) {
     TakeGrants(std::move(result), &next);
     Decide(&next);
   }
-  Act(std::move(next));
+  Act(&next);
 }
 
-void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
+void WorkStreamCall::TakeGrants(ExecuteResult&& result, Next* next) {
   std::vector<Grant>& grants = result.outcome.grants;
   CHECK_EQ(grants.size(), result.payloads.size());
   HandOut granted(returns_, grants);
@@ -119,6 +119,7 @@ void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
   }
   outbox_.hand_out.Append(std::move(granted));
   const MonotonicTime now = MonotonicTime::Now();
+  outbox_.jobs.reserve(outbox_.jobs.size() + grants.size());
   for (size_t i = 0; i < grants.size(); ++i) {
     budget_.Hold(grants[i].job, now);
     if (grants[i].job.started != LogTime()) has_recorded_jobs_ = true;
@@ -172,7 +173,7 @@ void WorkStreamCall::LeaseEnded(const EndedLease& lease) {
     }
     Decide(&next);
   }
-  Act(std::move(next));
+  Act(&next);
 }
 
 void WorkStreamCall::DecideLook(Next* next) {
@@ -201,7 +202,7 @@ void WorkStreamCall::LookAt(const LeaseRef& lease) {
       }
       Decide(&next);
     }
-    Act(std::move(next));
+    Act(&next);
   });
 }
 

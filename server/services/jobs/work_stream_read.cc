@@ -13,6 +13,7 @@
 #include "server/api/message_complete.h"
 #include "server/api/message_note.h"
 #include "server/api/request_gate.h"
+#include "server/api/stack_arena.h"
 #include "server/api/validation.h"
 #include "server/services/jobs/complete.h"
 #include "server/services/jobs/unary.h"
@@ -55,7 +56,6 @@ void WorkStreamCall::OnRead(const rpc::Received* received) {
   }
   Next next;
   const grpc::Status status = received == nullptr ? grpc::Status() : TakeRead(*received);
-  read_arena_.Reset();  // no budget counts it, and the next read may be far off
   {
     absl::MutexLock lock(&mutex_);
     reading_ = false;
@@ -69,12 +69,13 @@ void WorkStreamCall::OnRead(const rpc::Received* received) {
     }
     Decide(&next);
   }
-  Act(std::move(next));
+  Act(&next);
 }
 
 grpc::Status WorkStreamCall::TakeRead(const rpc::Received& received) {
   const RequestGate& gate = *environment_.gate;
-  auto* const message = google::protobuf::Arena::CreateMessage<v1::WorkRequest>(&read_arena_);
+  StackArena arena;
+  auto* const message = arena.New<v1::WorkRequest>();
   SettlementFaults faults;
   if (Violation violation = gate.Parse(received, message)) {
     const bool too_large = received.size > gate.message_bytes_max();
@@ -131,7 +132,7 @@ Violation WorkStreamCall::Take(const v1::WorkRequest& message, const SettlementF
     StopPushing(&next);
     Decide(&next);
   }
-  Act(std::move(next));
+  Act(&next);
   return nullptr;
 }
 
@@ -204,7 +205,7 @@ Violation WorkStreamCall::Skip(const v1::SkippedQueues& message) {
     if (wanted != wanted_queues_) CancelReserves(&next);
     if (!skips_all_) wanted_queues_ = std::move(wanted);
   }
-  Act(std::move(next));
+  Act(&next);
   return nullptr;
 }
 
@@ -233,6 +234,7 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
     violation = ToCommand(settlement, &command, &settling.kind, &settling.leases);
   }
   Strands strands = 0;
+  if (held_jobs_max_ > 0 && violation == nullptr) settling.known.reserve(settling.leases);
   for (const v1::Lease& lease : LeasesOf(settlement)) {
     strands |= StrandOf(lease.job_id() % shards_);
     if (held_jobs_max_ > 0 && violation == nullptr) {
@@ -255,7 +257,7 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
   }
   environment_.engine->Execute(
       command,
-      [this, number, settling = std::move(settling)](ExecuteResult result) mutable {
+      [this, number, settling = std::move(settling)](ExecuteResult&& result) mutable {
         Answer(number, {.settling = std::move(settling), .result = std::move(result)});
       },
       ClientOf(call_));
@@ -285,7 +287,7 @@ void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& requ
     return Answer(number, {.settling = std::move(settling), .refused = FailureOf(*violation)});
   }
   auto answer = [this, number, count = follow_ups.size(),
-                 settling = std::move(settling)](ExecuteResult result) mutable {
+                 settling = std::move(settling)](ExecuteResult&& result) mutable {
     std::optional<Failure> refused = ReduceToLease(count, &result);
     Answer(number, {.settling = std::move(settling),
                     .refused = std::move(refused),
@@ -294,7 +296,7 @@ void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& requ
   ExecuteComplete(environment_, command, std::move(answer), ClientOf(call_));
 }
 
-void WorkStreamCall::Answer(uint64_t number, Settled settled) {
+void WorkStreamCall::Answer(uint64_t number, Settled&& settled) {
   Next next;
   {
     absl::MutexLock lock(&mutex_);
@@ -304,7 +306,7 @@ void WorkStreamCall::Answer(uint64_t number, Settled settled) {
     if (broken_) outbox_.settled.clear();
     Decide(&next);
   }
-  Act(std::move(next));
+  Act(&next);
 }
 
 void WorkStreamCall::LetGoOf(const Settled& settled) {

@@ -16,12 +16,10 @@ void WorkStreamCall::Write() {
     outbox_.MoveMessageTo(&writing_outbox_);
   }
   ended.GiveBack();
-  auto* response = google::protobuf::Arena::CreateMessage<v1::WorkResponse>(&write_arena_);
+  const LogDuration shift = environment_.wall_shift.Now();
   HandOut left_out;
-  const absl::Status status =
-      writing_outbox_.Fill(environment_.wall_shift.Now(), response, &left_out);
-  std::string encoded = response->SerializeAsString();
-  write_arena_.Reset();
+  std::string encoded;
+  const absl::Status status = writing_outbox_.Encode(shift, &encoded, &left_out);
   if (!status.ok()) {
     Next next;
     {
@@ -30,7 +28,7 @@ void WorkStreamCall::Write() {
       End(FailureOf(status).ToGrpc(), &next);
       next.give_back.Append(std::move(left_out));
     }
-    Act(std::move(next));
+    Act(&next);
   }
   call_->StartWrite(std::move(encoded));
 }
@@ -51,7 +49,7 @@ void WorkStreamCall::OnWriteDone(bool ok) {
       Break(&next);
     }
   }
-  Act(std::move(next));
+  Act(&next);
 }
 
 }  // namespace holdfast
