@@ -122,7 +122,7 @@ uint32_t Router::ShardOfQueue(std::string_view queue) const {
   return ::holdfast::ShardOfQueue(queue, info_.shards).value();
 }
 
-void Router::Send(uint32_t shard, Submission submission, ClientKey client) {
+void Router::Send(uint32_t shard, Submission&& submission, ClientKey client) {
   submission.permit = admission_.Admit(static_cast<int64_t>(submission.command.size()),
                                        UsersOf(submission, shard, client));
   if (!submission.permit) {
@@ -221,12 +221,17 @@ void Router::ToAllShards(const Command& command, ExecuteDone done, ClientKey cli
 template <class Body, class Refs>
 void Router::ToShardsOf(const Command& command, const Body& body, Refs Body::*refs,
                         ExecuteDone done, ClientKey client) {
+  const Refs& all = body.*refs;
+  if (!all.empty()) {
+    const uint32_t first = ShardOf(all.front());
+    const auto is_in_first = [&](const auto& ref) { return ShardOf(ref) == first; };
+    if (std::all_of(all.begin() + 1, all.end(), is_in_first)) {
+      return Submit(first, EncodeCommand(command), std::move(done), client);
+    }
+  }
   std::vector<uint32_t> shards;
-  for (const auto& ref : body.*refs) shards.push_back(ShardOf(ref));
-  const bool in_one = !shards.empty() && std::all_of(shards.begin(), shards.end(), [&](uint32_t s) {
-    return s == shards.front();
-  });
-  if (in_one) return Submit(shards.front(), EncodeCommand(command), std::move(done), client);
+  shards.reserve(all.size());
+  for (const auto& ref : all) shards.push_back(ShardOf(ref));
   Split(
       command, shards,
       [&](const std::vector<size_t>& places) {
@@ -311,10 +316,12 @@ ReserveId Router::Reserve(ReserveRequest request, ExecuteDone done) {
   if (draining_.load(std::memory_order_relaxed)) request.wait = absl::ZeroDuration();
   request.wait = std::min(request.wait, kWaitMax);
   request.holder = holders_->CurrentHolder(request.holder);
-  std::sort(request.queues.begin(), request.queues.end());
-  request.queues.erase(std::unique(request.queues.begin(), request.queues.end()),
-                       request.queues.end());
   CHECK(!request.queues.empty());
+  if (request.queues.size() > 1) {
+    std::sort(request.queues.begin(), request.queues.end());
+    request.queues.erase(std::unique(request.queues.begin(), request.queues.end()),
+                         request.queues.end());
+  }
   if (request.queues.size() > 1) request.turn = queue_turns_.Next(request.queues);
   const uint64_t n = ++reserves_;
   const uint32_t first = ShardOfQueue(request.queues.front());
@@ -362,7 +369,7 @@ void Router::ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone do
   auto multi = std::make_shared<MultiReserve>(
       id, std::move(request), std::move(list),
       [this, reserve](const Outcome& outcome) { GiveBack(outcome.grants, reserve); },
-      [this, id, done = std::move(done)](ExecuteResult result) mutable {
+      [this, id, done = std::move(done)](ExecuteResult&& result) mutable {
         {
           absl::MutexLock lock(&mutex_);
           multi_reserves_.erase(id);
@@ -382,7 +389,7 @@ void Router::GiveBack(const std::vector<Grant>& grants, const RequestIdentity& r
 }
 
 ExecuteDone Router::WithoutEndedLeases(ExecuteDone done) {
-  return [this, done = std::move(done)](ExecuteResult result) mutable {
+  return [this, done = std::move(done)](ExecuteResult&& result) mutable {
     if (HasEndedLease(result)) GiveBack(TakeEndedLeases(&result), {});
     std::move(done)(std::move(result));
   };
@@ -549,15 +556,15 @@ void Router::CloseHolder(Holder holder, LeasesAtClose leases) {
 ExecuteDone Router::Leasing(const Holder& holder, uint32_t shard, ExecuteDone done) {
   HolderShards::Fate fate = holder_shards_.Note(holder, shard);
   if (fate == nullptr) return done;
-  return
-      [this, holder, fate = std::move(fate), done = std::move(done)](ExecuteResult result) mutable {
-        if (const LeasesAtClose leases = fate->load(); leases != LeasesAtClose::kExpire) {
-          std::set<uint32_t> granting;
-          for (const Grant& grant : result.outcome.grants) granting.insert(ShardOf(grant.job.id));
-          for (const uint32_t at : granting) ReleaseLeases(at, holder, leases, kReleaseTries);
-        }
-        std::move(done)(std::move(result));
-      };
+  return [this, holder, fate = std::move(fate),
+          done = std::move(done)](ExecuteResult&& result) mutable {
+    if (const LeasesAtClose leases = fate->load(); leases != LeasesAtClose::kExpire) {
+      std::set<uint32_t> granting;
+      for (const Grant& grant : result.outcome.grants) granting.insert(ShardOf(grant.job.id));
+      for (const uint32_t at : granting) ReleaseLeases(at, holder, leases, kReleaseTries);
+    }
+    std::move(done)(std::move(result));
+  };
 }
 
 void Router::ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, int tries) {

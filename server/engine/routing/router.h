@@ -66,7 +66,7 @@ class Router final : public Engine {
   uint32_t ShardOf(JobId job) const { return static_cast<uint32_t>(job.value() % shards_.size()); }
   uint32_t ShardOf(const LeaseRef& lease) const { return ShardOf(lease.job); }
   // Admits the submission and gives it to its shard, or refuses it.
-  void Send(uint32_t shard, Submission submission, ClientKey client = {});
+  void Send(uint32_t shard, Submission&& submission, ClientKey client = {});
   void Submit(uint32_t shard, std::string command, ExecuteDone done, ClientKey client = {});
   template <class Part>
   void Split(const Command& whole, const std::vector<uint32_t>& shard_of_item, const Part& part,
