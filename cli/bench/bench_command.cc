@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -156,7 +157,6 @@ void AddLoadFlags(CLI::App* app, BenchOptions* options, uint64_t* backlog) {
 }  // namespace
 
 int RunBenchCommand(int argc, const char* const* argv) {
-  const SparePoller spare_poller;
   BenchOptions options;
   std::string scenario;
   std::string format = "text";
@@ -209,8 +209,13 @@ int RunBenchCommand(int argc, const char* const* argv) {
   if (!yes && !ConfirmBenchQueue(scenario, options.queue)) return 1;
   const Scenario& runs = Scenarios().at(scenario);
   if (backlog > 0 && !Fill(options, backlog)) return 1;
+  // A SparePoller starts gRPC's callback threads. One of them would then read each response for the
+  // library's blocking calls, and wake the caller, which otherwise reads it itself.
+  const bool uses_library = client != "grpc" && why_not.empty();
+  std::optional<SparePoller> spare_poller;
+  if (!uses_library) spare_poller.emplace();
   BenchRun run(options);
-  (client != "grpc" && why_not.empty() ? runs.with_library : runs.with_grpc)(&run);
+  (uses_library ? runs.with_library : runs.with_grpc)(&run);
   const BenchRun::Report report = run.Finish();
   format == "json" ? PrintJson(scenario, report) : PrintText(scenario, report);
   return report.failures == 0 ? 0 : 1;
