@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "base/check.h"
 
@@ -96,6 +97,26 @@ void StateBatch::Delete(Table table, std::string_view key) {
   CHECK(!key.empty() && key.size() <= kKeySizeMax);
   PutHeader(Allocate(table, kHeaderSize + key.size()), key, Kind::kDelete);
   Added(table, key, 0);
+}
+
+void StateBatch::Append(StateBatch later) {
+  for (const Table table : kAllTables) {
+    Rows& to = tables_[static_cast<size_t>(table)];
+    Rows& from = later.tables_[static_cast<size_t>(table)];
+    if (to.rows.empty()) std::swap(to, from);
+    if (from.rows.empty()) continue;
+    CHECK_LE(to.chunks.size() + from.chunks.size(), kBatchChunksMax);
+    to.sorted = to.sorted && from.sorted &&
+                At(table, to.rows.back()).key < later.At(table, from.rows.front()).key;
+    const auto first_position = static_cast<uint32_t>(to.chunks.size() << kOffsetBits);
+    to.rows.reserve(to.rows.size() + from.rows.size());
+    for (const uint32_t position : from.rows) to.rows.push_back(first_position + position);
+    for (std::unique_ptr<char[]>& chunk : from.chunks) to.chunks.push_back(std::move(chunk));
+    to.chunk_used = from.chunk_used;
+    to.chunk_size = from.chunk_size;
+    to.chunk_bytes += from.chunk_bytes;
+  }
+  bytes_ += later.bytes_;
 }
 
 StateBatch::Row StateBatch::At(Table table, uint32_t position) const {

@@ -51,6 +51,8 @@ class StateBatch {
   void PutReference(Table table, std::string_view key, std::string_view value);
   // A key that has no row may be deleted.
   void Delete(Table table, std::string_view key);
+  // Adds the rows of `later` after those of this batch, without copying their keys or values.
+  void Append(StateBatch later);
 
   // Keys and values of all rows, referenced ones included.
   uint64_t bytes() const { return bytes_; }

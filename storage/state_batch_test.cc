@@ -3,6 +3,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/prng.h"
@@ -27,6 +28,30 @@ Model RowsOf(const StateBatch& batch, Table table) {
     }
   }
   return rows;
+}
+
+TEST(StateBatch, AppendedRowsCountAsAddedLater) {
+  for (uint64_t seed = 1; seed <= 50; ++seed) {
+    SCOPED_TRACE(seed);
+    Prng prng(seed);
+    StateBatch joined;
+    StateBatch whole;
+    uint64_t number = 1000;
+    for (int parts = 0; parts < 4; ++parts) {
+      StateBatch part;
+      StateBatch& target = prng.Chance(1, 4) ? joined : part;
+      if (prng.Chance(1, 4)) number -= prng.Between(1, 5);  // repeats keys
+      for (uint64_t rows = prng.Below(6); rows > 0; --rows) {
+        const std::string key = std::to_string(100 + number++);
+        const std::string value(prng.Below(3000), static_cast<char>(prng.Next()));
+        target.Put(Table::kJob, key, value);
+        whole.Put(Table::kJob, key, value);
+      }
+      joined.Append(std::move(part));
+    }
+    EXPECT_EQ(RowsOf(joined, Table::kJob), RowsOf(whole, Table::kJob));
+    EXPECT_EQ(joined.bytes(), whole.bytes());
+  }
 }
 
 TEST(StateBatch, RowsComeOutSortedWithTheLastOperationOnEachKey) {

@@ -149,8 +149,11 @@ class StateStaging {
   virtual absl::Status Install(const StateBatch& batch) = 0;
 };
 
-// Thread-safety: Flush and Reclaim are called by one thread at a time; all else from any thread at
-// any time.
+// Calls `step(i)` once for each i in [0, count), on any threads. Returns after the last of them.
+using ParallelFor = absl::FunctionRef<void(size_t count, absl::FunctionRef<void(size_t)> step)>;
+
+// Thread-safety: Flush, FlushInParallel and Reclaim are called by one thread at a time; all else
+// from any thread at any time.
 class StateStore {
  public:
   virtual ~StateStore() = default;
@@ -167,6 +170,11 @@ class StateStore {
   // there at all: flush it again when there may be room. Every other error is sticky: every
   // further Flush returns it, and whether the batch is there is known after a reopen.
   virtual absl::Status Flush(const StateBatch& batch) = 0;
+
+  // Like Flush, with the same result, but the store may spread its work over the caller's threads.
+  virtual absl::Status FlushInParallel(const StateBatch& batch, ParallelFor) {
+    return Flush(batch);
+  }
 
   // Begins to gather rows for the range [begin, end) of one shard: `begin` is its four bytes, `end`
   // those of the next number. Several may be under way.

@@ -62,7 +62,8 @@ std::vector<MemoryShare> MemorySharesOf(const ServeConfig& config) {
       {&Budget::loops, 128 << 20, 2, "--loops", config.loops != 0},
       {&Budget::beanstalk_loops, 128 << 20},
       {&Budget::readers, 256 << 20, 2},
-      {&Budget::compactions, 512 << 20},
+      {&Budget::compactions, 512 << 20, 1, "--compactions", config.compactions != 0},
+      {&Budget::flushers, 256 << 20, 1, "--flushers", config.flushers != 0},
   };
 }
 
@@ -79,7 +80,9 @@ MemoryBudget BudgetWithoutLimit(const ServeConfig& config, uint32_t cores) {
   budget.beanstalk_loops = std::clamp(cores / 2, 1u, 8u);
   budget.readers = std::clamp(cores / 2, 2u, 8u);
   // More would delay the syncs of the log, which shares their disk.
-  budget.compactions = std::clamp(cores / 4, 1u, 4u);
+  const uint32_t writers = std::clamp(cores / 4, 1u, 4u);
+  budget.compactions = config.compactions != 0 ? config.compactions : writers;
+  budget.flushers = config.flushers != 0 ? config.flushers : writers;
   return budget;
 }
 

@@ -57,6 +57,7 @@ struct MemoryBudget {
   uint64_t beanstalk_loops = 1;
   uint64_t readers = 2;  // and as many for large payloads
   uint64_t compactions = 1;
+  uint64_t flushers = 1;
 
   // Why the node may exceed `total_bytes` or its cgroup's limit.
   std::vector<std::string> warnings;

@@ -63,7 +63,15 @@ TEST(PlanMemory, ThreadsGrowWithTheCores) {
     EXPECT_EQ(budget.loops, c.loops) << c.cores;
     EXPECT_EQ(budget.readers, c.readers) << c.cores;
     EXPECT_EQ(budget.compactions, c.compactions) << c.cores;
+    EXPECT_EQ(budget.flushers, c.compactions) << c.cores;
   }
+}
+
+TEST(PlanMemory, FlagsSetTheFlushersAndCompactions) {
+  EXPECT_EQ(BudgetOfFlags({"--memory=256MiB"}).flushers, 1u);
+  const MemoryBudget budget = BudgetOfFlags({"--memory=1GiB", "--flushers=7", "--compactions=3"});
+  EXPECT_EQ(budget.flushers, 7u);
+  EXPECT_EQ(budget.compactions, 3u);
 }
 
 TEST(PlanMemory, TheFlagCanEnlargeTheCache) {

@@ -57,6 +57,8 @@ struct ServeConfig {
   uint64_t snapshot_bytes_per_second = 64 << 20;  // [64 KiB, 64 GiB]
   uint64_t log_bytes_per_second = 0;              // 0: no limit
   uint32_t loops = 0;                             // 0: half the cores, 1 to 16
+  uint32_t flushers = 0;                          // 0: a quarter of the cores, 1 to 4
+  uint32_t compactions = 0;                       // the same
   std::string log_level = "info";                 // debug, info, warning, error
   std::string log_format = "text";                // text, json
   absl::Duration alert_age;                       // zero: no warnings of late queues

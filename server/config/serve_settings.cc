@@ -452,6 +452,12 @@ std::vector<ServeSetting> Limits() {
       NumberSetting("loops", &ServeConfig::loops, {0, 256},
                     "Number of threads that run shards and serve gRPC and HTTP. 0: half the "
                     "cores, from 1 to 16"),
+      AddedLater(NumberSetting("flushers", &ServeConfig::flushers, {0, 8},
+                               "Number of threads that write a flush to the state store. 0: a "
+                               "quarter of the cores, from 1 to 4")),
+      AddedLater(NumberSetting("compactions", &ServeConfig::compactions, {0, 6},
+                               "Number of the state store's compactions that run at the same "
+                               "time. 0: a quarter of the cores, from 1 to 4")),
       std::move(log_level)};
 }
 

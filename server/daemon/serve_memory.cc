@@ -46,6 +46,7 @@ void TuneAllocator(const MemoryBudget& budget) {
 void SizeEngine(const MemoryBudget& budget, NodeEngine::Options* options) {
   options->readers = std::min(static_cast<uint32_t>(budget.readers), options->shards);
   options->hot_jobs_max = budget.hot_jobs;
+  options->flush.threads = static_cast<uint32_t>(budget.flushers);
   options->flush.unflushed_bytes = budget.unflushed_bytes;
   options->unflushed_bytes_max = 2 * budget.unflushed_bytes;
   options->admission.bytes_max = static_cast<int64_t>(budget.in_flight_bytes);

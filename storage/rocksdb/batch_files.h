@@ -4,6 +4,7 @@
 #ifndef HOLDFAST_STORAGE_ROCKSDB_BATCH_FILES_H_
 #define HOLDFAST_STORAGE_ROCKSDB_BATCH_FILES_H_
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "rocksdb/options.h"
 #include "storage/rocksdb/batch_runs.h"
 #include "storage/state_batch.h"
+#include "storage/state_store.h"
 
 namespace holdfast {
 
@@ -26,14 +28,24 @@ struct BatchFile {
   std::vector<std::string> deleted_payloads = {};  // Their keys, ascending.
 };
 
-// Writes the rows of `table`, and after them the row `extra` unless it is null, into synced files
-// named `path_prefix`N.sst. `there`: the files that the table has.
-// REQUIRES: the key of `extra` is beyond all keys of the batch.
-absl::StatusOr<std::vector<BatchFile>> WriteBatchFiles(const rocksdb::Options& options,
-                                                       const StateBatch& batch, Table table,
-                                                       const StateBatch::Row* extra,
-                                                       const FileEdges& there,
-                                                       const std::string& path_prefix);
+// The files of a flush, by table.
+using TableFiles = std::array<std::vector<BatchFile>, kTableCount>;
+
+// Where the files of one table go.
+struct TableTarget {
+  const rocksdb::Options* options = nullptr;
+  FileEdges there;                         // The files that the table has.
+  std::string path_prefix;                 // Files are named `path_prefix`N.sst.
+  const StateBatch::Row* extra = nullptr;  // Follows the batch's rows, unless it is null.
+};
+
+// Writes the rows of `batch` into synced files, which do not depend on the threads behind
+// `parallel`. After an error, the caller removes what was written. kResourceExhausted means that no
+// file failed for another reason.
+// REQUIRES: the key of an `extra` row is beyond all keys of its table in the batch.
+absl::StatusOr<TableFiles> WriteBatchFiles(const StateBatch& batch,
+                                           const std::array<TableTarget, kTableCount>& targets,
+                                           ParallelFor parallel);
 
 }  // namespace holdfast
 

@@ -34,9 +34,6 @@
 
 namespace holdfast {
 
-// The files of a flush, by table.
-using TableFiles = std::array<std::vector<BatchFile>, kTableCount>;
-
 class Reclaimer {
  public:
   static constexpr size_t kWaitingMax = 16384;

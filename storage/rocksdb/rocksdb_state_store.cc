@@ -16,6 +16,7 @@
 #endif
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "base/check.h"
@@ -65,6 +66,10 @@ StateBatch Addressed(const StateBatch& batch, const PrefixMap& map) {
   return stored;
 }
 
+void RunStepsInOrder(size_t count, absl::FunctionRef<void(size_t)> step) {
+  for (size_t i = 0; i < count; ++i) step(i);
+}
+
 class RocksDbStateStore final : public StateStore {
  public:
   RocksDbStateStore(const RocksDbStateStoreOptions& options, std::shared_ptr<Database> database,
@@ -85,11 +90,14 @@ class RocksDbStateStore final : public StateStore {
     }
   }
 
-  absl::Status Flush(const StateBatch& batch) override;
+  absl::Status Flush(const StateBatch& batch) override {
+    return FlushInParallel(batch, RunStepsInOrder);
+  }
+  absl::Status FlushInParallel(const StateBatch& batch, ParallelFor parallel) override;
   absl::StatusOr<std::unique_ptr<StateStaging>> Stage(std::string_view begin,
                                                       std::string_view end) override;
   // Flush, but first the shard of `staged`, if it is not null, has the staged rows for all it had.
-  absl::Status FlushOnto(StagedFiles* staged, const StateBatch& batch);
+  absl::Status FlushOnto(StagedFiles* staged, const StateBatch& batch, ParallelFor parallel);
   std::shared_ptr<const StateSnapshot> Snapshot() const override {
     absl::MutexLock lock(&mutex_);
     return published_;
@@ -99,8 +107,9 @@ class RocksDbStateStore final : public StateStore {
 
  private:
   absl::Status Health() const;
-  absl::StatusOr<TableFiles> WriteFiles(const StateBatch& batch) const;
-  absl::Status WriteAndApply(const StateBatch& stored, StagedFiles* staged, PrefixMap map);
+  absl::StatusOr<TableFiles> WriteFiles(const StateBatch& batch, ParallelFor parallel) const;
+  absl::Status WriteAndApply(const StateBatch& stored, StagedFiles* staged, PrefixMap map,
+                             ParallelFor parallel);
   absl::Status Apply(const TableFiles& files, StagedFiles* staged, PrefixMap map);
   absl::Status Ingest(const TableFiles& files, const StagedFiles* staged);
   void Publish(const TableFiles& files);
@@ -132,30 +141,32 @@ absl::Status RocksDbStateStore::Health() const {
   return failed_.ok() ? database_->background().health() : failed_;
 }
 
-absl::Status RocksDbStateStore::Flush(const StateBatch& batch) {
-  return batch.empty() && !dead_rows_.has_left_over() ? Health() : FlushOnto(nullptr, batch);
+absl::Status RocksDbStateStore::FlushInParallel(const StateBatch& batch, ParallelFor parallel) {
+  if (batch.empty() && !dead_rows_.has_left_over()) return Health();
+  return FlushOnto(nullptr, batch, parallel);
 }
 
-absl::Status RocksDbStateStore::FlushOnto(StagedFiles* staged, const StateBatch& batch) {
+absl::Status RocksDbStateStore::FlushOnto(StagedFiles* staged, const StateBatch& batch,
+                                          ParallelFor parallel) {
   RETURN_IF_ERROR(Health());
   PrefixMap map = *map_;
   if (staged != nullptr) map.Replace(staged->logical(), staged->physical());
   absl::Status status;
   if (map.is_identity()) {
-    status = WriteAndApply(batch, staged, std::move(map));
+    status = WriteAndApply(batch, staged, std::move(map), parallel);
   } else {
     dead_rows_.ForgetGone(&map);
     StateBatch stored = Addressed(batch, map);
     dead_rows_.AddDeletes(&stored);
-    status = WriteAndApply(stored, staged, std::move(map));
+    status = WriteAndApply(stored, staged, std::move(map), parallel);
   }
   if (status.ok()) Count(batch, staged);
   return status;
 }
 
 absl::Status RocksDbStateStore::WriteAndApply(const StateBatch& stored, StagedFiles* staged,
-                                              PrefixMap map) {
-  absl::StatusOr<TableFiles> files = WriteFiles(stored);
+                                              PrefixMap map, ParallelFor parallel) {
+  absl::StatusOr<TableFiles> files = WriteFiles(stored, parallel);
   // Nothing but files of our own has been touched so far: with more room the same may succeed.
   const bool may_succeed_later = absl::IsResourceExhausted(files.status());
   absl::Status status = files.ok() ? Apply(*files, staged, std::move(map)) : files.status();
@@ -181,20 +192,21 @@ absl::Status RocksDbStateStore::Apply(const TableFiles& files, StagedFiles* stag
   return absl::OkStatus();
 }
 
-absl::StatusOr<TableFiles> RocksDbStateStore::WriteFiles(const StateBatch& batch) const {
+absl::StatusOr<TableFiles> RocksDbStateStore::WriteFiles(const StateBatch& batch,
+                                                         ParallelFor parallel) const {
   std::string number;
   PutFixed64(&number, flush_number_ + 1);
   const StateBatch::Row flush_row{.key = kFlushNumberKey, .value = number, .is_delete = false};
-  TableFiles files;
+  std::array<TableTarget, kTableCount> targets;
   for (const Table table : kAllTables) {
     const auto i = static_cast<size_t>(table);
-    ASSIGN_OR_RETURN(
-        files[i], WriteBatchFiles(
-                      write_options_[i], batch, table, table == Table::kMeta ? &flush_row : nullptr,
-                      database_->Edges(table),
-                      absl::StrCat(incoming_, "/", flush_number_ + 1, "-", TableName(table), "-")));
+    targets[i] = {
+        .options = &write_options_[i],
+        .there = database_->Edges(table),
+        .path_prefix = absl::StrCat(incoming_, "/", flush_number_ + 1, "-", TableName(table), "-"),
+        .extra = table == Table::kMeta ? &flush_row : nullptr};
   }
-  return files;
+  return WriteBatchFiles(batch, targets, parallel);
 }
 
 absl::Status RocksDbStateStore::Ingest(const TableFiles& files, const StagedFiles* staged) {
@@ -264,7 +276,7 @@ class RocksDbStaging final : public StateStaging {
   }
   absl::Status Install(const StateBatch& batch) override {
     check_.OnInstall();
-    RETURN_IF_ERROR(store_->FlushOnto(files_.get(), batch));
+    RETURN_IF_ERROR(store_->FlushOnto(files_.get(), batch, RunStepsInOrder));
     check_.OnInstalled();
     return absl::OkStatus();
   }

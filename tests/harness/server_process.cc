@@ -37,9 +37,11 @@ absl::StatusOr<std::unique_ptr<Process>> LaunchServer(const ServerOptions& optio
   process.command.insert(process.command.end(), options.arguments.begin(), options.arguments.end());
   // Not a flag, because releases without an HTTP port would refuse it.
   process.environment.emplace("HOLDFAST_LISTEN_HTTP", "none");
-  // On two cores, the default is one loop, which would leave the hand-offs untested.
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment meanwhile.
-  if (std::getenv("HOLDFAST_LOOPS") == nullptr) process.environment.emplace("HOLDFAST_LOOPS", "2");
+  // On two cores, the default is one of each, which would leave their cooperation untested.
+  for (const char* const name : {"HOLDFAST_LOOPS", "HOLDFAST_FLUSHERS", "HOLDFAST_COMPACTIONS"}) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment meanwhile.
+    if (std::getenv(name) == nullptr) process.environment.emplace(name, "2");
+  }
   return Process::Start(process);
 }
 

@@ -1,5 +1,5 @@
-// Starts `holdfast serve`. A node opens only the ports that its options name. It has two
-// loops, unless a flag or HOLDFAST_LOOPS says otherwise.
+// Starts `holdfast serve`. A node opens only the ports that its options name. It has two loops,
+// two flushers and two compactions, unless a flag or a variable such as HOLDFAST_LOOPS is set.
 
 #ifndef HOLDFAST_TESTS_HARNESS_SERVER_PROCESS_H_
 #define HOLDFAST_TESTS_HARNESS_SERVER_PROCESS_H_

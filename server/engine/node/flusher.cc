@@ -31,7 +31,8 @@ Flusher::Flusher(const Options& options, uint64_t seed, StateStore* store, const
       unflushed_bytes_(unflushed_bytes),
       on_disk_full_(std::move(on_disk_full)),
       on_fatal_(std::move(on_fatal)),
-      random_(seed) {
+      random_(seed),
+      team_(options.threads) {
   DrawNextFlush();
   told_flushes_ = store_->Stats().flushes;
   thread_ = std::thread([this] { Run(); });
@@ -173,15 +174,36 @@ std::vector<Shard::Frozen> Flusher::FreezeAll() {
   return all;
 }
 
+// Each thread encodes neighbouring shards of about the same total size. Joined in order, the parts
+// are the batch that one thread would build.
+StateBatch Flusher::BuildBatch(const std::vector<Shard::Frozen>& frozen) {
+  uint64_t total_bytes = 1;
+  for (const Shard::Frozen& one : frozen) total_bytes += one.generation->bytes();
+  std::vector<std::vector<const Shard::Frozen*>> shares(team_.size());
+  uint64_t bytes_before = 0;
+  for (const Shard::Frozen& one : frozen) {
+    const uint64_t bytes = one.generation->bytes();
+    shares[(bytes_before + bytes / 2) * shares.size() / total_bytes].push_back(&one);
+    bytes_before += bytes;
+  }
+  std::vector<StateBatch> parts(shares.size());
+  team_.ForEach(shares.size(), [&](size_t i) {
+    StateBatch part;  // on this thread's stack, so that the threads share no cache line
+    for (const Shard::Frozen* one : shares[i]) AddToBatch(*one->generation, one->applied, &part);
+    parts[i] = std::move(part);
+  });
+  StateBatch batch;
+  for (StateBatch& part : parts) batch.Append(std::move(part));
+  return batch;
+}
+
 absl::Status Flusher::FlushWhenThereIsRoom(std::vector<Shard::Frozen> frozen) {
   std::optional<StateBatch> batch;
   bool was_full = false;
   for (;;) {
-    if (!batch.has_value()) {
-      batch.emplace();
-      for (const Shard::Frozen& one : frozen) AddToBatch(*one.generation, one.applied, &*batch);
-    }
-    absl::Status status = store_->Flush(*batch);
+    if (!batch.has_value()) batch = BuildBatch(frozen);
+    absl::Status status = store_->FlushInParallel(
+        *batch, [this](size_t count, auto step) { team_.ForEach(count, step); });
     const bool full = absl::IsResourceExhausted(status) && store_->Stats().health.ok();
     if (full != was_full) on_disk_full_(full ? status : absl::OkStatus());
     if (!full) return status;

@@ -12,6 +12,9 @@
 // to their bound and stop proposing. When the disk is full the thread tries again and again;
 // nothing is lost, since the log still holds it all.
 //
+// With several threads, there is still one flush at a time, and it stores all shards or none. The
+// helpers (FlushTeam) only encode the rows of different shards and write different files.
+//
 // Thread-safety: all methods from any thread. Ownership: stores, writer and shards outlive it.
 
 #ifndef HOLDFAST_SERVER_ENGINE_NODE_FLUSHER_H_
@@ -33,6 +36,7 @@
 #include "base/monotonic_time.h"
 #include "base/prng.h"
 #include "replication/node/log_writer.h"
+#include "server/engine/node/flush_team.h"
 #include "server/engine/shard/shard.h"
 #include "server/engine/shard/state_transfer.h"
 #include "storage/log_store.h"
@@ -52,6 +56,7 @@ class Flusher {
     uint64_t unflushed_bytes = 12 << 20;
     uint64_t log_bytes = 256 << 20;  // more than replicas keep for followers
     absl::Duration age = absl::Seconds(20);
+    uint32_t threads = 1;  // that share the work of a flush, including the flusher's own
   };
 
   using Handler = std::function<void(const absl::Status&)>;
@@ -97,6 +102,7 @@ class Flusher {
   // Freezes and flushes. RESOURCE_EXHAUSTED: the disk was full until it was time to end; what is
   // frozen stays so, and no other flush may follow.
   absl::Status FlushOnce();
+  StateBatch BuildBatch(const std::vector<Shard::Frozen>& frozen);
   absl::Status FlushWhenThereIsRoom(std::vector<Shard::Frozen> frozen);
   void TellShards(Shard::Stored stored);
   void Fail(const absl::Status& status);
@@ -124,6 +130,7 @@ class Flusher {
   uint64_t told_flushes_ = 0;    // StateStats::flushes when the shards were last told
   bool is_tidying_ = false;      // the store may have more rows to delete at the next check
   bool failed_ = false;          // then of Stop
+  FlushTeam team_;
 
   std::thread thread_;  // last: starts when the rest is made
 };

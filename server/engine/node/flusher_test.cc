@@ -3,6 +3,7 @@
 
 #include "server/engine/node/flusher.h"
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -104,6 +105,7 @@ class WatchedStore final : public StateStore {
 class FlusherTest : public testing::Test {
  protected:
   static constexpr uint64_t kUnflushedBytes = 1 << 20;
+  static constexpr uint64_t kBody = 64 << 10;
 
   FlusherTest()
       : engine_(MakeOptions(), &log_, &store_,
@@ -121,20 +123,20 @@ class FlusherTest : public testing::Test {
     options.payload_size_bytes_max = 1 << 20;
     options.flush = {.unflushed_bytes = kUnflushedBytes,
                      .log_bytes = uint64_t{1} << 40,
-                     .age = absl::InfiniteDuration()};
+                     .age = absl::InfiniteDuration(),
+                     .threads = 3};
     return options;
   }
 
   // Jobs of `bytes` in all, in one queue, so in one shard. Returns when they are acknowledged.
-  void Enqueue(uint64_t bytes) {
-    constexpr uint64_t kBody = 64 << 10;
+  void Enqueue(uint64_t bytes, const std::string& queue = "queue") {
     const std::string body(kBody, 'b');
     for (uint64_t sent = 0; sent < bytes; sent += kBody) {
-      EnqueueEncoder command({}, "queue", kBody);
+      EnqueueEncoder command({}, queue, kBody);
       command.Add({}, {.attributes = {}, .dedup_key = {}, .body = body});
       absl::Notification done;
       engine_.router()->Enqueue(
-          "queue", std::move(command),
+          queue, std::move(command),
           [&](ExecuteResult result) {
             EXPECT_TRUE(result.status.ok()) << result.status;
             done.Notify();
@@ -157,6 +159,24 @@ TEST_F(FlusherTest, AnIdleShardHoldsNoSnapshotFromBeforeAFlush) {
     store_.AwaitFlushes(i);
     store_.AwaitReclaims(1);
   }
+}
+
+TEST_F(FlusherTest, SeveralThreadsStoreEveryJobOfEveryShard) {
+  uint64_t jobs = 0;
+  for (int round = 1; round <= 3; ++round) {
+    for (int queue = 0; queue < 20; ++queue) {
+      const uint64_t count = queue == round ? 10 : 1;
+      Enqueue(count * kBody, "queue-" + std::to_string(queue));
+      jobs += count;
+    }
+    store_.AwaitFlushes(round);
+  }
+  engine_.Stop(Flusher::LastFlush::kDo);
+  const ScanRange all = {.begin = std::string_view("\0", 1), .end = "\x7f"};
+  const absl::StatusOr<ScanEnd> stored =
+      store_.Snapshot()->Scan(Table::kJob, all, [](auto, auto) { return true; });
+  ASSERT_TRUE(stored.ok()) << stored.status();
+  EXPECT_EQ(stored->rows, jobs);
 }
 
 TEST_F(FlusherTest, WhatIsBeingFlushedDoesNotCallForTheNextFlush) {

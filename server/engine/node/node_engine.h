@@ -5,6 +5,7 @@
 //   loop/N          Options::loops     owns shards: proposes, applies, answers
 //   log_writer      1                  writes and syncs the log of all shards
 //   flusher         1                  makes applied state durable in the state store
+//   flusher/N       flush.threads - 1  share the work of each flush
 //   reader/N        Options::readers   reads cold rows, payloads and the log
 //
 // Thread-safety: Start and Stop from one thread; router() is thread-safe after Start.

@@ -14,7 +14,7 @@ namespace holdfast {
 // with its layout row. Job rows and payloads are referenced, not copied: `generation` must outlive
 // the batch. Rows are added in key order per table, but for kMeta; several generations go into
 // one batch best in order of their shards.
-// Thread-safety: reads `generation` only; call it on the flusher's thread.
+// Thread-safety: reads `generation` only, so several threads may fill different batches.
 void AddToBatch(const Generation& generation, const AppliedRow& applied, StateBatch* batch);
 
 }  // namespace holdfast
