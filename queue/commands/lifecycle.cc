@@ -37,9 +37,9 @@ JobNode* Lifecycle::Create(QueueState* queue, const Job& job) {
 
 void Lifecycle::Unlink(QueueState* queue, JobNode* node) {
   tables_->queues.MarkChanged(queue);
-  changes_.Changing(node);
   const Job& job = node->job;
   const JobPlaces places = PlacesOf(job);
+  changes_.Changing(node, places);
   PagedSet& set = queue->Set(job.state);
   set.Remove(places.state_key);
   tables_->jobs.ForgetPlace(job);
@@ -349,9 +349,9 @@ void Lifecycle::EndAll(QueueState* queue, JobState state) {
 }
 
 void Lifecycle::DeletePurged(JobNode* node) {
-  changes_.Changing(node);
   const Job& job = node->job;
   const JobPlaces places = PlacesOf(job);
+  changes_.Changing(node, places);
   tables_->purged.RemoveJob(StateSetOf(job), places.state_key);
   // The queue still counts the bytes, ttls and keys of purged jobs, unless it was deleted too.
   if (QueueState* queue = tables_->queues.Find(job.queue)) {

@@ -19,6 +19,7 @@ class ChangedKeys {
   }
   // Empties it.
   std::vector<Key> Take() {
+    if (keys_.empty()) return {};  // as for most tables after most entries
     std::vector<Key> keys = std::exchange(keys_, {});
     std::sort(keys.begin(), keys.end());
     keys.erase(std::unique(keys.begin(), keys.end()), keys.end());

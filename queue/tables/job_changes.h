@@ -28,6 +28,10 @@ class JobChanges {
   void Changing(JobNode* node) {
     if (node->change == 0) Add(node).before = PlacesOf(node->job);
   }
+  // The same for a caller that has PlacesOf(node->job).
+  void Changing(JobNode* node, const JobPlaces& places) {
+    if (node->change == 0) Add(node).before = places;
+  }
   // The job is about to leave memory for good. REQUIRES: it is marked as created or changing.
   void Removed(JobNode* node);
   void Recorded(JobId id, FailureRecord record);
