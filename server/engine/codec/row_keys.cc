@@ -321,7 +321,10 @@ absl::StatusOr<QueueId> ParseQueueRowKey(ShardId shard, std::string_view key) {
 }
 
 absl::StatusOr<SetKey> ParseIndexKey(ShardId shard, const SetRef& set, std::string_view key) {
-  const std::string prefix = IndexPrefix(shard, set);
+  return ParseIndexKey(IndexPrefix(shard, set), key);
+}
+
+absl::StatusOr<SetKey> ParseIndexKey(const std::string& prefix, std::string_view key) {
   SetKey place;
   if (!key.starts_with(prefix)) return MalformedKey("kIndex", key);
   ByteReader in(key.substr(prefix.size()));

@@ -115,6 +115,8 @@ absl::StatusOr<JobId> ParseJobRowKey(ShardId shard, std::string_view key);
 std::optional<JobId> JobOfNoteRowKey(ShardId shard, std::string_view key);
 absl::StatusOr<QueueId> ParseQueueRowKey(ShardId shard, std::string_view key);
 absl::StatusOr<SetKey> ParseIndexKey(ShardId shard, const SetRef& set, std::string_view key);
+// The same for many keys of one set. `prefix` is its IndexPrefix.
+absl::StatusOr<SetKey> ParseIndexKey(const std::string& prefix, std::string_view key);
 // A kMeta key of kind kGlobals..kBatch without kQueue and kFirstParts.
 absl::StatusOr<SmallRowKey> ParseSmallRowKey(ShardId shard, std::string_view key);
 

@@ -87,7 +87,8 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
                                                std::vector<JobId>* jobs) {
   const bool backward = need.order == SetOrder::kDescending;
   KeyRange range = SetRange(shard, need.set, need.from);
-  if (backward) range = {IndexPrefix(shard, need.set), range.begin + '\0'};
+  const std::string prefix = IndexPrefix(shard, need.set);
+  if (backward) range = {prefix, range.begin + '\0'};
   std::vector<SetKey> places;
   absl::Status error;
   out->exhausted = false;
@@ -100,7 +101,7 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
         .backward = backward,
         .may_stop_early = stopped_early != nullptr};
     const auto visit = [&](std::string_view key, std::string_view value) {
-      absl::StatusOr<SetKey> place = ParseIndexKey(shard, need.set, key);
+      absl::StatusOr<SetKey> place = ParseIndexKey(prefix, key);
       if (place.ok() && need.set.kind == SetKind::kDedup) {
         absl::StatusOr<DedupRecord> record = DecodeDedupIndexRow(need.set.queue, *place, value);
         if (record.ok()) {
@@ -129,7 +130,7 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
     if (stopped_early != nullptr && !end.reached_end && end.rows < rows.rows_max) {
       *stopped_early = true;
       if (!backward) end.next.pop_back();
-      ASSIGN_OR_RETURN(out->last, ParseIndexKey(shard, need.set, end.next));
+      ASSIGN_OR_RETURN(out->last, ParseIndexKey(prefix, end.next));
       break;
     }
     (backward ? range.end : range.begin) = std::move(end.next);

@@ -56,7 +56,9 @@ absl::Status ReadRowsById(const StateSnapshot& snapshot, Table table,
                           RowFound found) {
   std::vector<uint32_t> order(ids.size());
   std::iota(order.begin(), order.end(), 0);
-  std::sort(order.begin(), order.end(), [&](uint32_t a, uint32_t b) { return ids[a] < ids[b]; });
+  if (!std::is_sorted(ids.begin(), ids.end())) {
+    std::sort(order.begin(), order.end(), [&](uint32_t a, uint32_t b) { return ids[a] < ids[b]; });
+  }
   std::vector<std::string> keys;
   keys.reserve(ids.size());
   for (const uint32_t i : order) keys.push_back(key_of(ids[i]));
