@@ -74,17 +74,21 @@ void EventLoop::Stop() {
   {
     absl::MutexLock lock(&mutex_);
     stopping_ = true;
+    has_mail_ = true;
   }
   CHECK_EQ(eventfd_write(wake_, 1), 0);
   thread_.join();
 }
 
 void EventLoop::Post(Task task) {
+  // While no other task waits, the loop's own ones keep their order without the lock.
+  if (IsCurrent() && !has_mail_) return own_tasks_.push_back(std::move(task));
   LoopToWake* const noted = FindLoopToWake(this);
   bool wake = false;
   {
     absl::MutexLock lock(&mutex_);
     if (stopping_) return;
+    if (tasks_.empty()) has_mail_ = true;
     if (noted != nullptr) noted->PassOn(&tasks_);  // one thread's tasks keep their order
     tasks_.push_back(std::move(task));
     // waiting_ stays set, so that other threads still wake the loop at once.
@@ -150,7 +154,7 @@ void EventLoop::AtTurnEnd(Watcher* watcher) {
 }
 
 int EventLoop::TimeoutMillis() const {
-  if (!turn_ends_.empty() || !hang_ups_.empty()) return 0;
+  if (!own_tasks_.empty() || !turn_ends_.empty() || !hang_ups_.empty()) return 0;
   if (timers_.empty()) return -1;
   const int64_t ahead = timers_.next_micros() - MonotonicMicros();
   // Rounded up: never early.
@@ -159,9 +163,9 @@ int EventLoop::TimeoutMillis() const {
 
 void EventLoop::Wait() {
   int timeout = TimeoutMillis();
-  {
+  if (timeout != 0) {
     absl::MutexLock lock(&mutex_);
-    if (!tasks_.empty() || stopping_) timeout = 0;
+    if (has_mail_) timeout = 0;
     waiting_ = timeout != 0;
   }
   const int count = epoll_wait(epoll_, events_.data(), static_cast<int>(events_.size()), timeout);
@@ -199,9 +203,13 @@ void EventLoop::RunEvents() {
 }
 
 bool EventLoop::RunTasks() {
-  {
+  running_.swap(own_tasks_);
+  if (has_mail_) {
     absl::MutexLock lock(&mutex_);
-    running_.swap(tasks_);
+    if (running_.empty()) running_.swap(tasks_);
+    std::ranges::move(tasks_, std::back_inserter(running_));
+    tasks_.clear();
+    has_mail_ = stopping_;
   }
   if (running_.empty()) return false;
   for (Task& task : running_) std::move(task)();
@@ -221,6 +229,7 @@ void EventLoop::RunTurnEnds() {
 }
 
 bool EventLoop::IsEnding() {
+  if (!has_mail_ || !own_tasks_.empty()) return false;
   absl::MutexLock lock(&mutex_);
   return stopping_ && tasks_.empty();
 }
@@ -235,6 +244,7 @@ void EventLoop::WakeOthers() {
     {
       absl::MutexLock lock(&other->mutex_);
       if (!other->stopping_) noted.PassOn(&other->tasks_);
+      if (!other->tasks_.empty()) other->has_mail_ = true;
       sleeps = std::exchange(other->waiting_, false);
     }
     if (sleeps) CHECK_EQ(eventfd_write(other->wake_, 1), 0);
@@ -266,7 +276,7 @@ void EventLoop::RunAfterTurn(Load load) {
   if (events_end_ > 1 || !turn_ends_.empty() || !hang_ups_.empty()) load = Load::kBusy;
   {
     absl::MutexLock lock(&mutex_);
-    if (!tasks_.empty()) load = Load::kBusy;
+    if (!tasks_.empty() || !own_tasks_.empty()) load = Load::kBusy;
     is_away_ = true;
   }
   current_loop = nullptr;
@@ -285,7 +295,7 @@ void EventLoop::StandIn() {
   CHECK(current_loop == nullptr);
   const auto is_needed = [this] {
     absl::MutexLock lock(&mutex_);
-    has_stand_in_ = is_away_ && !(stopping_ && tasks_.empty());
+    has_stand_in_ = is_away_ && !(stopping_ && tasks_.empty() && own_tasks_.empty());
     return has_stand_in_;
   };
   current_loop = this;

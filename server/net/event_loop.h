@@ -115,10 +115,13 @@ class EventLoop final : public Executor, public BlockableLoop {
   bool waiting_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_away_ ABSL_GUARDED_BY(mutex_) = false;  // its thread runs the task of AfterTurn
   bool has_stand_in_ ABSL_GUARDED_BY(mutex_) = false;
+  // Whether tasks_ is not empty or stopping_ is set. Written under mutex_.
+  std::atomic<bool> has_mail_ = false;
   std::atomic<int> wakers_ = 0;  // threads that have yet to pass tasks on, or to write to wake_
 
   // The loop's own.
   TimerHeap timers_;
+  std::vector<Task> own_tasks_;  // posted by the loop itself, before all of tasks_
   std::vector<Task> running_;
   std::array<epoll_event, 256> events_;
   int event_ = 0;  // the one that is being handled

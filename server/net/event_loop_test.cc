@@ -59,6 +59,35 @@ TEST(EventLoop, TasksRunInOrderOnTheLoop) {
   for (int i = 0; i < 100; ++i) EXPECT_EQ(order[static_cast<size_t>(i)], i);
 }
 
+TEST(EventLoop, ItsOwnTasksKeepTheirPlaceAmongThoseOfOtherThreads) {
+  EventLoop loop("test");
+  std::vector<int> order;
+  absl::Notification done;
+  const auto post = [&](int number) { loop.Post([&order, number] { order.push_back(number); }); };
+  loop.Post([&] {
+    post(1);
+    std::thread(post, 2).join();
+    post(3);
+    std::thread(post, 4).join();
+    loop.Post([&] { done.Notify(); });
+  });
+  ASSERT_TRUE(done.WaitForNotificationWithTimeout(kPatience));
+  EXPECT_EQ(order, (std::vector<int>{1, 2, 3, 4}));
+}
+
+TEST(EventLoop, ATaskThatKeepsPostingItselfGoesOnOverTurnsUntilTheStop) {
+  EventLoop loop("test");
+  absl::Notification many;
+  int runs = 0;
+  std::function<void()> again = [&] {
+    if (++runs == 10 * EventLoop::kTaskRounds) many.Notify();
+    loop.Post([&] { again(); });
+  };
+  loop.Post([&] { again(); });
+  EXPECT_TRUE(many.WaitForNotificationWithTimeout(kPatience));
+  loop.Stop();
+}
+
 TEST(EventLoop, ABatchWaitsForTheEndOfTheRoundAndKeepsItsThreadsOrder) {
   std::vector<int> order;
   absl::Notification held;
