@@ -93,3 +93,15 @@ holdfast_python_test(
     srcs = ["push_checks.py"],
     main = "push_checks_test.py",
 )
+
+holdfast_python_test(
+    name = "neighbour_samples_test",
+    size = "small",
+    srcs = [
+        "measured.py",
+        "neighbour_nodes.py",
+        "neighbour_samples.py",
+        "//tests/harness:python",
+    ],
+    main = "neighbour_samples_test.py",
+)

@@ -76,10 +76,10 @@ def flood(nodes: Nodes, size: Size) -> Steps:
 def request_ids(nodes: Nodes, size: Size) -> Steps:
     """A producer sends 1.3 million request ids. Each is remembered for 50 s."""
     request = field(1, b"load") + field(2, field(1, b"x")) + field(4, seconds(50))
-    accepted = 0
+    accepted, run = 0, os.urandom(4).hex().encode()
     yield
     for batch in range(size(1_300_000 // CALLS_MAX)):
-        requests = [request + field(3, b"%d.%d" % (batch, n)) for n in range(CALLS_MAX)]
+        requests = [request + field(3, b"%s.%d.%d" % (run, batch, n)) for n in range(CALLS_MAX)]
         accepted += Calls(nodes.addresses[1], "Enqueue", requests).finish()
     if accepted == 0:
         raise Failed("every enqueue was refused")
@@ -219,10 +219,11 @@ def snapshot(nodes: Nodes, size: Size) -> Steps:
 
 
 CLUSTER_ONLY = {"slow-disk"}  # a single node has no other disk to commit on
-BODY_BYTES = {"16mib": 16 * MIB, "1mib": MIB}
+ONCE = {"snapshot"}  # they cannot be repeated on the same cluster
+BRIEF = {"half-puts", "closes", "list-tubes", "snapshot"}  # far shorter than their preparation
 LOADS: dict[str, Callable[[Nodes, Size], Steps]] = {
-    "16mib": functools.partial(bodies, jobs=50, body_bytes=BODY_BYTES["16mib"]),
-    "1mib": functools.partial(bodies, jobs=2000, body_bytes=BODY_BYTES["1mib"]),
+    "16mib": functools.partial(bodies, jobs=50, body_bytes=16 * MIB),
+    "1mib": functools.partial(bodies, jobs=2000, body_bytes=MIB),
     "half-puts": half_puts,
     "flood": flood,
     "request-ids": request_ids,
