@@ -52,6 +52,18 @@ std::string WeakShardsText(const v1::ClusterView& view) {
   return absl::StrCat("a member is behind in ", behind, " of ", view.shards_size(), " shards");
 }
 
+ClusterHealth HealthWithSickDisks(const v1::ClusterView& view, const std::vector<uint64_t>& sick) {
+  const std::string who = NodesAre(sick) + " running on a sick disk";
+  const int64_t well = std::ranges::count_if(view.members(), [](const v1::Member& member) {
+    return IsVoter(member) && member.connected() && !member.status().disk_sick();
+  });
+  if (2 * well > std::ranges::count_if(view.members(), IsVoter)) {
+    return {.exit_code = kExitMemberMissing, .text = "the cluster serves, but " + who};
+  }
+  return {.exit_code = kExitNoLeader,
+          .text = who + ". No majority has healthy disks, so jobs wait for the sick ones"};
+}
+
 }  // namespace
 
 bool HasTooFewReplicas(const v1::ClusterView& view, const v1::ShardStatus& shard) {
@@ -114,11 +126,7 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
             .text = absl::StrCat(without, " of ", view.shards_size(),
                                  " shards have no leader right now")};
   }
-  if (!sick.empty()) {
-    return {.exit_code = kExitMemberMissing,
-            .text = absl::StrCat("the cluster serves, but ", NodesAre(sick),
-                                 " running on a sick disk")};
-  }
+  if (!sick.empty()) return HealthWithSickDisks(view, sick);
   if (!missing.empty()) {
     return {.exit_code = kExitMemberMissing,
             .text = absl::StrCat("the cluster serves, but ", NodesAre(missing), " missing")};

@@ -14,7 +14,7 @@ namespace holdfast {
 
 // Further exit codes than those of context.h. Documented in docs/cli.md.
 enum HealthExitCode : int {
-  kExitNoLeader = 5,       // some or all shards have no leader, mostly for lack of a majority
+  kExitNoLeader = 5,       // some shards have no leader, or no majority has healthy disks
   kExitMemberMissing = 6,  // every shard is served, but a replica is missing, away or behind
   kExitNotReady = 7,       // a node answers and does not serve yet, or no longer
 };

@@ -67,6 +67,19 @@ TEST(ClusterHealth, NamesAMemberThatIsMissing) {
   ExpectHealth(view, 6, "the cluster serves, but a member is behind in 1 of 2 shards");
 }
 
+TEST(ClusterHealth, ClaimsToServeOnlyIfAMajorityHasHealthyDisks) {
+  v1::ClusterView view = View();
+  view.mutable_members(0)->mutable_status()->set_disk_sick(true);
+  ExpectHealth(view, 6, "the cluster serves, but node 1 is running on a sick disk");
+  const std::string stalled =
+      "node 1 is running on a sick disk. No majority has healthy disks, so jobs wait for the sick "
+      "ones";
+  Lose(&view, 2);
+  ExpectHealth(view, 5, stalled);
+  view.mutable_members()->DeleteSubrange(1, 2);
+  ExpectHealth(view, 5, stalled);
+}
+
 TEST(ClusterHealth, TooFewReplicasAreAFaultExceptOnAFirstNode) {
   v1::ClusterView view = View();
   view.set_replicas(3);

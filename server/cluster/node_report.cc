@@ -77,7 +77,8 @@ void NodeReporter::Collect(Done done) {
   if (options_.slow_sync_ms) status->set_slow_sync_ms(options_.slow_sync_ms());
   if (options_.damage) status->set_damage(options_.damage());
   const Ailments ailments = cluster_->OwnAilments();
-  status->set_disk_sick(ailments.has_sick_disk);
+  // A hang is reported even if no other node can take over.
+  status->set_disk_sick(ailments.has_sick_disk || (options_.log_hangs && options_.log_hangs()));
   for (const NodeId node : ailments.broken_links) status->add_broken_links(node.value());
   if (options_.warnings) {
     for (const std::string& warning : options_.warnings()) status->add_warnings(warning);

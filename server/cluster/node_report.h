@@ -44,6 +44,7 @@ class NodeReporter final : public rpc::Service {
     // Sentences for the operator, such as one about an expiring certificate. May be empty.
     std::function<std::vector<std::string>()> warnings = nullptr;
     std::function<uint64_t()> slow_sync_ms = nullptr;  // may be empty
+    std::function<bool()> log_hangs = nullptr;         // may be empty
     std::string zone = {};
     std::function<std::string()> damage = nullptr;  // for NodeStatus. May be empty
   };

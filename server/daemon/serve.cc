@@ -251,6 +251,7 @@ std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedNode
                           node->data.get()](FeatureLevel level) { return data->RaiseLevel(level); },
           .warnings = [node] { return NodeWarnings(*node); },
           .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); },
+          .log_hangs = [node] { return node->log->Hangs(); },
           .zone = config.zone,
           .damage = [node] { return DamageReport(*node); }},
       node->cluster.get(), node->membership.get());
@@ -539,6 +540,7 @@ int Serve(const ServeConfig& config) {
   // Even without a quorum: the other nodes may be started only after this one.
   NotifyServiceManager("READY=1\nSTATUS=listening on " + node->grpc->address());
   WatchReadiness(node.get());
+  WatchForHungLog(node.get());
   node->engine->ReaderOf(ShardId(0))->Post([node = node.get()] { WatchDisk(node); });
   auto test_clock = config.test_clock ? std::make_unique<TestClockInput>(node.get()) : nullptr;
   const absl::Status reason = reasons.Wait([&node] { DrainBeanstalk(node.get()); });

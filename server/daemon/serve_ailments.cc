@@ -1,6 +1,7 @@
 #include "server/daemon/serve_ailments.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -11,6 +12,8 @@
 
 namespace holdfast {
 namespace {
+
+constexpr int64_t kLookForHungLogMicros = 1'000'000;
 
 void LogBrokenLink(NodeId other, NodeId via) {
   if (via == NodeId()) {
@@ -41,6 +44,35 @@ void OnSickDisks(ServedNode* node, NodeId changed, const ClusterFacts& facts) {
   node->grpc->SetUnfit(is_sick(node->data->identity().node) && 2 * sick < facts.size());
 }
 
+void LogHungLog(NodeId self) {
+  LogEvent(Severity::kError, "disk_sick",
+           absl::StrCat("the disk of node ", self.value(), " hangs, so that node is not ready"),
+           {{"member", self.value()}});
+}
+
+void LogRecoveredLog(NodeId self) {
+  LogEvent(Severity::kInfo, "disk_well",
+           absl::StrCat("the disk of node ", self.value(), " no longer hangs"),
+           {{"member", self.value()}});
+}
+
+// Runs on the loop of OnSickDisks, which never waits for the disk for long.
+struct HungLogWatch {
+  ServedNode* node = nullptr;
+  bool hung = false;  // at the last look
+
+  void operator()() const {
+    const bool hangs = node->membership->Get()->members.size() < 3 && node->log->Hangs();
+    // At each look, because OnSickDisks may clear it when the cluster shrinks.
+    if (hangs || hung) node->grpc->SetUnfit(hangs);
+    if (hangs && !hung) LogHungLog(node->data->identity().node);
+    if (hung && !hangs) LogRecoveredLog(node->data->identity().node);
+    Executor* const loop = node->cluster->executor();
+    loop->RunAt(loop->MonotonicMicros() + kLookForHungLogMicros,
+                HungLogWatch{.node = node, .hung = hangs});
+  }
+};
+
 }  // namespace
 
 void PrepareAilments(ServedNode* node, ClusterNode::Options* options) {
@@ -56,6 +88,10 @@ void PrepareAilments(ServedNode* node, ClusterNode::Options* options) {
                                             ForwardServer::Reply reply) {
     node->reporter->GetReportByDetour(request, std::move(reply));
   };
+}
+
+void WatchForHungLog(ServedNode* node) {
+  node->cluster->executor()->Post(HungLogWatch{.node = node});
 }
 
 std::set<NodeId> SoundNodes(const ServedNode& node) {

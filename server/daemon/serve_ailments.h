@@ -15,6 +15,10 @@ namespace holdfast {
 // REQUIRES: the node has its data directory and its log.
 void PrepareAilments(ServedNode* node, ClusterNode::Options* options);
 
+// With fewer than three members, no disk is compared with others. Such a node is not ready while
+// the syncs of its log hang. REQUIRES: its gRPC port is open.
+void WatchForHungLog(ServedNode* node);
+
 // The nodes that this one reaches directly, and itself, without those that have a sick disk.
 std::set<NodeId> SoundNodes(const ServedNode& node);
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/mutant.h"
+#include "server/cluster/placement/cluster_facts.h"
 #include "server/engine/routing/forward/request_kind.h"
 
 namespace holdfast {
@@ -16,8 +17,6 @@ constexpr int64_t kRaceFactor = 4;
 constexpr int64_t kSickAfterLossMicros = 1'500'000;
 constexpr int64_t kRaceRestMicros = 1'000'000;
 constexpr int64_t kRaceMicrosMax = 10'000'000;
-// A log that hangs for so long loses even if the small file is synced at once.
-constexpr int64_t kHungLogMicros = 5'000'000;
 constexpr int64_t kHeldUpMicros = 750'000;
 constexpr size_t kRivalsMax = 8;
 constexpr size_t kSyncWaitersMax = 1024;
@@ -108,6 +107,7 @@ void DiskCheck::Challenge(NodeId node) {
 
 std::optional<int64_t> DiskCheck::LossOf(const Race& race, int64_t now) const {
   const int64_t elapsed = now - race.began_micros;
+  // A log that hangs loses even if the small file is synced at once.
   const bool has_ended =
       race.own_micros.has_value() && parts_.disk.log_sync_micros() < kHungLogMicros;
   const int64_t own = has_ended ? *race.own_micros : elapsed;

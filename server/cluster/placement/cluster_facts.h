@@ -46,6 +46,9 @@ struct DiskFacts {
   bool operator==(const DiskFacts&) const = default;
 };
 
+// A sync of the log that takes this long hangs, however slow other disks are.
+inline constexpr int64_t kHungLogMicros = 5'000'000;
+
 // What is wrong with a node that is up, as it says itself.
 struct Ailments {
   bool has_sick_disk = false;

@@ -175,8 +175,8 @@ std::vector<AilmentText> DescribeAilments(const v1::NodeStatus& status) {
   }
   if (status.disk_sick()) {
     texts.push_back({AilmentText::Kind::kSickDisk,
-                     "has a sick disk, which hangs or is far slower than the others. The node "
-                     "hands over its shards until the disk recovers"});
+                     "has a sick disk, which hangs or is far slower than the others. If other "
+                     "nodes can take over, they lead its shards until the disk recovers"});
   }
   if (!status.broken_links().empty()) {
     texts.push_back(

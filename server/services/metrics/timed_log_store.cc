@@ -25,25 +25,23 @@ absl::Status TimedLogStore::Seal() {
 absl::Status TimedLogStore::Timed(absl::FunctionRef<absl::Status()> sync) {
   {
     absl::MutexLock lock(&mutex_);
-    began_ = MonotonicTime::Now();
+    times_.began = MonotonicTime::Now();
   }
   absl::Status status = sync();
   absl::MutexLock lock(&mutex_);
-  last_ended_ = MonotonicTime::Now();
-  const absl::Duration took = last_ = last_ended_ - began_.value_or(last_ended_);
-  began_.reset();
+  const MonotonicTime now = MonotonicTime::Now();
+  const absl::Duration took = times_.Pending(now);
+  times_ = {.last = took, .last_ended = now};
   slowest_ = std::max(slowest_, took);
   if (took >= kSlowSync) {
     last_slow_ = took;
-    last_slow_ended_ = last_ended_;
+    last_slow_ended_ = now;
   }
   syncs_.Add(kLatencyBounds, absl::ToInt64Microseconds(took));
   return status;
 }
 
-absl::Duration TimedLogStore::Pending() const {
-  return began_.has_value() ? MonotonicTime::Now() - *began_ : absl::ZeroDuration();
-}
+absl::Duration TimedLogStore::Pending() const { return times_.Pending(MonotonicTime::Now()); }
 
 absl::Duration TimedLogStore::TakeSlowestSync() {
   absl::MutexLock lock(&mutex_);
@@ -59,8 +57,13 @@ uint64_t TimedLogStore::RecentSlowSyncMillis() const {
 
 absl::Duration TimedLogStore::LatestSync() const {
   absl::MutexLock lock(&mutex_);
-  const bool is_recent = MonotonicTime::Now() - last_ended_ < absl::Milliseconds(500);
-  return std::max(Pending(), is_recent ? last_ : absl::ZeroDuration());
+  const bool is_recent = MonotonicTime::Now() - times_.last_ended < absl::Milliseconds(500);
+  return std::max(Pending(), is_recent ? times_.last : absl::ZeroDuration());
+}
+
+bool TimedLogStore::Hangs() const {
+  absl::MutexLock lock(&mutex_);
+  return times_.Hang(MonotonicTime::Now());
 }
 
 void TimedLogStore::WriteMetrics(MetricsText* text) const {

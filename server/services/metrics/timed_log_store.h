@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -19,6 +18,7 @@
 #include "absl/time/time.h"
 #include "base/metrics_text.h"
 #include "base/monotonic_time.h"
+#include "server/services/metrics/sync_times.h"
 #include "storage/log_store.h"
 
 namespace holdfast {
@@ -35,6 +35,8 @@ class TimedLogStore final : public LogStore {
   uint64_t RecentSlowSyncMillis() const;
   // How long the sync in flight has taken so far, or a longer one that has just ended.
   absl::Duration LatestSync() const;
+  // See SyncTimes::Hang.
+  bool Hangs() const;
   void WriteMetrics(MetricsText* text) const;
 
   absl::Status Write(const LogBatch& batch, SyncMode sync) override;
@@ -59,10 +61,8 @@ class TimedLogStore final : public LogStore {
 
   const std::unique_ptr<LogStore> store_;
   mutable absl::Mutex mutex_;
-  std::optional<MonotonicTime> began_ ABSL_GUARDED_BY(mutex_);  // the sync in flight
+  SyncTimes times_ ABSL_GUARDED_BY(mutex_);
   absl::Duration slowest_ ABSL_GUARDED_BY(mutex_);
-  absl::Duration last_ ABSL_GUARDED_BY(mutex_);
-  MonotonicTime last_ended_ ABSL_GUARDED_BY(mutex_);
   absl::Duration last_slow_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime last_slow_ended_ ABSL_GUARDED_BY(mutex_);
   DurationHistogram syncs_ ABSL_GUARDED_BY(mutex_);

@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.member }} hangs or crawls."
           description: >-
-            Repair or replace the disk. Other nodes have taken over this node's shards, but the cluster has no
+            Repair or replace the disk. Other nodes take over this node's shards if they can, but the cluster has no
             node to spare. See docs/troubleshooting.md.
 
       - alert: HoldfastLinkBroken
