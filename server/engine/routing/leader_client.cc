@@ -231,7 +231,7 @@ bool LeaderClient::MaySend() {
   if (interrupted_) {
     if (in_flight_ > 0) return false;
     interrupted_ = false;
-    link_.chain += leader_lacks_slots_ ? kSlotlessChainStep - link_.chain % kSlotlessChainStep : 1;
+    ++link_.chain;
     link_.position = 0;
     if (chains_ == Chains::kMissingReady) chains_ = Chains::kMissing;
   }
@@ -294,8 +294,8 @@ bool LeaderClient::Send(Calls::iterator it) {
     DropRequestSlot(&slotless);
   }
   const std::string_view command = slotless.empty() ? call->command : slotless;
-  call->sent_slot = HasRequestSlot(command);
-  SendTo(EncodeForwardRequest(call->maybe_executed, command, identity, NextLink(), asker),
+  const ForwardedSlot slot = leader_lacks_slots_ ? ForwardedSlot::kMayBeLost : ForwardedSlot::kKept;
+  SendTo(EncodeForwardRequest(call->maybe_executed, command, identity, NextLink(), asker, slot),
          [this, number, attempt = ++call->attempt](ExecuteResult result) {
            Answered(number, attempt, std::move(result));
          });
@@ -410,12 +410,9 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
   }
   // What does not answer it counts only from the latest attempt.
   if (!is_latest) return;
-  if (IsRefusalOfChains(result.status)) {
-    chains_ = Chains::kMissing;
-    return Retry(number);
-  }
-  if (call.sent_slot && IsRefusalOfSlots(result.status)) {
+  if (IsRefusalOfFormat(result.status)) {
     leader_lacks_slots_ = true;
+    if (IsRefusalOfChains(result.status)) chains_ = Chains::kMissing;
     return Retry(number);
   }
   // It was upgraded, and leads again, without this node noticing.

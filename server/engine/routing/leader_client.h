@@ -150,7 +150,6 @@ class LeaderClient final : public CommandSource {
     ReplicaId sent_to;
     bool is_sent = false;         // the latest attempt is under way
     bool maybe_executed = false;  // by an earlier one
-    bool sent_slot = false;       // the latest attempt has a RequestSlot
   };
   using Calls = std::map<uint64_t, Call>;
 
@@ -212,7 +211,7 @@ class LeaderClient final : public CommandSource {
     kMissingReady,  // it has taken one since the last interruption
   };
   Chains chains_ = Chains::kUsed;
-  bool leader_lacks_slots_ = false;  // it is of an older version; changes only between chains
+  bool leader_lacks_slots_ = false;  // it is of an older version
   ChainLink link_ = {.chain = 1};    // of the next command that is forwarded
   bool interrupted_ = false;         // the chain has ended, and the next has not begun
   bool paused_ = false;              // until the timer of PumpLater, or the next leader

@@ -524,6 +524,7 @@ TEST_F(LeaderOrderTest, OlderLeaderGetsRequestsThatItCanRead) {
     ASSERT_EQ(requests.size(), expected);
     for (Wire::Request& request : requests) {
       EXPECT_EQ(request.bytes->at(0), 1) << "the version";
+      EXPECT_EQ(request.bytes->at(1), 0) << "the flags";
       CarryOne(std::move(request));
     }
   }
@@ -543,7 +544,7 @@ TEST_F(LeaderOrderTest, SenderThatIsBehindKeepsSlots) {
 class OlderLeaderTest : public LeaderOrderTest {
  protected:
   static constexpr char kRefusalOfSlot[] =
-      "a forwarded command: command of kind 1, 60 bytes: malformed at byte 3";
+      "a forwarded request of 60 bytes is not of version 1 to 3";
 
   void RefuseAll(const char* words) {
     ExecuteResult refusal;
@@ -571,7 +572,15 @@ TEST_F(OlderLeaderTest, GetsCommandsWithoutSlots) {
   ASSERT_EQ(requests.size(), 3u);
   for (const Wire::Request& request : requests) {
     EXPECT_FALSE(HasRequestSlot(DecodeForwardRequest(*request.bytes)->command));
+    EXPECT_EQ(request.bytes->at(1), 0) << "the flags";
   }
+}
+
+TEST_F(OlderLeaderTest, CopyWithoutItsSlotRunsOnceBeforeTheLevelRises) {
+  SendInSlot(1, 1);
+  RefuseAll(kRefusalOfSlot);
+  Carry();
+  ExpectOneJobAfterARepeatThere();
 }
 
 TEST_F(OlderLeaderTest, CopyWithoutItsSlotDoesNotRunAfterTheUpgrade) {
@@ -583,7 +592,6 @@ TEST_F(OlderLeaderTest, CopyWithoutItsSlotDoesNotRunAfterTheUpgrade) {
 TEST_F(OlderLeaderTest, CopyWithoutItsSlotOrAChainDoesNotRunAfterTheUpgrade) {
   SendInSlot(1, 1);
   RefuseAll("a forwarded request of 60 bytes is not of version 1");
-  RefuseAll(kRefusalOfSlot);
   ExpectOneJobAfterARepeatThere();
 }
 

@@ -21,7 +21,7 @@ using field_codec::ReadFlags;
 constexpr uint8_t kVersion = 1;
 constexpr uint8_t kChainedVersion = 2;  // of requests only
 constexpr uint8_t kPlacedVersion = 3;
-enum RequestFlag : uint8_t { kRepeated = 1 };
+enum RequestFlag : uint8_t { kRepeated = 1, kSlotKept = 2 };
 // Of the longest identity that may be added to a command.
 constexpr size_t kIdentityBytesMax = 3 * field_codec::kVarintBytesMax;
 constexpr size_t kLinkBytesMax = 4 * field_codec::kVarintBytesMax;  // with the asker
@@ -96,13 +96,14 @@ bool ReadReply(ByteReader* in, const std::shared_ptr<const std::string>& owner,
 
 std::string EncodeForwardRequest(bool repeated, std::string_view command,
                                  const RequestIdentity& session, const ChainLink& link,
-                                 NodeId asker) {
+                                 NodeId asker, ForwardedSlot slot) {
   std::string bytes;
   bytes.reserve(2 + kLinkBytesMax + kIdentityBytesMax + command.size());
   const bool is_placed = asker != NodeId();
   const uint8_t unplaced_version = link.chain == 0 ? kVersion : kChainedVersion;
   PutFixed8(&bytes, is_placed ? kPlacedVersion : unplaced_version);
-  PutFixed8(&bytes, repeated ? kRepeated : 0);
+  PutFixed8(&bytes, static_cast<uint8_t>((repeated ? kRepeated : 0) |
+                                         (slot == ForwardedSlot::kKept ? kSlotKept : 0)));
   if (is_placed) Put(&bytes, asker);
   if (is_placed || link.chain != 0) {
     Put(&bytes, link.sender);
@@ -124,27 +125,29 @@ absl::StatusOr<ForwardRequest> DecodeForwardRequest(std::string_view bytes) {
   ChainLink link;
   NodeId asker;
   const bool is_valid =
-      in.Fixed8(&version) && ReadFlags(&in, kRepeated, &flags) &&
+      in.Fixed8(&version) && ReadFlags(&in, kRepeated | kSlotKept, &flags) &&
       (version == kVersion || (version == kChainedVersion && ReadChainLink(&in, &link)) ||
        (version == kPlacedVersion && ReadAskerAndLink(&in, &asker, &link)));
   if (!is_valid) {
     return absl::DataLossError(
         absl::StrCat("a forwarded request of ", bytes.size(), " bytes is not of version 1 to 3"));
   }
-  return ForwardRequest{.repeated = (flags & kRepeated) != 0,
-                        .command = bytes.substr(bytes.size() - in.remaining()),
-                        .link = link,
-                        .asker = asker};
+  return ForwardRequest{
+      .repeated = (flags & kRepeated) != 0,
+      .command = bytes.substr(bytes.size() - in.remaining()),
+      .link = link,
+      .asker = asker,
+      .slot = (flags & kSlotKept) != 0 ? ForwardedSlot::kKept : ForwardedSlot::kMayBeLost};
 }
 
 // Those nodes are released, so their words never change.
-bool IsRefusalOfChains(const absl::Status& status) {
-  return absl::IsInvalidArgument(status) && absl::EndsWith(status.message(), "is not of version 1");
+bool IsRefusalOfFormat(const absl::Status& status) {
+  return absl::IsInvalidArgument(status) &&
+         absl::StartsWith(status.message(), "a forwarded request of ");
 }
 
-bool IsRefusalOfSlots(const absl::Status& status) {
-  return absl::IsInvalidArgument(status) &&
-         absl::StartsWith(status.message(), "a forwarded command: command of kind ");
+bool IsRefusalOfChains(const absl::Status& status) {
+  return IsRefusalOfFormat(status) && absl::EndsWith(status.message(), "is not of version 1");
 }
 
 absl::Status LeaderIsNewerError() {

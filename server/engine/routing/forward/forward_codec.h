@@ -28,8 +28,9 @@ struct ChainLink {
   uint64_t position = 0;  // in the chain, from 0 on
 };
 
-// A chain whose number is a multiple of this is for a leader that knows no request slots.
-inline constexpr uint64_t kSlotlessChainStep = uint64_t{1} << 32;
+// Whether the command still has the RequestSlot that its client gave it, if any. A node that knows
+// no slots cannot read a request that says kKept.
+enum class ForwardedSlot : uint8_t { kMayBeLost, kKept };
 
 struct ForwardRequest {
   // It may have been executed before, under the same identity.
@@ -39,6 +40,7 @@ struct ForwardRequest {
   // Set in a placed cluster: the reply is to have ShardFacts for this node. Then the command may be
   // empty, to ask for nothing else.
   NodeId asker = {};
+  ForwardedSlot slot = ForwardedSlot::kMayBeLost;
 };
 
 // What a replica would tell the asker, if it had one.
@@ -50,13 +52,13 @@ struct ShardFacts {
 // `session`: that of the sender; used if it has one and the command no identity of its own.
 std::string EncodeForwardRequest(bool repeated, std::string_view command,
                                  const RequestIdentity& session, const ChainLink& link = {},
-                                 NodeId asker = {});
+                                 NodeId asker = {}, ForwardedSlot slot = ForwardedSlot::kMayBeLost);
 // DataLoss if the bytes are not a request of a known version. The command is not looked at.
 absl::StatusOr<ForwardRequest> DecodeForwardRequest(std::string_view bytes);
-// Whether this is how a node that knows no chains refuses a request with a link.
+// Whether this is how a node refuses a request whose version or flags it does not know.
+bool IsRefusalOfFormat(const absl::Status& status);
+// Whether such a refusal comes from a node that knows no chains.
 bool IsRefusalOfChains(const absl::Status& status);
-// Whether this is how a node that knows no slots refuses a command with a RequestSlot.
-bool IsRefusalOfSlots(const absl::Status& status);
 // How a leader refuses a request that was made for an older version, and may have lost its slot.
 absl::Status LeaderIsNewerError();
 

@@ -18,14 +18,14 @@ namespace {
 void TryRequest(std::string_view bytes) {
   const absl::StatusOr<ForwardRequest> request = DecodeForwardRequest(bytes);
   if (!request.ok() || !DecodeCommand(request->command).ok()) return;
-  const std::string once =
-      EncodeForwardRequest(request->repeated, request->command, {}, request->link, request->asker);
+  const std::string once = EncodeForwardRequest(request->repeated, request->command, {},
+                                                request->link, request->asker, request->slot);
   // A link's numbers may have been written with more bytes than they need.
   if (request->link.chain == 0 && request->asker == NodeId()) CHECK(once == bytes);
   const absl::StatusOr<ForwardRequest> second = DecodeForwardRequest(once);
   CHECK(second.ok());
-  CHECK(EncodeForwardRequest(second->repeated, second->command, {}, second->link, second->asker) ==
-        once);
+  CHECK(EncodeForwardRequest(second->repeated, second->command, {}, second->link, second->asker,
+                             second->slot) == once);
 }
 
 void TryReply(std::string_view bytes) {

@@ -44,6 +44,10 @@ TEST(ForwardCodec, BytesAreThoseOfTheFormat) {
       "ac020209"
       "0400"
       "011502");
+  EXPECT_EQ(Hex(EncodeForwardRequest(false, command, {}, {}, {}, ForwardedSlot::kKept)),
+            "0102"
+            "0400"
+            "011502");
   ExecuteResult refused;
   refused.status = absl::ResourceExhaustedError("full");
   refused.retry_after = absl::Milliseconds(1);

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "base/check.h"
-#include "base/mutant.h"
 #include "queue/model/command_traits.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
@@ -72,14 +71,6 @@ void AnswerWithoutJobs(Shard* shard, const ReserveCommand& reserve, ExecuteDone 
     }
     std::move(done)(std::move(result));
   });
-}
-
-// Such a copy would not find the answer to a copy with the slot. A sender that takes its leader for
-// one without chains cannot mark its requests.
-bool MayHaveLostSlot(const ChainLink& link, const RequestIdentity& request, const Shard& shard) {
-  if (link.chain != 0) return link.chain % kSlotlessChainStep == 0;
-  return request.has_digest() && !request.in_slot() && shard.proposer().knows_request_slots() &&
-         !MutantIs(Mutant::kStreamOvertakes);
 }
 
 }  // namespace
@@ -164,7 +155,9 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
         absl::StrCat("a forwarded command: ", decoded.status().message()))));
   }
   const Command& command = decoded->command;
-  if (MayHaveLostSlot(request.link, command.request, *shard_)) {
+  // A copy without its slot would not find the answer to a copy with it.
+  if (request.slot == ForwardedSlot::kMayBeLost && command.request.has_digest() &&
+      shard_->proposer().knows_request_slots()) {
     return std::move(done)(FailedResult(LeaderIsNewerError()));
   }
   const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
