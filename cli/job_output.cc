@@ -14,6 +14,7 @@
 #include "cli/history_output.h"
 #include "cli/values.h"
 #include "queue/model/option_table.h"
+#include "queue/model/queue_options.h"
 
 namespace holdfast {
 namespace {
@@ -42,7 +43,9 @@ void AppendRetry(std::string* out, const v1::RetryPolicy& retry) {
   AppendLine(out, "max attempts", Number(retry.max_attempts()));
   const std::string shortest = DurationText(retry.backoff_min());
   std::string longest = DurationText(retry.backoff_max());
-  if (longest == "0" && shortest != "0") longest = "1d";  // what the server takes 0 for
+  if (longest == "0" && shortest != "0") {
+    longest = absl::FormatDuration(absl::Microseconds(kBackoffLongest.micros()));
+  }
   AppendLine(out, "backoff",
              absl::StrCat(shortest, " to ", longest, ", x", retry.multiplier_percent(), "%"));
 }

@@ -120,7 +120,7 @@ TEST_F(Cli, TakesAJobThroughItsLife) {
 TEST_F(Cli, ManagesQueues) {
   ExpectSays(Run({"queue", "set", "q", "--max-attempts", "3", "--backoff-min", "2s"}), 0,
              "backoff: 2s to 1h");
-  ExpectSays(Run({"queue", "set", "q", "--backoff-max", "0"}), 0, "backoff: 2s to 1d");
+  ExpectSays(Run({"queue", "set", "q", "--backoff-max", "0"}), 0, "backoff: 2s to 24h");
   ExpectSays(Run({"queue", "set", "q", "--backoff-max", "1m"}), 0, "max attempts: 3");
   ExpectSays(Run({"queue", "set", "q"}), 2, "at least one option");
   EXPECT_EQ(Run({"enqueue", "q", "x", "--count", "5"}).exit, 0);
