@@ -3,10 +3,10 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "google/protobuf/util/time_util.h"
 #include "tests/cluster/job_body.h"
+#include "tests/cluster/request_namer.h"
 #include "tests/cluster/rpc_outcome.h"
 #include "tests/cluster/workload.h"
 
@@ -17,7 +17,7 @@ using google::protobuf::util::TimeUtil;
 
 class Producer final : public WorkloadClient {
  public:
-  Producer(SharedState* shared, uint64_t seed) : shared_(shared), random_(seed) {}
+  Producer(SharedState* shared, uint64_t seed) : shared_(shared), random_(seed), namer_(shared) {}
 
   void Run(const Round& round) override {
     while (!round.Over()) {
@@ -50,10 +50,7 @@ class Producer final : public WorkloadClient {
     pending.operation.kind = OperationKind::kEnqueue;
     pending.operation.begin_micros = NowMicros();
     pending.request.set_queue(shared_->queues[random_.Below(shared_->queues.size())]);
-    if (random_.Chance(1, 2)) {
-      pending.request.set_request_id(
-          absl::StrCat(shared_->request_prefix, shared_->next_request.fetch_add(1)));
-    }
+    if (random_.Chance(1, 2)) namer_.Name(&random_, &pending.request);
     const uint64_t jobs = random_.Chance(3, 4) ? 1 : random_.Between(2, 20);
     for (uint64_t i = 0; i < jobs; ++i) {
       const uint64_t key = shared_->next_key.fetch_add(1);
@@ -122,6 +119,7 @@ class Producer final : public WorkloadClient {
 
   SharedState* const shared_;
   Prng random_;
+  RequestNamer namer_;
   std::optional<Pending> pending_;  // sent at least once or about to be
 };
 

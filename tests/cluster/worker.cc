@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
 #include "tests/cluster/lease_calls.h"
+#include "tests/cluster/request_namer.h"
 #include "tests/cluster/workload.h"
 
 namespace holdfast::testing {
@@ -20,7 +20,8 @@ constexpr size_t kHeldMax = 8;
 
 class Worker final : public WorkloadClient {
  public:
-  Worker(SharedState* shared, uint64_t seed) : shared_(shared), random_(seed) {}
+  Worker(SharedState* shared, uint64_t seed)
+      : shared_(shared), random_(seed), reserve_namer_(shared), delete_namer_(shared) {}
 
   void Run(const Round& round) override {
     if (pending_.has_value()) {
@@ -77,10 +78,7 @@ class Worker final : public WorkloadClient {
     constexpr int64_t kLeaseMillis[] = {200, 1000, 4000};
     *request.mutable_lease() =
         TimeUtil::MillisecondsToDuration(kLeaseMillis[random_.Below(std::size(kLeaseMillis))]);
-    if (random_.Chance(1, 2)) {
-      request.set_request_id(
-          absl::StrCat(shared_->request_prefix, shared_->next_request.fetch_add(1)));
-    }
+    if (random_.Chance(1, 2)) reserve_namer_.Name(&random_, &request);
     return request;
   }
 
@@ -167,10 +165,7 @@ class Worker final : public WorkloadClient {
   bool Delete(const Round& round, const std::vector<HeldLease>& leases) {
     Pending pending;
     for (const HeldLease& held : leases) *pending.request.add_leases() = held.lease;
-    if (random_.Chance(1, 3)) {
-      pending.request.set_request_id(
-          absl::StrCat(shared_->request_prefix, shared_->next_request.fetch_add(1)));
-    }
+    if (random_.Chance(1, 3)) delete_namer_.Name(&random_, &pending.request);
     pending.operation = BeginSettling(OperationKind::kDelete, leases);
     pending_ = std::move(pending);
     return SendDelete(round);
@@ -220,6 +215,8 @@ class Worker final : public WorkloadClient {
 
   SharedState* const shared_;
   Prng random_;
+  RequestNamer reserve_namer_;
+  RequestNamer delete_namer_;
   std::deque<HeldLease> held_;
   std::optional<Pending> pending_;
   std::optional<PendingReserve> reserve_;
