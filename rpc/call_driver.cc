@@ -14,6 +14,8 @@ namespace {
 // A stream with a backlog yields to other tasks after this many messages or bytes.
 constexpr int kCallStepsPerTask = 64;
 constexpr size_t kCallBytesPerTask = 1 << 20;
+// A reused request would keep the memory of its items.
+constexpr size_t kReusedItemBytesMax = 4 << 10;
 
 }  // namespace
 
@@ -48,7 +50,7 @@ void CallDriver::OnClosed(Delivery delivery) {
 }
 
 void CallDriver::Finish(grpc::Status status) {
-  status_ = std::move(status);
+  if (!status.ok()) status_ = std::move(status);
   Signal(kFinish);
 }
 
@@ -115,8 +117,9 @@ void CallDriver::Begin() {
   guarded_ = guard != nullptr && method_ != nullptr;
   // The guard goes first, so that it can audit the table's refusals too.
   grpc::Status status = guarded_ ? guard->OnCall(this) : grpc::Status();
-  if (status.ok()) status = table_->Check(method_, *connection_);
   if (!status.ok()) return Refuse(std::move(status));
+  if (grpc::Status refusal = table_->Check(method_, *connection_); !refusal.ok())
+    return Refuse(std::move(refusal));
   phase_ = method_->is_stream() ? Phase::kHandling : Phase::kAwaitingRequest;
   if (method_->is_stream()) method_->handler(this, nullptr, nullptr);
 }
@@ -128,20 +131,29 @@ void CallDriver::ReadRequest() {
   if (input == Wire::Input::kEnd) {
     return Refuse({grpc::StatusCode::INTERNAL, "The call ended without a request."});
   }
-  Message* const request = method_->request->New(&arena_);
+  Message* const request = NewRequest(message.size);
   const bool too_late = method_->audience == Audience::kClients && table_->is_closed();
-  const auto hold = [this](size_t extra_bytes) { return wire_->Hold(extra_bytes); };
+  const auto hold = [this](size_t extra_bytes) {
+    has_many_items_ = extra_bytes > kReusedItemBytesMax;
+    return wire_->Hold(extra_bytes);
+  };
   grpc::Status status =
       too_late ? table_->options().closed : table_->Parse(*method_, message, request, hold);
   wire_->Release();
-  if (status.ok()) {
-    request_ = request;
-    status = Admit(*request, message.size);
-  }
   if (!status.ok()) return Refuse(std::move(status));
+  request_ = request;
+  request_bytes_ = message.size;
+  if (grpc::Status refusal = Admit(*request, message.size); !refusal.ok())
+    return Refuse(std::move(refusal));
   phase_ = Phase::kHandling;
-  response_.reset(method_->response->New());
+  response_ = ReusedMessage::Take(*method_->response);
   method_->handler(this, request, response_.get());
+}
+
+Message* CallDriver::NewRequest(size_t encoded_bytes) {
+  if (encoded_bytes > kReusedBytesMax) return method_->request->New(&arena_.emplace());
+  small_request_ = ReusedMessage::Take(*method_->request);
+  return small_request_.get();
 }
 
 bool CallDriver::ReadForObserver() {
@@ -163,10 +175,11 @@ void CallDriver::Refuse(grpc::Status status) {
 
 void CallDriver::SendStatus() {
   phase_ = Phase::kFinished;
-  const std::unique_ptr<Message> response = std::move(response_);
+  ReusedMessage response = std::move(response_);
   if (std::exchange(ended_, true) || closed_) return;
-  if (response == nullptr || !status_.ok()) return wire_->End(status_, nullptr);
-  std::string encoded = response->SerializeAsString();
+  if (response.get() == nullptr || !status_.ok()) return wire_->End(status_, nullptr);
+  std::string encoded = response.get()->SerializeAsString();
+  if (method_->reuses_responses) response.Return(encoded.size());
   wire_->End(status_, &encoded);
 }
 
@@ -183,6 +196,8 @@ void CallDriver::Complete() {
   if (observer_ != nullptr) observer_->OnDone();
   if (guarded_) table_->options().guard->OnEnd(this, request_, status_);
   set_guard_state(nullptr);
+  if (request_ != nullptr && request_ == small_request_.get() && !has_many_items_)
+    small_request_.Return(request_bytes_);
   const std::shared_ptr<void> last = std::move(owner_);
 }
 

@@ -18,12 +18,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "rpc/call.h"
 #include "rpc/method_table.h"
 #include "rpc/response_headers.h"
+#include "rpc/reused_message.h"
 
 namespace holdfast::rpc {
 
@@ -98,6 +100,7 @@ class CallDriver final : public Call {
   bool Step(uint32_t signals);
   void Begin();
   void ReadRequest();
+  Message* NewRequest(size_t encoded_bytes);
   // True: the observer got a message.
   bool ReadForObserver();
   void Refuse(grpc::Status status);
@@ -127,9 +130,12 @@ class CallDriver final : public Call {
   bool cancelled_ = false;
   bool cancel_reported_ = false;
 
-  google::protobuf::Arena arena_;
-  Message* request_ = nullptr;  // in the arena
-  std::unique_ptr<Message> response_;
+  Message* request_ = nullptr;  // owned by one of the next two
+  ReusedMessage small_request_;
+  std::optional<google::protobuf::Arena> arena_;
+  size_t request_bytes_ = 0;
+  bool has_many_items_ = false;
+  ReusedMessage response_;
 };
 
 }  // namespace holdfast::rpc

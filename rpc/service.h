@@ -10,7 +10,7 @@
 //     }
 //   };
 //
-// Thread-safety: constant after construction. Handlers run on several loops at once.
+// Thread-safety: constant from the first call on. Handlers run on several loops at once.
 
 #ifndef HOLDFAST_RPC_SERVICE_H_
 #define HOLDFAST_RPC_SERVICE_H_
@@ -40,6 +40,7 @@ struct Method {
   const Message* request = nullptr;
   const Message* response = nullptr;
   std::function<void(Call*, const Message*, Message*)> handler;
+  bool reuses_responses = false;
 
   bool is_stream() const { return request == nullptr; }
 };
@@ -52,6 +53,11 @@ class Service {
 
   const std::string& name() const { return name_; }
   const std::vector<Method>& methods() const { return methods_; }
+  // Keeps small responses for later calls (reused_message.h). REQUIRES: no handler fills its
+  // response with much data and then trims it, because that memory would stay.
+  void ReuseResponses() {
+    for (Method& method : methods_) method.reuses_responses = true;
+  }
 
  protected:
   // `name` includes the package.

@@ -66,6 +66,7 @@ GrpcServer::GrpcServer(const GrpcServerOptions& options, Engine* engine)
                 .workers = options.workers,
                 .inspector = options.inspector}),
       admin_([this] { return Info(); }, engine) {
+  service_.ReuseResponses();
   table_.Add(&service_);
   table_.Add(&admin_);
   for (const rpc::Service* const service : options_.services) table_.Add(service);
