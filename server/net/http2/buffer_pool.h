@@ -32,6 +32,7 @@ class BufferPool {
     // Changes one call's part from `*held` to `bytes`. False: it grew beyond the limit. The bytes
     // count in either case.
     bool Set(size_t* held, size_t bytes) {
+      if (bytes == *held) return true;
       const bool grows = bytes > *held;
       bytes_ += bytes - std::exchange(*held, bytes);
       const bool fits = share_.Set(bytes_);

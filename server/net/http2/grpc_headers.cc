@@ -70,6 +70,32 @@ nghttp2_nv HeaderField(std::string_view literal_name, std::string_view value) {
           value.size(), NGHTTP2_NV_FLAG_NO_COPY_NAME};
 }
 
+nghttp2_nv ConstantField(std::string_view literal_name, std::string_view literal_value) {
+  nghttp2_nv field = HeaderField(literal_name, literal_value);
+  field.flags |= NGHTTP2_NV_FLAG_NO_COPY_VALUE;
+  return field;
+}
+
+// Appends up to four trailers to the `count` fields, and queues them all.
+void SubmitGrpcError(nghttp2_session* session, int32_t stream, const grpc::Status& status,
+                     nghttp2_nv* fields, size_t count) {
+  const std::string code = std::to_string(static_cast<int>(status.error_code()));
+  const std::string message = EncodeStatusMessage(status.error_message());
+  fields[count++] = HeaderField("grpc-status", code);
+  fields[count++] = HeaderField("grpc-message", message);
+  std::string details;
+  if (const std::string raw = status.error_details();
+      !raw.empty() && raw.size() <= kStatusDetailsBytesMax) {
+    details = absl::Base64Escape(raw);
+    details.erase(details.find_last_not_of('=') + 1);
+    fields[count++] = HeaderField("grpc-status-details-bin", details);
+  }
+  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
+    fields[count++] = ConstantField("grpc-accept-encoding", "identity,deflate,gzip");
+  }
+  nghttp2_submit_headers(session, NGHTTP2_FLAG_END_STREAM, stream, nullptr, fields, count, nullptr);
+}
+
 }  // namespace
 
 void GrpcRequestHeaders::Add(const rpc::MethodTable& table, std::string_view name,
@@ -90,8 +116,10 @@ void GrpcRequestHeaders::Add(const rpc::MethodTable& table, std::string_view nam
     encoding_ = value == "gzip" || value == "deflate" ? Encoding::kZlib : Encoding::kUnknown;
   } else if (!name.starts_with(':') && !name.starts_with("grpc-") && name != "te" &&
              size_bytes_ <= kGrpcHeaderBytesMax) {
-    metadata_.reserve(metadata_.size() + name.size() + value.size() + 2);
-    metadata_.append(name).append(1, '\0').append(value).append(1, '\0');
+    const size_t at = metadata_.size();
+    metadata_.append(name.size() + value.size() + 2, '\0');
+    name.copy(&metadata_[at], name.size());
+    value.copy(&metadata_[at + name.size() + 1], value.size());
   }
 }
 
@@ -133,32 +161,15 @@ void SubmitGrpcHeaders(nghttp2_session* session, int32_t stream, std::string_vie
   std::array<nghttp2_nv, 6 + rpc::kResponseHeadersMax> fields;
   size_t count = 0;
   if (!http_status.empty()) {
-    fields[count++] = HeaderField(":status", http_status);
-    fields[count++] = HeaderField("content-type", kGrpcContentType);
+    fields[count++] = ConstantField(":status", http_status);
+    fields[count++] = ConstantField("content-type", kGrpcContentType);
     for (size_t i = 0; i < more.size() && i < rpc::kResponseHeadersMax; ++i) {
       fields[count++] = HeaderField(more[i].name, more[i].value);
     }
   }
-  std::string code;
-  std::string message;
-  std::string details;
-  if (status != nullptr) {
-    code = std::to_string(static_cast<int>(status->error_code()));
-    fields[count++] = HeaderField("grpc-status", code);
-  }
-  if (status != nullptr && !status->ok()) {
-    message = EncodeStatusMessage(status->error_message());
-    fields[count++] = HeaderField("grpc-message", message);
-    if (const std::string raw = status->error_details();
-        !raw.empty() && raw.size() <= kStatusDetailsBytesMax) {
-      details = absl::Base64Escape(raw);
-      details.erase(details.find_last_not_of('=') + 1);
-      fields[count++] = HeaderField("grpc-status-details-bin", details);
-    }
-    if (status->error_code() == grpc::StatusCode::UNIMPLEMENTED) {
-      fields[count++] = HeaderField("grpc-accept-encoding", "identity,deflate,gzip");
-    }
-  }
+  if (status != nullptr && !status->ok())
+    return SubmitGrpcError(session, stream, *status, fields.data(), count);
+  if (status != nullptr) fields[count++] = ConstantField("grpc-status", "0");
   const uint8_t flags = status == nullptr ? NGHTTP2_FLAG_NONE : NGHTTP2_FLAG_END_STREAM;
   nghttp2_submit_headers(session, flags, stream, nullptr, fields.data(), count, nullptr);
 }

@@ -53,6 +53,7 @@ class GrpcRequestHeaders {
 
 // Queues one HEADERS frame. It has the response's headers unless `http_status` is empty. It has the
 // trailers, and ends the stream, unless `status` is nullptr. `more` follows the response's headers.
+// REQUIRES: `http_status` is a literal.
 void SubmitGrpcHeaders(nghttp2_session* session, int32_t stream, std::string_view http_status,
                        const grpc::Status* status, const rpc::ResponseHeaders& more = {});
 

@@ -14,6 +14,12 @@ namespace {
 // Enough for zlib's headers, its first code table and the head of the message.
 constexpr size_t kCompressedHeadBytes = 1024;
 
+// Most calls find nothing to free, and a swap is slow.
+void FreeReaderBuffer(std::string* buffer) {
+  if (buffer->capacity() > std::string().capacity()) std::string().swap(*buffer);
+  buffer->clear();
+}
+
 }  // namespace
 
 void MessageReader::Append(std::string_view bytes) {
@@ -48,16 +54,16 @@ MessageReader::Result MessageReader::Peek(size_t bytes_max,
 }
 
 void MessageReader::Pop() {
-  std::string().swap(inflated_);
+  FreeReaderBuffer(&inflated_);
   begin_ += peeked_;
   if (begin_ < buffer_.size()) return;
   skip_ = std::exchange(begin_, 0) - buffer_.size();
-  std::string().swap(buffer_);
+  FreeReaderBuffer(&buffer_);
 }
 
 void MessageReader::Discard() {
-  std::string().swap(inflated_);
-  std::string().swap(buffer_);
+  FreeReaderBuffer(&inflated_);
+  FreeReaderBuffer(&buffer_);
   begin_ = 0;
   skip_ = SIZE_MAX;
 }
