@@ -200,8 +200,7 @@ size_t Http2Call::TakeOutput(uint8_t* out, size_t room) {
 }
 
 void Http2Call::DropOutput() {
-  has_output_ = false;
-  std::string().swap(output_);
+  if (std::exchange(has_output_, false)) std::string().swap(output_);
   output_account_->Set(&output_counted_, 0);
 }
 
@@ -249,12 +248,23 @@ void Http2Call::Break(const grpc::Status& status) {
 
 void Http2Call::Close(rpc::CallDriver::Delivery delivery) {
   closed_ = true;
+  if (delivery == rpc::CallDriver::Delivery::kSent || has_waited_ || IsPastHalfOfTimeout())
+    session_->AllowReset();
   DropOutput();
   driver_.OnClosed(delivery);
   session_->Forget(stream_);
 }
 
-void Http2Call::Expire() { Fail({grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"}); }
+void Http2Call::Expire() {
+  has_waited_ = true;
+  Fail({grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"});
+}
+
+// The client's timer starts before ours, so its reset may arrive before the deadline.
+bool Http2Call::IsPastHalfOfTimeout() const {
+  return deadline_micros_ != kNoDeadline && deadline_micros_ - driver_.loop()->MonotonicMicros() <=
+                                                headers_.timeout_micros().value_or(0) / 2;
+}
 
 // Most calls end long before their deadline, and never need a timer.
 void Http2Call::WatchDeadline(int64_t now_micros) {
@@ -263,6 +273,7 @@ void Http2Call::WatchDeadline(int64_t now_micros) {
 }
 
 void Http2Call::Tick(int64_t now_micros) {
+  has_waited_ = true;
   WatchDeadline(now_micros);
   // A stream may be idle between messages, and a worker may stop reading while it is busy.
   const bool owes_input =

@@ -65,6 +65,7 @@ class Http2Call final : private rpc::Wire {
   void FailForRoom();
   void Fail(grpc::Status status);
   void WatchDeadline(int64_t now_micros);
+  bool IsPastHalfOfTimeout() const;
   void SubmitStatus(const grpc::Status& status);
   void DropOutput();
 
@@ -75,6 +76,7 @@ class Http2Call final : private rpc::Wire {
   size_t tick_bytes_ = 0;  // in and out since the last tick
   int slow_ticks_ = 0;
   bool has_timer_ = false;
+  bool has_waited_ = false;  // for a tick, or for its deadline
   bool failed_ = false;
   bool closed_ = false;
 

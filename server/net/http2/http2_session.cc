@@ -2,6 +2,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
 #include <iterator>
 #include <memory>
 #include <string_view>
@@ -24,8 +25,8 @@ constexpr size_t kHttp2UnsentBytesMax = 128 << 10;
 constexpr size_t kHttp2QueuedFramesMax = 1000;
 constexpr int kHttp2IdlePingsPerTickMax = 20;
 // A client may cancel all its calls at once.
-constexpr uint64_t kHttp2ResetBurst = 2 * kHttp2StreamsMax;
-constexpr uint64_t kHttp2ResetsPerSecond = 2000;
+constexpr int64_t kHttp2ResetBurst = 2 * int64_t{kHttp2StreamsMax};
+constexpr int64_t kHttp2ResetsPerTick = 2000;
 constexpr size_t kHttp2SliceBytes = 2 << 10;
 // Without a tick for this long, the process was paused.
 constexpr int64_t kHttp2PausedMicros = 3 * Http2Session::kTickMicros;
@@ -82,6 +83,8 @@ struct Http2Session::Callbacks {
       if (OpensCall(*frame)) it->second->Start(it->second);
       if (EndsHttp2Stream(*frame)) it->second->OnInputEnd();
     }
+    if (frame->hd.type == NGHTTP2_RST_STREAM && --self->resets_left_ < 0)
+      self->Fail(NGHTTP2_INTERNAL_ERROR, "too_many_resets");
     if (frame->hd.type != NGHTTP2_PING) return 0;
     if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
       self->SendFinalGoAway();
@@ -139,7 +142,8 @@ struct Http2Session::Callbacks {
     nghttp2_option_set_no_closed_streams(options, 1);
     // Otherwise, nghttp2 drops a header whose value ends with a space, such as a pasted token.
     nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(options, 1);
-    nghttp2_option_set_stream_reset_rate_limit(options, kHttp2ResetBurst, kHttp2ResetsPerSecond);
+    // nghttp2 cannot distinguish timeouts from a flood, so OnFrame counts the resets.
+    nghttp2_option_set_stream_reset_rate_limit(options, UINT32_MAX, UINT32_MAX);
     nghttp2_session* frames = nullptr;
     auto memory = BlockAllocator<nghttp2_mem>();
     CHECK_EQ(nghttp2_session_server_new3(&frames, callbacks, self, options, &memory), 0);
@@ -156,7 +160,8 @@ Http2Session::Http2Session(Parts parts)
                 BufferPool::Account(&parts_.pools->nodes),
                 BufferPool::Account(&parts_.pools->probes)},
       frames_(Callbacks::NewSession(this)),
-      ticked_micros_(parts_.loop->MonotonicMicros()) {
+      ticked_micros_(parts_.loop->MonotonicMicros()),
+      resets_left_(kHttp2ResetBurst) {
   const nghttp2_settings_entry settings[] = {
       {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kHttp2StreamsMax},
       {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kHttp2StreamWindowBytes},
@@ -245,6 +250,7 @@ void Http2Session::Flush() {
 
 void Http2Session::Tick() {
   idle_pings_ = 0;
+  resets_left_ = std::min(resets_left_ + kHttp2ResetsPerTick, kHttp2ResetBurst);
   ticked_micros_ = parts_.loop->MonotonicMicros();
   accounts_.requests.Tick();
   accounts_.responses.Tick();
@@ -295,6 +301,8 @@ void Http2Session::OnClosed() {
   for (const auto& [stream, call] : std::exchange(calls_, {}))
     call->Close(rpc::CallDriver::Delivery::kLost);
 }
+
+void Http2Session::AllowReset() { resets_left_ = std::min(resets_left_ + 1, kHttp2ResetBurst); }
 
 void Http2Session::ExpireAt(int32_t stream, int64_t at_micros) {
   parts_.loop->RunAt(at_micros, [weak = weak_from_this(), stream] {

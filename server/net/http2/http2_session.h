@@ -93,6 +93,9 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
     found_ = {};
     calls_.erase(stream);
   }
+  // A call has ended in a way that may make the client reset its stream, such as a timeout. So one
+  // more reset is no sign of a flood.
+  void AllowReset();
   // Ends the call at this time if it is still open. The timer cannot be cancelled.
   void ExpireAt(int32_t stream, int64_t at_micros);
 
@@ -115,6 +118,7 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   Phase phase_ = Phase::kOpen;
   uint64_t calls_ever_ = 0;
   int64_t ticked_micros_;
+  int64_t resets_left_;
   int idle_pings_ = 0;  // since the last tick or data
   bool flush_posted_ = false;
   bool awaits_socket_ = false;

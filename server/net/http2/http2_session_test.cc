@@ -74,6 +74,10 @@ std::string WindowUpdate(uint32_t stream, size_t bytes) {
   return Frame(NGHTTP2_WINDOW_UPDATE, 0, stream, BigEndian(bytes, 4));
 }
 
+std::string CancelFrame(uint32_t stream) {
+  return Frame(NGHTTP2_RST_STREAM, 0, stream, BigEndian(NGHTTP2_CANCEL, 4));
+}
+
 std::string PingFrame(uint8_t flags = 0) { return Frame(NGHTTP2_PING, flags, 0, "12345678"); }
 
 // Echo and Fetch answer at once. Hold keeps its call until the client gives up, and Count also
@@ -88,6 +92,7 @@ class EchoService final : public rpc::Service, public rpc::Observer {
       Hold(call, nullptr, nullptr);
       call->StartRead();
     });
+    ReuseResponses();
   }
 
   int calls = 0;
@@ -97,7 +102,7 @@ class EchoService final : public rpc::Service, public rpc::Observer {
  private:
   void Echo(rpc::Call* call, const BytesValue* request, BytesValue* response) {
     ++calls;
-    *response = *request;
+    response->MergeFrom(*request);
     call->Finish({});
   }
   void Fetch(rpc::Call* call, const BytesValue*, BytesValue* response) {
@@ -237,6 +242,17 @@ TEST(Http2SessionTest, InterleavedCallsSurviveAnySplit) {
   }
 }
 
+TEST(Http2SessionTest, CallSeesNothingOfTheMessagesBeforeIt) {
+  OpenSession open;
+  uint32_t stream = 1;
+  for (const size_t size : {100, 0, 2000, 0, 50, 20}) {
+    const std::string message = GrpcMessage(std::string(size, 'x'));
+    open.Send(Headers(stream) + Data(stream, message));
+    EXPECT_EQ(open.peer.replies[stream].data, message);
+    stream += 2;
+  }
+}
+
 std::string ManyCalls(uint32_t count) {
   std::string bytes;
   for (uint32_t i = 0; i < count; ++i)
@@ -354,9 +370,61 @@ TEST(Http2SessionTest, ResetCancelsTheHandler) {
   OpenSession open;
   open.Send(Headers(1, {{":path", "/test/Hold"}}) + Data(1, GrpcMessage("x")));
   EXPECT_EQ(open.service.cancelled, 0);
-  open.Send(Frame(NGHTTP2_RST_STREAM, 0, 1, BigEndian(NGHTTP2_CANCEL, 4)));
+  open.Send(CancelFrame(1));
   EXPECT_EQ(open.service.cancelled, 1);
   EXPECT_FALSE(open.peer.finished);
+}
+
+// Leaves 10 of the 20,000 resets that a new connection may send.
+void SpendMostResets(OpenSession* open) {
+  std::string bytes = Headers(1);
+  for (int i = 0; i < 19'990; ++i) bytes += CancelFrame(1);
+  open->Send(bytes);
+}
+
+// Ordinary timeouts used to count as a flood, which closed the connection.
+TEST(Http2SessionTest, OnlyEarlyResetsCountAsAFlood) {
+  const struct {
+    const char* name;
+    const char* path;
+    int64_t reset_after_micros;
+    bool is_flood;
+  } cases[] = {
+      {"after the deadline", "/test/Hold", 11'000, false},
+      {"just before the deadline", "/test/Hold", 9000, false},
+      {"after the response", "/test/Echo", 1, false},
+      {"long before the deadline", "/test/Hold", 1000, true},
+  };
+  for (const auto& each : cases) {
+    OpenSession open;
+    SpendMostResets(&open);
+    for (uint32_t stream = 3; stream < 100 && !open.peer.finished; stream += 2) {
+      open.Run([&] {
+        open.session->Receive(Headers(stream, {{":path", each.path}, {"grpc-timeout", "10m"}}) +
+                              Data(stream, GrpcMessage("x")));
+        open.loop.RunAt(open.loop.MonotonicMicros() + each.reset_after_micros,
+                        [&open, stream] { open.session->Receive(CancelFrame(stream)); });
+      });
+      open.events.RunFor(20'000);
+    }
+    EXPECT_EQ(open.peer.finished, each.is_flood) << each.name;
+  }
+}
+
+TEST(Http2SessionTest, TickAllowsResetsOfTheOpenCallsAndTwoThousandMore) {
+  OpenSession open;
+  SpendMostResets(&open);
+  std::string resets;
+  for (uint32_t stream = 3; stream < 100; stream += 2) {
+    open.Send(Headers(stream));
+    resets += CancelFrame(stream);
+  }
+  open.Tick(1);
+  for (int i = 0; i < 2010; ++i) resets += CancelFrame(1);
+  open.Send(resets);
+  EXPECT_FALSE(open.peer.finished);
+  open.Send(CancelFrame(1));
+  EXPECT_TRUE(open.peer.finished);
 }
 
 TEST(Http2SessionTest, DeadlineIsKeptInEveryUnit) {
