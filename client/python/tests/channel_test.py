@@ -3,7 +3,9 @@
 import logging
 import pathlib
 import re
+import select
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
@@ -17,15 +19,16 @@ import grpc
 from google.rpc import error_details_pb2, status_pb2
 from node_case import PATIENCE_S, freeze_streams, open_stream, wait_until
 
-from holdfast_queue import Client, HoldfastError
+from holdfast_queue import Client, HoldfastError, _shortcut
 from holdfast_queue._calls import request_id_lifetime
 from holdfast_queue._channel import ChannelOptions
 from holdfast_queue._enqueue_stream import _DEADLINE_S, _IDLE_CHECKS_MAX, _IDLE_S, EnqueueStream
 from holdfast_queue._nodes import Node, Nodes
 from holdfast_queue._protocol import METHODS, messages
 from holdfast_queue._routes import Hint
-from holdfast_queue._shortcut import ENQUEUES_MIN
+from holdfast_queue._shortcut import ENQUEUES_MIN, RECHECK_JOBS, Shortcut
 
+USUAL_TIMES = {"_GAP_S": _shortcut._GAP_S, "_RECHECK_S": _shortcut._RECHECK_S}
 # Valid for this machine, for two days.
 MAKE_CERTIFICATE = [
     *("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2"),
@@ -318,10 +321,35 @@ class StreamTest(unittest.TestCase):
 
     def test_a_queue_asks_for_hints_again_with_a_call(self) -> None:
         hf = self.streaming_client()
-        hf._nodes.current.shortcut._valid_until["q"] -= 20 * PATIENCE_S
-        self.assertEqual(hf.enqueue("q", 0), 1)
+        hf._nodes.current.shortcut.answered("q")
+        hf._nodes.current.shortcut._admissions["q"].until -= 20 * PATIENCE_S
+        ids = [hf.enqueue("q", 0) for _ in range(RECHECK_JOBS + 1)]
+        self.assertEqual(ids, [2] * RECHECK_JOBS + [1])
         hf.flush()
         self.assertEqual(hf.enqueue("q", 0), 2)
+
+    def test_a_job_a_second_opens_a_stream_and_a_job_a_minute_does_not(self) -> None:
+        for gap_s, opens in ((1.1, True), (60, False)):
+            shortcut = Shortcut(self.endpoint, ChannelOptions())
+            self.addCleanup(shortcut.disconnect)
+            with mock.patch.multiple(_shortcut, time=mock.DEFAULT, **USUAL_TIMES) as patched:
+                for step in range(1, ENQUEUES_MIN + 1):
+                    patched["time"].monotonic.return_value = step * gap_s
+                    self.assertIsNone(shortcut.stream_for("q"))
+                    shortcut.answered("q")
+            self.assertEqual(shortcut._stream is not None, opens)
+
+    def test_a_stream_that_has_ended_while_idle_gets_no_job(self) -> None:
+        listener = socket.create_server(("127.0.0.1", 0))
+        self.addCleanup(listener.close)
+        stream = EnqueueStream(f"127.0.0.1:{listener.getsockname()[1]}", ChannelOptions())
+        self.addCleanup(stream.close)
+        with listener.accept()[0] as node:
+            node.sendall(bytes.fromhex("000005 00 00 00000001 0000000000"))  # an empty message
+            wait_until(lambda: stream.is_open)
+        self.assertTrue(select.select([stream._socket], [], [], PATIENCE_S)[0])
+        self.assertIsNone(stream.exchange(messages.EnqueueStreamRequest(), PATIENCE_S))
+        self.assertTrue(stream.is_over)
 
     def test_a_token_function_opens_no_stream(self) -> None:
         self.assert_opens_no_stream(self.client(token=lambda: "secret"))
@@ -334,12 +362,6 @@ class StreamTest(unittest.TestCase):
     def test_a_short_timeout_opens_no_stream(self) -> None:
         with mock.patch("holdfast_queue._producer._STREAM_TIMEOUT_MIN_S", 20 * PATIENCE_S):
             self.assert_opens_no_stream(self.client())
-
-    def test_without_h2_all_enqueues_are_calls(self) -> None:
-        hf = self.client()
-        with mock.patch.dict("sys.modules", {"h2.connection": None}):
-            self.assertTrue(open_stream(hf, "q").is_over)
-        self.assertEqual(hf.enqueue("q", 0), 1)
 
     def test_a_job_does_not_overtake_a_submitted_one(self) -> None:
         hf = self.streaming_client()

@@ -42,6 +42,7 @@ def is_running(pid):
 def freeze_streams(test):
     """Until the test ends, no stream of enqueues is closed or passed over because of the time."""
     for name in (
+        "_shortcut._GAP_S",
         "_shortcut._RECHECK_S",
         "_enqueue_stream._DEADLINE_S",
         "_enqueue_stream._IDLE_S",
