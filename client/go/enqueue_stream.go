@@ -20,38 +20,45 @@ const (
 	streamSilence  = 500 * time.Millisecond
 	streamRest     = 5 * time.Second // Between two attempts to open a stream.
 	streamBytesMax = 64 << 10
-	callsToOpen    = 10 // In a row, each within admitFor of the last.
+	streamFreshFor = 100 * time.Millisecond // After a message. Then it is checked before the next.
+	enqueuesToOpen = 10                     // In a row, each within enqueueGapMax of the last.
+	enqueueGapMax  = 2 * time.Second
 	admitFor       = time.Second
+	admitMessages  = 10
 )
 
 // enqueueStream sends an Enqueue request as a message of an EnqueueStream, which costs less than a
 // call. It is only a shortcut: unless it brings the results, the request is repeated as a call
 // with the same id. One goroutine uses it at a time, and the others make calls.
 type enqueueStream struct {
-	mu        sync.Mutex
-	admitted  map[string]time.Time // By queue: when the node last answered a call.
-	calls     int
-	lastCall  time.Time
-	restUntil time.Time
-	stream    *duplex.Stream // Nil while none is open.
+	mu          sync.Mutex
+	admitted    map[string]*admission // By queue.
+	enqueues    int                   // In a row.
+	lastEnqueue time.Time
+	freshUntil  time.Time
+	restUntil   time.Time
+	stream      *duplex.Stream // Nil while none is open.
 }
 
-// admit lets a queue use the stream for a second. The next call then brings a new leader hint.
-// When calls are frequent, it opens a stream in the background, which ends with ctx at the latest.
+// An admission ends when both its time and its messages are used up.
+type admission struct {
+	until    time.Time
+	messages int
+}
+
+// admit lets a queue use the stream for a while. The next call then brings a new leader hint.
+// For frequent enqueues, it opens a stream in the background, which ends with ctx at the latest.
 func (s *enqueueStream) admit(ctx context.Context, n *node, queue string) {
 	if !s.mu.TryLock() {
 		return
 	}
 	defer s.mu.Unlock()
 	if s.admitted == nil || len(s.admitted) >= routeKeysMax {
-		s.admitted = map[string]time.Time{}
+		s.admitted = map[string]*admission{}
 	}
 	now := time.Now()
-	if now.Sub(s.lastCall) > admitFor {
-		s.calls = 0
-	}
-	s.admitted[queue], s.lastCall, s.calls = now, now, s.calls+1
-	if s.stream == nil && s.calls >= callsToOpen && now.After(s.restUntil) {
+	s.admitted[queue] = &admission{now.Add(admitFor), admitMessages}
+	if s.stream == nil && s.enqueues >= enqueuesToOpen && now.After(s.restUntil) {
 		s.restUntil = now.Add(streamRest)
 		go s.keepOpen(ctx, n)
 	}
@@ -104,6 +111,27 @@ func openEnqueueStream(ctx context.Context, n *node) (_ *duplex.Stream, err erro
 	return stream, nil
 }
 
+// takes counts an enqueue, and reports whether it may travel on the stream.
+func (s *enqueueStream) takes(request *pb.EnqueueRequest, now time.Time) bool {
+	if now.Sub(s.lastEnqueue) > enqueueGapMax {
+		s.enqueues = 0
+	}
+	s.enqueues, s.lastEnqueue = min(s.enqueues+1, enqueuesToOpen), now
+	queue := s.admitted[request.Queue]
+	if s.stream == nil || queue == nil || queue.messages == 0 && now.After(queue.until) ||
+		proto.Size(request) > streamBytesMax {
+		return false
+	}
+	// A job for a node that has left must keep a known outcome.
+	if now.After(s.freshUntil) && !s.stream.Alive() {
+		s.stream.Abort()
+		s.stream = nil
+		return false
+	}
+	queue.messages, s.freshUntil = max(queue.messages-1, 0), now.Add(streamFreshFor)
+	return true
+}
+
 // try reports whether it has filled in the call's response.
 func (s *enqueueStream) try(ctx context.Context, call *call, patience time.Duration) bool {
 	if !s.mu.TryLock() {
@@ -111,8 +139,7 @@ func (s *enqueueStream) try(ctx context.Context, call *call, patience time.Durat
 	}
 	defer s.mu.Unlock()
 	request := call.request.(*pb.EnqueueRequest)
-	if s.stream == nil || time.Since(s.admitted[request.Queue]) > admitFor ||
-		proto.Size(request) > streamBytesMax {
+	if !s.takes(request, time.Now()) {
 		return false
 	}
 	if ctx.Done() != nil {

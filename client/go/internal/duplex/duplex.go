@@ -30,6 +30,8 @@ const (
 	defaultWindow   = 65535
 	receiveWindow   = 1 << 30 // For the whole life of the stream.
 	pendingBytesMax = 4 << 20
+	unreadFramesMax = 16
+	unreadTimeout   = 10 * time.Millisecond // For the rest of a frame that has begun to arrive.
 )
 
 // Target describes the stream to open.
@@ -44,6 +46,7 @@ type Target struct {
 // Stream is for one goroutine at a time, except for Abort. After an error, only Abort is valid.
 type Stream struct {
 	conn    net.Conn
+	in      *bufio.Reader
 	out     *bufio.Writer
 	framer  *http2.Framer
 	pending bytes.Buffer // Received data that is not yet decoded.
@@ -60,10 +63,10 @@ func Open(ctx context.Context, target Target) (*Stream, error) {
 		return nil, err
 	}
 	s := &Stream{
-		conn: conn, out: bufio.NewWriterSize(conn, 2*frameBytesMax),
+		conn: conn, in: bufio.NewReader(conn), out: bufio.NewWriterSize(conn, 2*frameBytesMax),
 		connectionWindow: defaultWindow, initialWindow: defaultWindow,
 	}
-	s.framer = http2.NewFramer(s.out, bufio.NewReader(conn))
+	s.framer = http2.NewFramer(s.out, s.in)
 	s.framer.SetMaxReadFrameSize(frameBytesMax)
 	s.framer.SetReuseFrames()
 	_, err = s.out.WriteString(http2.ClientPreface)
@@ -162,6 +165,20 @@ func (s *Stream) Receive(message proto.Message) error {
 	}
 }
 
+// Alive handles the frames that have arrived, and reports whether the stream goes on. It replaces
+// the timeout. After false, only Abort is valid.
+func (s *Stream) Alive() bool {
+	for range unreadFramesMax {
+		if s.in.Buffered() == 0 && !readable(s.socket()) {
+			return true
+		}
+		if s.SetTimeout(unreadTimeout); s.readFrame() != nil {
+			return false
+		}
+	}
+	return false
+}
+
 func (s *Stream) readFrame() error {
 	if err := s.out.Flush(); err != nil {
 		return err
@@ -213,9 +230,12 @@ func (s *Stream) Close(timeout time.Duration) {
 
 // Abort closes the connection, which also ends a blocked call.
 func (s *Stream) Abort() {
-	conn := s.conn
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn() // Closing TLS would wait up to 5 s for a node that does not read.
+	s.socket().Close() // Closing TLS would wait up to 5 s for a node that does not read.
+}
+
+func (s *Stream) socket() net.Conn {
+	if secure, ok := s.conn.(*tls.Conn); ok {
+		return secure.NetConn()
 	}
-	conn.Close()
+	return s.conn
 }

@@ -8,6 +8,7 @@ import (
 	mathrand "math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"testing"
 	"time"
 
@@ -41,6 +42,34 @@ func TestNodeAcknowledgesEachMessage(t *testing.T) {
 		err := errors.Join(stream.Send(request), stream.Receive(response))
 		if acks := response.Acknowledgements; err != nil || len(acks) != 1 || acks[0].Sequence != n {
 			t.Fatalf("got %v, %v", response, err)
+		}
+	}
+}
+
+func TestIdleStreamNoticesItsEnd(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux looks at an idle socket")
+	}
+	server := httptest.NewUnstartedServer(http.HandlerFunc(echo))
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	stream := open(t, duplex.Target{
+		Address:  server.Listener.Addr().String(),
+		TLS:      server.Client().Transport.(*http.Transport).TLSClientConfig,
+		Metadata: map[string]string{"authorization": "Bearer secret"},
+	})
+	for range 3 {
+		stream.SetTimeout(time.Minute)
+		err := errors.Join(stream.Send(&pb.JobSpec{}), stream.Receive(&pb.JobSpec{}))
+		if err != nil || !stream.Alive() {
+			t.Fatalf("the stream has ended early: %v", err)
+		}
+	}
+	server.CloseClientConnections()
+	for end := time.Now().Add(time.Minute); stream.Alive(); runtime.Gosched() {
+		if time.Now().After(end) {
+			t.Fatal("the stream is alive without its connection")
 		}
 	}
 }

@@ -38,6 +38,27 @@ func (s rawSocket) Write(data []byte) (written int, err error) {
 	return written, err
 }
 
+// readable reports whether a read would return at once: with data, the end or an error.
+func readable(conn net.Conn) bool {
+	socket, ok := conn.(rawSocket)
+	if !ok {
+		return false
+	}
+	const pollIn = 1
+	var ready uintptr
+	var errno syscall.Errno
+	err := socket.raw.Control(func(fd uintptr) {
+		request := struct {
+			fd              int32
+			events, results int16
+		}{fd: int32(fd), events: pollIn}
+		var noWait syscall.Timespec
+		ready, _, errno = syscall.RawSyscall6(syscall.SYS_PPOLL,
+			uintptr(unsafe.Pointer(&request)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
+	})
+	return err != nil || errno == 0 && ready > 0
+}
+
 // transfer makes one system call succeed or fail. whenReady repeats it until the socket is ready.
 func transfer(whenReady func(func(fd uintptr) bool) error, call uintptr, data []byte) (int, error) {
 	var count uintptr

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"holdfast.example/holdfast/internal/limits"
@@ -37,9 +38,11 @@ type Calls[Item, Result any] struct {
 }
 
 type caller[Item, Result any] struct {
-	item   Item
-	bytes  int
-	result chan Result
+	item    Item
+	bytes   int
+	result  chan Result
+	settled atomic.Bool     // Set by the sender of the result, or by the caller as it leaves.
+	awake   *sync.WaitGroup // Comes with the result.
 }
 
 // Do sends an item of the given size. If ctx ends while the item depends on another caller's call,
@@ -65,9 +68,14 @@ func (c *Calls[Item, Result]) Do(
 	}
 	select {
 	case result = <-me.result:
+		me.awake.Done()
 		return result, nil
 	case <-ctx.Done():
 	case <-over:
+	}
+	if me.settled.Swap(true) {
+		defer func() { me.awake.Done() }()
+		return <-me.result, nil
 	}
 	return result, c.leave(key, me)
 }
@@ -84,7 +92,7 @@ func (c *Calls[Item, Result]) join(key string, item Item, bytes int) *caller[Ite
 		c.waiting[key] = nil
 		return nil
 	}
-	me := &caller[Item, Result]{item, bytes, make(chan Result, 1)}
+	me := &caller[Item, Result]{item: item, bytes: bytes, result: make(chan Result, 1)}
 	c.waiting[key] = append(others, me)
 	return me
 }
@@ -114,6 +122,7 @@ func (c *Calls[Item, Result]) next(key string) []*caller[Item, Result] {
 }
 
 func (c *Calls[Item, Result]) drain(key string, callers []*caller[Item, Result]) {
+	var awake sync.WaitGroup
 	for ; callers != nil; callers = c.next(key) {
 		items := make([]Item, len(callers))
 		for i, one := range callers {
@@ -121,9 +130,16 @@ func (c *Calls[Item, Result]) drain(key string, callers []*caller[Item, Result])
 		}
 		// No caller's context applies, because one caller must not cancel the others.
 		for i, result := range c.Send(context.Background(), key, items) {
-			callers[i].result <- result
+			if one := callers[i]; !one.settled.Swap(true) {
+				awake.Add(1)
+				one.awake = &awake
+				one.result <- result
+			}
 		}
-		runtime.Gosched() // Lets those callers join the next call.
+		// Lets those callers join the next call. With only a yield, another processor would resume
+		// this goroutine at once, and the callers would split into two groups that take turns.
+		awake.Wait()
+		runtime.Gosched()
 	}
 }
 

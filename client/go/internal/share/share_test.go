@@ -44,6 +44,33 @@ func TestWaitingCallersShareACallAndCanLeave(t *testing.T) {
 	})
 }
 
+func TestCallerThatLeavesAsItsResultComesHoldsNothingUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 1000 {
+			ctx, cancel := context.WithCancel(t.Context())
+			joined := make(chan struct{})
+			calls := Calls[int, int]{Send: func(_ context.Context, _ string, items []int) []int {
+				if <-joined; items[0] == 2 {
+					cancel()
+				}
+				return items
+			}}
+			go calls.Do(t.Context(), "key", 1, 1)
+			synctest.Wait()
+			go func() {
+				if got, err := calls.Do(ctx, "key", 2, 1); got != 2 && err != ErrInFlight {
+					t.Errorf("got %d, %v", got, err)
+				}
+			}()
+			synctest.Wait()
+			close(joined)
+			if synctest.Wait(); len(calls.waiting) > 0 {
+				t.Fatal("the key is still busy")
+			}
+		}
+	})
+}
+
 func TestCallsAreLimited(t *testing.T) {
 	for want, sizes := range map[int][]int{
 		1: {BytesMax + 1, 0}, 2: {BytesMax - 1, 1, 1}, ItemsMax: make([]int, ItemsMax+1),
