@@ -4,7 +4,7 @@
 const LATE_MS = 250;
 const GRACE_MS = 1_000;
 /** The timer outlasts the last answer by at most this. */
-const CHECK_MS_MAX = 1_000;
+const CHECK_MS_MAX = 5_000;
 
 /**
  * The deadlines of things that wait for an answer. They share one timer, which an answer leaves

@@ -1,22 +1,22 @@
 // A shortcut for enqueues that follow each other closely: a message on an open stream costs far
 // less than a call. It takes one small message at a time, so nothing waits behind another.
 //
-//   none ──two enqueues in a row──▶ opening ──window──▶ free ◀──▶ in use
+//   none ──ten enqueues in a row──▶ opening ──window──▶ free ◀──▶ in use
 //     ▲                                                  │
-//     └─────────────── idle, old or ended ───────────────┘
+//     └─────────── idle, silent, old or ended ───────────┘
 
+import type { Receiver } from './duplex';
 import { Unavailable, fromStatus } from './errors';
 import {
   type EnqueueRequest,
   type EnqueueResponse,
   EnqueueStreamRequest,
-  type EnqueueStreamResponse,
+  EnqueueStreamResponse,
 } from './generated/holdfast/v1/enqueue';
 import { sizeOf } from './job_spec';
-import { type Caller, type Ending, type Listener, type Rpc, toBytes, toServiceError } from './rpc';
+import { type Caller, type Rpc, toBytes } from './rpc';
 
-/** An open stream keeps the process alive. */
-export const IDLE_MS = 250;
+export const IDLE_MS = 5_000;
 /**
  * Shorter than the lifetime of any request id. A node that wakes from a pause would otherwise
  * execute a message whose repeat is forgotten: unlike a call, it does so even after a reset.
@@ -26,25 +26,61 @@ export const DEADLINE_MS = 25_000;
 const AGE_MS_MAX = 20_000;
 const END_MS = 1_000;
 const BYTES_MAX = 64 << 10;
+/** So many enqueues, each within GAP_MS of the last, are worth a connection. */
+const ENQUEUES_MIN = 10;
+const GAP_MS = 2_000;
+const REOPEN_MS = 5_000;
 
-export class EnqueueStream implements Listener<EnqueueStreamResponse> {
+/** Decides when a node gets a stream. */
+export class Demand {
+  private inRow = 0;
+  private lastAt = -Infinity;
+  private restUntil = -Infinity;
+
+  count(): void {
+    const now = performance.now();
+    this.inRow = now - this.lastAt <= GAP_MS ? this.inRow + 1 : 1;
+    this.lastAt = now;
+  }
+
+  /** True: the caller opens a stream now. */
+  opens(): boolean {
+    if (this.inRow < ENQUEUES_MIN || this.lastAt < this.restUntil) return false;
+    this.restUntil = this.lastAt + REOPEN_MS;
+    return true;
+  }
+}
+
+/** It does not keep the process alive. Jest's jsdom has numbers as timers. */
+function later(run: () => void, ms: number): NodeJS.Timeout {
+  const timer = setTimeout(run, ms);
+  (timer as Partial<NodeJS.Timeout>).unref?.();
+  return timer;
+}
+
+/** @internal */
+export class EnqueueStream implements Receiver {
   /** It takes no more messages. */
   over = false;
   private readonly rpc: Rpc;
   private hasWindow = false;
   private caller: Caller<EnqueueResponse> | undefined;
+  /** The caller that was waiting at the last check. */
+  private waited: Caller<EnqueueResponse> | undefined;
   private idle: NodeJS.Timeout;
   private answeredAt = -Infinity;
   private readonly closeAt = performance.now() + AGE_MS_MAX;
 
-  constructor(start: (listener: Listener<EnqueueStreamResponse>) => Rpc) {
+  constructor(start: (receiver: Receiver) => Rpc) {
     this.rpc = start(this);
-    this.idle = setTimeout(() => this.closeIfIdle(), IDLE_MS);
+    this.idle = later(() => this.check(), IDLE_MS);
   }
 
   takes({ jobs = [], batch, requestSequence }: EnqueueRequest): boolean {
     // A stream's message has no field for it.
     if (requestSequence) return false;
+    // The age is checked here, because a process may have been frozen with its timers.
+    if (performance.now() >= this.closeAt) this.close();
     if (!this.hasWindow || this.over || this.caller !== undefined || batch) return false;
     return jobs.reduce((bytes, job) => bytes + sizeOf(job), 0) <= BYTES_MAX;
   }
@@ -66,17 +102,27 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
     if (this.caller === undefined) this.finish();
   }
 
-  /** The timer runs on while messages come and go, which is cheaper than a timer for each. */
-  private closeIfIdle(): void {
+  /**
+   * The timer runs on while messages come and go, which is cheaper than a timer for each. Silence
+   * takes two checks, because the first may follow a block of the event loop.
+   */
+  private check(): void {
     const idleMs = this.caller === undefined ? performance.now() - this.answeredAt : 0;
-    if (idleMs >= IDLE_MS) this.close();
-    else this.idle = setTimeout(() => this.closeIfIdle(), Math.ceil(IDLE_MS - idleMs));
+    if (idleMs >= IDLE_MS) return this.close();
+    if (this.caller !== undefined && this.caller === this.waited)
+      return this.ended('it was silent');
+    this.waited = this.caller;
+    this.idle = later(() => this.check(), Math.ceil(IDLE_MS - idleMs));
   }
 
   private finish(): void {
     clearTimeout(this.idle);
     this.rpc.halfClose();
-    this.idle = setTimeout(() => this.rpc.cancel(), END_MS).unref();
+    this.idle = later(() => this.rpc.cancel(), END_MS);
+  }
+
+  received(message: Buffer): void {
+    this.message(EnqueueStreamResponse.decode(message));
   }
 
   message({ window, acknowledgements: [answer] = [] }: EnqueueStreamResponse): void {
@@ -85,20 +131,20 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
     if (answer === undefined || caller === undefined) return;
     this.caller = undefined;
     this.answeredAt = performance.now();
-    this.over ||= this.answeredAt >= this.closeAt;
     if (this.over) this.finish();
     if (answer.error === undefined) caller.answered(answer);
     else caller.failed(fromStatus(answer.error));
   }
 
   /** The end of a stream says nothing about its message. The repeat is a call of its own. */
-  ended(end: Ending): void {
+  ended(why: string): void {
+    const { caller } = this;
     this.over = true;
+    this.caller = undefined;
     clearTimeout(this.idle);
+    this.rpc.cancel();
     const facts = { reason: 'OUTCOME_UNKNOWN', code: 'UNAVAILABLE', outcomeKnown: false };
-    const message = `the stream ended before the answer: ${end.details}`;
-    this.caller?.failed(
-      new Unavailable(message, { ...facts, retryable: true, cause: toServiceError(end) }),
-    );
+    const message = `the stream ended before the answer: ${why}`;
+    caller?.failed(new Unavailable(message, { ...facts, retryable: true }));
   }
 }

@@ -3,14 +3,15 @@
 import type { Client as Channel, ClientDuplexStream, Metadata, ServiceError } from '@grpc/grpc-js';
 import { openChannel } from './channel';
 import { Deadlines } from './deadlines';
+import { Duplex } from './duplex';
 import { describe } from './duration';
 import { type Endpoint, toText } from './endpoints';
-import { DEADLINE_MS, EnqueueStream, IDLE_MS } from './enqueue_stream';
+import { DEADLINE_MS, Demand, EnqueueStream } from './enqueue_stream';
 import { type HoldfastError, Unavailable, fromServiceError } from './errors';
 import { ManageDefinition } from './generated/holdfast/manage/v1/manage';
 import { PushDefinition } from './generated/holdfast/push/v1/push';
 import { SchedulesDefinition } from './generated/holdfast/schedule/v1/schedule';
-import { type EnqueueRequest, EnqueueStreamResponse } from './generated/holdfast/v1/enqueue';
+import type { EnqueueRequest } from './generated/holdfast/v1/enqueue';
 import { HoldfastDefinition } from './generated/holdfast/v1/holdfast';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
@@ -85,7 +86,7 @@ export class Node {
   /** For each open attempt, what gives it up. */
   private readonly attempts = new Deadlines<() => void>((giveUp) => giveUp());
   private enqueues: EnqueueStream | undefined;
-  private lastEnqueue = -Infinity;
+  private readonly demand = new Demand();
   /** A feature level that it is known to have. */
   private level = 0;
 
@@ -219,6 +220,7 @@ export class Node {
     caller: Caller<ResponseOf<M>>,
   ): () => void {
     const enqueue = method === 'enqueue' ? (request as EnqueueRequest) : undefined;
+    if (enqueue) this.demand.count();
     if (enqueue && this.enqueues?.takes(enqueue) && !this.hints.isDue(enqueue.queue ?? '')) {
       return this.enqueues.send(enqueue, caller as Caller<unknown>);
     }
@@ -232,7 +234,7 @@ export class Node {
       message: (response: ResponseOf<M>) => {
         answered = true;
         caller.answered(response);
-        if (enqueue && channel === this.channel) this.enqueued(authorization, enqueue.queue);
+        if (enqueue && channel === this.channel) this.enqueued();
       },
       ended: (end: Ending) => {
         if (!answered) caller.failed(fromServiceError(toServiceError(end)));
@@ -252,22 +254,17 @@ export class Node {
   }
 
   /** Opens a stream if more enqueues are likely. A token that changes needs a call each time. */
-  private enqueued(authorization: string | undefined, queue: string | undefined): void {
-    const before = this.lastEnqueue;
-    this.lastEnqueue = performance.now();
-    if (this.lastEnqueue - before > IDLE_MS || this.credentials.changes) return;
-    if (this.enqueues?.over === false) return;
-    const channel = this.open().getChannel();
-    const metadata = toMetadata(authorization, queue);
-    // Only the node watches it: here it could pass while a handler blocks the event loop.
-    metadata.set('grpc-timeout', `${DEADLINE_MS}m`);
-    this.enqueues = new EnqueueStream((stream) =>
-      startRpc(channel, pathOf('enqueueStream'), metadata, EnqueueStreamResponse, {
-        headers: (headers) => this.hints.heard(headers, () => queue),
-        message: (message) => stream.message(message),
-        ended: (end) => stream.ended(end),
-      }),
-    );
+  private enqueued(): void {
+    const { endpoint, credentials } = this;
+    if (credentials.changes || this.enqueues?.over === false || !this.demand.opens()) return;
+    // Only the node watches the deadline: here it could pass while a handler blocks the event loop.
+    const target = {
+      endpoint,
+      credentials,
+      path: pathOf('enqueueStream'),
+      deadlineMs: DEADLINE_MS,
+    };
+    this.enqueues = new EnqueueStream((stream) => new Duplex(target, stream));
   }
 
   /** Ends what is open; the next call opens a new channel. */

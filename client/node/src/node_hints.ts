@@ -8,8 +8,10 @@ import type { Routes } from './routes';
 import { startRpc, toMetadata } from './rpc';
 
 const ASK_MS = 5_000;
-/** A stream carries no hints, so each queue sends one enqueue in this time as a call. */
+/** A stream carries no hints, so a queue makes a call after both this time and so many messages. */
 const RECHECK_MS = 1_000;
+const RECHECK_MESSAGES = 10;
+const QUEUES_MAX = 1_000;
 export const NODE_INFO = '/holdfast.v1.Admin/GetNodeInfo';
 /** Only the headers of its response matter. */
 const UNREAD = { decode: () => undefined };
@@ -17,9 +19,8 @@ const UNREAD = { decode: () => undefined };
 export class NodeHints {
   /** One of the node's responses has had a hint. */
   areGiven = false;
-  /** Queues that have had their call since `recheckAt` last moved. */
-  private readonly checked = new Set<string>();
-  private recheckAt = 0;
+  /** By queue: how long it may use the stream. */
+  private readonly admissions = new Map<string, { until: number; messages: number }>();
   /** Cancels the open calls of `ask`, which would keep the process alive. */
   private readonly asking = new Set<() => void>();
   private readonly deadlines = new Deadlines<() => void>((cancel) => cancel());
@@ -41,13 +42,13 @@ export class NodeHints {
 
   /** Whether this enqueue should be a call, whose response can have a hint. */
   isDue(queue: string): boolean {
-    if (!this.areGiven) return false;
-    if (performance.now() >= this.recheckAt) {
-      this.recheckAt = performance.now() + RECHECK_MS;
-      this.checked.clear();
-    }
-    if (this.checked.has(queue)) return false;
-    this.checked.add(queue);
+    if (this.routes === undefined) return false;
+    const now = performance.now();
+    const admission = this.admissions.get(queue);
+    if (admission !== undefined && (admission.messages-- > 0 || now < admission.until))
+      return false;
+    if (this.admissions.size >= QUEUES_MAX) this.admissions.clear();
+    this.admissions.set(queue, { until: now + RECHECK_MS, messages: RECHECK_MESSAGES });
     return true;
   }
 

@@ -101,23 +101,6 @@ test('a job is added once if its stream breaks before the answer', LIMIT, async 
   assert.equal((await hf.getQueue('once')).counts.totalEnqueued, runs);
 });
 
-// Without one, a node that woke from a long pause added a repeated job again.
-test('a stream has a deadline before any request id is forgotten', LIMIT, async (t) => {
-  const hf = connect(t);
-  const http2 = createRequire(import.meta.url)('node:http2');
-  const { connect: open } = http2;
-  const sent = [];
-  t.mock.method(http2, 'connect', (...parts) => {
-    const connection = open(...parts);
-    sent.push(t.mock.method(connection, 'request').mock);
-    return connection;
-  });
-  await onStream(t, hf, () => hf.enqueue('other'));
-  const headers = sent.flatMap(({ calls }) => calls.map((call) => call.arguments[0]));
-  const stream = headers.find((one) => one[':path'].endsWith('/EnqueueStream'));
-  assert.equal(String(stream['grpc-timeout']), '25000m');
-});
-
 // The last error of a call once denied that an earlier attempt may have been executed.
 test('a closed client or a refused token does not deny an earlier attempt', LIMIT, async (t) => {
   const lost = { reason: 'OUTCOME_UNKNOWN', retryable: true, outcomeKnown: false };

@@ -7,8 +7,9 @@ import { test } from 'node:test';
 
 const load = createRequire(import.meta.url);
 const { Deadlines } = load('../dist/deadlines.js');
-const { DEADLINE_MS, EnqueueStream, IDLE_MS } = load('../dist/enqueue_stream.js');
+const { DEADLINE_MS, Demand, EnqueueStream, IDLE_MS } = load('../dist/enqueue_stream.js');
 const { EnqueueRequest } = load('../dist/generated/holdfast/v1/enqueue.js');
+const { NodeHints } = load('../dist/node_hints.js');
 const { toBytes } = load('../dist/rpc.js');
 
 /** Runs `body` with a clock that starts at 0. `body` must not be asynchronous. */
@@ -77,7 +78,7 @@ test('answers share a timer, which holds the process only while something waits'
       assert.equal(holds(), false);
     }
     assert.equal(created(), 1);
-    pass(1_000);
+    pass(5_000);
     assert.equal(timers.size, 0);
   });
 });
@@ -117,7 +118,7 @@ test('a stream closes after it has been idle, but not during a slow answer', (t)
     const rpc = { send() {}, halfClose() {}, cancel() {} };
     const stream = new EnqueueStream(() => rpc);
     stream.message({ window: {} });
-    for (const answerMs of [1, 3 * IDLE_MS + 7, 1]) {
+    for (const answerMs of [1, IDLE_MS - 7, 1]) {
       pass(IDLE_MS - 1);
       assert.equal(stream.takes({}), true);
       stream.send({}, { answered() {} });
@@ -126,6 +127,42 @@ test('a stream closes after it has been idle, but not during a slow answer', (t)
     }
     pass(IDLE_MS);
     assert.equal(stream.over, true);
+  });
+});
+
+test('a silent stream fails its message, but not just after a block of the event loop', (t) => {
+  withClock(t, ({ block, pass, holds }) => {
+    const failures = [];
+    const stream = new EnqueueStream(() => ({ send() {}, cancel() {} }));
+    stream.message({ window: {} });
+    stream.send({}, { failed: (error) => failures.push(error.reason) });
+    block(10 * IDLE_MS);
+    assert.deepEqual([failures, holds()], [[], false]);
+    pass(IDLE_MS);
+    assert.deepEqual([failures, stream.over], [['OUTCOME_UNKNOWN'], true]);
+  });
+});
+
+test('a job a second is worth a stream, and asks for a hint with every eleventh', (t) => {
+  withClock(t, ({ block }) => {
+    const every = (ms, step) =>
+      [...Array(13).keys()].filter(() => {
+        block(ms);
+        return step();
+      });
+    const demand = new Demand();
+    const opens = () => demand.count() ?? demand.opens();
+    assert.deepEqual(every(1_100, opens), [9]);
+    assert.deepEqual(every(60_000, opens), []);
+    const hints = new NodeHints({});
+    assert.deepEqual(
+      every(1_100, () => hints.isDue('slow')),
+      [0, 11],
+    );
+    assert.deepEqual(
+      every(1, () => hints.isDue('fast')),
+      [0],
+    );
   });
 });
 

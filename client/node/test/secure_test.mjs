@@ -60,6 +60,21 @@ test('everything goes through TLS, renewals too', async () => {
   assert.equal(runs, 1);
 });
 
+test('the stream for enqueues has TLS, and refuses an unknown certificate', async (t) => {
+  const hf = new Client(cluster.endpoints, { tls });
+  t.after(() => hf.close());
+  const node = hf.service.current;
+  await until(async () => (await hf.enqueue('streamed')) && node.enqueues?.takes({}));
+  await hf.enqueue('streamed');
+  const distrusting = new Client(cluster.endpoints, { tls: { ...tls, ca: undefined } });
+  t.after(() => distrusting.close());
+  const other = distrusting.service.current;
+  t.mock.method(other.demand, 'opens', () => true);
+  other.enqueued();
+  await until(() => other.enqueues.over);
+  assert.equal(other.enqueues.hasWindow, false);
+});
+
 test('a worker outlives its token if it can get another', async (t) => {
   const root = holdfast('token', 'create', 'root', '--allow=admin');
   process.env.HOLDFAST_TOKEN = root.trim();
