@@ -35,7 +35,8 @@ final class BearerToken extends CallCredentials {
 
   @Override
   public void applyRequestMetadata(RequestInfo info, Executor executor, MetadataApplier applier) {
-    executor.execute(() -> {
+    // The call's own executor may be direct.
+    Futures.CALLBACKS.execute(() -> {
       var headers = new Metadata();
       try {
         String token = clean(source.get());

@@ -7,6 +7,7 @@ import io.grpc.Status;
 import io.holdfast.v1.ErrorReason;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,13 +56,28 @@ final class Calls {
   /** The future fails with a HoldfastException. Cancelling it prevents further attempts. */
   <Q extends Message, R> CompletableFuture<R> call(
       MethodDescriptor<Q, R> method, Q request, Limits limits) {
+    return start(method, request, limits, Futures.CALLBACKS);
+  }
+
+  /**
+   * Like {@code call}, but a response completes the future on the transport's thread, which saves
+   * a hand-off. The steps that depend on it must be short, and must neither block nor run users'
+   * code.
+   */
+  <Q extends Message, R> CompletableFuture<R> callDirectly(
+      MethodDescriptor<Q, R> method, Q request) {
+    return start(method, request, Limits.of(timeout, 0), Futures.DIRECT);
+  }
+
+  private <Q extends Message, R> CompletableFuture<R> start(
+      MethodDescriptor<Q, R> method, Q request, Limits limits, Executor replies) {
     int bodyBytes = Requests.loneBodyBytes(request); // A large job travels alone.
     if (bodyBytes > ServerLimits.BODY_BYTES_MAX) {
       return CompletableFuture.failedFuture(
           HoldfastException.bodyTooLarge(bodyBytes, "no server takes more than 64 MiB"));
     }
     return Requests.sendWithId(request, limits.total, identified -> {
-      Call<Q, R> call = new Call<>(method, identified, limits);
+      Call<Q, R> call = new Call<>(method, identified, limits, replies);
       call.attempt();
       return call.result;
     });
@@ -82,6 +98,7 @@ final class Calls {
     private final MethodDescriptor<Q, R> method;
     private final Q request;
     private final Limits limits;
+    private final Executor replies;
     private final Deadline waitEnd;
     private final Deadline deadline;
     private final boolean repeatable;
@@ -93,10 +110,11 @@ final class Calls {
     private int tries;
     private int rounds;
 
-    Call(MethodDescriptor<Q, R> method, Q request, Limits limits) {
+    Call(MethodDescriptor<Q, R> method, Q request, Limits limits, Executor replies) {
       this.method = method;
       this.request = request;
       this.limits = limits;
+      this.replies = replies;
       repeatable = Requests.isRepeatable(method, request);
       waitEnd = Deadline.after(Requests.waitOf(request));
       deadline = waitEnd.plus(limits.total);
@@ -111,8 +129,8 @@ final class Calls {
       Node node = nodes.pick(key);
       Q sent = tries == 0 ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
       OldServers.check(node, request, () -> limitAt(node))
-          .thenCompose(
-              ok -> node.call(method, sent, limits.connection, limitAt(node), new Metadata()))
+          .thenCompose(ok ->
+              node.call(method, sent, limits.connection, limitAt(node), new Metadata(), replies))
           .whenComplete((reply, thrown) -> {
             if (thrown == null) {
               nodes.routes.learn(key, reply.headers());

@@ -77,7 +77,7 @@ public final class Client implements AutoCloseable {
 
   /** Adds a job, and returns when it is on stable storage. */
   public Enqueued enqueue(String queue, Object data) {
-    return Futures.await(submit(queue, data).direct());
+    return Futures.await(submit(queue, data, Producer.Use.DIRECT).direct());
   }
 
   /**
@@ -88,7 +88,7 @@ public final class Client implements AutoCloseable {
    * message.
    */
   public CompletableFuture<Enqueued> enqueueAsync(String queue, Object data) {
-    return submit(queue, data).forCallbacks();
+    return submit(queue, data, Producer.Use.CALLBACKS).forCallbacks();
   }
 
   /**
@@ -97,7 +97,8 @@ public final class Client implements AutoCloseable {
    * @throws BulkEnqueueException if some items have failed. The others are added
    */
   public List<Enqueued> enqueueAll(String queue, Iterable<?> items) {
-    List<Producer.Answer> answers = producer.submit(queue, payloads.specs(items));
+    List<Producer.Answer> answers =
+        producer.submit(queue, payloads.specs(items), Producer.Use.DIRECT);
     return BulkEnqueueException.awaitAll(answers.stream().map(Producer.Answer::direct).toList());
   }
 
@@ -115,7 +116,8 @@ public final class Client implements AutoCloseable {
     Duration own = Times.fromProto(job.options().getKeepFinished());
     Duration keep =
         Collections.max(List.of(own, Times.clamp(limit, KEEP_MIN, ServerLimits.KEEP_MAX)));
-    return waits.afterEnqueue(submit(queue, job.keepFinished(keep)).direct(), type, limit);
+    Producer.Answer added = submit(queue, job.keepFinished(keep), Producer.Use.DIRECT);
+    return waits.afterEnqueue(added.direct(), type, limit);
   }
 
   /**
@@ -259,8 +261,8 @@ public final class Client implements AutoCloseable {
     calls.close();
   }
 
-  private Producer.Answer submit(String queue, Object data) {
-    return producer.submit(queue, List.of(payloads.spec(data))).get(0);
+  private Producer.Answer submit(String queue, Object data, Producer.Use use) {
+    return producer.submit(queue, List.of(payloads.spec(data)), use).get(0);
   }
 
   /** The server replaces all labels, so this applies the difference to a known revision. */

@@ -67,6 +67,14 @@ final class Coalescer<T> {
         return;
       }
     }
-    sender.send(queue, items).whenCompleteAsync((ok, error) -> sendNext(queue), Futures.CALLBACKS);
+    sender.send(queue, items).whenComplete((ok, error) -> {
+      if (!endIfEmpty(queue)) {
+        Futures.CALLBACKS.execute(() -> sendNext(queue));
+      }
+    });
+  }
+
+  private synchronized boolean endIfEmpty(String queue) {
+    return waiting.get(queue).isEmpty() && waiting.remove(queue) != null;
   }
 }

@@ -14,6 +14,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class Futures {
   /** For steps that may run users' code. The common pool may be blocked by our callers. */
   static final Executor CALLBACKS = Executors.newCachedThreadPool(daemons("holdfast-callback"));
+  /** For short steps that never block. It runs them on the calling thread. */
+  static final Executor DIRECT = Runnable::run;
 
   private Futures() {}
 

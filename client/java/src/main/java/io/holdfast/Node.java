@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.ServiceConfigurationError;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.LoggerFactory;
 
@@ -75,13 +76,17 @@ final class Node {
 
   /** Creates a call. A timeout of null means none. */
   <Q, R> ClientCall<Q, R> open(MethodDescriptor<Q, R> method, int connection, Duration timeout) {
+    return open(method, connection, timeout, options);
+  }
+
+  private <Q, R> ClientCall<Q, R> open(
+      MethodDescriptor<Q, R> method, int connection, Duration timeout, CallOptions base) {
     // If the caller serves a gRPC request, its cancellation must not hit calls that others share.
     Context callers = Context.ROOT.attach();
     try {
       return channel(connection).newCall(
           method,
-          timeout == null
-              ? options : options.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS));
+          timeout == null ? base : base.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS));
     } catch (LinkageError | ServiceConfigurationError clash) {
       throw HoldfastException.clash(clash);
     } finally {
@@ -96,9 +101,20 @@ final class Node {
       int connection,
       Duration timeout,
       Metadata headers) {
+    return call(method, request, connection, timeout, headers, Futures.CALLBACKS);
+  }
+
+  /** Makes one attempt. A response completes the future through {@code replies}. */
+  <Q, R> CompletableFuture<Reply<R>> call(
+      MethodDescriptor<Q, R> method,
+      Q request,
+      int connection,
+      Duration timeout,
+      Metadata headers,
+      Executor replies) {
     var listener = new ReplyListener<R>();
     try {
-      ClientCall<Q, R> call = open(method, connection, timeout);
+      ClientCall<Q, R> call = open(method, connection, timeout, options.withExecutor(replies));
       call.start(listener, headers);
       call.request(2);
       call.sendMessage(request);
@@ -171,7 +187,9 @@ final class Node {
       if (status.isOk() && message != null) {
         reply.complete(new Reply<>(message, headers));
       } else {
-        reply.completeExceptionally(HoldfastException.from(status, trailers));
+        // Retries and logging must stay off the transport's thread.
+        Futures.CALLBACKS.execute(
+            () -> reply.completeExceptionally(HoldfastException.from(status, trailers)));
       }
     }
   }

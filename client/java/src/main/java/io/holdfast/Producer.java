@@ -21,10 +21,14 @@ final class Producer {
   private static final long BYTES_MAX = 64 << 20;
   private static final Duration NOTABLE_WAIT = Duration.ofMillis(100);
 
+  /** Which of an answer's futures the caller uses. */
+  enum Use { DIRECT, CALLBACKS }
+
   /** One answer in two futures. Users never see the direct one, so no callback can delay it. */
-  record Answer(CompletableFuture<Enqueued> direct, CompletableFuture<Enqueued> forCallbacks) {
-    Answer() {
-      this(new CompletableFuture<>(), new CompletableFuture<>());
+  record Answer(
+      CompletableFuture<Enqueued> direct, CompletableFuture<Enqueued> forCallbacks, Use use) {
+    Answer(Use use) {
+      this(new CompletableFuture<>(), new CompletableFuture<>(), use);
     }
   }
 
@@ -45,20 +49,20 @@ final class Producer {
   }
 
   /** Blocks while the buffer is full, at most for the client's timeout. */
-  List<Answer> submit(String queue, List<JobSpec> specs) {
+  List<Answer> submit(String queue, List<JobSpec> specs, Use use) {
     Checks.present(queue, "queue");
     var answers = new ArrayList<Answer>();
     var rest = new ArrayDeque<>(specs);
     try {
       while (!rest.isEmpty()) {
-        List<Pending> part = admit(Coalescer.takeMessage(rest, spec -> spec));
+        List<Pending> part = admit(Coalescer.takeMessage(rest, spec -> spec), use);
         part.forEach(one -> answers.add(one.answer));
         messages.add(queue, part);
       }
     } catch (HoldfastException unsent) {
       CompletableFuture<Enqueued> failed = CompletableFuture.failedFuture(unsent);
       while (answers.size() < specs.size()) {
-        answers.add(new Answer(failed, failed));
+        answers.add(new Answer(failed, failed, use));
       }
     }
     return answers;
@@ -77,7 +81,7 @@ final class Producer {
         .join();
   }
 
-  private synchronized List<Pending> admit(List<JobSpec> specs) {
+  private synchronized List<Pending> admit(List<JobSpec> specs, Use use) {
     Deadline submitted = Deadline.after(Duration.ZERO);
     Deadline deadline = submitted.plus(calls.timeout);
     while (!closed && (jobs >= JOBS_MAX || bytes >= BYTES_MAX)) {
@@ -95,7 +99,7 @@ final class Producer {
       throw HoldfastException.closed();
     }
     List<Pending> part =
-        specs.stream().map(spec -> new Pending(spec, submitted, new Answer())).toList();
+        specs.stream().map(spec -> new Pending(spec, submitted, new Answer(use))).toList();
     for (Pending one : part) {
       jobs++;
       bytes += one.spec.getSerializedSize();
@@ -127,7 +131,7 @@ final class Producer {
     var request = EnqueueRequest.newBuilder().setQueue(queue);
     part.forEach(one -> request.addJobs(one.spec));
     Deadline sent = Deadline.after(Duration.ZERO);
-    return calls.call(HoldfastGrpc.getEnqueueMethod(), request.build())
+    return calls.callDirectly(HoldfastGrpc.getEnqueueMethod(), request.build())
         .thenAccept(
             reply -> answer(part, reply.getResultsList().stream().map(Enqueued::from).toList()))
         .exceptionallyCompose(thrown -> {
@@ -169,7 +173,8 @@ final class Producer {
       pass(results.get(i), part.get(i).answer.direct);
     }
     // A caller's callback may enqueue and block, so the next message must not wait for it.
-    Futures.CALLBACKS.execute(() -> {
+    boolean hasCallbacks = part.stream().anyMatch(one -> one.answer.use == Use.CALLBACKS);
+    (hasCallbacks ? Futures.CALLBACKS : Futures.DIRECT).execute(() -> {
       for (int i = 0; i < part.size(); i++) {
         pass(results.get(i), part.get(i).answer.forCallbacks);
         unanswered.remove(part.get(i).answer);

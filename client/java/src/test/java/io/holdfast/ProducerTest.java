@@ -145,6 +145,23 @@ class ProducerTest {
   }
 
   @Test
+  void usersCodeRunsNeitherOnTheTransportNorInTheEnqueue() {
+    Queue<String> threads = new ConcurrentLinkedQueue<>();
+    Runnable note = () -> threads.add(Thread.currentThread().getName().replaceAll("-\\d+$", ""));
+    var builder = Client.builder("127.0.0.1:" + servers.get(0).getPort()).timeout(PATIENCE);
+    try (Client client = builder.tokenSource(() -> {
+      note.run();
+      return "secret";
+    }).build()) {
+      gate = new CompletableFuture<>();
+      var callback = client.enqueueAsync("q", 1).thenRun(note);
+      gate.complete(null);
+      await(callback::isDone);
+    }
+    assertEquals(List.of("holdfast-callback"), threads.stream().distinct().toList());
+  }
+
+  @Test
   void closeSendsJobsWhoseFuturesWereCancelled() {
     gate = new CompletableFuture<>();
     hf.enqueueAsync("q", 1).cancel(false);
