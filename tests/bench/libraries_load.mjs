@@ -1,6 +1,9 @@
 // The load of tests/bench/libraries for Node: libraries_load.mjs holdfast|bullmq ADDRESS JOBS
+// With a further argument START, it runs only the load of libraries_paced.py.
 
-const [library, address, jobsText] = process.argv.slice(2);
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const [library, address, jobsText, startText] = process.argv.slice(2);
 const JOBS = Number(jobsText);
 const DATA = 'x'.repeat(98);
 const BATCH = Array(1000).fill(DATA);
@@ -57,13 +60,35 @@ async function work(queue, concurrency) {
   await worker.close();
 }
 
-const [a, b, c] = await Promise.all(['a', 'b', 'c'].map({ holdfast, bullmq }[library]));
-await repeat(JOBS / 10, a.add); // warms up the JIT compiler
-await measure('enqueue, one at a time', JOBS / 10, () => repeat(JOBS / 10, a.add));
-await measure('enqueue, 100 at a time', JOBS, () =>
-  Promise.all(Array.from({ length: 100 }, () => repeat(JOBS / 100, b.add))),
-);
-await measure('enqueue, batches of 1,000', JOBS, () => repeat(JOBS / 1000, c.addBatch));
-await work(b, 10);
-await work(c, 100);
-await Promise.all([a, b, c].map((queue) => queue.close()));
+async function addPaced(queue, startMs) {
+  await repeat(100, queue.add);
+  // If the warm-up has taken too long, it keeps its part of a later second.
+  const leftMs = startMs - Date.now();
+  await sleep(leftMs >= 0 ? leftMs : 1000 + (leftMs % 1000));
+  const [begin, cpu, latenciesUs] = [performance.now(), process.cpuUsage(), []];
+  for (let second = 1; second <= JOBS; ++second) {
+    const sent = performance.now();
+    await queue.add();
+    latenciesUs.push((performance.now() - sent) * 1000);
+    await sleep(Math.max(begin + second * 1000 - performance.now(), 0));
+  }
+  const { user, system } = process.cpuUsage(cpu);
+  const median = latenciesUs.sort((x, y) => x - y)[JOBS >> 1];
+  console.log(JSON.stringify([median, (user + system) / JOBS]));
+}
+
+async function runAll(a, b, c) {
+  await repeat(JOBS / 10, a.add); // warms up the JIT compiler
+  await measure('enqueue, one at a time', JOBS / 10, () => repeat(JOBS / 10, a.add));
+  await measure('enqueue, 100 at a time', JOBS, () =>
+    Promise.all(Array.from({ length: 100 }, () => repeat(JOBS / 100, b.add))),
+  );
+  await measure('enqueue, batches of 1,000', JOBS, () => repeat(JOBS / 1000, c.addBatch));
+  await work(b, 10);
+  await work(c, 100);
+}
+
+const names = startText ? ['a'] : ['a', 'b', 'c'];
+const queues = await Promise.all(names.map({ holdfast, bullmq }[library]));
+await (startText ? addPaced(queues[0], Number(startText) * 1000) : runAll(...queues));
+await Promise.all(queues.map((queue) => queue.close()));

@@ -1,6 +1,8 @@
 """The load of tests/bench/libraries for Python.
 
-    libraries_load.py holdfast|celery|dramatiq ADDRESS JOBS
+    libraries_load.py holdfast|celery|dramatiq ADDRESS JOBS [START]
+
+With START, it runs only the load of libraries_paced.py.
 
 Celery and Dramatiq have no calls for asyncio, so threads make their concurrent enqueues. All
 workers run their handlers on threads of this process, and acknowledge a job after its handler.
@@ -11,6 +13,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import json
+import statistics
 import sys
 import threading
 import time
@@ -20,6 +23,7 @@ DATA = "x" * 98
 BATCH = [DATA] * 1000
 CALLERS = 100
 PATIENCE_S = 600
+WARM_UP_JOBS = 100
 
 
 def repeat(times: int, step: Callable[[], object]) -> None:
@@ -176,8 +180,22 @@ def work(library: Library, queue: str, jobs: int, concurrency: int) -> None:
             raise SystemExit(f"the jobs were not done within {PATIENCE_S} s")
 
 
+def add_paced(library: Library, jobs: int, start: float) -> None:
+    repeat(WARM_UP_JOBS, lambda: library.add("a"))
+    # If the warm-up has taken too long, it keeps its part of a later second.
+    time.sleep(max(start - time.time(), (start - time.time()) % 1))
+    begin, cpu, latencies = time.monotonic(), time.process_time(), []
+    for second in range(1, jobs + 1):
+        sent = time.monotonic()
+        library.add("a")
+        latencies.append(time.monotonic() - sent)
+        time.sleep(max(begin + second - time.monotonic(), 0))
+    cpu_s = (time.process_time() - cpu) / jobs
+    print(json.dumps([statistics.median(latencies) * 1e6, cpu_s * 1e6]))
+
+
 def main(library: Library, jobs: int) -> None:
-    library.add("a")
+    repeat(WARM_UP_JOBS, lambda: library.add("a"))
     with measure("enqueue, one at a time", jobs // 10):
         repeat(jobs // 10, lambda: library.add("a"))
     with measure("enqueue, 100 at a time", jobs):
@@ -190,4 +208,7 @@ def main(library: Library, jobs: int) -> None:
 
 if __name__ == "__main__":
     kind = {"holdfast": Holdfast, "celery": Celery, "dramatiq": Dramatiq}[sys.argv[1]]
-    main(kind(sys.argv[2]), int(sys.argv[3]))
+    if len(sys.argv) > 4:
+        add_paced(kind(sys.argv[2]), int(sys.argv[3]), float(sys.argv[4]))
+    else:
+        main(kind(sys.argv[2]), int(sys.argv[3]))

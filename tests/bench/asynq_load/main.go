@@ -1,5 +1,6 @@
 // The load of tests/bench/asynq. Its arguments are LIBRARY ADDRESS JOBS. For each load, it prints
-// the name, the jobs per second and its own CPU time per job in microseconds.
+// the name, the jobs per second and its own CPU time per job in microseconds. With a further
+// argument START, it runs only the load of tests/bench/libraries_paced.py.
 package main
 
 import (
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -107,9 +109,30 @@ func (l library) fill(queue string, jobs, goroutines int) {
 	producers.Wait()
 }
 
+func (l library) addPaced(jobs int, start time.Time) {
+	l.fill("paced", 100, 1)
+	// If the warm-up has taken too long, it keeps its part of a later second.
+	left := time.Until(start)
+	time.Sleep(max(left, (left%time.Second+time.Second)%time.Second))
+	begin, cpu, latencies := time.Now(), cpuTime(), make([]time.Duration, jobs)
+	for i := range latencies {
+		sent := time.Now()
+		l.enqueue("paced")
+		latencies[i] = time.Since(sent)
+		time.Sleep(time.Until(begin.Add(time.Duration(i+1) * time.Second)))
+	}
+	cpu = (cpuTime() - cpu) / time.Duration(jobs)
+	slices.Sort(latencies)
+	fmt.Printf("[%d, %d]\n", latencies[jobs/2].Microseconds(), cpu.Microseconds())
+}
+
 func main() {
 	open := map[string]func(string) library{"holdfast": openHoldfast, "asynq": openAsynq}
 	l, jobs := open[os.Args[1]](os.Args[2]), must(strconv.Atoi(os.Args[3]))
+	if len(os.Args) > 4 {
+		l.addPaced(jobs, time.UnixMilli(int64(1000*must(strconv.ParseFloat(os.Args[4], 64)))))
+		return
+	}
 	l.fill("warm-up", 500, 100)
 	for _, n := range []int{1, 10, 100} {
 		end := measure(fmt.Sprintf("enqueue, %d at a time", n), jobs)
