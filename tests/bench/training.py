@@ -14,19 +14,24 @@ import sys
 import tempfile
 
 from tests.bench.cluster_nodes import Cluster
-from tests.bench.measured import Failed, Node
+from tests.bench.measured import Failed, Node, Process
 from tests.bench.training_sqs import train_sqs
-from tests.harness.ports import reserve_port
+from tests.harness.ports import accepts, reserve_port
 
 BODY = b"x" * 100
 # Counts instead of times, so that the profile depends little on the machine.
 LOADS = (
     "enqueue --client grpc --in-flight 1 --jobs 3000",
-    "enqueue --client grpc --jobs 40000",
+    "enqueue --client library --in-flight 1 --jobs 2000",  # with request ids in slots
+    "enqueue-stream --streams 1 --batch 1 --window 1 --jobs 2000",  # a library's lone enqueues
+    "enqueue-stream --batch 1 --jobs 10000",
+    "enqueue --client grpc --jobs 30000",
     "consume --client grpc --jobs 20000",
     "consume --client library --jobs 30000",
     "cycle --client grpc --connections 64 --queues 16 --jobs 20000",
     "cycle --client library --jobs 20000",
+    "cycle --client grpc --in-flight 1 --jobs 500",
+    "work --in-flight 1 --jobs 500",
     "work --jobs 20000",
     "enqueue-stream --jobs 400000",
     "drain --jobs 400000",
@@ -90,6 +95,16 @@ def _other_protocols(binary: pathlib.Path, folder: pathlib.Path) -> None:
         node.stop()
 
 
+def _drop_in(binary: pathlib.Path, folder: pathlib.Path, *flags: object) -> None:
+    port = reserve_port()
+    command = [binary, "beanstalkd", "-l", "127.0.0.1", "-p", port, *flags]
+    with Process(command, folder=folder) as server:
+        server.wait_until(lambda: accepts(f"127.0.0.1:{port}"), "the port to open")
+        _beanstalk(port, connections=1, rounds=1000 if flags else 10000)
+        _beanstalk(port, connections=32, rounds=200)
+        server.stop()
+
+
 def main(binary: pathlib.Path) -> None:
     # The user's settings, certificates and tokens are for other nodes.
     for name in [name for name in os.environ if name.startswith("HOLDFAST_")]:
@@ -98,6 +113,10 @@ def main(binary: pathlib.Path) -> None:
         for nodes in (1, 3):
             _grpc(binary, pathlib.Path(folder), nodes)
         _other_protocols(binary, pathlib.Path(folder))
+        binlog = pathlib.Path(folder, "binlog")
+        binlog.mkdir()
+        _drop_in(binary, pathlib.Path(folder))
+        _drop_in(binary, pathlib.Path(folder), "-b", binlog, "-f0")
         train_sqs(binary, pathlib.Path(folder))
 
 
