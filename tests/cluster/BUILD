@@ -233,7 +233,7 @@ holdfast_python_test(
         "faulty_nodes.py",
         "//tests/api/http:node",
         "//tests/api/manage:managed_node.py",
-    ],
+    ] + (["//tests/api/contract:helpers"] if name == "slots_test" else []),
     args = [
         "$(rootpath //server:holdfast)",
         "$(rootpath //tests/support/powercut:libfaults.so)",
@@ -248,6 +248,7 @@ holdfast_python_test(
     "lasting_faults_test",
     "lone_sync_test",
     "rebuild_test",
+    "slots_test",
 ]]
 
 holdfast_python_test(

@@ -16,19 +16,27 @@ LIBRARY = os.path.abspath(sys.argv.pop(1))
 ANY_CODE = range(256)
 
 
-class FaultyNode(ManagedNode):
-    def __init__(self, test: unittest.TestCase, **settings: Any) -> None:
-        self.faults = pathlib.Path(test.enterContext(temporary_folder()))
-        prefix = ["env", f"LD_PRELOAD={LIBRARY}", f"HOLDFAST_FAULTS={self.faults}",
-                  "HOLDFAST_CUTS=1", "ASAN_OPTIONS=verify_asan_link_order=0"]
-        super().__init__(test, prefix, log_format="json", min_free_bytes="64MiB", **settings)
+class Faults:
+    """The faults of a node that is started with `prefix`."""
+
+    def __init__(self, test: unittest.TestCase) -> None:
+        self.folder = pathlib.Path(test.enterContext(temporary_folder()))
+        self.prefix = ["env", f"LD_PRELOAD={LIBRARY}", f"HOLDFAST_FAULTS={self.folder}",
+                       "HOLDFAST_CUTS=1", "ASAN_OPTIONS=verify_asan_link_order=0"]
 
     def afflict(self, fault: str) -> None:
-        (self.faults / fault).touch()
+        (self.folder / fault).touch()
 
     def heal(self) -> None:
-        for fault in self.faults.iterdir():
+        for fault in self.folder.iterdir():
             fault.unlink()
+
+
+class FaultyNode(ManagedNode):
+    def __init__(self, test: unittest.TestCase, **settings: Any) -> None:
+        faults = Faults(test)
+        self.faults, self.afflict, self.heal = faults.folder, faults.afflict, faults.heal
+        super().__init__(test, faults.prefix, log_format="json", min_free_bytes="64MiB", **settings)
 
     def cut_from(self, other: ManagedNode) -> None:
         self.afflict(f"cut-{split_address(other.address)[1]}")

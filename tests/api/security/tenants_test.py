@@ -3,6 +3,8 @@
 import unittest
 from typing import Any
 
+import grpc
+
 from tests.api.security.secured import SecuredNode, end_of
 from tests.api.tls.tls_node import InFolder, trusting
 from tests.harness.wait import wait_until
@@ -12,6 +14,10 @@ EXHAUSTED = "RESOURCE_EXHAUSTED"
 
 def first(responses: Any, field: str) -> Any:
     return next(response[field] for response in responses if field in response)
+
+
+def enqueue_in_slot(number: int) -> dict[str, Any]:
+    return {"queue": "a", "jobs": [{}], "request_id": f"slot/{number}", "request_id_in_slot": True}
 
 
 class Tenants(InFolder):
@@ -106,6 +112,40 @@ class Tenants(InFolder):
         self.assertEqual(beanstalk.put("x" * 600), "OUT_OF_MEMORY")
         node.admin.call("PurgeQueue", queue="stored_bytes")
         wait_until(lambda: beanstalk.put("x" * 600).startswith("INSERTED"))
+
+    def test_a_call_over_its_quota_leaves_its_slot_as_it_was(self) -> None:
+        node = self.node
+        client = node.grpc(node.token("a", "enqueue:a", limits={"stored_jobs": 1}))
+        added = client.call("Enqueue", **enqueue_in_slot(1))
+        self.assertEqual(client.code("Enqueue", **enqueue_in_slot(2)), EXHAUSTED)
+        node.admin.call("PurgeQueue", queue="a")
+        wait_until(lambda: client.code("Enqueue", **enqueue_in_slot(1)) == "OK")
+        self.assertNotIn("jobs", node.admin.call("ListJobs", queue="a", state="JOB_STATE_READY"))
+        second = wait_until(lambda: client.call("Enqueue", **enqueue_in_slot(2)),
+                            ignore=grpc.RpcError)
+        self.assertNotIn("replayed", second)
+        self.assertNotEqual(second["results"], added["results"])
+
+    def test_a_revoked_token_neither_reads_nor_advances_a_slot(self) -> None:
+        node = self.node
+        revoked, other = (node.grpc(node.token(name, "enqueue:a")) for name in ("old", "other"))
+        revoked.call("Enqueue", **enqueue_in_slot(5))
+        node.admin.call("Tokens/RevokeToken", name="old")
+        wait_until(lambda: revoked.code("Enqueue", **enqueue_in_slot(5)) == "UNAUTHENTICATED")
+        self.assertEqual(revoked.code("Enqueue", **enqueue_in_slot(9)), "UNAUTHENTICATED")
+        # The slot of an enqueue belongs to its queue, so a producer can change its token.
+        self.assertIn("replayed", other.call("Enqueue", **enqueue_in_slot(5)))
+        self.assertNotIn("replayed", other.call("Enqueue", **enqueue_in_slot(6)))
+        self.assertEqual(other.code("Enqueue", **enqueue_in_slot(5)), "FAILED_PRECONDITION")
+
+    def test_workers_with_different_tokens_share_no_slot(self) -> None:
+        self.node.admin.call("Enqueue", queue="a", jobs=[{}] * 3)
+        jobs = set()
+        for name, number in ("first", 5), ("same", 5), ("lower", 1):
+            jobs.add(self.node.grpc(self.node.token(name, "work:a")).call(
+                "Reserve", queues=["a"], lease="600s", request_id=f"slot/{number}",
+                request_id_in_slot=True)["jobs"][0]["id"])
+        self.assertEqual(len(jobs), 3)
 
     def test_certificate_identifies_http_and_beanstalkd_clients(self) -> None:
         self.node.token("mailer", "enqueue:default", certificate_name="app")

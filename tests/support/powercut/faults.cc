@@ -5,6 +5,7 @@
 //   crawl       each sync takes 1.5 s longer
 //   fail        each sync fails with EIO
 //   full        the disk seems to have only 30 MiB free
+//   full-loop   a write of a thread named loop/N creates `held`. Then all fail with ENOSPC
 //   bad-INODE   reads of that file fail with EIO
 //   cut-PORT    new connections to that port fail. With $HOLDFAST_CUTS, open ones also break
 
@@ -18,6 +19,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -48,17 +50,20 @@ int FailWith(int error) {
   return -1;
 }
 
-void HangIfOnLoop() {
+// Creates the file `held` if the calling thread is a loop.
+bool NoteIfOnLoop() {
   char thread[16] = {};
-  if (prctl(PR_GET_NAME, thread) != 0 || std::strncmp(thread, "loop/", 5) != 0) return;
+  if (prctl(PR_GET_NAME, thread) != 0 || std::strncmp(thread, "loop/", 5) != 0) return false;
   char path[1024];
   std::snprintf(path, sizeof(path), "%s/held", secure_getenv("HOLDFAST_FAULTS"));
   close(creat(path, 0600));
-  while (HasFault("hang-loop")) TakeTime(50);
+  return true;
 }
 
 int SyncWithFaults(long call, int fd) {
-  if (HasFault("hang-loop")) HangIfOnLoop();
+  if (HasFault("hang-loop") && NoteIfOnLoop()) {
+    while (HasFault("hang-loop")) TakeTime(50);
+  }
   while (HasFault("hang")) TakeTime(50);
   if (HasFault("crawl")) TakeTime(1500);
   return HasFault("fail") ? FailWith(EIO) : static_cast<int>(syscall(call, fd));
@@ -95,6 +100,14 @@ ssize_t pread(int fd, void* to, size_t size, off_t offset) {
 }
 ssize_t pread64(int fd, void* to, size_t size, off64_t offset) {
   return pread(fd, to, size, offset);
+}
+
+ssize_t pwritev(int fd, const iovec* parts, int count, off_t offset) {
+  if (HasFault("full-loop") && (HasFault("held") || NoteIfOnLoop())) return FailWith(ENOSPC);
+  return syscall(SYS_pwritev, fd, parts, count, offset, 0);
+}
+ssize_t pwritev64(int fd, const iovec* parts, int count, off64_t offset) {
+  return pwritev(fd, parts, count, offset);
 }
 
 int statvfs(const char* path, struct statvfs* space) noexcept {
