@@ -257,7 +257,8 @@ void EventLoop::RunTurn() {
   RunEvents();
   const int64_t begin = MonotonicMicros();
   int64_t now = begin;
-  for (int round = 0; round < kTaskRounds && now - begin < kTaskMicros && RunTasks(); ++round) {
+  for (int round = 0; round < kTaskRounds; ++round) {
+    if ((round >= kTaskRoundsMin && now - begin >= kTaskMicros) || !RunTasks()) break;
     WakeOthers();
     now = MonotonicMicros();
   }

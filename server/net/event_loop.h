@@ -9,7 +9,8 @@
 // there a connection writes what it has gathered, with one system call.
 //
 // Bounds: none of its own; what is posted is bounded by who posts. Tasks that post tasks hold
-// events up for kTaskRounds rounds at most, and no round begins after kTaskMicros.
+// events up for kTaskRounds rounds at most. Only the first kTaskRoundsMin may begin after
+// kTaskMicros.
 // Thread-safety: the posts, the clocks and Stop from any thread (Stop not from its own), and
 // StandIn from another one; the rest is loop-bound.
 
@@ -38,6 +39,9 @@ namespace holdfast {
 class EventLoop final : public Executor, public BlockableLoop {
  public:
   static constexpr int kTaskRounds = 8;
+  // A forwarded command passes five tasks between its socket and those of the followers. If a busy
+  // turn ended earlier, each of these tasks would wait for the input of another turn.
+  static constexpr int kTaskRoundsMin = 5;
   static constexpr int64_t kTaskMicros = 1000;
   static constexpr int kSlowStepsPerTurn = 4;
   // Further hang-ups wait for later turns, so that thousands of them do not delay other clients.

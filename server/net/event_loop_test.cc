@@ -210,6 +210,33 @@ TEST(EventLoop, ATurnEndComesOnceAfterTheTurnsTasks) {
   On(&loop, [&] { loop.Unwatch(file.fd, &file); });
 }
 
+// Beside a heavy load, each task of a small command waited for a whole turn.
+TEST(EventLoop, ASlowTurnFinishesAShortChainOfTasksButNotALongOne) {
+  EventFd file;
+  std::vector<int> turn_ends_before;  // of each task
+  absl::Notification done;
+  std::function<void()> next;
+  EventLoop loop("test");
+  next = [&] {
+    turn_ends_before.push_back(file.turn_ends);
+    if (turn_ends_before.size() == 6) return done.Notify();
+    const int64_t end_micros = loop.MonotonicMicros() + EventLoop::kTaskMicros;
+    while (loop.MonotonicMicros() < end_micros) continue;
+    loop.Post([&] { next(); });
+  };
+  // The chain begins in a timer, so that its first task is in the first round of a turn.
+  loop.Post([&] {
+    loop.RunAt(0, [&] {
+      loop.Post([&] {
+        loop.AtTurnEnd(&file);
+        next();
+      });
+    });
+  });
+  ASSERT_TRUE(done.WaitForNotificationWithTimeout(kPatience));
+  EXPECT_EQ(turn_ends_before, (std::vector<int>{0, 0, 0, 0, 0, 1}));
+}
+
 TEST(EventLoop, WorkThatArrivesDuringABlockingTaskMakesTheNextTurnBusy) {
   using Load = EventLoop::Load;
   EventLoop loop("test");
