@@ -9,6 +9,7 @@
 #include "server/net/http2/http2_session.h"
 #include "server/net/stream.h"
 #include "server/net/sweep.h"
+#include "server/net/turn_queue.h"
 #include "server/net/wake_batching.h"
 
 namespace holdfast {
@@ -26,6 +27,7 @@ struct Http2Server::LoopConnections {
   EventLoop* loop = nullptr;
   std::unordered_set<std::shared_ptr<Connection>> connections;
   std::shared_ptr<Sweeper<Connection>> sweeper;
+  std::shared_ptr<TurnQueue> backlogs;
 };
 
 // Joins a socket to a session, and closes it if the client falls silent.
@@ -96,10 +98,20 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   size_t OnInput(std::string_view bytes) override {
     if (session_ == nullptr) OpenSession();
     silent_ticks_ = 0;
+    // The stream also offers its input whenever it has sent its output.
+    if (awaits_turn_) return 0;
     const size_t taken = session_->ReceiveTurn(bytes);
-    if (taken > 0 && taken < bytes.size())
-      home_->loop->Post([self = shared_from_this()] { self->stream_.Resume(); });
+    if (taken > 0 && taken < bytes.size()) AwaitTurn();
     return taken;
+  }
+  void AwaitTurn() {
+    awaits_turn_ = true;
+    home_->backlogs->Add([weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      self->awaits_turn_ = false;
+      self->stream_.Resume();
+    });
   }
   void OnSent() override {
     if (session_ != nullptr) session_->OnSent();
@@ -123,6 +135,7 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   ConnectionLimit* const limit_;
   const Room room_;
   int silent_ticks_ = 0;
+  bool awaits_turn_ = false;
   Stream stream_;
   std::shared_ptr<Http2Session> session_;
 };
@@ -135,6 +148,7 @@ Http2Server::Http2Server(Options options)
   for (EventLoop* const loop : options_.loops) {
     const auto home = std::make_shared<LoopConnections>();
     home->loop = loop;
+    home->backlogs = std::make_shared<TurnQueue>(loop);
     home->sweeper = std::make_shared<Sweeper<Connection>>(
         loop, Http2Session::kTickMicros, &Connection::Tick, [weak = std::weak_ptr(home)] {
           Sweeper<Connection>::Items connections;
