@@ -9,12 +9,6 @@
 namespace holdfast {
 namespace {
 
-// Jobs and entries that one Expire may end or collect. A step holds up other clients, so it should
-// take less time than a commit. It grows with the time that the last one took, so that a slow disk
-// or a busy shard still keeps up.
-constexpr int64_t kExpireStepMin = 128;
-constexpr int64_t kExpireStepMax = 1000;
-constexpr int64_t kCommitMicrosPerExpiredJob = 4;
 // Other commands may evict what was loaded for an Expire. So it waits for at most 4 loads, or for
 // 1,024 short ones that step over deleted rows.
 constexpr int kLoadEffortMax = 1024;
@@ -47,16 +41,15 @@ bool LeaderCommands::MayExpire() const {
 }
 
 void LeaderCommands::AddExpire(LogTime now) {
+  if (has_backlog_ && proposer_->bulk_terms().work == BulkWork::kRests) steps_.Rests();
   if (!MayExpire()) return;
   if (machine_->NextDeadline() > now && !machine_->HasGarbage()) return;
   if (load_effort_ == 0) expire_began_micros_ = executor_->MonotonicMicros();
-  const auto step = static_cast<uint32_t>(
-      std::clamp(expire_took_micros_ / kCommitMicrosPerExpiredJob, kExpireStepMin, kExpireStepMax));
   // In a backlog, every second step serves the queues that have come due since it began.
   const bool turns = has_backlog_ && machine_->level() >= kLevelOfDueOrder;
   const DueOrder order = turns && expire_order_ == DueOrder::kOldestFirst ? DueOrder::kNewestFirst
                                                                           : DueOrder::kOldestFirst;
-  const Command expire = {.request = {}, .body = ExpireCommand{step, order}};
+  const Command expire = {.request = {}, .body = ExpireCommand{steps_.jobs(), order}};
   if (has_backlog_ && LoadAhead(expire, now)) return;
   expiry_ = Expiry::kQueued;
   expire_order_ = order;
@@ -97,7 +90,7 @@ void LeaderCommands::Proposed(LogPosition position) {
 void LeaderCommands::Applied(LogPosition position) {
   if (expiry_ != Expiry::kProposed || position.index < expire_index_) return;
   expiry_ = Expiry::kIdle;
-  expire_took_micros_ = executor_->MonotonicMicros() - expire_began_micros_;
+  steps_.Applied(executor_->MonotonicMicros() - expire_began_micros_);
   has_backlog_ = machine_->HasGarbage() || machine_->NextDeadline() <= machine_->now();
 }
 

@@ -18,6 +18,7 @@
 #include "queue/machine.h"
 #include "replication/replicated_log.h"
 #include "server/engine/shard/applier.h"
+#include "server/engine/shard/pacing/expiry_steps.h"
 #include "server/engine/shard/proposer.h"
 
 namespace holdfast {
@@ -86,7 +87,7 @@ class LeaderCommands {
   bool has_backlog_ = false;                        // the last one left work undone
   LogIndex expire_index_;                           // where it is, if proposed
   int64_t expire_began_micros_ = 0;                 // monotonic
-  int64_t expire_took_micros_ = 0;                  // the last one, until it was applied
+  ExpirySteps steps_;
   FeatureLevel wanted_level_ = kFirstLevel;
   FeatureLevel proposed_level_ = kFirstLevel;  // in this term
   int64_t next_mark_micros_ = 0;               // not before; monotonic

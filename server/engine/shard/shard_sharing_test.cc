@@ -1,5 +1,6 @@
 // How one queue's mass events and large jobs share a shard with other queues.
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <string>
@@ -10,6 +11,7 @@
 #include "queue/model/retiming.h"
 #include "server/engine/routing/testing/test_node.h"
 #include "server/engine/shard/pacing/bulk_pace.h"
+#include "server/engine/shard/pacing/expiry_steps.h"
 #include "server/engine/shard/payload_reader.h"
 
 namespace holdfast {
@@ -121,6 +123,54 @@ TEST(BulkPace, ClientsOfAnotherShardCount) {
   busy.Applied({.client_jobs = 1}, kSecond);
   mass.Applied({.bulk_jobs = kMassJobs}, kSecond);
   EXPECT_EQ(mass.rests_until_micros(), kSecond + BulkPace::kRestMicrosMax);
+}
+
+struct ExpiryRun {
+  int64_t jobs = 0;
+  uint32_t largest_step = 0;
+};
+
+// The tenth second of a backlog, in a shard whose steps take `took_micros`.
+ExpiryRun RunExpiry(int64_t took_micros, EntryWork clients_per_step) {
+  std::atomic<int64_t> seen = 0;
+  BulkPace pace(&seen);
+  ExpirySteps steps;
+  ExpiryRun run;
+  for (int64_t now = 0; now < 10 * kSecond;) {
+    if (pace.rests_until_micros() > now) steps.Rests();
+    now = std::max(now, pace.rests_until_micros()) + took_micros;
+    const uint32_t jobs = steps.jobs();
+    pace.Applied(clients_per_step, now);
+    pace.Applied({.bulk_jobs = jobs}, now);
+    steps.Applied(took_micros);
+    if (now >= 9 * kSecond) run = {run.jobs + jobs, std::max(run.largest_step, jobs)};
+  }
+  return run;
+}
+
+// A commit on three nodes takes 4 ms, so each step had 1,000 jobs and was followed by a long rest.
+TEST(ExpirySteps, ShrinkBesideAClientAndKeepThePace) {
+  const ExpiryRun run = RunExpiry(4000, {.client_jobs = 1});
+  EXPECT_LT(run.largest_step, 300u);
+  EXPECT_GT(run.jobs, kSecond / BulkPace::kMicrosPerJob * 95 / 100);
+}
+
+TEST(ExpirySteps, StayLargeWhenNothingRests) {
+  constexpr int64_t kFullSpeed = kSecond / 4000 * ExpirySteps::kJobsMax;
+  EXPECT_GE(RunExpiry(4000, {}).jobs, kFullSpeed);
+  EXPECT_GE(RunExpiry(4000, {.client_jobs = 1000}).jobs, kFullSpeed);
+  EXPECT_GE(RunExpiry(50'000, {.client_jobs = 1}).jobs, 20 * ExpirySteps::kJobsMax);
+}
+
+TEST(ExpirySteps, GrowAgainAfterTheLastRest) {
+  ExpirySteps steps;
+  for (int step = 0; step < 5; ++step) {
+    steps.Applied(4000);
+    steps.Rests();
+  }
+  EXPECT_EQ(steps.jobs(), 128u);
+  for (int step = 0; step < 12; ++step) steps.Applied(4000);
+  EXPECT_EQ(steps.jobs(), 1000u);
 }
 
 TEST(NewRetention, WaitsForItsRowsOutsideTheLog) {
