@@ -45,6 +45,7 @@ def freeze_streams(test):
         "_shortcut._GAP_S",
         "_shortcut._RECHECK_S",
         "_enqueue_stream._DEADLINE_S",
+        "_enqueue_stream._FRESH_S",
         "_enqueue_stream._IDLE_S",
         "_enqueue_stream._OPEN_S",
         "_producer._STREAM_PATIENCE_S",

@@ -199,9 +199,10 @@ class StreamTest(ServerTest):
     def test_enqueues_go_on_when_the_node_of_the_stream_dies(self) -> None:
         with Cluster(HOLDFAST) as cluster, Client(cluster.endpoints, timeout=self.hf.timeout) as hf:
             stream = open_stream(hf, "mail")
+            hf.enqueue("mail", "the next job does not look for the end of the stream")
             cluster.kill(cluster.endpoints.split(",").index(hf._nodes.current.endpoint))
             self.assertEqual(hf.get_job(hf.enqueue("mail", "next")).data, "next")
-            self.assertEqual((stream._sequence, stream.is_over), (1, True))
+            self.assertEqual((stream._sequence, stream.is_over), (2, True))
 
 
 class WorkerTest(ServerTest):
