@@ -9,11 +9,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/logging.h"
+#include "base/monotonic_time.h"
 
 namespace holdfast {
 namespace {
 
 constexpr int64_t kLookForHungLogMicros = 1'000'000;
+// A look that is so late means that the process stood still.
+constexpr absl::Duration kLookLateAfterPause = absl::Seconds(2);
 
 void LogBrokenLink(NodeId other, NodeId via) {
   if (via == NodeId()) {
@@ -60,16 +63,20 @@ void LogRecoveredLog(NodeId self) {
 struct HungLogWatch {
   ServedNode* node = nullptr;
   bool hung = false;  // at the last look
+  MonotonicTime planned = MonotonicTime::InfiniteFuture();
 
   void operator()() const {
+    const MonotonicTime now = MonotonicTime::Now();
+    if (now - kLookLateAfterPause > planned) node->log->NoteResumed();
     const bool hangs = node->membership->Get()->members.size() < 3 && node->log->Hangs();
     // At each look, because OnSickDisks may clear it when the cluster shrinks.
     if (hangs || hung) node->grpc->SetUnfit(hangs);
     if (hangs && !hung) LogHungLog(node->data->identity().node);
     if (hung && !hangs) LogRecoveredLog(node->data->identity().node);
     Executor* const loop = node->cluster->executor();
+    const MonotonicTime next = now + absl::Microseconds(kLookForHungLogMicros);
     loop->RunAt(loop->MonotonicMicros() + kLookForHungLogMicros,
-                HungLogWatch{.node = node, .hung = hangs});
+                HungLogWatch{.node = node, .hung = hangs, .planned = next});
   }
 };
 

@@ -36,5 +36,14 @@ TEST(SyncTimes, AHangEndsWhenTheLogIsIdle) {
   EXPECT_FALSE(times.Hang(AtSecond(201)));
 }
 
+// A process that was stopped during a sync took its disk for sick when it resumed.
+TEST(SyncTimes, APauseOfTheProcessIsNoHang) {
+  SyncTimes times = {.began = AtSecond(100), .resumed = AtSecond(160)};
+  EXPECT_FALSE(times.Hang(AtSecond(160)));
+  EXPECT_TRUE(times.Hang(AtSecond(165)));
+  times = {.last = absl::Seconds(60), .last_ended = AtSecond(160.1), .resumed = AtSecond(160)};
+  EXPECT_FALSE(times.Hang(AtSecond(161)));
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -31,7 +31,7 @@ absl::Status TimedLogStore::Timed(absl::FunctionRef<absl::Status()> sync) {
   absl::MutexLock lock(&mutex_);
   const MonotonicTime now = MonotonicTime::Now();
   const absl::Duration took = times_.Pending(now);
-  times_ = {.last = took, .last_ended = now};
+  times_ = {.last = took, .last_ended = now, .resumed = times_.resumed};
   slowest_ = std::max(slowest_, took);
   if (took >= kSlowSync) {
     last_slow_ = took;
@@ -64,6 +64,11 @@ absl::Duration TimedLogStore::LatestSync() const {
 bool TimedLogStore::Hangs() const {
   absl::MutexLock lock(&mutex_);
   return times_.Hang(MonotonicTime::Now());
+}
+
+void TimedLogStore::NoteResumed() {
+  absl::MutexLock lock(&mutex_);
+  times_.resumed = MonotonicTime::Now();
 }
 
 void TimedLogStore::WriteMetrics(MetricsText* text) const {

@@ -37,6 +37,8 @@ class TimedLogStore final : public LogStore {
   absl::Duration LatestSync() const;
   // See SyncTimes::Hang.
   bool Hangs() const;
+  // The process has just stood still, as under SIGSTOP or in a paused virtual machine.
+  void NoteResumed();
   void WriteMetrics(MetricsText* text) const;
 
   absl::Status Write(const LogBatch& batch, SyncMode sync) override;
