@@ -46,10 +46,6 @@ LogWriter::LogWriter(LogStore* store, const Options& options, FatalHandler on_fa
       options_(options),
       on_fatal_(std::move(on_fatal)),
       turns_(CappedBatchBytes(options)) {
-  if (options.thread == Thread::kCallers) {
-    CHECK(options_.sync_interval == absl::ZeroDuration());
-    return;
-  }
   thread_ = std::thread([this] { Run(); });
   pthread_setname_np(thread_.native_handle(), "log_writer");
 }
@@ -63,7 +59,6 @@ void LogWriter::SetLoneSyncs(LoneSyncs where) {
 }
 
 void LogWriter::Push(Item item, BlockableLoop* loop) {
-  if (options_.thread == Thread::kCallers) return WriteSome(absl::MakeSpan(&item, 1));
   switch (Begin(&item, loop)) {
     case Route::kThread:
       return;

@@ -56,13 +56,9 @@ namespace holdfast {
 
 class LogWriter {
  public:
-  enum class Thread : uint8_t { kOwn = 0, kCallers = 1 };
   enum class LoneSyncs : uint8_t { kOnThread, kOnLoop };
   struct Options {
-    // kCallers: a write is done and reported within the call that asks for it. For a store that
-    // never blocks or fails. REQUIRES: one thread calls Write and Resume, sync_interval is zero.
-    Thread thread = Thread::kOwn;
-    // kOwn: a write of at most so much is done by the caller if the thread has nothing to do, one
+    // A write of at most so much is done by the caller if the thread has nothing to do, one
     // that needs a sync, for which the caller then blocks, and one that needs none. 0: never.
     uint64_t callers_synced_bytes_max = 0;
     uint64_t callers_bytes_max = 0;
@@ -80,7 +76,7 @@ class LogWriter {
     // A sync that takes longer keeps lone syncs off the loops for ten seconds.
     absl::Duration slow_sync = absl::Milliseconds(50);
     uint64_t batch_bytes_max = 8 << 20;
-    // kOwn: caps the rate of entries, with their headers, to stand for a slow disk in benchmarks.
+    // Caps the rate of entries, with their headers, to stand for a slow disk in benchmarks.
     // Other writes wait only for earlier ones of their shard. 0: no cap.
     uint64_t bytes_per_second = 0;
   };
@@ -184,7 +180,7 @@ class LogWriter {
   Item lone_item_;  // waits for the end of its loop's turn
   MonotonicTime slow_until_ = MonotonicTime::InfinitePast();
 
-  std::thread thread_;  // of kOwn; last: starts when the rest is made
+  std::thread thread_;  // last: starts when the rest is made
 };
 
 }  // namespace holdfast
