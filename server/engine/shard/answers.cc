@@ -52,7 +52,7 @@ ExecuteResult NothingReady(LogIndex as_of) {
   return result;
 }
 
-void Answers::Deliver(ExecuteResult result, ExecuteDone done) {
+void Answers::Deliver(ExecuteResult&& result, ExecuteDone done) {
   if (result.outcome.replayed && !result.outcome.grants.empty()) {
     DropEndedLeases(*machine_, &result);
   }

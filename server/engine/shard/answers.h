@@ -33,7 +33,7 @@ class Answers {
 
   // Calls `done` at once if `result` has all its payloads, else after DeliverCold. An empty payload
   // stands for one that is in the store.
-  void Deliver(ExecuteResult result, ExecuteDone done);
+  void Deliver(ExecuteResult&& result, ExecuteDone done);
   // Reads the missing payloads of all answers since the last call.
   void DeliverCold();
 

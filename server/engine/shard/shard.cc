@@ -64,7 +64,7 @@ Shard::Shard(const Options& options, Parts parts)
            // At once, or the next refill could start first and starve bulk work.
            .on_backlog_refilled = [this] { Pump(); },
            .bulk_bytes = options.proposer.bulk_bytes},
-          [this](Applier::Applied entry) { OnApplied(std::move(entry)); }, parts_.on_fatal),
+          [this](Applier::Applied&& entry) { OnApplied(std::move(entry)); }, parts_.on_fatal),
       leadership_(parts_.executor, &*machine_),
       waiting_(options.waiters_max),
       proposer_(options.proposer, waiting_.table(),
@@ -268,7 +268,10 @@ void Shard::Pump() {
     if (!position.ok()) return OnRefused(std::move(entry), position.status());
     if (entry.bulk != Proposer::Bulk::kPart) leader_commands_.Proposed(*position);
     throttle_.Proposed(entry, *position, now_micros);
+    const bool is_small = entry.bulk == Proposer::Bulk::kNothing;
     proposer_.Proposed(*position, std::move(entry));
+    // A small entry changes neither the bulk terms nor what is due.
+    if (is_small && !proposer_.HasWork()) break;
   }
   SetTimer();
 }
@@ -324,7 +327,7 @@ void Shard::OnCommitted(absl::Span<const raft::Entry> entries) {
   }
 }
 
-void Shard::OnApplied(Applier::Applied applied) {
+void Shard::OnApplied(Applier::Applied&& applied) {
   const LogPosition position = applied.position;
   flush_.CountBytes();
   notices_.Send(*machine_);
@@ -374,10 +377,9 @@ void Shard::OnApplied(Applier::Applied applied) {
   applier_.Refill();
   leading() ? SchedulePump() : SetTimer();
   log_->Applied(position.index);
-  if (options_.backing == Backing::kNothing) flush_.CutUnkeptLog();
 }
 
-void Shard::AnswerReserve(WaiterPtr waiter, ExecuteResult result) {
+void Shard::AnswerReserve(WaiterPtr waiter, ExecuteResult&& result) {
   const Outcome& outcome = result.outcome;
   waiting_.Tried(*waiter, outcome);
   if (!outcome.grants.empty() && waiter->cancelled) {
@@ -398,7 +400,7 @@ void Shard::AnswerReserve(WaiterPtr waiter, ExecuteResult result) {
   }
   if (MutantIs(Mutant::kWaiterGrantedTwice) && !outcome.grants.empty()) {
     WaiterPtr other = waiting_.table()->TakeForGrant(outcome.grants[0].queue);
-    if (other != nullptr) answers_.Deliver(result, std::move(other->done));
+    if (other != nullptr) answers_.Deliver(ExecuteResult(result), std::move(other->done));
   }
   answers_.Deliver(std::move(result), std::move(waiter->done));
 }

@@ -82,8 +82,7 @@ class Shard final : public StateMachine {
     // With more unflushed bytes than this nothing is proposed until a flush has ended. Bulk work
     // waits from three quarters of it on, so a flush must begin below that.
     uint64_t overlay_bytes_max = 0;
-    // kNothing: the log is cut behind what is applied. REQUIRES: no other replicas; the store is
-    // empty and stays so.
+    // kNothing: the shard is never flushed. REQUIRES: no other replicas, and an empty store.
     Backing backing = Backing::kStore;
     // Of a new cluster: the retry policy of queues that have none, logged with the shard's first
     // feature level. RetryPolicy(): at once, without limit.
@@ -199,8 +198,8 @@ class Shard final : public StateMachine {
   void OnRefused(Proposer::Entry entry, const absl::Status& why);
   // Arranges for Pump() to run when the next deadline comes, of a job or of a waiting reserve.
   void SetTimer();
-  void OnApplied(Applier::Applied applied);
-  void AnswerReserve(WaiterPtr waiter, ExecuteResult result);
+  void OnApplied(Applier::Applied&& applied);
+  void AnswerReserve(WaiterPtr waiter, ExecuteResult&& result);
   // The store has another replica's rows in the place of this shard's.
   absl::Status UseInstalledState();
   // Answers all that waits for entries, which a dropped replica will not get.

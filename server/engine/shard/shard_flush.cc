@@ -10,8 +10,6 @@
 namespace holdfast {
 namespace {
 
-// Applied entries that the log of a shard that keeps nothing may hold.
-constexpr uint64_t kUnkeptEntriesMax = 16;
 constexpr size_t kFlushedSliceRows = 512;
 // Evicting a row takes about a microsecond, so it gets about half of a busy loop's time.
 constexpr size_t kFlushedRowsPerMicro = 1;
@@ -124,13 +122,6 @@ void ShardFlush::StoreChanged() {
   // A pinned snapshot keeps everything that the store has replaced since.
   parts_.pins->Expire(parts_.executor->MonotonicMicros());
   if (restored_) parts_.applier->SnapshotChanged();
-}
-
-void ShardFlush::CutUnkeptLog() {
-  const LogIndex applied = parts_.applier->applied().index;
-  if (applied.value() - flushed_.value() < kUnkeptEntriesMax) return;
-  flushed_ = applied;
-  log_->Flushed(applied);
 }
 
 void ShardFlush::CountBytes() {

@@ -68,8 +68,6 @@ class ShardFlush {
   // Only other shards were flushed. The log may still drop more, and old snapshots of the store
   // must not be kept.
   void OthersFlushed();
-  // For a shard whose state is not stored: lets the log drop applied entries, now and then.
-  void CutUnkeptLog();
 
   // Adds what the overlay has grown by since the last call to overlay_bytes.
   void CountBytes();

@@ -70,10 +70,10 @@ void WaitingReserves::Tried(const Waiter& waiter, const Outcome& outcome) {
 void WaitingReserves::Wake(Machine* machine, Proposer* proposer, int64_t now_micros,
                            LogTime log_now) {
   std::vector<std::string> queues = machine->TakeWakeups();
+  if (table_.size() == 0) return passed_on_.clear();
   for (const std::string& queue : queues) passed_on_.erase(queue);
   queues.insert(queues.end(), passed_on_.begin(), passed_on_.end());
   passed_on_.clear();
-  if (table_.size() == 0) return;
   for (const std::string& queue : queues) {
     uint64_t jobs = AvailableJobs(*machine, queue, log_now);
     if (table_.has_watches()) {
