@@ -5,6 +5,10 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = ["//tests/cluster/in_process:cluster_test"],
     optimize = True,
+    test_deps = [
+        "//base/testing",
+        "//replication/node/testing",
+    ],
     unit = "shard",
     deps = [
         "//base",
@@ -12,6 +16,7 @@ holdfast_package(
         "//queue",
         "//replication",
         "//replication/node",
+        "//replication/raft",
         "//server/engine",
         "//server/engine/codec",
         "//server/engine/routing",

@@ -58,8 +58,9 @@ class NodeEngine final {
     uint32_t payload_size_bytes_max = 0;
     uint64_t hot_jobs_max = 400'000;          // in memory and flushed, over all shards
     uint64_t unflushed_bytes_max = 24 << 20;  // beyond it nothing is proposed until a flush ends
-    // kNothing: all jobs are in memory, whatever the two bounds above say, and end with the engine;
-    // the log holds next to nothing. REQUIRES: no other nodes, stores that are empty.
+    // kNothing: all jobs are in memory, whatever the two bounds above say, and end with the engine.
+    // There is no Raft group, log writer or flusher, and the log store may be nullptr.
+    // REQUIRES: no other nodes, and an empty state store.
     Backing backing = Backing::kStore;
     // The cluster's time as an earlier run has left it. nullptr: there was none.
     ClusterClock* clock = nullptr;
@@ -112,7 +113,7 @@ class NodeEngine final {
   void FlushSoon();
 
   // See LogWriter. A node with peers must keep its loops free for heartbeats. Any thread, before
-  // Stop.
+  // Stop. REQUIRES: Backing::kStore.
   void SetLoneSyncs(LogWriter::LoneSyncs where) { log_writer_->SetLoneSyncs(where); }
 
   // Ends waiting reserves and lets no more wait; commands go on. Before the frontends stop.
