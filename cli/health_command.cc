@@ -102,7 +102,7 @@ void AddHealthCommand(CLI::App* app, CliContext* context) {
       "health", "Checks whether a node serves. If not, prints the reason and exits with an error");
   auto arguments = std::make_shared<HealthArguments>();
   command->add_flag("--cluster", arguments->cluster,
-                    "Check whether the cluster serves: whether every shard has a leader");
+                    "Check that every shard has a leader, and that a majority has healthy disks");
   AddDuration(command, "--wait", &arguments->wait,
               "How long to wait until it serves; default: no wait");
   command->callback([context, arguments] { RunHealth(context, *arguments); });
