@@ -14,8 +14,6 @@ namespace {
 // A stream with a backlog yields to other tasks after this many messages or bytes.
 constexpr int kCallStepsPerTask = 64;
 constexpr size_t kCallBytesPerTask = 1 << 20;
-// A reused request would keep the memory of its items.
-constexpr size_t kReusedItemBytesMax = 4 << 10;
 
 }  // namespace
 
@@ -133,16 +131,13 @@ void CallDriver::ReadRequest() {
   }
   Message* const request = NewRequest(message.size);
   const bool too_late = method_->audience == Audience::kClients && table_->is_closed();
-  const auto hold = [this](size_t extra_bytes) {
-    has_many_items_ = extra_bytes > kReusedItemBytesMax;
-    return wire_->Hold(extra_bytes);
-  };
+  const auto hold = [this](size_t extra_bytes) { return wire_->Hold(extra_bytes); };
   grpc::Status status =
       too_late ? table_->options().closed : table_->Parse(*method_, message, request, hold);
+  if (status.ok() && request == small_request_.get()) small_request_.Weigh(message.bytes);
   wire_->Release();
   if (!status.ok()) return Refuse(std::move(status));
   request_ = request;
-  request_bytes_ = message.size;
   if (grpc::Status refusal = Admit(*request, message.size); !refusal.ok())
     return Refuse(std::move(refusal));
   phase_ = Phase::kHandling;
@@ -179,7 +174,10 @@ void CallDriver::SendStatus() {
   if (std::exchange(ended_, true) || closed_) return;
   if (response.get() == nullptr || !status_.ok()) return wire_->End(status_, nullptr);
   std::string encoded = response.get()->SerializeAsString();
-  if (method_->reuses_responses) response.Return(encoded.size());
+  if (method_->reuses_responses) {
+    response.Weigh(encoded);
+    response.Return();
+  }
   wire_->End(status_, &encoded);
 }
 
@@ -196,8 +194,7 @@ void CallDriver::Complete() {
   if (observer_ != nullptr) observer_->OnDone();
   if (guarded_) table_->options().guard->OnEnd(this, request_, status_);
   set_guard_state(nullptr);
-  if (request_ != nullptr && request_ == small_request_.get() && !has_many_items_)
-    small_request_.Return(request_bytes_);
+  if (request_ != nullptr && request_ == small_request_.get()) small_request_.Return();
   const std::shared_ptr<void> last = std::move(owner_);
 }
 

@@ -133,8 +133,6 @@ class CallDriver final : public Call {
   Message* request_ = nullptr;  // owned by one of the next two
   ReusedMessage small_request_;
   std::optional<google::protobuf::Arena> arena_;
-  size_t request_bytes_ = 0;
-  bool has_many_items_ = false;
   ReusedMessage response_;
 };
 
