@@ -65,7 +65,7 @@ absl::Status FillFoundJob(const JobView& view, JobParts parts, size_t result_byt
   for (const FailureRecord& record : view.failures) {
     v1::FailureRecord* const told = out->add_failure_records();
     FillFailureRecord(record, shift, told);
-    if (parts == JobParts::kRecord) told->clear_stack();
+    if (parts == JobParts::kRecord) std::string().swap(*told->mutable_stack());
   }
   if (!view.group.empty()) out->set_group(view.group);
   if (!view.batch.empty()) out->set_batch(view.batch);
@@ -89,6 +89,8 @@ absl::Status FillJobView(const JobView& view, JobDetail detail, LogTime now, Log
   if (out->body().size() > bytes_max) {
     out->set_omitted_body_bytes(static_cast<uint32_t>(out->body().size() - bytes_max));
     out->mutable_body()->resize(bytes_max);
+    // A small response is reused (rpc/reused_message.h), and would keep the whole body's memory.
+    out->mutable_body()->shrink_to_fit();
   }
   if (view.job.state == JobState::kReserved && !view.job.holder.none()) {
     out->mutable_holder()->set_node_id(view.job.holder.node.value());
