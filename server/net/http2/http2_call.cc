@@ -21,6 +21,8 @@ constexpr int kSlowTicksUnderPressureMax = 3;
 // Small responses always get a buffer, so many unread ones must count as a large one does.
 constexpr size_t kLightConnectionBytes = 64 << 10;
 constexpr size_t kSlowBytesPerTick = 64 << 10;
+// Otherwise, a flood of resets would only need to declare a tiny timeout.
+constexpr int64_t kTimedOutCallMicrosMin = 500;
 
 // No reason is attached: as after a broken connection, earlier work may have been done.
 grpc::Status OutOfBuffers(grpc::StatusCode code = grpc::StatusCode::UNAVAILABLE) {
@@ -241,6 +243,7 @@ void Http2Call::Break(const grpc::Status& status) {
     SubmitStatus(status);
   }
   session_->FlushSoon();
+  earns_reset_ = true;
   // If the handler's status is queued already, the client will get it.
   const bool is_queued = status_ != nullptr && !has_output_;
   Close(is_queued ? rpc::CallDriver::Delivery::kSent : rpc::CallDriver::Delivery::kLost);
@@ -248,22 +251,22 @@ void Http2Call::Break(const grpc::Status& status) {
 
 void Http2Call::Close(rpc::CallDriver::Delivery delivery) {
   closed_ = true;
-  if (delivery == rpc::CallDriver::Delivery::kSent || has_waited_ || IsPastHalfOfTimeout())
+  if (delivery == rpc::CallDriver::Delivery::kSent || earns_reset_ || IsPastHalfOfTimeout())
     session_->AllowReset();
   DropOutput();
   driver_.OnClosed(delivery);
   session_->Forget(stream_);
 }
 
-void Http2Call::Expire() {
-  has_waited_ = true;
-  Fail({grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"});
-}
+void Http2Call::Expire() { Fail({grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"}); }
 
 // The client's timer starts before ours, so its reset may arrive before the deadline.
 bool Http2Call::IsPastHalfOfTimeout() const {
-  return deadline_micros_ != kNoDeadline && deadline_micros_ - driver_.loop()->MonotonicMicros() <=
-                                                headers_.timeout_micros().value_or(0) / 2;
+  if (deadline_micros_ == kNoDeadline) return false;
+  const int64_t timeout_micros = headers_.timeout_micros().value_or(0);
+  const int64_t open_micros =
+      driver_.loop()->MonotonicMicros() - (deadline_micros_ - timeout_micros);
+  return open_micros >= std::max(timeout_micros / 2, kTimedOutCallMicrosMin);
 }
 
 // Most calls end long before their deadline, and never need a timer.
@@ -273,7 +276,7 @@ void Http2Call::WatchDeadline(int64_t now_micros) {
 }
 
 void Http2Call::Tick(int64_t now_micros) {
-  has_waited_ = true;
+  earns_reset_ = true;
   WatchDeadline(now_micros);
   // A stream may be idle between messages, and a worker may stop reading while it is busy.
   const bool owes_input =

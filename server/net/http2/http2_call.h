@@ -76,7 +76,7 @@ class Http2Call final : private rpc::Wire {
   size_t tick_bytes_ = 0;  // in and out since the last tick
   int slow_ticks_ = 0;
   bool has_timer_ = false;
-  bool has_waited_ = false;  // for a tick, or for its deadline
+  bool earns_reset_ = false;  // it was open at a tick, or the server broke it
   bool failed_ = false;
   bool closed_ = false;
 

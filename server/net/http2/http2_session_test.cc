@@ -411,6 +411,17 @@ TEST(Http2SessionTest, OnlyEarlyResetsCountAsAFlood) {
   }
 }
 
+TEST(Http2SessionTest, TinyTimeoutDoesNotExcuseAFloodOfResets) {
+  for (const char* const timeout : {"0u", "1u"}) {
+    OpenSession open;
+    SpendMostResets(&open);
+    for (uint32_t stream = 3; stream < 100 && !open.peer.finished; stream += 2) {
+      open.Send(Headers(stream, {{"grpc-timeout", timeout}}) + CancelFrame(stream));
+    }
+    EXPECT_TRUE(open.peer.finished) << timeout;
+  }
+}
+
 TEST(Http2SessionTest, TickAllowsResetsOfTheOpenCallsAndTwoThousandMore) {
   OpenSession open;
   SpendMostResets(&open);
