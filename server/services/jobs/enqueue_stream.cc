@@ -56,8 +56,9 @@ void EnqueueStreamCall::Start(const CallEnvironment& environment, rpc::Call* cal
 EnqueueStreamCall::Next EnqueueStreamCall::Decide() {
   Next next;
   if (finished_) return next;
+  const size_t messages = order_.size() + (unread_bytes_ < kUnreadBytesMax ? 0 : done_.size());
   const bool room =
-      order_.size() < kMessagesMax && bytes_in_flight_ < kBytesMax && results_ < kResultsMax;
+      messages < kMessagesMax && bytes_in_flight_ < kBytesMax && results_ < kResultsMax;
   if (!reading_ && !read_all_ && !draining_ && room) {
     reading_ = true;
     next.read = true;
@@ -170,7 +171,10 @@ void EnqueueStreamCall::Complete(const Message& message, std::string&& acknowled
     const size_t told = done_.size();
     order_.Finish(message.number, std::move(done), &done_);
     if (broken_) done_.clear();
-    for (size_t i = told; i < done_.size(); ++i) results_ += done_[i].results;
+    for (size_t i = told; i < done_.size(); ++i) {
+      results_ += done_[i].results;
+      unread_bytes_ += done_[i].encoded.size();
+    }
     next = Decide();
   }
   Act(next);
@@ -191,6 +195,7 @@ void EnqueueStreamCall::WriteAcknowledgements() {
     for (; end != done_.end() && results < kResultsPerMessageMax; ++end) {
       results += end->results;
       encoded += end->encoded;
+      unread_bytes_ -= end->encoded.size();
     }
     done_.erase(done_.begin(), end);
     results_ -= results;

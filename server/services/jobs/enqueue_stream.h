@@ -5,7 +5,8 @@
 // the order read; the stream is finished only when the engine owes it no answer, by the last
 // thread that acts for it.
 // Bounds: kMessagesMax messages or kBytesMax bytes in work, or kResultsMax results that the client
-// does not read; then reading stops, so that the client's writes wait.
+// does not read; then reading stops, so that the client's writes wait. Once unread acknowledgements
+// take kUnreadBytesMax, as errors soon do, they count toward kMessagesMax.
 // Thread-safety: thread-safe (its loop and the engine's meet here). Ownership: deletes itself in
 // OnDone.
 
@@ -37,6 +38,7 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   // What one message carries at most, so that it fits into a client's default message limit.
   static constexpr size_t kResultsPerMessageMax = 10'000;
   static constexpr size_t kResultsMax = 100'000;
+  static constexpr size_t kUnreadBytesMax = 1 << 20;
 
   static void Start(const CallEnvironment& environment, rpc::Call* call);
 
@@ -97,7 +99,8 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   // Messages without an acknowledgement that may leave. By queue.
   ResultOrder<Done> order_ ABSL_GUARDED_BY(mutex_);
   std::vector<Done> done_ ABSL_GUARDED_BY(mutex_);
-  size_t results_ ABSL_GUARDED_BY(mutex_) = 0;  // of done_
+  size_t results_ ABSL_GUARDED_BY(mutex_) = 0;       // of done_
+  size_t unread_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // of done_
 };
 
 }  // namespace holdfast

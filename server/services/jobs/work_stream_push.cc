@@ -119,7 +119,7 @@ void WorkStreamCall::TakeGrants(ExecuteResult&& result, Next* next) {
   }
   outbox_.hand_out.Append(std::move(granted));
   const MonotonicTime now = MonotonicTime::Now();
-  outbox_.jobs.reserve(outbox_.jobs.size() + grants.size());
+  if (outbox_.jobs.empty()) outbox_.jobs.reserve(grants.size());
   for (size_t i = 0; i < grants.size(); ++i) {
     budget_.Hold(grants[i].job, now);
     if (grants[i].job.started != LogTime()) has_recorded_jobs_ = true;
