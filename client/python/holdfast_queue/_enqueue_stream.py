@@ -10,6 +10,7 @@ The stream is only a shortcut: whatever goes wrong, the caller repeats the messa
 from __future__ import annotations
 
 import contextlib
+import importlib
 import logging
 import os
 import socket
@@ -22,7 +23,6 @@ from typing import Any
 from google.protobuf.message import DecodeError
 
 from ._channel import ChannelOptions
-from ._framing import Framing
 from ._protocol import METHODS
 
 log = logging.getLogger("holdfast_queue")
@@ -41,6 +41,13 @@ _OPEN_S = 2.0
 # After this time without a message, the stream looks for its end before it sends the next.
 _FRESH_S = 0.1
 _UNREAD_READS_MAX = 8
+_STREAM_ID = 1
+_THREAD_NAME = "holdfast-stream"
+
+# At the level DEBUG, h2's encoder logs each header, and one of ours has the token.
+logging.getLogger("hpack.hpack").addFilter(
+    lambda _record: threading.current_thread().name != _THREAD_NAME
+)
 
 
 class StreamBroken(Exception):
@@ -73,19 +80,6 @@ def _connect(endpoint: str, ca: bytes | None) -> socket.socket:
     return connection
 
 
-def _headers(endpoint: str, options: ChannelOptions) -> tuple[tuple[str, str], ...]:
-    return (
-        (":method", "POST"),
-        (":scheme", "https" if options.tls else "http"),
-        (":authority", endpoint),
-        (":path", _METHOD.path),
-        ("content-type", "application/grpc"),
-        ("te", "trailers"),
-        ("grpc-timeout", f"{_DEADLINE_S}S"),
-        *options.metadata,
-    )
-
-
 class EnqueueStream:
     """Thread-safe. It carries one message at a time. Its own thread opens and closes it."""
 
@@ -98,11 +92,16 @@ class EnqueueStream:
         self._over = threading.Event()
         self._in_use = threading.Lock()  # guards what follows
         self._socket: Any = None
-        self._http = Framing(_headers(endpoint, options))
+        self._http: Any = None
+        self._h2: Any = None  # the package
+        self._received = b""
+        self._has_ended = False  # The node has ended the stream or the connection.
         self._fresh_until = 0.0
+        # The thread's waits do not add up to the age if the process has been frozen.
+        self._old_at = time.monotonic() + _IDLE_CHECKS_MAX * _IDLE_S
         self._sequence = 0
         try:
-            threading.Thread(target=self._keep, name="holdfast-stream", daemon=True).start()
+            threading.Thread(target=self._keep, name=_THREAD_NAME, daemon=True).start()
         except RuntimeError:  # The interpreter is exiting, or has no more threads.
             self.close()
 
@@ -131,8 +130,8 @@ class EnqueueStream:
             self._is_open = False
             try:
                 answer = self._exchange(request, patience)
-                self._is_open = answer is not None and not self._http.has_ended
-            except (OSError, DecodeError) as error:
+                self._is_open = answer is not None and not self._has_ended
+            except (OSError, DecodeError, self._h2.exceptions.H2Error) as error:
                 if not _is_from_transport(error):
                     raise
                 raise StreamBroken(str(error)) from error
@@ -143,13 +142,15 @@ class EnqueueStream:
 
     def _exchange(self, request: Any, patience: float) -> Any:
         now = time.monotonic()
-        if now > self._fresh_until and not self._is_alive():
+        if now > self._old_at or (now > self._fresh_until and not self._is_alive()):
             return None
         self._fresh_until, deadline = now + _FRESH_S, now + patience
         request.sequence = self._sequence = self._sequence + 1
         message = request.SerializeToString()
-        if not self._http.send(_PREFIX.pack(0, len(message)) + message):
+        data = _PREFIX.pack(0, len(message)) + message
+        if len(data) > self._http.local_flow_control_window(_STREAM_ID):
             return None
+        self._http.send_data(_STREAM_ID, data)
         if self._socket.gettimeout() != patience:
             self._socket.settimeout(patience)
         while not (answers := self._next_response(deadline).acknowledgements):
@@ -163,37 +164,50 @@ class EnqueueStream:
         self._socket.settimeout(0)
         try:
             for _ in range(_UNREAD_READS_MAX):
-                self._http.receive(self._socket.recv(_ANSWER_BYTES_MAX))
+                self._read()
+                if self._has_ended:
+                    break
         except (BlockingIOError, ssl.SSLWantReadError):
-            return not self._http.has_ended
-        except OSError as error:
+            return True
+        except (OSError, self._h2.exceptions.H2Error) as error:
             if not _is_from_transport(error):
                 raise
         return False
 
     def _next_response(self, deadline: float) -> Any:
         """Returns an EnqueueStreamResponse. It starts no read after the deadline."""
-        http = self._http
         while True:
-            received = http.data
+            received = self._received
             if len(received) >= _PREFIX.size:
                 is_compressed, length = _PREFIX.unpack_from(received)
                 if is_compressed or length > _ANSWER_BYTES_MAX:
                     raise StreamBroken("the answer is compressed or too large")
                 if len(received) >= (end := _PREFIX.size + length):
-                    http.data = received[end:]
+                    self._received = received[end:]
                     return _METHOD.response.FromString(received[_PREFIX.size : end])
-            if http.has_ended:
+            if self._has_ended:
                 raise StreamBroken("the node has ended the stream")
             if time.monotonic() > deadline:
                 raise StreamBroken("the node has not answered in time")
             self._write()
-            http.receive(self._socket.recv(_ANSWER_BYTES_MAX))
+            self._read()
 
     def _write(self) -> None:
-        if due := self._http.due:
-            self._http.due = b""
+        if due := self._http.data_to_send():
             self._socket.sendall(due)
+
+    def _read(self) -> None:
+        data = self._socket.recv(_ANSWER_BYTES_MAX)
+        self._has_ended = not data
+        kinds = self._h2.events
+        for event in self._http.receive_data(data):
+            if isinstance(event, kinds.DataReceived):
+                self._received += event.data
+                self._http.acknowledge_received_data(event.flow_controlled_length, _STREAM_ID)
+            elif isinstance(
+                event, (kinds.StreamEnded, kinds.StreamReset, kinds.ConnectionTerminated)
+            ):
+                self._has_ended = True
 
     def _keep(self) -> None:
         try:
@@ -214,7 +228,21 @@ class EnqueueStream:
                 self._socket.close()
 
     def _open(self) -> None:
+        # Programs that add only a few jobs do not pay for this import.
+        self._http = importlib.import_module("h2.connection").H2Connection()
+        self._h2 = importlib.import_module("h2")
         self._socket = _connect(self._endpoint, self._options.ca)
+        self._http.initiate_connection()
+        headers = (
+            (":method", "POST"),
+            (":scheme", "https" if self._options.tls else "http"),
+            (":authority", self._endpoint),
+            (":path", _METHOD.path),
+            ("content-type", "application/grpc"),
+            ("te", "trailers"),
+            ("grpc-timeout", f"{_DEADLINE_S}S"),
+        )
+        self._http.send_headers(_STREAM_ID, headers + self._options.metadata)
         self._next_response(time.monotonic() + _OPEN_S)  # It has the window.
         self._write()  # acknowledges the node's settings
         self._is_open = True

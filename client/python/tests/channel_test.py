@@ -345,11 +345,20 @@ class StreamTest(unittest.TestCase):
         stream = EnqueueStream(f"127.0.0.1:{listener.getsockname()[1]}", ChannelOptions())
         self.addCleanup(stream.close)
         with listener.accept()[0] as node:
+            node.sendall(bytes.fromhex("000000 04 00 00000000"))  # no settings
+            node.sendall(bytes.fromhex("000001 01 04 00000001 88"))  # the status 200
             node.sendall(bytes.fromhex("000005 00 00 00000001 0000000000"))  # an empty message
             wait_until(lambda: stream.is_open)
         self.assertTrue(select.select([stream._socket], [], [], PATIENCE_S)[0])
         self.assertIsNone(stream.exchange(messages.EnqueueStreamRequest(), PATIENCE_S))
         self.assertTrue(stream.is_over)
+
+    def test_a_stream_that_has_grown_old_in_a_frozen_process_gets_no_job(self) -> None:
+        hf = self.streaming_client()
+        with mock.patch("holdfast_queue._enqueue_stream.time") as clock:
+            clock.monotonic.return_value = time.monotonic() + 365 * 86_400
+            self.assertEqual(hf.enqueue("q", 0), 1)
+        self.assertEqual(self.server.streamed, [])
 
     def test_a_token_function_opens_no_stream(self) -> None:
         self.assert_opens_no_stream(self.client(token=lambda: "secret"))
@@ -362,6 +371,12 @@ class StreamTest(unittest.TestCase):
     def test_a_short_timeout_opens_no_stream(self) -> None:
         with mock.patch("holdfast_queue._producer._STREAM_TIMEOUT_MIN_S", 20 * PATIENCE_S):
             self.assert_opens_no_stream(self.client())
+
+    def test_without_h2_all_enqueues_are_calls(self) -> None:
+        hf = self.client()
+        with mock.patch.dict("sys.modules", {"h2.connection": None}):
+            self.assertTrue(open_stream(hf, "q").is_over)
+        self.assertEqual(hf.enqueue("q", 0), 1)
 
     def test_a_job_does_not_overtake_a_submitted_one(self) -> None:
         hf = self.streaming_client()
