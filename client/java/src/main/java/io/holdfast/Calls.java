@@ -60,13 +60,15 @@ final class Calls {
   }
 
   /**
-   * Like {@code call}, but a response completes the future on the transport's thread, which saves
-   * a hand-off. The steps that depend on it must be short, and must neither block nor run users'
-   * code.
+   * Like {@code call}, but a response may complete the future on the transport's thread, which
+   * saves a hand-off. The steps that depend on it must be short, and must neither block nor run
+   * users' code.
    */
   <Q extends Message, R> CompletableFuture<R> callDirectly(
       MethodDescriptor<Q, R> method, Q request) {
-    return start(method, request, Limits.of(timeout, 0), Futures.DIRECT);
+    // Under a lock of the transport, Routes.learn could deadlock with Routes.close.
+    Executor replies = GrpcTransport.reportsWithoutLock() ? Futures.DIRECT : Futures.CALLBACKS;
+    return start(method, request, Limits.of(timeout, 0), replies);
   }
 
   private <Q extends Message, R> CompletableFuture<R> start(

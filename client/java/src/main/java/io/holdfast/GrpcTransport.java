@@ -41,6 +41,11 @@ final class GrpcTransport {
 
   private GrpcTransport() {}
 
+  /** OkHttp holds its connection's lock while it reports a response, and Netty holds none. */
+  static boolean reportsWithoutLock() {
+    return CHOSEN.endsWith(".Netty");
+  }
+
   /** Returns whether gRPC's jars name different versions. */
   static boolean isMixed() {
     return Stream.of("io.grpc.Grpc", CORE, CHOSEN + "ChannelProvider")

@@ -40,7 +40,8 @@ final class Waits {
       CompletableFuture<Enqueued> added, Class<T> type, Duration timeout) {
     var wait = new Wait<>(type, Deadline.after(timeout), null);
     wait.seen = true;
-    return begin(wait, added.thenApply(Enqueued::id));
+    // The first poll may create a channel, which is too slow for the transport's thread.
+    return begin(wait, added.thenApplyAsync(Enqueued::id, Futures.CALLBACKS));
   }
 
   private <T> CompletableFuture<T> begin(Wait<T> wait, CompletableFuture<Long> id) {
