@@ -1,7 +1,8 @@
 // A channel to one node: keepalive, sizes and TLS.
 
+import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { checkServerIdentity } from 'node:tls';
+import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import { Client as Channel, credentials } from '@grpc/grpc-js';
 import type { Credentials } from './credentials';
 import { type Endpoint, toText } from './endpoints';
@@ -23,14 +24,35 @@ const OPTIONS = {
   'grpc.use_local_subchannel_pool': 1,
 };
 
+/**
+ * gRPC would send an address as the server's name, which TLS forbids. The certificate is still
+ * checked against the address.
+ */
+function serverName({ host }: Endpoint): string {
+  return isIP(host) ? 'holdfast.invalid' : host;
+}
+
 export function openChannel(endpoint: Endpoint, { tls }: Credentials): Channel {
   const target = `dns:${toText(endpoint)}`;
   if (tls === undefined) return new Channel(target, credentials.createInsecure(), OPTIONS);
   const secure = credentials.createSsl(tls.ca, tls.key, tls.cert, {
     checkServerIdentity: (_name, certificate) => checkServerIdentity(endpoint.host, certificate),
   });
-  // gRPC would send an address as the server's name, which TLS forbids. The certificate is still
-  // checked against the address.
-  const name = isIP(endpoint.host) ? { 'grpc.ssl_target_name_override': 'holdfast.invalid' } : {};
+  const name = isIP(endpoint.host) ? { 'grpc.ssl_target_name_override': serverName(endpoint) } : {};
   return new Channel(target, secure, { ...OPTIONS, ...name });
+}
+
+/** The TLS of a channel, for a connection without grpc-js. Throws if a file cannot be read. */
+export function tlsLikeChannel(endpoint: Endpoint, { tls }: Credentials): ConnectionOptions {
+  const { GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: roots, GRPC_SSL_CIPHER_SUITES: ciphers } = process.env;
+  return {
+    ...tls,
+    ca: tls?.ca ?? (roots ? readFileSync(roots) : undefined),
+    ciphers,
+    servername: serverName(endpoint),
+    checkServerIdentity: (_name, certificate) => checkServerIdentity(endpoint.host, certificate),
+    // Like the channel, it ignores NODE_TLS_REJECT_UNAUTHORIZED.
+    rejectUnauthorized: true,
+    ALPNProtocols: ['h2'],
+  };
 }

@@ -76,6 +76,10 @@ export class EnqueueStream implements Receiver {
     this.idle = later(() => this.check(), IDLE_MS);
   }
 
+  get awaitsAnswer(): boolean {
+    return this.caller !== undefined;
+  }
+
   takes({ jobs = [], batch, requestSequence }: EnqueueRequest): boolean {
     // A stream's message has no field for it.
     if (requestSequence) return false;

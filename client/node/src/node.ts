@@ -264,7 +264,11 @@ export class Node {
       path: pathOf('enqueueStream'),
       deadlineMs: DEADLINE_MS,
     };
-    this.enqueues = new EnqueueStream((stream) => new Duplex(target, stream));
+    try {
+      this.enqueues = new EnqueueStream((stream) => new Duplex(target, stream));
+    } catch {
+      // The enqueues stay calls. An exception in a callback of grpc-js would end the process.
+    }
   }
 
   /** Ends what is open; the next call opens a new channel. */

@@ -75,6 +75,21 @@ test('the stream for enqueues has TLS, and refuses an unknown certificate', asyn
   assert.equal(other.enqueues.hasWindow, false);
 });
 
+test("the stream for enqueues trusts gRPC's default roots, as the channel does", async (t) => {
+  t.after(() => delete process.env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH);
+  const hf = new Client(cluster.endpoints, { tls: { ...tls, ca: undefined } });
+  t.after(() => hf.close());
+  const node = hf.service.current;
+  t.mock.method(node.demand, 'opens', () => true);
+  process.env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH = join(folder, 'missing.pem');
+  node.enqueued();
+  assert.equal(node.enqueues, undefined);
+  process.env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH = join(folder, 'ca.pem');
+  node.enqueued();
+  await until(() => node.enqueues.hasWindow || node.enqueues.over);
+  assert.equal(node.enqueues.hasWindow, true);
+});
+
 test('a worker outlives its token if it can get another', async (t) => {
   const root = holdfast('token', 'create', 'root', '--allow=admin');
   process.env.HOLDFAST_TOKEN = root.trim();
