@@ -90,7 +90,8 @@ test('a stream keeps the process alive exactly while an answer is due', LIMIT, a
   const module = (name) => JSON.stringify(new URL(`../dist/${name}.js`, import.meta.url).href);
   const source = `import { Credentials } from ${module('credentials')};
     import { Duplex } from ${module('duplex')};
-    const target = { endpoint: endpoints, credentials: new Credentials(), path: '/', deadlineMs: 1 };
+    const credentials = new Credentials();
+    const target = { endpoint: endpoints, credentials, path: '/', deadlineMs: 1 };
     const duplex = new Duplex(target, {
       awaitsAnswer: true,
       received(message) {
