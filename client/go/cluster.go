@@ -90,7 +90,7 @@ func (c *cluster) tryStream(ctx context.Context, call *call) bool {
 	n := c.pick(routeKey(call.request, 0))
 	_, level := newFieldIn(call.request, n.level.Load())
 	return level == 0 && ctx.Err() == nil && c.open.Err() == nil &&
-		n.stream.try(ctx, call, min(streamSilence, c.timeout/2))
+		n.stream.try(ctx, call, streamPatience(ctx, c.timeout))
 }
 
 func (c *cluster) retry(ctx context.Context, call *call, begin time.Time) *Error {

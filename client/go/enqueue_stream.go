@@ -132,6 +132,15 @@ func (s *enqueueStream) takes(request *pb.EnqueueRequest, now time.Time) bool {
 	return true
 }
 
+// streamPatience is how long to wait for the stream's response. It leaves at least half of the
+// enqueue's time for a call.
+func streamPatience(ctx context.Context, timeout time.Duration) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline))
+	}
+	return min(streamSilence, timeout/2)
+}
+
 // try reports whether it has filled in the call's response.
 func (s *enqueueStream) try(ctx context.Context, call *call, patience time.Duration) bool {
 	if !s.mu.TryLock() {

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -31,5 +32,21 @@ func TestAdmissionLastsForBothItsTimeAndItsMessages(t *testing.T) {
 		if taken != want {
 			t.Errorf("after %v, the stream took %d messages, want %d", after, taken, want)
 		}
+	}
+}
+
+// A silent stream once used up all the time of a context with a short deadline.
+func TestASilentStreamLeavesTimeForACall(t *testing.T) {
+	const short = 400 * time.Millisecond
+	ctx, cancel := context.WithTimeout(context.Background(), short)
+	defer cancel()
+	if got := streamPatience(ctx, time.Minute); got > short/2 {
+		t.Errorf("with a short context: %v", got)
+	}
+	if got := streamPatience(context.Background(), short); got != short/2 {
+		t.Errorf("with a short timeout: %v", got)
+	}
+	if got := streamPatience(context.Background(), time.Minute); got != streamSilence {
+		t.Errorf("with a long timeout: %v", got)
 	}
 }

@@ -6,7 +6,7 @@
 //     └─────────── idle, silent, old or ended ───────────┘
 
 import type { Receiver } from './duplex';
-import { Unavailable, fromStatus } from './errors';
+import { type HoldfastError, Unavailable, fromStatus } from './errors';
 import {
   type EnqueueRequest,
   type EnqueueResponse,
@@ -25,6 +25,11 @@ export const DEADLINE_MS = 25_000;
 /** A busy stream closes at this age, ahead of its deadline. */
 const AGE_MS_MAX = 20_000;
 const END_MS = 1_000;
+/** Silence is counted in ticks, because a block of the event loop makes only one. */
+const TICK_MS = 250;
+const SILENT_TICKS = 3;
+/** The first tick may come at once, so a message waits between two and three ticks' time. */
+export const SILENCE_MS_MAX = SILENT_TICKS * TICK_MS;
 const BYTES_MAX = 64 << 10;
 /** So many enqueues, each within GAP_MS of the last, are worth a connection. */
 const ENQUEUES_MIN = 10;
@@ -58,6 +63,16 @@ function later(run: () => void, ms: number): NodeJS.Timeout {
   return timer;
 }
 
+/**
+ * The error of an attempt whose message may have been executed.
+ * @internal
+ */
+export function unanswered(why: string): HoldfastError {
+  const facts = { reason: 'OUTCOME_UNKNOWN', code: 'UNAVAILABLE', outcomeKnown: false };
+  const message = `the stream ended before the answer: ${why}`;
+  return new Unavailable(message, { ...facts, retryable: true });
+}
+
 /** @internal */
 export class EnqueueStream implements Receiver {
   /** It takes no more messages. */
@@ -65,8 +80,10 @@ export class EnqueueStream implements Receiver {
   private readonly rpc: Rpc;
   private hasWindow = false;
   private caller: Caller<EnqueueResponse> | undefined;
-  /** The caller that was waiting at the last check. */
-  private waited: Caller<EnqueueResponse> | undefined;
+  private onSilence: (() => void) | undefined;
+  /** Since the last message was sent. */
+  private ticks = 0;
+  private isTicking = false;
   private idle: NodeJS.Timeout;
   private answeredAt = -Infinity;
   private readonly closeAt = performance.now() + AGE_MS_MAX;
@@ -89,14 +106,21 @@ export class EnqueueStream implements Receiver {
     return jobs.reduce((bytes, job) => bytes + sizeOf(job), 0) <= BYTES_MAX;
   }
 
-  /** Only if it `takes` the request. Returns what gives it up. */
-  send(request: EnqueueRequest, caller: Caller<EnqueueResponse>): () => void {
+  /**
+   * Only if it `takes` the request. Returns what gives it up. Without an answer in time, the
+   * stream ends and calls `onSilence` instead of the caller.
+   */
+  send(
+    request: EnqueueRequest,
+    caller: Caller<EnqueueResponse>,
+    onSilence: () => void,
+  ): () => void {
     this.rpc.send(toBytes(EnqueueStreamRequest, request));
     this.caller = caller;
-    return () => {
-      this.over = true;
-      this.rpc.cancel();
-    };
+    this.onSilence = onSilence;
+    this.ticks = 0;
+    if (!this.isTicking) this.tickLater();
+    return () => this.abort();
   }
 
   /** A message that is under way still gets its answer. */
@@ -106,16 +130,23 @@ export class EnqueueStream implements Receiver {
     if (this.caller === undefined) this.finish();
   }
 
-  /**
-   * The timer runs on while messages come and go, which is cheaper than a timer for each. Silence
-   * takes two checks, because the first may follow a block of the event loop.
-   */
+  /** An answer leaves the timer running, which is cheaper than a timer for each message. */
+  private tickLater(): void {
+    this.isTicking = true;
+    later(() => this.tick(), TICK_MS);
+  }
+
+  private tick(): void {
+    this.isTicking = false;
+    if (this.caller === undefined) return;
+    if (++this.ticks < SILENT_TICKS) return this.tickLater();
+    this.abort();
+    this.onSilence?.();
+  }
+
   private check(): void {
     const idleMs = this.caller === undefined ? performance.now() - this.answeredAt : 0;
     if (idleMs >= IDLE_MS) return this.close();
-    if (this.caller !== undefined && this.caller === this.waited)
-      return this.ended('it was silent');
-    this.waited = this.caller;
     this.idle = later(() => this.check(), Math.ceil(IDLE_MS - idleMs));
   }
 
@@ -143,12 +174,14 @@ export class EnqueueStream implements Receiver {
   /** The end of a stream says nothing about its message. The repeat is a call of its own. */
   ended(why: string): void {
     const { caller } = this;
+    this.abort();
+    caller?.failed(unanswered(why));
+  }
+
+  private abort(): void {
     this.over = true;
     this.caller = undefined;
     clearTimeout(this.idle);
     this.rpc.cancel();
-    const facts = { reason: 'OUTCOME_UNKNOWN', code: 'UNAVAILABLE', outcomeKnown: false };
-    const message = `the stream ended before the answer: ${why}`;
-    caller?.failed(new Unavailable(message, { ...facts, retryable: true }));
   }
 }

@@ -70,6 +70,12 @@ export class Unavailable extends HoldfastError {
   override name = 'Unavailable';
 }
 
+/**
+ * Ends the message of an enqueue that has timed out with an unknown outcome.
+ * @internal
+ */
+export const MAY_BE_ADDED = '; the job may still be added';
+
 const OUTCOME_UNKNOWN = new Set([...UNSURE, ...UNSURE_FINAL]);
 
 /** What another try with the same request id can cure. Full queues are left to the caller. */

@@ -38,3 +38,32 @@ export function checkCall(method: string, request: unknown): void {
     throw new TypeError(`${method} has no field ${unknown}; it has ${fields.join(', ')}`);
   }
 }
+
+function methodsWith(field: string): ReadonlySet<string> {
+  return new Set(
+    Object.entries(METHODS)
+      .filter(([, { requestType }]) => field in requestType.decode(new Uint8Array()))
+      .map(([method]) => method),
+  );
+}
+
+const WITH_REQUEST_ID = methodsWith('requestId');
+const WITH_SLOT = methodsWith('requestIdInSlot');
+
+/** Whether the cluster remembers the answer by request id. Other calls are safe to repeat. */
+export function takesRequestId(method: UnaryMethod): boolean {
+  return WITH_REQUEST_ID.has(method);
+}
+
+/** Whether the request's id can come from a RequestSlot. */
+export function takesSlot(method: UnaryMethod, request: object): boolean {
+  return WITH_SLOT.has(method) && !(request as { requestSequence?: bigint }).requestSequence;
+}
+
+export function pathOf(method: keyof typeof METHODS): string {
+  const service =
+    [SchedulesDefinition, PushDefinition, ManageDefinition].find(
+      ({ methods }) => method in methods,
+    ) ?? HoldfastDefinition;
+  return `/${service.fullName}/${METHODS[method].name}`;
+}

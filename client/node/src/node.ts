@@ -6,17 +6,14 @@ import { Deadlines } from './deadlines';
 import { Duplex } from './duplex';
 import { describe } from './duration';
 import { type Endpoint, toText } from './endpoints';
-import { DEADLINE_MS, Demand, EnqueueStream } from './enqueue_stream';
+import { DEADLINE_MS, Demand, EnqueueStream, SILENCE_MS_MAX, unanswered } from './enqueue_stream';
 import { type HoldfastError, Unavailable, fromServiceError } from './errors';
-import { ManageDefinition } from './generated/holdfast/manage/v1/manage';
-import { PushDefinition } from './generated/holdfast/push/v1/push';
-import { SchedulesDefinition } from './generated/holdfast/schedule/v1/schedule';
-import type { EnqueueRequest } from './generated/holdfast/v1/enqueue';
+import type { EnqueueRequest, EnqueueResponse } from './generated/holdfast/v1/enqueue';
 import { HoldfastDefinition } from './generated/holdfast/v1/holdfast';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
 import { keyOf } from './hints';
-import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod } from './methods';
+import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod, pathOf } from './methods';
 import { BY_METHOD } from './new_fields';
 import { NODE_INFO, NodeHints } from './node_hints';
 import { VERSION_OF_NODE_INFO, requireLevel } from './old_servers';
@@ -44,35 +41,6 @@ interface NodeOptions {
   routes?: Routes | undefined;
   /** Another node has named it as a leader. */
   isHinted?: boolean;
-}
-
-function methodsWith(field: string): ReadonlySet<string> {
-  return new Set(
-    Object.entries(METHODS)
-      .filter(([, { requestType }]) => field in requestType.decode(new Uint8Array()))
-      .map(([method]) => method),
-  );
-}
-
-const WITH_REQUEST_ID = methodsWith('requestId');
-const WITH_SLOT = methodsWith('requestIdInSlot');
-
-/** Whether the cluster remembers the answer by request id. Other calls are safe to repeat. */
-export function takesRequestId(method: UnaryMethod): boolean {
-  return WITH_REQUEST_ID.has(method);
-}
-
-/** Whether the request's id can come from a RequestSlot. */
-export function takesSlot(method: UnaryMethod, request: object): boolean {
-  return WITH_SLOT.has(method) && !(request as { requestSequence?: bigint }).requestSequence;
-}
-
-function pathOf(method: keyof typeof METHODS): string {
-  const service =
-    [SchedulesDefinition, PushDefinition, ManageDefinition].find(
-      ({ methods }) => method in methods,
-    ) ?? HoldfastDefinition;
-  return `/${service.fullName}/${METHODS[method].name}`;
 }
 
 export class Node {
@@ -128,8 +96,12 @@ export class Node {
     const authorization = credentials.changes
       ? await credentials.authorization()
       : credentials.fixed;
+    // A silent stream must leave time for a call. An attempt at a named leader is never the last.
+    const mayStream = method === 'enqueue' && (timeoutMs > SILENCE_MS_MAX || this.isHinted);
     return await this.attempt<ResponseOf<M>>(timeoutMs, signal, (caller) =>
-      this.start(method, request, authorization, caller),
+      mayStream
+        ? this.startEnqueue(request as EnqueueRequest, authorization, caller as Caller<unknown>)
+        : this.start(method, request, authorization, caller),
     );
   }
 
@@ -212,18 +184,39 @@ export class Node {
     for (const node of [this, ...Object.values(this.pollConnections)]) node.reset();
   }
 
-  /** Sends the request. Returns what cancels it. */
+  /**
+   * Uses the stream if it can. If that is silent, the same attempt goes on as a call, because the
+   * node may be healthy. Returns what cancels the attempt.
+   */
+  private startEnqueue(
+    request: EnqueueRequest,
+    authorization: string | undefined,
+    caller: Caller<EnqueueResponse>,
+  ): () => void {
+    const { channel, enqueues } = this;
+    this.demand.count();
+    if (!enqueues?.takes(request) || this.hints.isDue(request.queue ?? '')) {
+      return this.start('enqueue', request, authorization, caller);
+    }
+    let cancel = enqueues.send(request, caller, () => {
+      // A closed client must not open a channel again.
+      if (channel !== this.channel) return caller.failed(unanswered('it was silent'));
+      cancel = this.start('enqueue', request, authorization, {
+        answered: (response) => caller.answered(response),
+        // Even if the call was rejected, the stream's message may have been executed.
+        failed: ({ message }) => caller.failed(unanswered(`it was silent, and then: ${message}`)),
+      });
+    });
+    return () => cancel();
+  }
+
+  /** Sends the request as a call. Returns what cancels it. */
   private start<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
     authorization: string | undefined,
     caller: Caller<ResponseOf<M>>,
   ): () => void {
-    const enqueue = method === 'enqueue' ? (request as EnqueueRequest) : undefined;
-    if (enqueue) this.demand.count();
-    if (enqueue && this.enqueues?.takes(enqueue) && !this.hints.isDue(enqueue.queue ?? '')) {
-      return this.enqueues.send(enqueue, caller as Caller<unknown>);
-    }
     const { requestType, responseType } = METHODS[method];
     const bytes = toBytes(requestType as unknown as Codec<RequestOf<M>>, request);
     const channel = this.open();
@@ -234,7 +227,7 @@ export class Node {
       message: (response: ResponseOf<M>) => {
         answered = true;
         caller.answered(response);
-        if (enqueue && channel === this.channel) this.enqueued();
+        if (method === 'enqueue' && channel === this.channel) this.enqueued();
       },
       ended: (end: Ending) => {
         if (!answered) caller.failed(fromServiceError(toServiceError(end)));

@@ -8,6 +8,7 @@ import { describe, toDuration } from './duration';
 import type { Endpoint } from './endpoints';
 import {
   HoldfastError,
+  MAY_BE_ADDED,
   REPEATED,
   Unavailable,
   closedError,
@@ -16,14 +17,8 @@ import {
 } from './errors';
 import type { Report } from './events';
 import { keyOf } from './hints';
-import {
-  Node,
-  type RequestOf,
-  type ResponseOf,
-  type UnaryMethod,
-  takesRequestId,
-  takesSlot,
-} from './node';
+import { takesRequestId, takesSlot } from './methods';
+import { Node, type RequestOf, type ResponseOf, type UnaryMethod } from './node';
 import { RequestSlot } from './request_slot';
 import { Routes } from './routes';
 
@@ -271,8 +266,9 @@ export class Nodes implements Service {
     const { since, cause = error } = delay;
     const waited = describe(performance.now() - since);
     const names = this.nodes.map((node) => node.name).join(', ');
+    const doubt = method === 'enqueue' && !neverSent ? MAY_BE_ADDED : '';
     return new Unavailable(
-      `${method}: no answer from ${names} within ${waited}: ${cause.message}`,
+      `${method}: no answer from ${names} within ${waited}: ${cause.message}${doubt}`,
       {
         reason: neverSent && !error.outcomeKnown ? 'NODE_UNAVAILABLE' : error.reason,
         code: error.code,

@@ -8,7 +8,7 @@
 
 import { Deadlines } from './deadlines';
 import { describe } from './duration';
-import { HoldfastError, Unavailable, closedError, fromStatus } from './errors';
+import { HoldfastError, MAY_BE_ADDED, Unavailable, closedError, fromStatus } from './errors';
 import type {
   EnqueueRequest,
   EnqueueResponse,
@@ -218,7 +218,8 @@ export class Producer {
   private expire(job: Pending): void {
     const cause = this.sending.get(job.queue)?.cause;
     const why = cause === undefined ? '' : `: ${cause.message}`;
-    const message = `the job was not acknowledged within ${describe(job.timeoutMs)}${why}`;
+    const doubt = job.sent ? MAY_BE_ADDED : '';
+    const message = `the job was not acknowledged within ${describe(job.timeoutMs)}${why}${doubt}`;
     const reason = job.sent ? 'OUTCOME_UNKNOWN' : 'NODE_UNAVAILABLE';
     const options = { reason, code: 'DEADLINE_EXCEEDED', retryable: true, outcomeKnown: !job.sent };
     this.refuse(job, new Unavailable(message, { ...options, cause }));

@@ -16,8 +16,8 @@ let cluster;
 before(async () => (cluster = await startCluster()));
 after(() => cluster.stop());
 
-function connect(t) {
-  const hf = new Client(cluster.endpoints, { onEvent: () => {}, timeout: '60s' });
+function connect(t, onEvent = () => {}) {
+  const hf = new Client(cluster.endpoints, { onEvent, timeout: '60s' });
   t.after(() => hf.close());
   return hf;
 }
@@ -99,6 +99,57 @@ test('a job is added once if its stream breaks before the answer', LIMIT, async 
   const loseAnswer = (stream) => (stream.message = () => stream.rpc.cancel());
   const runs = await onStream(t, hf, (n) => hf.enqueue('once', n), loseAnswer);
   assert.equal((await hf.getQueue('once')).counts.totalEnqueued, runs);
+});
+
+const silence = (stream) => (stream.message = () => {});
+
+// The client once waited for up to 10 s, and then blamed the node.
+test('a silent stream gives way to a call, and the job is added once', LIMIT, async (t) => {
+  const events = [];
+  const hf = connect(t, (event) => events.push(event));
+  const runs = await onStream(t, hf, (n) => hf.enqueue('silent', n), silence);
+  assert.equal((await hf.getQueue('silent')).counts.totalEnqueued, runs);
+  assert.deepEqual(events, []);
+});
+
+test('after a silent stream, a rejected call leaves the outcome unknown', LIMIT, async (t) => {
+  const hf = connect(t);
+  const node = hf.service.current;
+  await onStream(t, hf, () => hf.enqueue('other'));
+  t.mock.method(node.hints, 'isDue', () => false);
+  t.mock.method(node.enqueues, 'takes', () => true);
+  const send = t.mock.method(node.enqueues, 'send', (request, caller, onSilence) => {
+    process.nextTick(onSilence);
+    return () => {};
+  });
+  const enqueue = (timeoutMs) => node.call('enqueue', { queue: 'a b', jobs: [{}] }, timeoutMs);
+  await assert.rejects(enqueue(60_000), { outcomeKnown: false, message: /silent, and then/ });
+  // With so little time, a silent stream would leave none for the call.
+  await assert.rejects(enqueue(500));
+  assert.equal(send.mock.callCount(), 1);
+
+  const unanswered = enqueue(60_000);
+  node.close();
+  await assert.rejects(unanswered, { outcomeKnown: false, message: /it was silent$/ });
+  assert.equal(node.channel, undefined);
+});
+
+test('the error of an enqueue that times out says if the job may be added', LIMIT, async (t) => {
+  const hf = new Client(cluster.endpoints, { onEvent: () => {}, timeout: '20ms' });
+  t.after(() => hf.close());
+  const { mock } = t.mock.method(hf.service.current, 'call');
+  const doubt = /; the job may still be added$/;
+  for (const outcomeKnown of [true, false]) {
+    const facts = { reason: 'NODE_UNAVAILABLE', retryable: true, outcomeKnown };
+    mock.mockImplementation(() => Promise.reject(new HoldfastError('', facts)));
+    const error = await hf.call('enqueue', { queue: 'q', jobs: [{}] }).catch((error) => error);
+    assert.deepEqual(
+      [error.outcomeKnown, doubt.test(error.message)],
+      [outcomeKnown, !outcomeKnown],
+    );
+  }
+  mock.mockImplementation(() => new Promise(() => {}));
+  await assert.rejects(hf.enqueue('q'), { outcomeKnown: false, message: doubt });
 });
 
 // The last error of a call once denied that an earlier attempt may have been executed.

@@ -7,7 +7,9 @@ import { test } from 'node:test';
 
 const load = createRequire(import.meta.url);
 const { Deadlines } = load('../dist/deadlines.js');
-const { DEADLINE_MS, Demand, EnqueueStream, IDLE_MS } = load('../dist/enqueue_stream.js');
+const { DEADLINE_MS, Demand, EnqueueStream, IDLE_MS, SILENCE_MS_MAX } = load(
+  '../dist/enqueue_stream.js',
+);
 const { EnqueueRequest } = load('../dist/generated/holdfast/v1/enqueue.js');
 const { NodeHints } = load('../dist/node_hints.js');
 const { toBytes } = load('../dist/rpc.js');
@@ -118,7 +120,7 @@ test('a stream closes after it has been idle, but not during a slow answer', (t)
     const rpc = { send() {}, halfClose() {}, cancel() {} };
     const stream = new EnqueueStream(() => rpc);
     stream.message({ window: {} });
-    for (const answerMs of [1, IDLE_MS - 7, 1]) {
+    for (const answerMs of [1, SILENCE_MS_MAX - 7, 1]) {
       pass(IDLE_MS - 1);
       assert.equal(stream.takes({}), true);
       stream.send({}, { answered() {} });
@@ -130,16 +132,36 @@ test('a stream closes after it has been idle, but not during a slow answer', (t)
   });
 });
 
-test('a silent stream fails its message, but not just after a block of the event loop', (t) => {
+test('a silent stream hands its message back, but not after blocks of the event loop', (t) => {
   withClock(t, ({ block, pass, holds }) => {
-    const failures = [];
+    const onSilence = t.mock.fn();
     const stream = new EnqueueStream(() => ({ send() {}, cancel() {} }));
     stream.message({ window: {} });
-    stream.send({}, { failed: (error) => failures.push(error.reason) });
-    block(10 * IDLE_MS);
-    assert.deepEqual([failures, holds()], [[], false]);
+    stream.send({}, { answered() {} }, onSilence);
+    block(IDLE_MS);
+    block(IDLE_MS);
+    assert.deepEqual([stream.over, holds()], [false, false]);
+    stream.message({ acknowledgements: [{}] });
+    stream.send({}, {}, onSilence);
+    pass(499);
+    assert.equal(onSilence.mock.callCount(), 0);
+    pass(SILENCE_MS_MAX - 499);
+    assert.deepEqual([onSilence.mock.callCount(), stream.over], [1, true]);
+    stream.ended('it was closed');
+  });
+});
+
+test('the messages of a stream share a timer, and one that is given up is not repeated', (t) => {
+  withClock(t, ({ pass, created }) => {
+    const stream = new EnqueueStream(() => ({ send() {}, cancel() {} }));
+    for (let i = 0; i < 1_000; ++i) {
+      stream.send({}, { answered() {} }, assert.fail);
+      pass(1);
+      stream.message({ acknowledgements: [{}] });
+    }
+    assert.ok(created() < 10, `${created()} timers`);
+    stream.send({}, {}, assert.fail)();
     pass(IDLE_MS);
-    assert.deepEqual([failures, stream.over], [['OUTCOME_UNKNOWN'], true]);
   });
 });
 

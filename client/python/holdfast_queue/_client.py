@@ -24,6 +24,7 @@ from ._durations import Duration, from_proto, seconds, to_proto
 from ._endpoints import is_loopback, parse_endpoints
 from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
+from ._giving_up import MAY_BE_ADDED
 from ._history_commands import KEEP_S
 from ._job import Job
 from ._job_fields import JobOptions
@@ -204,7 +205,7 @@ class Client(BatchCommands):
             return added.outcome(min(limit + 1, threading.TIMEOUT_MAX))
         except FutureTimeout:
             message = f"the job was not acknowledged within {limit:g} s{added.cause.beside()}"
-            raise Unavailable(message, retryable=True) from None
+            raise Unavailable(message + MAY_BE_ADDED, retryable=True) from None
 
     def enqueue_and_wait(
         self,

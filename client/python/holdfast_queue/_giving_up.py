@@ -6,6 +6,9 @@ import copy
 
 from ._errors import HoldfastError, Unavailable
 
+# Ends the message of an enqueue that has timed out with an unknown outcome.
+MAY_BE_ADDED = "; the job may still be added"
+
 
 class Cause:
     """The latest explanation that a node has given for a failed attempt.
@@ -35,6 +38,8 @@ def given_up(
     name: str, waited: float, cause: Cause, last: HoldfastError, maybe_done: bool
 ) -> HoldfastError:
     why = cause.beside(last.args[0])
+    if maybe_done and name == "Enqueue":
+        why += MAY_BE_ADDED
     error = Unavailable(
         _message(name, waited, why),
         reason="OUTCOME_UNKNOWN" if maybe_done else last.reason,

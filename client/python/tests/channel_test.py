@@ -225,6 +225,14 @@ class StoppedShardTest(unittest.TestCase):
         with self.assertRaisesRegex(HoldfastError, r"failed for [\d.]+ s: no leader, last with"):
             self.hf.call("GetQueue", name="q", timeout=2)
 
+    def test_only_an_enqueue_says_that_its_job_may_still_be_added(self) -> None:
+        with self.assertRaisesRegex(HoldfastError, "; the job may still be added") as raised:
+            self.hf.enqueue("q", 0, timeout=1)
+        self.assertFalse(raised.exception.outcome_known)
+        with self.assertRaises(HoldfastError) as raised:
+            self.hf.call("GetQueue", name="q", timeout=0.1)
+        self.assertNotIn("added", str(raised.exception))
+
     def test_a_wait_names_it(self) -> None:
         with self.assertRaisesRegex(HoldfastError, "job 1: no leader, last with"):
             self.hf.wait_for_job(1, timeout=2)
