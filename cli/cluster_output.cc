@@ -238,6 +238,14 @@ std::string ShardsText(const v1::ClusterView& view, const std::string& what,
   return shards.empty() ? "" : absl::StrCat(NumberedText("shard", shards), ": ", what, "\n");
 }
 
+// A copy on a sick disk makes its shard degraded, even if it has no lag.
+std::string DegradedText(const v1::ClusterView& view) {
+  const auto is_sick = [](const v1::Member& member) { return member.status().disk_sick(); };
+  if (std::ranges::none_of(view.members(), is_sick)) return "a member is behind";
+  return view.members_size() == 1 ? "the only member has a sick disk"
+                                  : "a member is behind or has a sick disk";
+}
+
 std::string AllShardsText(const v1::ClusterView& view) {
   if (view.shards().empty()) {
     // What a change answers: nobody was asked.
@@ -257,7 +265,7 @@ std::string AllShardsText(const v1::ClusterView& view) {
   const std::string text =
       ShardsText(view, "no leader can be reached", is_leaderless) +
       ShardsText(view, absl::StrCat("fewer than ", view.replicas(), " replicas"), is_short) +
-      ShardsText(view, "a member is behind", is_behind);
+      ShardsText(view, DegradedText(view), is_behind);
   return text.empty() ? "every shard has a leader, and every member is up to date\n" : text;
 }
 

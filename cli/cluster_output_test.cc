@@ -119,6 +119,17 @@ TEST(ClusterText, NamesSomeOfManyShards) {
   EXPECT_NE(text.find(", 15 and 4 more: a member is behind"), std::string::npos) << text;
 }
 
+TEST(ClusterText, NamesASickDiskAsTheCauseOfADegradedShard) {
+  v1::ClusterView view = View();
+  view.mutable_members(0)->mutable_status()->set_disk_sick(true);
+  EXPECT_NE(ClusterText(view).find("shard 0: a member is behind or has a sick disk\n"),
+            std::string::npos)
+      << ClusterText(view);
+  view.mutable_members()->RemoveLast();
+  EXPECT_NE(ClusterText(view).find("shard 0: the only member has a sick disk\n"), std::string::npos)
+      << ClusterText(view);
+}
+
 TEST(ClusterText, SaysThatAllIsWell) {
   v1::ClusterView view = View();
   for (v1::ShardStatus& shard : *view.mutable_shards()) shard.set_health(v1::SHARD_HEALTH_OK);

@@ -175,8 +175,8 @@ std::vector<AilmentText> DescribeAilments(const v1::NodeStatus& status) {
   }
   if (status.disk_sick()) {
     texts.push_back({AilmentText::Kind::kSickDisk,
-                     "has a sick disk, which hangs or is far slower than the others. If other "
-                     "nodes can take over, they lead its shards until the disk recovers"});
+                     "has a sick disk, which hangs or is very slow. Shards that no healthy node "
+                     "can take over must wait for it"});
   }
   if (!status.broken_links().empty()) {
     texts.push_back(
