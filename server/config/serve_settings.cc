@@ -453,11 +453,11 @@ std::vector<ServeSetting> Limits() {
                     "Number of threads that run shards and serve gRPC and HTTP. 0: half the "
                     "cores, from 1 to 16"),
       AddedLater(NumberSetting("flushers", &ServeConfig::flushers, {0, 8},
-                               "Number of threads that write a flush to the state store. 0: a "
-                               "quarter of the cores, from 1 to 4")),
+                               "Number of threads that write a flush to the state store, up to 8. "
+                               "0: one for every four cores, but no more than 4")),
       AddedLater(NumberSetting("compactions", &ServeConfig::compactions, {0, 6},
                                "Number of the state store's compactions that run at the same "
-                               "time. 0: a quarter of the cores, from 1 to 4")),
+                               "time, up to 6. 0: one for every four cores, but no more than 4")),
       std::move(log_level)};
 }
 
