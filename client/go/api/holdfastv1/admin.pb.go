@@ -929,7 +929,7 @@ type NodeStatus struct {
 	// Its zone. Empty: it has none.
 	Zone string `protobuf:"bytes,11,opt,name=zone,proto3" json:"zone,omitempty"`
 	// True if its disk hangs, or is much slower than those of the other nodes. It then hands over its
-	// shards, and its copies do not count as healthy.
+	// shards if other nodes can take them, and its copies do not count as healthy.
 	DiskSick bool `protobuf:"varint,12,opt,name=disk_sick,json=diskSick,proto3" json:"disk_sick,omitempty"`
 	// The nodes that it reaches only through other nodes, because the direct link is broken.
 	// Ascending.
