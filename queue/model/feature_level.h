@@ -133,6 +133,10 @@ inline constexpr FeatureLevel kLevelOfIssuedTokens(7);
 inline constexpr FeatureLevel kLevelOfLetterOrder(7);
 // A request id can replace the earlier ones of its slot (RequestSlot).
 inline constexpr FeatureLevel kLevelOfRequestSlots(7);
+// A group can have its own limits and a pause (GroupOverrides).
+inline constexpr FeatureLevel kLevelOfGroupOverrides(7);
+// A subscriber can have a filter on attributes.
+inline constexpr FeatureLevel kLevelOfPushFilters(7);
 
 }  // namespace holdfast
 

@@ -5,6 +5,8 @@ import re
 from tools.lint import cpp
 
 FILE_LINES_MAX = 800
+# A released message cannot leave its file, because generated Python modules are named after files.
+_LONGER_FILES = {"proto/holdfast/v1/holdfast.proto": 850}
 FUNCTION_LINES_MAX = 70
 LINE_COLUMNS_MAX = 100
 
@@ -19,8 +21,8 @@ def check(tree):
     problems = []
     for path in tree.paths(*_CODE):
         lines = tree.lines(path)
-        if len(lines) > FILE_LINES_MAX:
-            problems.append(f"{path}: {len(lines)} lines; at most {FILE_LINES_MAX}")
+        if len(lines) > (lines_max := _LONGER_FILES.get(path, FILE_LINES_MAX)):
+            problems.append(f"{path}: {len(lines)} lines; at most {lines_max}")
         for number, line in enumerate(lines, 1):
             if len(line) > LINE_COLUMNS_MAX and not _UNBREAKABLE.search(line):
                 problems.append(

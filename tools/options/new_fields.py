@@ -35,6 +35,8 @@ LEVELS = {
     "PushSettings.secret_per_subscriber": "kLevelOfPushOptions",
     "UpdatePushRequest.subscriber_secrets": "kLevelOfPushOptions",
     "RotateSubscriberSecretRequest.queue": "kLevelOfPushOptions",  # The whole call is new.
+    "Subscriber.match": "kLevelOfPushFilters",
+    "ListGroupsRequest.only_overridden": "kLevelOfGroupOverrides",
 }
 # The paths of UpdatePushRequest.update_mask that are new.
 PUSH_PATHS = dict.fromkeys(("send_attributes", "no_retry_statuses", "secret_per_subscriber",
@@ -44,6 +46,7 @@ NAMES = {
     "JobSpec.keep_finished": "{} and waits",
     "EnqueueRequest.batch": "batches",
     "BatchSpec.strict": "strict batches",
+    "Subscriber.match": "a subscriber's filter",
     "UpdatePushRequest.subscriber_secrets": "a subscriber's secret",
     "RotateSubscriberSecretRequest.queue": "a subscriber's secret",
 }
