@@ -30,8 +30,12 @@ func newFieldIn(request proto.Message, known int32) (name string, level int32) {
 		return newInPurgeQueueRequest(m, known)
 	case *holdfastv1.UpdateQueueRequest:
 		return newInUpdateQueueRequest(m, known)
+	case *holdfastv1.ListGroupsRequest:
+		return newInListGroupsRequest(m, known)
 	case *pushv1.UpdatePushRequest:
 		return newInUpdatePushRequest(m, known)
+	case *pushv1.PutSubscriberRequest:
+		return newInPutSubscriberRequest(m, known)
 	case *pushv1.RotateSubscriberSecretRequest:
 		return newInRotateSubscriberSecretRequest(m, known)
 	case *schedulev1.PutScheduleRequest:
@@ -224,6 +228,18 @@ func newInQueue(
 	return "", 0
 }
 
+func newInListGroupsRequest(
+	m *holdfastv1.ListGroupsRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if known < 7 && m.OnlyOverridden {
+		return "OnlyOverridden", 7
+	}
+	return "", 0
+}
+
 func newInUpdatePushRequest(
 	m *pushv1.UpdatePushRequest, known int32,
 ) (string, int32) {
@@ -260,6 +276,11 @@ func newInPushSettings(
 	if m == nil {
 		return "", 0
 	}
+	for _, one := range m.Subscribers {
+		if name, level := newInSubscriber(one, known); level > 0 {
+			return name, level
+		}
+	}
 	if known < 7 && m.SendAttributes {
 		return "SendAttributes", 7
 	}
@@ -268,6 +289,30 @@ func newInPushSettings(
 	}
 	if known < 7 && m.SecretPerSubscriber {
 		return "SecretPerSubscriber", 7
+	}
+	return "", 0
+}
+
+func newInSubscriber(
+	m *pushv1.Subscriber, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if known < 7 && len(m.Match) > 0 {
+		return "a subscriber's filter", 7
+	}
+	return "", 0
+}
+
+func newInPutSubscriberRequest(
+	m *pushv1.PutSubscriberRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if name, level := newInSubscriber(m.Subscriber, known); level > 0 {
+		return name, level
 	}
 	return "", 0
 }

@@ -6,13 +6,16 @@ import type { EnqueueRequest } from './generated/holdfast/v1/enqueue';
 import type { FollowUp } from './generated/holdfast/v1/job';
 import type { JobFilter } from './generated/holdfast/v1/job';
 import type { JobSpec } from './generated/holdfast/v1/job';
+import type { ListGroupsRequest } from './generated/holdfast/v1/queue';
 import type { ListJobsRequest } from './generated/holdfast/v1/holdfast';
 import type { PurgeQueueRequest } from './generated/holdfast/v1/holdfast';
 import type { PushSettings } from './generated/holdfast/push/v1/push';
 import type { PutScheduleRequest } from './generated/holdfast/schedule/v1/schedule';
+import type { PutSubscriberRequest } from './generated/holdfast/push/v1/push';
 import type { Queue } from './generated/holdfast/v1/queue';
 import type { ReserveRequest } from './generated/holdfast/v1/holdfast';
 import type { RotateSubscriberSecretRequest } from './generated/holdfast/push/v1/push';
+import type { Subscriber } from './generated/holdfast/push/v1/push';
 import type { UpdatePushRequest } from './generated/holdfast/push/v1/push';
 import type { UpdateQueueRequest } from './generated/holdfast/v1/holdfast';
 
@@ -159,6 +162,13 @@ function inQueue(m: Queue, known: number): Found {
   return undefined;
 }
 
+function inListGroupsRequest(m: ListGroupsRequest, known: number): Found {
+  if (known < 7 && m.onlyOverridden) {
+    return { name: 'onlyOverridden', level: 7, field: 'only_overridden' };
+  }
+  return undefined;
+}
+
 function inUpdatePushRequest(m: UpdatePushRequest, known: number): Found {
   if (m.settings) {
     const found = inPushSettings(m.settings, known);
@@ -186,6 +196,10 @@ function inUpdatePushRequest(m: UpdatePushRequest, known: number): Found {
 }
 
 function inPushSettings(m: PushSettings, known: number): Found {
+  for (const [i, one] of (m.subscribers ?? []).entries()) {
+    const found = inSubscriber(one, known);
+    if (found) return { ...found, field: `subscribers[${i}]` };
+  }
   if (known < 7 && m.sendAttributes) {
     return { name: 'sendAttributes', level: 7, field: 'send_attributes' };
   }
@@ -194,6 +208,21 @@ function inPushSettings(m: PushSettings, known: number): Found {
   }
   if (known < 7 && m.secretPerSubscriber) {
     return { name: 'secretPerSubscriber', level: 7, field: 'secret_per_subscriber' };
+  }
+  return undefined;
+}
+
+function inSubscriber(m: Subscriber, known: number): Found {
+  if (known < 7 && m.match?.length) {
+    return { name: "a subscriber's filter", level: 7, field: 'match' };
+  }
+  return undefined;
+}
+
+function inPutSubscriberRequest(m: PutSubscriberRequest, known: number): Found {
+  if (m.subscriber) {
+    const found = inSubscriber(m.subscriber, known);
+    if (found) return { ...found, field: 'subscriber' };
   }
   return undefined;
 }
@@ -220,7 +249,9 @@ export const BY_METHOD: Partial<Record<string, (m: object, known: number) => Fou
   listJobs: inListJobsRequest,
   purgeQueue: inPurgeQueueRequest,
   updateQueue: inUpdateQueueRequest,
+  listGroups: inListGroupsRequest,
   updatePush: inUpdatePushRequest,
+  putSubscriber: inPutSubscriberRequest,
   rotateSubscriberSecret: inRotateSubscriberSecretRequest,
   putSchedule: inPutScheduleRequest,
 };

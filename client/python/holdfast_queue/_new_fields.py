@@ -107,6 +107,12 @@ def _in_queue(m: Any, known: int) -> tuple[str, int] | None:
     return None
 
 
+def _in_list_groups_request(m: Any, known: int) -> tuple[str, int] | None:
+    if known < 7 and m.only_overridden:
+        return "only_overridden", 7
+    return None
+
+
 def _in_update_push_request(m: Any, known: int) -> tuple[str, int] | None:
     if m.HasField("settings") and (found := _in_push_settings(m.settings, known)):
         return found
@@ -126,12 +132,27 @@ def _in_update_push_request(m: Any, known: int) -> tuple[str, int] | None:
 
 
 def _in_push_settings(m: Any, known: int) -> tuple[str, int] | None:
+    for one in m.subscribers:
+        if found := _in_subscriber(one, known):
+            return found
     if known < 7 and m.send_attributes:
         return "send_attributes", 7
     if known < 7 and m.no_retry_statuses:
         return "no_retry_statuses", 7
     if known < 7 and m.secret_per_subscriber:
         return "secret_per_subscriber", 7
+    return None
+
+
+def _in_subscriber(m: Any, known: int) -> tuple[str, int] | None:
+    if known < 7 and m.match:
+        return "a subscriber's filter", 7
+    return None
+
+
+def _in_put_subscriber_request(m: Any, known: int) -> tuple[str, int] | None:
+    if m.HasField("subscriber") and (found := _in_subscriber(m.subscriber, known)):
+        return found
     return None
 
 
@@ -154,7 +175,9 @@ BY_METHOD: dict[str, Callable[[Any, int], tuple[str, int] | None]] = {
     "ListJobs": _in_list_jobs_request,
     "PurgeQueue": _in_purge_queue_request,
     "UpdateQueue": _in_update_queue_request,
+    "ListGroups": _in_list_groups_request,
     "UpdatePush": _in_update_push_request,
+    "PutSubscriber": _in_put_subscriber_request,
     "RotateSubscriberSecret": _in_rotate_subscriber_secret_request,
     "PutSchedule": _in_put_schedule_request,
 }

@@ -627,7 +627,7 @@ func (x *EnqueueAcknowledgement) GetBatchState() BatchState {
 // For WaitForJob.
 type WaitForJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The job. > 0. Required.
+	// The job. > 0. Required, unless `key` is set.
 	JobId uint64 `protobuf:"varint,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// How long to wait at most. 0..1 h. Unset or 0: returns the job as it is.
 	Wait *durationpb.Duration `protobuf:"bytes,2,opt,name=wait,proto3" json:"wait,omitempty"`
@@ -636,6 +636,9 @@ type WaitForJobRequest struct {
 	UntilProgress bool `protobuf:"varint,3,opt,name=until_progress,json=untilProgress,proto3" json:"until_progress,omitempty"`
 	// The JobProgress.version that the caller has seen. Default and 0: none.
 	KnownProgress uint64 `protobuf:"varint,4,opt,name=known_progress,json=knownProgress,proto3" json:"known_progress,omitempty"`
+	// Waits for the job that has this dedup key, in place of job_id. If an enqueue replaces that job,
+	// the call waits for the new one. Unset: job_id names the job.
+	Key           *JobKey `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -696,6 +699,13 @@ func (x *WaitForJobRequest) GetKnownProgress() uint64 {
 		return x.KnownProgress
 	}
 	return 0
+}
+
+func (x *WaitForJobRequest) GetKey() *JobKey {
+	if x != nil {
+		return x.Key
+	}
+	return nil
 }
 
 // From WaitForJob.
@@ -927,12 +937,13 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\x05error\x18\x03 \x01(\v2\x12.google.rpc.StatusR\x05error\x12\x1a\n" +
 	"\breplayed\x18\x04 \x01(\bR\breplayed\x128\n" +
 	"\vbatch_state\x18\x05 \x01(\x0e2\x17.holdfast.v1.BatchStateR\n" +
-	"batchState\"\xa7\x01\n" +
+	"batchState\"\xce\x01\n" +
 	"\x11WaitForJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12-\n" +
 	"\x04wait\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12%\n" +
 	"\x0euntil_progress\x18\x03 \x01(\bR\runtilProgress\x12%\n" +
-	"\x0eknown_progress\x18\x04 \x01(\x04R\rknownProgress\"8\n" +
+	"\x0eknown_progress\x18\x04 \x01(\x04R\rknownProgress\x12%\n" +
+	"\x03key\x18\x05 \x01(\v2\x13.holdfast.v1.JobKeyR\x03key\"8\n" +
 	"\x12WaitForJobResponse\x12\"\n" +
 	"\x03job\x18\x01 \x01(\v2\x10.holdfast.v1.JobR\x03job\"\x92\x01\n" +
 	"\x0fRerunJobRequest\x12\x15\n" +
@@ -977,7 +988,8 @@ var file_holdfast_v1_enqueue_proto_goTypes = []any{
 	(BatchState)(0),                // 14: holdfast.v1.BatchState
 	(*status.Status)(nil),          // 15: google.rpc.Status
 	(JobState)(0),                  // 16: holdfast.v1.JobState
-	(*Job)(nil),                    // 17: holdfast.v1.Job
+	(*JobKey)(nil),                 // 17: holdfast.v1.JobKey
+	(*Job)(nil),                    // 18: holdfast.v1.Job
 }
 var file_holdfast_v1_enqueue_proto_depIdxs = []int32{
 	11, // 0: holdfast.v1.EnqueueRequest.jobs:type_name -> holdfast.v1.JobSpec
@@ -996,13 +1008,14 @@ var file_holdfast_v1_enqueue_proto_depIdxs = []int32{
 	15, // 13: holdfast.v1.EnqueueAcknowledgement.error:type_name -> google.rpc.Status
 	14, // 14: holdfast.v1.EnqueueAcknowledgement.batch_state:type_name -> holdfast.v1.BatchState
 	12, // 15: holdfast.v1.WaitForJobRequest.wait:type_name -> google.protobuf.Duration
-	17, // 16: holdfast.v1.WaitForJobResponse.job:type_name -> holdfast.v1.Job
-	12, // 17: holdfast.v1.RerunJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	18, // [18:18] is the sub-list for method output_type
-	18, // [18:18] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	17, // 16: holdfast.v1.WaitForJobRequest.key:type_name -> holdfast.v1.JobKey
+	18, // 17: holdfast.v1.WaitForJobResponse.job:type_name -> holdfast.v1.Job
+	12, // 18: holdfast.v1.RerunJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_enqueue_proto_init() }

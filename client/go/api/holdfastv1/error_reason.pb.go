@@ -176,6 +176,9 @@ const (
 	// FAILED_PRECONDITION. The job is a duplicate of one that another batch waits for, so this strict
 	// batch cannot adopt it. The job was not added.
 	ErrorReason_JOB_IN_OTHER_BATCH ErrorReason = 44
+	// RESOURCE_EXHAUSTED. 100000 groups of the queue have overrides. Nothing was done. Remove some,
+	// or put the most common limits into the queue's options.
+	ErrorReason_TOO_MANY_OVERRIDES ErrorReason = 45
 )
 
 // Enum value maps for ErrorReason.
@@ -226,6 +229,7 @@ var (
 		42: "QUEUE_CHANGED",
 		43: "TASK_RUNNING",
 		44: "JOB_IN_OTHER_BATCH",
+		45: "TOO_MANY_OVERRIDES",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED": 0,
@@ -273,6 +277,7 @@ var (
 		"QUEUE_CHANGED":            42,
 		"TASK_RUNNING":             43,
 		"JOB_IN_OTHER_BATCH":       44,
+		"TOO_MANY_OVERRIDES":       45,
 	}
 )
 
@@ -307,7 +312,7 @@ var File_holdfast_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\xbe\a\n" +
+	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\xd6\a\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rINVALID_FIELD\x10\x01\x12\x11\n" +
@@ -355,7 +360,8 @@ const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\x10JOB_NOT_FINISHED\x10)\x12\x11\n" +
 	"\rQUEUE_CHANGED\x10*\x12\x10\n" +
 	"\fTASK_RUNNING\x10+\x12\x16\n" +
-	"\x12JOB_IN_OTHER_BATCH\x10,BP\n" +
+	"\x12JOB_IN_OTHER_BATCH\x10,\x12\x16\n" +
+	"\x12TOO_MANY_OVERRIDES\x10-BP\n" +
 	"\x0eio.holdfast.v1B\x10ErrorReasonProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
 var (

@@ -684,8 +684,10 @@ type JobResult struct {
 	Error *status.Status `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
 	// DeleteJobs: true if the job is cancelled, but stays until its lease ends (CANCEL_MODE_WAIT).
 	LeaseContinues bool `protobuf:"varint,2,opt,name=lease_continues,json=leaseContinues,proto3" json:"lease_continues,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// DeleteJobs with a key: the job that had the key. Otherwise 0, and also in a replayed response.
+	JobId         uint64 `protobuf:"varint,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobResult) Reset() {
@@ -732,6 +734,13 @@ func (x *JobResult) GetLeaseContinues() bool {
 	return false
 }
 
+func (x *JobResult) GetJobId() uint64 {
+	if x != nil {
+		return x.JobId
+	}
+	return 0
+}
+
 // For Peek.
 type PeekRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -741,6 +750,7 @@ type PeekRequest struct {
 	//
 	//	*PeekRequest_JobId
 	//	*PeekRequest_Next
+	//	*PeekRequest_Key
 	Target isPeekRequest_Target `protobuf_oneof:"target"`
 	// How much of the job to return. Default: FULL.
 	View JobView `protobuf:"varint,3,opt,name=view,proto3,enum=holdfast.v1.JobView" json:"view,omitempty"`
@@ -751,7 +761,7 @@ type PeekRequest struct {
 	WithWorker bool `protobuf:"varint,5,opt,name=with_worker,json=withWorker,proto3" json:"with_worker,omitempty"`
 	// Returns at most this many bytes of a body, and of a result. Default and 0: all of them.
 	BodyBytesMax uint32 `protobuf:"varint,6,opt,name=body_bytes_max,json=bodyBytesMax,proto3" json:"body_bytes_max,omitempty"`
-	// With job_id. True: finds the record of a finished job, too. Default: false.
+	// With job_id or key. True: finds the record of a finished job, too. Default: false.
 	WithFinished  bool `protobuf:"varint,7,opt,name=with_finished,json=withFinished,proto3" json:"with_finished,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -812,6 +822,15 @@ func (x *PeekRequest) GetNext() *NextJob {
 	return nil
 }
 
+func (x *PeekRequest) GetKey() *JobKey {
+	if x != nil {
+		if x, ok := x.Target.(*PeekRequest_Key); ok {
+			return x.Key
+		}
+	}
+	return nil
+}
+
 func (x *PeekRequest) GetView() JobView {
 	if x != nil {
 		return x.View
@@ -861,9 +880,16 @@ type PeekRequest_Next struct {
 	Next *NextJob `protobuf:"bytes,2,opt,name=next,proto3,oneof"`
 }
 
+type PeekRequest_Key struct {
+	// The job that has this dedup key.
+	Key *JobKey `protobuf:"bytes,8,opt,name=key,proto3,oneof"`
+}
+
 func (*PeekRequest_JobId) isPeekRequest_Target() {}
 
 func (*PeekRequest_Next) isPeekRequest_Target() {}
+
+func (*PeekRequest_Key) isPeekRequest_Target() {}
 
 // Names the first job of one state in one queue, in the order of ListJobs. If the queue has groups,
 // the first READY job is the one whose turn it is, unless all groups wait.
@@ -1183,7 +1209,7 @@ func (x *ListJobsResponse) GetBound() string {
 // For DeleteJobs.
 type DeleteJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Ids of jobs, of any queues. 1..1000. Required.
+	// Ids of jobs, of any queues. 1..1000. Required, unless `key` is set.
 	JobIds []uint64 `protobuf:"varint,1,rep,packed,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// What to do with a job that a worker has. False: leave it (JOB_RESERVED). True: delete it. Its
 	// lease becomes invalid, and a worker on a Work stream gets a notice.
@@ -1194,7 +1220,10 @@ type DeleteJobsRequest struct {
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,4,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
 	// As JobSpec.keep_finished, for the jobs that this call deletes. A cluster below feature level 6
 	// deletes them and keeps no record. Unset or 0: as each job and its queue say.
-	KeepFinished  *durationpb.Duration `protobuf:"bytes,5,opt,name=keep_finished,json=keepFinished,proto3" json:"keep_finished,omitempty"`
+	KeepFinished *durationpb.Duration `protobuf:"bytes,5,opt,name=keep_finished,json=keepFinished,proto3" json:"keep_finished,omitempty"`
+	// Deletes the job that has this dedup key, in place of job_ids. The response has one result. The
+	// permission to enqueue to the queue is enough for this. Unset: job_ids names the jobs.
+	Key           *JobKey `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1260,6 +1289,13 @@ func (x *DeleteJobsRequest) GetRequestIdLifetime() *durationpb.Duration {
 func (x *DeleteJobsRequest) GetKeepFinished() *durationpb.Duration {
 	if x != nil {
 		return x.KeepFinished
+	}
+	return nil
+}
+
+func (x *DeleteJobsRequest) GetKey() *JobKey {
+	if x != nil {
+		return x.Key
 	}
 	return nil
 }
@@ -2503,13 +2539,15 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"`\n" +
 	"\x10KickJobsResponse\x120\n" +
 	"\aresults\x18\x01 \x03(\v2\x16.holdfast.v1.JobResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"^\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\"u\n" +
 	"\tJobResult\x12(\n" +
 	"\x05error\x18\x01 \x01(\v2\x12.google.rpc.StatusR\x05error\x12'\n" +
-	"\x0flease_continues\x18\x02 \x01(\bR\x0eleaseContinues\"\x88\x02\n" +
+	"\x0flease_continues\x18\x02 \x01(\bR\x0eleaseContinues\x12\x15\n" +
+	"\x06job_id\x18\x03 \x01(\x04R\x05jobId\"\xb1\x02\n" +
 	"\vPeekRequest\x12\x17\n" +
 	"\x06job_id\x18\x01 \x01(\x04H\x00R\x05jobId\x12*\n" +
-	"\x04next\x18\x02 \x01(\v2\x14.holdfast.v1.NextJobH\x00R\x04next\x12(\n" +
+	"\x04next\x18\x02 \x01(\v2\x14.holdfast.v1.NextJobH\x00R\x04next\x12'\n" +
+	"\x03key\x18\b \x01(\v2\x13.holdfast.v1.JobKeyH\x00R\x03key\x12(\n" +
 	"\x04view\x18\x03 \x01(\x0e2\x14.holdfast.v1.JobViewR\x04view\x12\x14\n" +
 	"\x05stale\x18\x04 \x01(\bR\x05stale\x12\x1f\n" +
 	"\vwith_worker\x18\x05 \x01(\bR\n" +
@@ -2542,14 +2580,15 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x04jobs\x18\x01 \x03(\v2\x10.holdfast.v1.JobR\x04jobs\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
 	"\fscanned_jobs\x18\x03 \x01(\rR\vscannedJobs\x12\x14\n" +
-	"\x05bound\x18\x04 \x01(\tR\x05bound\"\xff\x01\n" +
+	"\x05bound\x18\x04 \x01(\tR\x05bound\"\xa6\x02\n" +
 	"\x11DeleteJobsRequest\x12\x17\n" +
 	"\ajob_ids\x18\x01 \x03(\x04R\x06jobIds\x12'\n" +
 	"\x0fcancel_reserved\x18\x02 \x01(\bR\x0ecancelReserved\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12>\n" +
-	"\rkeep_finished\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\fkeepFinished\"b\n" +
+	"\rkeep_finished\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\fkeepFinished\x12%\n" +
+	"\x03key\x18\x06 \x01(\v2\x13.holdfast.v1.JobKeyR\x03key\"b\n" +
 	"\x12DeleteJobsResponse\x120\n" +
 	"\aresults\x18\x01 \x03(\v2\x16.holdfast.v1.JobResultR\aresults\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xee\x01\n" +
@@ -2641,7 +2680,7 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x0fQUEUE_ORDER_AGE\x10\x04\x12\x16\n" +
 	"\x12QUEUE_ORDER_BURIED\x10\x05\x12\x18\n" +
 	"\x14QUEUE_ORDER_FAILURES\x10\x06\x12\x1a\n" +
-	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\xdd\x10\n" +
+	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\xa4\x11\n" +
 	"\bHoldfast\x12D\n" +
 	"\aEnqueue\x12\x1b.holdfast.v1.EnqueueRequest\x1a\x1c.holdfast.v1.EnqueueResponse\x12D\n" +
 	"\aReserve\x12\x1b.holdfast.v1.ReserveRequest\x1a\x1c.holdfast.v1.ReserveResponse\x12A\n" +
@@ -2669,7 +2708,8 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\n" +
 	"ListQueues\x12\x1e.holdfast.v1.ListQueuesRequest\x1a\x1f.holdfast.v1.ListQueuesResponse\x12M\n" +
 	"\n" +
-	"ListGroups\x12\x1e.holdfast.v1.ListGroupsRequest\x1a\x1f.holdfast.v1.ListGroupsResponse\x12<\n" +
+	"ListGroups\x12\x1e.holdfast.v1.ListGroupsRequest\x1a\x1f.holdfast.v1.ListGroupsResponse\x12E\n" +
+	"\vUpdateGroup\x12\x1f.holdfast.v1.UpdateGroupRequest\x1a\x15.holdfast.v1.JobGroup\x12<\n" +
 	"\bGetBatch\x12\x1c.holdfast.v1.GetBatchRequest\x1a\x12.holdfast.v1.Batch\x12P\n" +
 	"\vListBatches\x12\x1f.holdfast.v1.ListBatchesRequest\x1a .holdfast.v1.ListBatchesResponse\x12B\n" +
 	"\vCancelBatch\x12\x1f.holdfast.v1.CancelBatchRequest\x1a\x12.holdfast.v1.Batch\x12P\n" +
@@ -2733,36 +2773,39 @@ var file_holdfast_v1_holdfast_proto_goTypes = []any{
 	(*WorkerIdentity)(nil),             // 35: holdfast.v1.WorkerIdentity
 	(*Job)(nil),                        // 36: holdfast.v1.Job
 	(*status.Status)(nil),              // 37: google.rpc.Status
-	(JobView)(0),                       // 38: holdfast.v1.JobView
-	(JobState)(0),                      // 39: holdfast.v1.JobState
-	(*JobFilter)(nil),                  // 40: holdfast.v1.JobFilter
-	(*Queue)(nil),                      // 41: holdfast.v1.Queue
-	(*fieldmaskpb.FieldMask)(nil),      // 42: google.protobuf.FieldMask
-	(*RetryPolicy)(nil),                // 43: holdfast.v1.RetryPolicy
-	(*Batch)(nil),                      // 44: holdfast.v1.Batch
-	(*EnqueueRequest)(nil),             // 45: holdfast.v1.EnqueueRequest
-	(*DeleteRequest)(nil),              // 46: holdfast.v1.DeleteRequest
-	(*ReleaseRequest)(nil),             // 47: holdfast.v1.ReleaseRequest
-	(*TouchRequest)(nil),               // 48: holdfast.v1.TouchRequest
-	(*BuryRequest)(nil),                // 49: holdfast.v1.BuryRequest
-	(*CompleteRequest)(nil),            // 50: holdfast.v1.CompleteRequest
-	(*WaitForJobRequest)(nil),          // 51: holdfast.v1.WaitForJobRequest
-	(*RerunJobRequest)(nil),            // 52: holdfast.v1.RerunJobRequest
-	(*ListGroupsRequest)(nil),          // 53: holdfast.v1.ListGroupsRequest
-	(*EnqueueStreamRequest)(nil),       // 54: holdfast.v1.EnqueueStreamRequest
-	(*WorkRequest)(nil),                // 55: holdfast.v1.WorkRequest
-	(*EnqueueResponse)(nil),            // 56: holdfast.v1.EnqueueResponse
-	(*DeleteResponse)(nil),             // 57: holdfast.v1.DeleteResponse
-	(*ReleaseResponse)(nil),            // 58: holdfast.v1.ReleaseResponse
-	(*TouchResponse)(nil),              // 59: holdfast.v1.TouchResponse
-	(*BuryResponse)(nil),               // 60: holdfast.v1.BuryResponse
-	(*CompleteResponse)(nil),           // 61: holdfast.v1.CompleteResponse
-	(*WaitForJobResponse)(nil),         // 62: holdfast.v1.WaitForJobResponse
-	(*RerunJobResponse)(nil),           // 63: holdfast.v1.RerunJobResponse
-	(*ListGroupsResponse)(nil),         // 64: holdfast.v1.ListGroupsResponse
-	(*QueueDefaults)(nil),              // 65: holdfast.v1.QueueDefaults
-	(*EnqueueStreamResponse)(nil),      // 66: holdfast.v1.EnqueueStreamResponse
-	(*WorkResponse)(nil),               // 67: holdfast.v1.WorkResponse
+	(*JobKey)(nil),                     // 38: holdfast.v1.JobKey
+	(JobView)(0),                       // 39: holdfast.v1.JobView
+	(JobState)(0),                      // 40: holdfast.v1.JobState
+	(*JobFilter)(nil),                  // 41: holdfast.v1.JobFilter
+	(*Queue)(nil),                      // 42: holdfast.v1.Queue
+	(*fieldmaskpb.FieldMask)(nil),      // 43: google.protobuf.FieldMask
+	(*RetryPolicy)(nil),                // 44: holdfast.v1.RetryPolicy
+	(*Batch)(nil),                      // 45: holdfast.v1.Batch
+	(*EnqueueRequest)(nil),             // 46: holdfast.v1.EnqueueRequest
+	(*DeleteRequest)(nil),              // 47: holdfast.v1.DeleteRequest
+	(*ReleaseRequest)(nil),             // 48: holdfast.v1.ReleaseRequest
+	(*TouchRequest)(nil),               // 49: holdfast.v1.TouchRequest
+	(*BuryRequest)(nil),                // 50: holdfast.v1.BuryRequest
+	(*CompleteRequest)(nil),            // 51: holdfast.v1.CompleteRequest
+	(*WaitForJobRequest)(nil),          // 52: holdfast.v1.WaitForJobRequest
+	(*RerunJobRequest)(nil),            // 53: holdfast.v1.RerunJobRequest
+	(*ListGroupsRequest)(nil),          // 54: holdfast.v1.ListGroupsRequest
+	(*UpdateGroupRequest)(nil),         // 55: holdfast.v1.UpdateGroupRequest
+	(*EnqueueStreamRequest)(nil),       // 56: holdfast.v1.EnqueueStreamRequest
+	(*WorkRequest)(nil),                // 57: holdfast.v1.WorkRequest
+	(*EnqueueResponse)(nil),            // 58: holdfast.v1.EnqueueResponse
+	(*DeleteResponse)(nil),             // 59: holdfast.v1.DeleteResponse
+	(*ReleaseResponse)(nil),            // 60: holdfast.v1.ReleaseResponse
+	(*TouchResponse)(nil),              // 61: holdfast.v1.TouchResponse
+	(*BuryResponse)(nil),               // 62: holdfast.v1.BuryResponse
+	(*CompleteResponse)(nil),           // 63: holdfast.v1.CompleteResponse
+	(*WaitForJobResponse)(nil),         // 64: holdfast.v1.WaitForJobResponse
+	(*RerunJobResponse)(nil),           // 65: holdfast.v1.RerunJobResponse
+	(*ListGroupsResponse)(nil),         // 66: holdfast.v1.ListGroupsResponse
+	(*JobGroup)(nil),                   // 67: holdfast.v1.JobGroup
+	(*QueueDefaults)(nil),              // 68: holdfast.v1.QueueDefaults
+	(*EnqueueStreamResponse)(nil),      // 69: holdfast.v1.EnqueueStreamResponse
+	(*WorkResponse)(nil),               // 70: holdfast.v1.WorkResponse
 }
 var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	34, // 0: holdfast.v1.ReserveRequest.wait:type_name -> google.protobuf.Duration
@@ -2776,89 +2819,93 @@ var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	8,  // 8: holdfast.v1.KickJobsResponse.results:type_name -> holdfast.v1.JobResult
 	37, // 9: holdfast.v1.JobResult.error:type_name -> google.rpc.Status
 	10, // 10: holdfast.v1.PeekRequest.next:type_name -> holdfast.v1.NextJob
-	38, // 11: holdfast.v1.PeekRequest.view:type_name -> holdfast.v1.JobView
-	39, // 12: holdfast.v1.NextJob.state:type_name -> holdfast.v1.JobState
-	36, // 13: holdfast.v1.PeekResponse.job:type_name -> holdfast.v1.Job
-	39, // 14: holdfast.v1.ListJobsRequest.state:type_name -> holdfast.v1.JobState
-	38, // 15: holdfast.v1.ListJobsRequest.view:type_name -> holdfast.v1.JobView
-	40, // 16: holdfast.v1.ListJobsRequest.filter:type_name -> holdfast.v1.JobFilter
-	36, // 17: holdfast.v1.ListJobsResponse.jobs:type_name -> holdfast.v1.Job
-	34, // 18: holdfast.v1.DeleteJobsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	34, // 19: holdfast.v1.DeleteJobsRequest.keep_finished:type_name -> google.protobuf.Duration
-	8,  // 20: holdfast.v1.DeleteJobsResponse.results:type_name -> holdfast.v1.JobResult
-	39, // 21: holdfast.v1.PurgeQueueRequest.states:type_name -> holdfast.v1.JobState
-	34, // 22: holdfast.v1.PurgeQueueRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	34, // 23: holdfast.v1.PauseQueueRequest.duration:type_name -> google.protobuf.Duration
-	41, // 24: holdfast.v1.UpdateQueueRequest.queue:type_name -> holdfast.v1.Queue
-	42, // 25: holdfast.v1.UpdateQueueRequest.update_mask:type_name -> google.protobuf.FieldMask
-	43, // 26: holdfast.v1.UpdateQueueDefaultsRequest.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	1,  // 27: holdfast.v1.ListQueuesRequest.order:type_name -> holdfast.v1.QueueOrder
-	41, // 28: holdfast.v1.ListQueuesResponse.queues:type_name -> holdfast.v1.Queue
-	34, // 29: holdfast.v1.DeleteQueueRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	44, // 30: holdfast.v1.ListBatchesResponse.batches:type_name -> holdfast.v1.Batch
-	45, // 31: holdfast.v1.Holdfast.Enqueue:input_type -> holdfast.v1.EnqueueRequest
-	2,  // 32: holdfast.v1.Holdfast.Reserve:input_type -> holdfast.v1.ReserveRequest
-	46, // 33: holdfast.v1.Holdfast.Delete:input_type -> holdfast.v1.DeleteRequest
-	47, // 34: holdfast.v1.Holdfast.Release:input_type -> holdfast.v1.ReleaseRequest
-	48, // 35: holdfast.v1.Holdfast.Touch:input_type -> holdfast.v1.TouchRequest
-	49, // 36: holdfast.v1.Holdfast.Bury:input_type -> holdfast.v1.BuryRequest
-	50, // 37: holdfast.v1.Holdfast.Complete:input_type -> holdfast.v1.CompleteRequest
-	4,  // 38: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
-	6,  // 39: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
-	9,  // 40: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
-	12, // 41: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
-	51, // 42: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
-	52, // 43: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
-	14, // 44: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
-	16, // 45: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
-	18, // 46: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
-	20, // 47: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
-	22, // 48: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
-	23, // 49: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
-	26, // 50: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
-	53, // 51: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
-	30, // 52: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
-	31, // 53: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
-	33, // 54: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
-	28, // 55: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
-	24, // 56: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
-	25, // 57: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
-	54, // 58: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
-	55, // 59: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
-	56, // 60: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
-	3,  // 61: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
-	57, // 62: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
-	58, // 63: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
-	59, // 64: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
-	60, // 65: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
-	61, // 66: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
-	5,  // 67: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
-	7,  // 68: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
-	11, // 69: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
-	13, // 70: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
-	62, // 71: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
-	63, // 72: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
-	15, // 73: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
-	17, // 74: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
-	19, // 75: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
-	21, // 76: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
-	41, // 77: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
-	41, // 78: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
-	27, // 79: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
-	64, // 80: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
-	44, // 81: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
-	32, // 82: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
-	44, // 83: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
-	29, // 84: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
-	65, // 85: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	65, // 86: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	66, // 87: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
-	67, // 88: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
-	60, // [60:89] is the sub-list for method output_type
-	31, // [31:60] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	38, // 11: holdfast.v1.PeekRequest.key:type_name -> holdfast.v1.JobKey
+	39, // 12: holdfast.v1.PeekRequest.view:type_name -> holdfast.v1.JobView
+	40, // 13: holdfast.v1.NextJob.state:type_name -> holdfast.v1.JobState
+	36, // 14: holdfast.v1.PeekResponse.job:type_name -> holdfast.v1.Job
+	40, // 15: holdfast.v1.ListJobsRequest.state:type_name -> holdfast.v1.JobState
+	39, // 16: holdfast.v1.ListJobsRequest.view:type_name -> holdfast.v1.JobView
+	41, // 17: holdfast.v1.ListJobsRequest.filter:type_name -> holdfast.v1.JobFilter
+	36, // 18: holdfast.v1.ListJobsResponse.jobs:type_name -> holdfast.v1.Job
+	34, // 19: holdfast.v1.DeleteJobsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	34, // 20: holdfast.v1.DeleteJobsRequest.keep_finished:type_name -> google.protobuf.Duration
+	38, // 21: holdfast.v1.DeleteJobsRequest.key:type_name -> holdfast.v1.JobKey
+	8,  // 22: holdfast.v1.DeleteJobsResponse.results:type_name -> holdfast.v1.JobResult
+	40, // 23: holdfast.v1.PurgeQueueRequest.states:type_name -> holdfast.v1.JobState
+	34, // 24: holdfast.v1.PurgeQueueRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	34, // 25: holdfast.v1.PauseQueueRequest.duration:type_name -> google.protobuf.Duration
+	42, // 26: holdfast.v1.UpdateQueueRequest.queue:type_name -> holdfast.v1.Queue
+	43, // 27: holdfast.v1.UpdateQueueRequest.update_mask:type_name -> google.protobuf.FieldMask
+	44, // 28: holdfast.v1.UpdateQueueDefaultsRequest.retry_policy:type_name -> holdfast.v1.RetryPolicy
+	1,  // 29: holdfast.v1.ListQueuesRequest.order:type_name -> holdfast.v1.QueueOrder
+	42, // 30: holdfast.v1.ListQueuesResponse.queues:type_name -> holdfast.v1.Queue
+	34, // 31: holdfast.v1.DeleteQueueRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	45, // 32: holdfast.v1.ListBatchesResponse.batches:type_name -> holdfast.v1.Batch
+	46, // 33: holdfast.v1.Holdfast.Enqueue:input_type -> holdfast.v1.EnqueueRequest
+	2,  // 34: holdfast.v1.Holdfast.Reserve:input_type -> holdfast.v1.ReserveRequest
+	47, // 35: holdfast.v1.Holdfast.Delete:input_type -> holdfast.v1.DeleteRequest
+	48, // 36: holdfast.v1.Holdfast.Release:input_type -> holdfast.v1.ReleaseRequest
+	49, // 37: holdfast.v1.Holdfast.Touch:input_type -> holdfast.v1.TouchRequest
+	50, // 38: holdfast.v1.Holdfast.Bury:input_type -> holdfast.v1.BuryRequest
+	51, // 39: holdfast.v1.Holdfast.Complete:input_type -> holdfast.v1.CompleteRequest
+	4,  // 40: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
+	6,  // 41: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
+	9,  // 42: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
+	12, // 43: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
+	52, // 44: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
+	53, // 45: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
+	14, // 46: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
+	16, // 47: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
+	18, // 48: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
+	20, // 49: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
+	22, // 50: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
+	23, // 51: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
+	26, // 52: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
+	54, // 53: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
+	55, // 54: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
+	30, // 55: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
+	31, // 56: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
+	33, // 57: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
+	28, // 58: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
+	24, // 59: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
+	25, // 60: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
+	56, // 61: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
+	57, // 62: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
+	58, // 63: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
+	3,  // 64: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
+	59, // 65: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
+	60, // 66: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
+	61, // 67: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
+	62, // 68: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
+	63, // 69: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
+	5,  // 70: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
+	7,  // 71: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
+	11, // 72: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
+	13, // 73: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
+	64, // 74: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
+	65, // 75: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
+	15, // 76: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
+	17, // 77: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
+	19, // 78: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
+	21, // 79: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
+	42, // 80: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
+	42, // 81: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
+	27, // 82: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
+	66, // 83: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
+	67, // 84: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
+	45, // 85: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
+	32, // 86: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
+	45, // 87: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
+	29, // 88: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
+	68, // 89: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	68, // 90: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	69, // 91: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
+	70, // 92: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
+	63, // [63:93] is the sub-list for method output_type
+	33, // [33:63] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_holdfast_proto_init() }
@@ -2874,6 +2921,7 @@ func file_holdfast_v1_holdfast_proto_init() {
 	file_holdfast_v1_holdfast_proto_msgTypes[7].OneofWrappers = []any{
 		(*PeekRequest_JobId)(nil),
 		(*PeekRequest_Next)(nil),
+		(*PeekRequest_Key)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

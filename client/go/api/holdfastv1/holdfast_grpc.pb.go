@@ -98,6 +98,7 @@ const (
 	Holdfast_UpdateQueue_FullMethodName         = "/holdfast.v1.Holdfast/UpdateQueue"
 	Holdfast_ListQueues_FullMethodName          = "/holdfast.v1.Holdfast/ListQueues"
 	Holdfast_ListGroups_FullMethodName          = "/holdfast.v1.Holdfast/ListGroups"
+	Holdfast_UpdateGroup_FullMethodName         = "/holdfast.v1.Holdfast/UpdateGroup"
 	Holdfast_GetBatch_FullMethodName            = "/holdfast.v1.Holdfast/GetBatch"
 	Holdfast_ListBatches_FullMethodName         = "/holdfast.v1.Holdfast/ListBatches"
 	Holdfast_CancelBatch_FullMethodName         = "/holdfast.v1.Holdfast/CancelBatch"
@@ -179,8 +180,8 @@ type HoldfastClient interface {
 	// JOB_NOT_KICKABLE for jobs that were kicked.
 	// Options: permission=manage
 	KickJobs(ctx context.Context, in *KickJobsRequest, opts ...grpc.CallOption) (*KickJobsResponse, error)
-	// Reads one job: by id, or the next of a state in a queue. Changes nothing and leases nothing.
-	// Sees everything acknowledged before the call.
+	// Reads one job: by id, by dedup key, or the next of a state in a queue. Changes nothing and
+	// leases nothing. Sees everything acknowledged before the call.
 	// Further codes: NOT_FOUND with JOB_NOT_FOUND, or QUEUE_NOT_FOUND (next of a state only).
 	// Idempotency: a read.
 	// Options: permission=inspect queue_field=next.queue read_only
@@ -246,6 +247,12 @@ type HoldfastClient interface {
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
+	// Gives one group its own limits, or pauses it. The group need not have jobs, and the queue is
+	// created if necessary. A group with overrides stays, and so does its queue. Existing leases stay
+	// valid. Returns the group. Requires feature level 7. Further codes: RESOURCE_EXHAUSTED with
+	// TOO_MANY_OVERRIDES or TOO_MANY_QUEUES. Idempotency: repeating is harmless.
+	// Options: permission=manage queue_field=queue
+	UpdateGroup(ctx context.Context, in *UpdateGroupRequest, opts ...grpc.CallOption) (*JobGroup, error)
 	// Reads a batch's progress. Any permission for its queue allows this. Further codes: NOT_FOUND
 	// with BATCH_NOT_FOUND. Idempotency: a read.
 	// Options: permission=any queue_field=queue read_only
@@ -510,6 +517,16 @@ func (c *holdfastClient) ListGroups(ctx context.Context, in *ListGroupsRequest, 
 	return out, nil
 }
 
+func (c *holdfastClient) UpdateGroup(ctx context.Context, in *UpdateGroupRequest, opts ...grpc.CallOption) (*JobGroup, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(JobGroup)
+	err := c.cc.Invoke(ctx, Holdfast_UpdateGroup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *holdfastClient) GetBatch(ctx context.Context, in *GetBatchRequest, opts ...grpc.CallOption) (*Batch, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Batch)
@@ -667,8 +684,8 @@ type HoldfastServer interface {
 	// JOB_NOT_KICKABLE for jobs that were kicked.
 	// Options: permission=manage
 	KickJobs(context.Context, *KickJobsRequest) (*KickJobsResponse, error)
-	// Reads one job: by id, or the next of a state in a queue. Changes nothing and leases nothing.
-	// Sees everything acknowledged before the call.
+	// Reads one job: by id, by dedup key, or the next of a state in a queue. Changes nothing and
+	// leases nothing. Sees everything acknowledged before the call.
 	// Further codes: NOT_FOUND with JOB_NOT_FOUND, or QUEUE_NOT_FOUND (next of a state only).
 	// Idempotency: a read.
 	// Options: permission=inspect queue_field=next.queue read_only
@@ -734,6 +751,12 @@ type HoldfastServer interface {
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
+	// Gives one group its own limits, or pauses it. The group need not have jobs, and the queue is
+	// created if necessary. A group with overrides stays, and so does its queue. Existing leases stay
+	// valid. Returns the group. Requires feature level 7. Further codes: RESOURCE_EXHAUSTED with
+	// TOO_MANY_OVERRIDES or TOO_MANY_QUEUES. Idempotency: repeating is harmless.
+	// Options: permission=manage queue_field=queue
+	UpdateGroup(context.Context, *UpdateGroupRequest) (*JobGroup, error)
 	// Reads a batch's progress. Any permission for its queue allows this. Further codes: NOT_FOUND
 	// with BATCH_NOT_FOUND. Idempotency: a read.
 	// Options: permission=any queue_field=queue read_only
@@ -850,6 +873,9 @@ func (UnimplementedHoldfastServer) ListQueues(context.Context, *ListQueuesReques
 }
 func (UnimplementedHoldfastServer) ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListGroups not implemented")
+}
+func (UnimplementedHoldfastServer) UpdateGroup(context.Context, *UpdateGroupRequest) (*JobGroup, error) {
+	return nil, status.Error(codes.Unimplemented, "method UpdateGroup not implemented")
 }
 func (UnimplementedHoldfastServer) GetBatch(context.Context, *GetBatchRequest) (*Batch, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetBatch not implemented")
@@ -1274,6 +1300,24 @@ func _Holdfast_ListGroups_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Holdfast_UpdateGroup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateGroupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).UpdateGroup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_UpdateGroup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).UpdateGroup(ctx, req.(*UpdateGroupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Holdfast_GetBatch_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetBatchRequest)
 	if err := dec(in); err != nil {
@@ -1486,6 +1530,10 @@ var Holdfast_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListGroups",
 			Handler:    _Holdfast_ListGroups_Handler,
+		},
+		{
+			MethodName: "UpdateGroup",
+			Handler:    _Holdfast_UpdateGroup_Handler,
 		},
 		{
 			MethodName: "GetBatch",

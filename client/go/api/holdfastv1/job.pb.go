@@ -1838,6 +1838,62 @@ func (x *JobCounters) GetKicks() uint32 {
 	return 0
 }
 
+// Names a job by its JobSpec.dedup_key. That works for as long as the queue remembers the key: see
+// DedupScope. After that, a call reports JOB_NOT_FOUND.
+type JobKey struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name. Required.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The key. 1..255 bytes. Required.
+	DedupKey      string `protobuf:"bytes,2,opt,name=dedup_key,json=dedupKey,proto3" json:"dedup_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobKey) Reset() {
+	*x = JobKey{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobKey) ProtoMessage() {}
+
+func (x *JobKey) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobKey.ProtoReflect.Descriptor instead.
+func (*JobKey) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *JobKey) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobKey) GetDedupKey() string {
+	if x != nil {
+		return x.DedupKey
+	}
+	return ""
+}
+
 // How a worker describes itself to operators. It is not verified and grants no permission. The
 // server cuts longer text to the limit.
 type WorkerIdentity struct {
@@ -1854,7 +1910,7 @@ type WorkerIdentity struct {
 
 func (x *WorkerIdentity) Reset() {
 	*x = WorkerIdentity{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1866,7 +1922,7 @@ func (x *WorkerIdentity) String() string {
 func (*WorkerIdentity) ProtoMessage() {}
 
 func (x *WorkerIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1879,7 +1935,7 @@ func (x *WorkerIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerIdentity.ProtoReflect.Descriptor instead.
 func (*WorkerIdentity) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WorkerIdentity) GetName() string {
@@ -1918,7 +1974,7 @@ type JobHolder struct {
 
 func (x *JobHolder) Reset() {
 	*x = JobHolder{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1930,7 +1986,7 @@ func (x *JobHolder) String() string {
 func (*JobHolder) ProtoMessage() {}
 
 func (x *JobHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1943,7 +1999,7 @@ func (x *JobHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobHolder.ProtoReflect.Descriptor instead.
 func (*JobHolder) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *JobHolder) GetNodeId() uint64 {
@@ -1999,7 +2055,7 @@ type JobFilter struct {
 
 func (x *JobFilter) Reset() {
 	*x = JobFilter{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2011,7 +2067,7 @@ func (x *JobFilter) String() string {
 func (*JobFilter) ProtoMessage() {}
 
 func (x *JobFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2024,7 +2080,7 @@ func (x *JobFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFilter.ProtoReflect.Descriptor instead.
 func (*JobFilter) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *JobFilter) GetAttributes() map[string]string {
@@ -2133,7 +2189,7 @@ type JobOrigin struct {
 
 func (x *JobOrigin) Reset() {
 	*x = JobOrigin{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2201,7 @@ func (x *JobOrigin) String() string {
 func (*JobOrigin) ProtoMessage() {}
 
 func (x *JobOrigin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2214,7 @@ func (x *JobOrigin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobOrigin.ProtoReflect.Descriptor instead.
 func (*JobOrigin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobOrigin) GetQueue() string {
@@ -2249,7 +2305,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2261,7 +2317,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2274,7 +2330,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FollowUp) GetQueue() string {
@@ -2327,7 +2383,7 @@ type BatchSpec struct {
 
 func (x *BatchSpec) Reset() {
 	*x = BatchSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2339,7 +2395,7 @@ func (x *BatchSpec) String() string {
 func (*BatchSpec) ProtoMessage() {}
 
 func (x *BatchSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2352,7 +2408,7 @@ func (x *BatchSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSpec.ProtoReflect.Descriptor instead.
 func (*BatchSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchSpec) GetName() string {
@@ -2432,7 +2488,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2444,7 +2500,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2457,7 +2513,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Batch) GetQueue() string {
@@ -2560,7 +2616,7 @@ type TypedAttribute struct {
 
 func (x *TypedAttribute) Reset() {
 	*x = TypedAttribute{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2572,7 +2628,7 @@ func (x *TypedAttribute) String() string {
 func (*TypedAttribute) ProtoMessage() {}
 
 func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2585,7 +2641,7 @@ func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypedAttribute.ProtoReflect.Descriptor instead.
 func (*TypedAttribute) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TypedAttribute) GetName() string {
@@ -2626,7 +2682,7 @@ type JobEnvelope struct {
 
 func (x *JobEnvelope) Reset() {
 	*x = JobEnvelope{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +2694,7 @@ func (x *JobEnvelope) String() string {
 func (*JobEnvelope) ProtoMessage() {}
 
 func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,7 +2707,7 @@ func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnvelope.ProtoReflect.Descriptor instead.
 func (*JobEnvelope) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *JobEnvelope) GetSender() string {
@@ -2804,7 +2860,10 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\btimeouts\x18\x02 \x01(\rR\btimeouts\x12\x1a\n" +
 	"\breleases\x18\x03 \x01(\rR\breleases\x12\x16\n" +
 	"\x06buries\x18\x04 \x01(\rR\x06buries\x12\x14\n" +
-	"\x05kicks\x18\x05 \x01(\rR\x05kicks\"y\n" +
+	"\x05kicks\x18\x05 \x01(\rR\x05kicks\";\n" +
+	"\x06JobKey\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1b\n" +
+	"\tdedup_key\x18\x02 \x01(\tR\bdedupKey\"y\n" +
 	"\x0eWorkerIdentity\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x129\n" +
@@ -2956,7 +3015,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: holdfast.v1.JobState
 	(BuriedReason)(0),             // 1: holdfast.v1.BuriedReason
@@ -2977,80 +3036,81 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*FailureReport)(nil),         // 16: holdfast.v1.FailureReport
 	(*FailureRecord)(nil),         // 17: holdfast.v1.FailureRecord
 	(*JobCounters)(nil),           // 18: holdfast.v1.JobCounters
-	(*WorkerIdentity)(nil),        // 19: holdfast.v1.WorkerIdentity
-	(*JobHolder)(nil),             // 20: holdfast.v1.JobHolder
-	(*JobFilter)(nil),             // 21: holdfast.v1.JobFilter
-	(*JobOrigin)(nil),             // 22: holdfast.v1.JobOrigin
-	(*FollowUp)(nil),              // 23: holdfast.v1.FollowUp
-	(*BatchSpec)(nil),             // 24: holdfast.v1.BatchSpec
-	(*Batch)(nil),                 // 25: holdfast.v1.Batch
-	(*TypedAttribute)(nil),        // 26: holdfast.v1.TypedAttribute
-	(*JobEnvelope)(nil),           // 27: holdfast.v1.JobEnvelope
-	nil,                           // 28: holdfast.v1.JobSpec.AttributesEntry
-	nil,                           // 29: holdfast.v1.Job.AttributesEntry
-	nil,                           // 30: holdfast.v1.JobFilter.AttributesEntry
-	(*durationpb.Duration)(nil),   // 31: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 32: google.protobuf.Timestamp
+	(*JobKey)(nil),                // 19: holdfast.v1.JobKey
+	(*WorkerIdentity)(nil),        // 20: holdfast.v1.WorkerIdentity
+	(*JobHolder)(nil),             // 21: holdfast.v1.JobHolder
+	(*JobFilter)(nil),             // 22: holdfast.v1.JobFilter
+	(*JobOrigin)(nil),             // 23: holdfast.v1.JobOrigin
+	(*FollowUp)(nil),              // 24: holdfast.v1.FollowUp
+	(*BatchSpec)(nil),             // 25: holdfast.v1.BatchSpec
+	(*Batch)(nil),                 // 26: holdfast.v1.Batch
+	(*TypedAttribute)(nil),        // 27: holdfast.v1.TypedAttribute
+	(*JobEnvelope)(nil),           // 28: holdfast.v1.JobEnvelope
+	nil,                           // 29: holdfast.v1.JobSpec.AttributesEntry
+	nil,                           // 30: holdfast.v1.Job.AttributesEntry
+	nil,                           // 31: holdfast.v1.JobFilter.AttributesEntry
+	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 33: google.protobuf.Timestamp
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
-	31, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
-	31, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
-	31, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
-	28, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
-	31, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
+	32, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
+	32, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
+	32, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
+	29, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
+	32, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
 	6,  // 5: holdfast.v1.JobSpec.dedup_scope:type_name -> holdfast.v1.DedupScope
 	7,  // 6: holdfast.v1.JobSpec.on_repeat:type_name -> holdfast.v1.OnRepeat
-	31, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
-	32, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
-	31, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
-	26, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
-	27, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
+	32, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
+	33, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
+	32, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
+	27, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	28, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
 	0,  // 12: holdfast.v1.Job.state:type_name -> holdfast.v1.JobState
-	29, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
+	30, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
 	9,  // 14: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
-	32, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
-	31, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
-	32, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
-	32, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
-	32, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
-	32, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
+	33, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
+	32, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
+	33, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
+	33, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
+	33, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
+	33, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
 	1,  // 21: holdfast.v1.Job.buried_reason:type_name -> holdfast.v1.BuriedReason
 	18, // 22: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
-	31, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
+	32, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
 	17, // 24: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
-	20, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
-	22, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
-	25, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
-	32, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
-	32, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	21, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
+	23, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
+	26, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
+	33, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
+	33, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
 	12, // 30: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
 	14, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
-	26, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
-	27, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
-	32, // 34: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	27, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	28, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
+	33, // 34: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
 	3,  // 35: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
 	4,  // 36: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	32, // 37: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	33, // 37: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
 	13, // 38: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	32, // 39: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	33, // 39: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
 	15, // 40: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
 	5,  // 41: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	32, // 42: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	32, // 43: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
-	19, // 44: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	30, // 45: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	33, // 42: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	33, // 43: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	20, // 44: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
+	31, // 45: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
 	4,  // 46: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	32, // 47: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	32, // 48: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	33, // 47: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	33, // 48: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
 	1,  // 49: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	32, // 50: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	33, // 50: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
 	10, // 51: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
-	23, // 52: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
-	23, // 53: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	31, // 54: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	24, // 52: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
+	24, // 53: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
+	32, // 54: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
 	8,  // 55: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	32, // 56: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	32, // 57: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	33, // 56: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	33, // 57: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
 	58, // [58:58] is the sub-list for method output_type
 	58, // [58:58] is the sub-list for method input_type
 	58, // [58:58] is the sub-list for extension type_name
@@ -3071,7 +3131,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

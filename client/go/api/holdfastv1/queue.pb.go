@@ -11,6 +11,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	fieldmaskpb "google.golang.org/protobuf/types/known/fieldmaskpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -201,12 +202,14 @@ const (
 	GroupWait_GROUP_WAIT_RETRY GroupWait = 2
 	// A worker has put it on hold (ReleaseRequest.hold_group).
 	GroupWait_GROUP_WAIT_HOLD GroupWait = 3
-	// It has ready jobs, and group_max_reserved of its jobs are reserved.
+	// It has ready jobs, and as many reserved ones as group_max_reserved or its override allows.
 	GroupWait_GROUP_WAIT_LIMIT GroupWait = 4
 	// It has ready jobs, and with group_runs an earlier one is reserved.
 	GroupWait_GROUP_WAIT_RUN GroupWait = 5
-	// It has ready jobs, and group_max_rate allows none yet.
+	// It has ready jobs, and group_max_rate or its override allows none yet.
 	GroupWait_GROUP_WAIT_RATE GroupWait = 6
+	// It is paused (GroupOverrides.paused). This comes before all other reasons.
+	GroupWait_GROUP_WAIT_PAUSED GroupWait = 7
 )
 
 // Enum value maps for GroupWait.
@@ -219,6 +222,7 @@ var (
 		4: "GROUP_WAIT_LIMIT",
 		5: "GROUP_WAIT_RUN",
 		6: "GROUP_WAIT_RATE",
+		7: "GROUP_WAIT_PAUSED",
 	}
 	GroupWait_value = map[string]int32{
 		"GROUP_WAIT_UNSPECIFIED": 0,
@@ -228,6 +232,7 @@ var (
 		"GROUP_WAIT_LIMIT":       4,
 		"GROUP_WAIT_RUN":         5,
 		"GROUP_WAIT_RATE":        6,
+		"GROUP_WAIT_PAUSED":      7,
 	}
 )
 
@@ -862,8 +867,8 @@ type QueueCounts struct {
 	// How long the oldest ready job has waited, at least, as of the node's latest sample. Set only
 	// in ListQueues with an `order` or a `search`, and only if a job is ready.
 	OldestReadyAge *durationpb.Duration `protobuf:"bytes,12,opt,name=oldest_ready_age,json=oldestReadyAge,proto3" json:"oldest_ready_age,omitempty"`
-	// Groups that have jobs, a hold, or a rate limit that has not recovered. After a purge or a
-	// change of options, this count and the next two take a moment to follow.
+	// Groups that have jobs, overrides, a hold, or a rate limit that has not recovered. After a purge
+	// or a change of options, this count and the next two take a moment to follow.
 	Groups uint64 `protobuf:"varint,13,opt,name=groups,proto3" json:"groups,omitempty"`
 	// Groups that have ready jobs and wait, for any GroupWait.
 	WaitingGroups uint64 `protobuf:"varint,14,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`
@@ -879,8 +884,12 @@ type QueueCounts struct {
 	// Buried jobs that go to the dead letter queue as soon as the outbox has room for them. With
 	// group_runs, they also wait for earlier jobs of their group.
 	WaitingDeadLetters uint64 `protobuf:"varint,19,opt,name=waiting_dead_letters,json=waitingDeadLetters,proto3" json:"waiting_dead_letters,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Groups that have any GroupOverrides, with or without jobs. At most 100000.
+	OverriddenGroups uint64 `protobuf:"varint,20,opt,name=overridden_groups,json=overriddenGroups,proto3" json:"overridden_groups,omitempty"`
+	// Those among them that are paused.
+	PausedGroups  uint64 `protobuf:"varint,21,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QueueCounts) Reset() {
@@ -1046,6 +1055,20 @@ func (x *QueueCounts) GetWaitingDeadLetters() uint64 {
 	return 0
 }
 
+func (x *QueueCounts) GetOverriddenGroups() uint64 {
+	if x != nil {
+		return x.OverriddenGroups
+	}
+	return 0
+}
+
+func (x *QueueCounts) GetPausedGroups() uint64 {
+	if x != nil {
+		return x.PausedGroups
+	}
+	return 0
+}
+
 // A token bucket. In any time t, at most burst + jobs * (t + 50 ms) / period jobs are handed out.
 type RateLimit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1202,6 +1225,71 @@ func (x *QueueActivity) GetDonePerMinute() float64 {
 	return 0
 }
 
+// What applies to one group in place of its queue's options. A purge and ResumeQueue leave it as it
+// is, and DeleteQueue deletes it.
+type GroupOverrides struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Replaces Queue.group_max_reserved. 0..2^63-1. 0: no limit. Unset: the queue's option applies.
+	MaxReserved *uint64 `protobuf:"varint,1,opt,name=max_reserved,json=maxReserved,proto3,oneof" json:"max_reserved,omitempty"`
+	// Replaces Queue.group_max_rate. Empty: no limit. Unset: the queue's option applies.
+	MaxRate *RateLimit `protobuf:"bytes,2,opt,name=max_rate,json=maxRate,proto3" json:"max_rate,omitempty"`
+	// True: the group hands out no jobs. Producers can still enqueue. Default: false.
+	Paused        bool `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupOverrides) Reset() {
+	*x = GroupOverrides{}
+	mi := &file_holdfast_v1_queue_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupOverrides) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupOverrides) ProtoMessage() {}
+
+func (x *GroupOverrides) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_queue_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupOverrides.ProtoReflect.Descriptor instead.
+func (*GroupOverrides) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *GroupOverrides) GetMaxReserved() uint64 {
+	if x != nil && x.MaxReserved != nil {
+		return *x.MaxReserved
+	}
+	return 0
+}
+
+func (x *GroupOverrides) GetMaxRate() *RateLimit {
+	if x != nil {
+		return x.MaxRate
+	}
+	return nil
+}
+
+func (x *GroupOverrides) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
 // The jobs of one queue that have the same JobSpec.group. Every field is set by the server.
 type JobGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1225,15 +1313,19 @@ type JobGroup struct {
 	// Otherwise 0.
 	HoldingJobId uint64 `protobuf:"varint,9,opt,name=holding_job_id,json=holdingJobId,proto3" json:"holding_job_id,omitempty"`
 	// When the hold ends, the rate allows a job, the holding job is retried, or its lease expires.
-	// Unset: the group does not wait, or waits for BURIED.
-	WaitEndTime   *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=wait_end_time,json=waitEndTime,proto3" json:"wait_end_time,omitempty"`
+	// Unset: the group does not wait, or waits for BURIED or PAUSED.
+	WaitEndTime *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=wait_end_time,json=waitEndTime,proto3" json:"wait_end_time,omitempty"`
+	// Its own limits and its pause. Unset: it has none.
+	Overrides *GroupOverrides `protobuf:"bytes,11,opt,name=overrides,proto3" json:"overrides,omitempty"`
+	// When it was paused. Unset: it is not paused.
+	PauseTime     *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=pause_time,json=pauseTime,proto3" json:"pause_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobGroup) Reset() {
 	*x = JobGroup{}
-	mi := &file_holdfast_v1_queue_proto_msgTypes[6]
+	mi := &file_holdfast_v1_queue_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1245,7 +1337,7 @@ func (x *JobGroup) String() string {
 func (*JobGroup) ProtoMessage() {}
 
 func (x *JobGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_queue_proto_msgTypes[6]
+	mi := &file_holdfast_v1_queue_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1258,7 +1350,7 @@ func (x *JobGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobGroup.ProtoReflect.Descriptor instead.
 func (*JobGroup) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobGroup) GetName() string {
@@ -1331,12 +1423,100 @@ func (x *JobGroup) GetWaitEndTime() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *JobGroup) GetOverrides() *GroupOverrides {
+	if x != nil {
+		return x.Overrides
+	}
+	return nil
+}
+
+func (x *JobGroup) GetPauseTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PauseTime
+	}
+	return nil
+}
+
+// For UpdateGroup.
+type UpdateGroupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name. Required.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The group's name, as in JobSpec.group. 1..128 bytes. Required.
+	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	// The new values of the fields that update_mask names.
+	Overrides *GroupOverrides `protobuf:"bytes,3,opt,name=overrides,proto3" json:"overrides,omitempty"`
+	// The overrides to change: "max_reserved", "max_rate" or "paused". One that is named but unset in
+	// `overrides` is removed. Unset or empty: those that are set in `overrides`. "*": all three.
+	UpdateMask    *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateGroupRequest) Reset() {
+	*x = UpdateGroupRequest{}
+	mi := &file_holdfast_v1_queue_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateGroupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateGroupRequest) ProtoMessage() {}
+
+func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_queue_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateGroupRequest.ProtoReflect.Descriptor instead.
+func (*UpdateGroupRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *UpdateGroupRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *UpdateGroupRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *UpdateGroupRequest) GetOverrides() *GroupOverrides {
+	if x != nil {
+		return x.Overrides
+	}
+	return nil
+}
+
+func (x *UpdateGroupRequest) GetUpdateMask() *fieldmaskpb.FieldMask {
+	if x != nil {
+		return x.UpdateMask
+	}
+	return nil
+}
+
 // For ListGroups.
 type ListGroupsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name. Required.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// Returns only the group with this name, or none if it has no jobs. 0..128 bytes. Empty: any.
+	// Returns only the group with this name, if it exists. 0..128 bytes. Empty: any.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Returns only groups whose names start with this. 0..128 bytes. Empty: any.
 	Prefix string `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
@@ -1350,14 +1530,17 @@ type ListGroupsRequest struct {
 	PageToken string `protobuf:"bytes,6,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// True: the node answers from its own copy without asking the leader, so the answer may be out of
 	// date. Default: false, and the answer includes everything acknowledged before the call.
-	Stale         bool `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Stale bool `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
+	// True: returns only groups that have overrides. A page may be empty, as with only_waiting.
+	// Default: false.
+	OnlyOverridden bool `protobuf:"varint,8,opt,name=only_overridden,json=onlyOverridden,proto3" json:"only_overridden,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_holdfast_v1_queue_proto_msgTypes[7]
+	mi := &file_holdfast_v1_queue_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1552,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_queue_proto_msgTypes[7]
+	mi := &file_holdfast_v1_queue_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1565,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListGroupsRequest) GetQueue() string {
@@ -1434,6 +1617,13 @@ func (x *ListGroupsRequest) GetStale() bool {
 	return false
 }
 
+func (x *ListGroupsRequest) GetOnlyOverridden() bool {
+	if x != nil {
+		return x.OnlyOverridden
+	}
+	return false
+}
+
 // From ListGroups.
 type ListGroupsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1447,7 +1637,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_holdfast_v1_queue_proto_msgTypes[8]
+	mi := &file_holdfast_v1_queue_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1649,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_queue_proto_msgTypes[8]
+	mi := &file_holdfast_v1_queue_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1662,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*JobGroup {
@@ -1493,7 +1683,7 @@ var File_holdfast_v1_queue_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x17holdfast/v1/queue.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd7\x01\n" +
+	"\x17holdfast/v1/queue.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd7\x01\n" +
 	"\vRetryPolicy\x12!\n" +
 	"\fmax_attempts\x18\x01 \x01(\rR\vmaxAttempts\x12:\n" +
 	"\vbackoff_min\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
@@ -1553,7 +1743,7 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x06_shard\"b\n" +
 	"\rQueueDefaults\x12;\n" +
 	"\fretry_policy\x18\x01 \x01(\v2\x18.holdfast.v1.RetryPolicyR\vretryPolicy\x12\x14\n" +
-	"\x05mixed\x18\x02 \x01(\bR\x05mixed\"\x9d\x05\n" +
+	"\x05mixed\x18\x02 \x01(\bR\x05mixed\"\xef\x05\n" +
 	"\vQueueCounts\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\x04R\x05ready\x12\x18\n" +
 	"\adelayed\x18\x02 \x01(\x04R\adelayed\x12\x1a\n" +
@@ -1574,7 +1764,9 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\bfinished\x18\x10 \x01(\x04R\bfinished\x12%\n" +
 	"\x0efinished_bytes\x18\x11 \x01(\x04R\rfinishedBytes\x12#\n" +
 	"\rtotal_expired\x18\x12 \x01(\x04R\ftotalExpired\x120\n" +
-	"\x14waiting_dead_letters\x18\x13 \x01(\x04R\x12waitingDeadLetters\"h\n" +
+	"\x14waiting_dead_letters\x18\x13 \x01(\x04R\x12waitingDeadLetters\x12+\n" +
+	"\x11overridden_groups\x18\x14 \x01(\x04R\x10overriddenGroups\x12#\n" +
+	"\rpaused_groups\x18\x15 \x01(\x04R\fpausedGroups\"h\n" +
 	"\tRateLimit\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\rR\x04jobs\x121\n" +
 	"\x06period\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06period\x12\x14\n" +
@@ -1585,7 +1777,12 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x11failed_per_minute\x18\x03 \x01(\x01R\x0ffailedPerMinute\x12#\n" +
 	"\rready_history\x18\x04 \x03(\x04R\freadyHistory\x12\x1a\n" +
 	"\bproblems\x18\x05 \x03(\tR\bproblems\x12&\n" +
-	"\x0fdone_per_minute\x18\x06 \x01(\x01R\rdonePerMinute\"\x89\x03\n" +
+	"\x0fdone_per_minute\x18\x06 \x01(\x01R\rdonePerMinute\"\x94\x01\n" +
+	"\x0eGroupOverrides\x12&\n" +
+	"\fmax_reserved\x18\x01 \x01(\x04H\x00R\vmaxReserved\x88\x01\x01\x121\n" +
+	"\bmax_rate\x18\x02 \x01(\v2\x16.holdfast.v1.RateLimitR\amaxRate\x12\x16\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06pausedB\x0f\n" +
+	"\r_max_reserved\"\xff\x03\n" +
 	"\bJobGroup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x18\n" +
@@ -1597,7 +1794,16 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x04wait\x18\b \x01(\x0e2\x16.holdfast.v1.GroupWaitR\x04wait\x12$\n" +
 	"\x0eholding_job_id\x18\t \x01(\x04R\fholdingJobId\x12>\n" +
 	"\rwait_end_time\x18\n" +
-	" \x01(\v2\x1a.google.protobuf.TimestampR\vwaitEndTime\"\xca\x01\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampR\vwaitEndTime\x129\n" +
+	"\toverrides\x18\v \x01(\v2\x1b.holdfast.v1.GroupOverridesR\toverrides\x129\n" +
+	"\n" +
+	"pause_time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tpauseTime\"\xb8\x01\n" +
+	"\x12UpdateGroupRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\x129\n" +
+	"\toverrides\x18\x03 \x01(\v2\x1b.holdfast.v1.GroupOverridesR\toverrides\x12;\n" +
+	"\vupdate_mask\x18\x04 \x01(\v2\x1a.google.protobuf.FieldMaskR\n" +
+	"updateMask\"\xf3\x01\n" +
 	"\x11ListGroupsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -1606,7 +1812,8 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\tpage_size\x18\x05 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x06 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\a \x01(\bR\x05stale\"k\n" +
+	"\x05stale\x18\a \x01(\bR\x05stale\x12'\n" +
+	"\x0fonly_overridden\x18\b \x01(\bR\x0eonlyOverridden\"k\n" +
 	"\x12ListGroupsResponse\x12-\n" +
 	"\x06groups\x18\x01 \x03(\v2\x15.holdfast.v1.JobGroupR\x06groups\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken*_\n" +
@@ -1623,7 +1830,7 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x19GROUP_FAILURE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12GROUP_FAILURE_NEXT\x10\x01\x12\x16\n" +
 	"\x12GROUP_FAILURE_WAIT\x10\x02\x12\x16\n" +
-	"\x12GROUP_FAILURE_STOP\x10\x03*\xa8\x01\n" +
+	"\x12GROUP_FAILURE_STOP\x10\x03*\xbf\x01\n" +
 	"\tGroupWait\x12\x1a\n" +
 	"\x16GROUP_WAIT_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11GROUP_WAIT_BURIED\x10\x01\x12\x14\n" +
@@ -1631,7 +1838,8 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x0fGROUP_WAIT_HOLD\x10\x03\x12\x14\n" +
 	"\x10GROUP_WAIT_LIMIT\x10\x04\x12\x12\n" +
 	"\x0eGROUP_WAIT_RUN\x10\x05\x12\x13\n" +
-	"\x0fGROUP_WAIT_RATE\x10\x06BJ\n" +
+	"\x0fGROUP_WAIT_RATE\x10\x06\x12\x15\n" +
+	"\x11GROUP_WAIT_PAUSED\x10\aBJ\n" +
 	"\x0eio.holdfast.v1B\n" +
 	"QueueProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
@@ -1648,7 +1856,7 @@ func file_holdfast_v1_queue_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_holdfast_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_holdfast_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_holdfast_v1_queue_proto_goTypes = []any{
 	(ExpiryAction)(0),             // 0: holdfast.v1.ExpiryAction
 	(CancelMode)(0),               // 1: holdfast.v1.CancelMode
@@ -1660,47 +1868,55 @@ var file_holdfast_v1_queue_proto_goTypes = []any{
 	(*QueueCounts)(nil),           // 7: holdfast.v1.QueueCounts
 	(*RateLimit)(nil),             // 8: holdfast.v1.RateLimit
 	(*QueueActivity)(nil),         // 9: holdfast.v1.QueueActivity
-	(*JobGroup)(nil),              // 10: holdfast.v1.JobGroup
-	(*ListGroupsRequest)(nil),     // 11: holdfast.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),    // 12: holdfast.v1.ListGroupsResponse
-	nil,                           // 13: holdfast.v1.Queue.LabelsEntry
-	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
+	(*GroupOverrides)(nil),        // 10: holdfast.v1.GroupOverrides
+	(*JobGroup)(nil),              // 11: holdfast.v1.JobGroup
+	(*UpdateGroupRequest)(nil),    // 12: holdfast.v1.UpdateGroupRequest
+	(*ListGroupsRequest)(nil),     // 13: holdfast.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),    // 14: holdfast.v1.ListGroupsResponse
+	nil,                           // 15: holdfast.v1.Queue.LabelsEntry
+	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
+	(*fieldmaskpb.FieldMask)(nil), // 18: google.protobuf.FieldMask
 }
 var file_holdfast_v1_queue_proto_depIdxs = []int32{
-	14, // 0: holdfast.v1.RetryPolicy.backoff_min:type_name -> google.protobuf.Duration
-	14, // 1: holdfast.v1.RetryPolicy.backoff_max:type_name -> google.protobuf.Duration
-	14, // 2: holdfast.v1.Queue.default_lease:type_name -> google.protobuf.Duration
+	16, // 0: holdfast.v1.RetryPolicy.backoff_min:type_name -> google.protobuf.Duration
+	16, // 1: holdfast.v1.RetryPolicy.backoff_max:type_name -> google.protobuf.Duration
+	16, // 2: holdfast.v1.Queue.default_lease:type_name -> google.protobuf.Duration
 	4,  // 3: holdfast.v1.Queue.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	14, // 4: holdfast.v1.Queue.ttl:type_name -> google.protobuf.Duration
+	16, // 4: holdfast.v1.Queue.ttl:type_name -> google.protobuf.Duration
 	0,  // 5: holdfast.v1.Queue.expiry_action:type_name -> holdfast.v1.ExpiryAction
-	14, // 6: holdfast.v1.Queue.dedup_window:type_name -> google.protobuf.Duration
-	15, // 7: holdfast.v1.Queue.create_time:type_name -> google.protobuf.Timestamp
-	15, // 8: holdfast.v1.Queue.resume_time:type_name -> google.protobuf.Timestamp
+	16, // 6: holdfast.v1.Queue.dedup_window:type_name -> google.protobuf.Duration
+	17, // 7: holdfast.v1.Queue.create_time:type_name -> google.protobuf.Timestamp
+	17, // 8: holdfast.v1.Queue.resume_time:type_name -> google.protobuf.Timestamp
 	7,  // 9: holdfast.v1.Queue.counts:type_name -> holdfast.v1.QueueCounts
 	8,  // 10: holdfast.v1.Queue.max_rate:type_name -> holdfast.v1.RateLimit
-	14, // 11: holdfast.v1.Queue.alert_age:type_name -> google.protobuf.Duration
-	15, // 12: holdfast.v1.Queue.hold_end_time:type_name -> google.protobuf.Timestamp
-	15, // 13: holdfast.v1.Queue.pause_time:type_name -> google.protobuf.Timestamp
+	16, // 11: holdfast.v1.Queue.alert_age:type_name -> google.protobuf.Duration
+	17, // 12: holdfast.v1.Queue.hold_end_time:type_name -> google.protobuf.Timestamp
+	17, // 13: holdfast.v1.Queue.pause_time:type_name -> google.protobuf.Timestamp
 	9,  // 14: holdfast.v1.Queue.activity:type_name -> holdfast.v1.QueueActivity
 	2,  // 15: holdfast.v1.Queue.group_failure:type_name -> holdfast.v1.GroupFailure
 	8,  // 16: holdfast.v1.Queue.group_max_rate:type_name -> holdfast.v1.RateLimit
-	14, // 17: holdfast.v1.Queue.keep_finished:type_name -> google.protobuf.Duration
-	13, // 18: holdfast.v1.Queue.labels:type_name -> holdfast.v1.Queue.LabelsEntry
-	15, // 19: holdfast.v1.Queue.update_time:type_name -> google.protobuf.Timestamp
+	16, // 17: holdfast.v1.Queue.keep_finished:type_name -> google.protobuf.Duration
+	15, // 18: holdfast.v1.Queue.labels:type_name -> holdfast.v1.Queue.LabelsEntry
+	17, // 19: holdfast.v1.Queue.update_time:type_name -> google.protobuf.Timestamp
 	1,  // 20: holdfast.v1.Queue.cancel_mode:type_name -> holdfast.v1.CancelMode
 	4,  // 21: holdfast.v1.QueueDefaults.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	14, // 22: holdfast.v1.QueueCounts.oldest_ready_age:type_name -> google.protobuf.Duration
-	14, // 23: holdfast.v1.RateLimit.period:type_name -> google.protobuf.Duration
-	15, // 24: holdfast.v1.JobGroup.oldest_job_create_time:type_name -> google.protobuf.Timestamp
-	3,  // 25: holdfast.v1.JobGroup.wait:type_name -> holdfast.v1.GroupWait
-	15, // 26: holdfast.v1.JobGroup.wait_end_time:type_name -> google.protobuf.Timestamp
-	10, // 27: holdfast.v1.ListGroupsResponse.groups:type_name -> holdfast.v1.JobGroup
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	16, // 22: holdfast.v1.QueueCounts.oldest_ready_age:type_name -> google.protobuf.Duration
+	16, // 23: holdfast.v1.RateLimit.period:type_name -> google.protobuf.Duration
+	8,  // 24: holdfast.v1.GroupOverrides.max_rate:type_name -> holdfast.v1.RateLimit
+	17, // 25: holdfast.v1.JobGroup.oldest_job_create_time:type_name -> google.protobuf.Timestamp
+	3,  // 26: holdfast.v1.JobGroup.wait:type_name -> holdfast.v1.GroupWait
+	17, // 27: holdfast.v1.JobGroup.wait_end_time:type_name -> google.protobuf.Timestamp
+	10, // 28: holdfast.v1.JobGroup.overrides:type_name -> holdfast.v1.GroupOverrides
+	17, // 29: holdfast.v1.JobGroup.pause_time:type_name -> google.protobuf.Timestamp
+	10, // 30: holdfast.v1.UpdateGroupRequest.overrides:type_name -> holdfast.v1.GroupOverrides
+	18, // 31: holdfast.v1.UpdateGroupRequest.update_mask:type_name -> google.protobuf.FieldMask
+	11, // 32: holdfast.v1.ListGroupsResponse.groups:type_name -> holdfast.v1.JobGroup
+	33, // [33:33] is the sub-list for method output_type
+	33, // [33:33] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_queue_proto_init() }
@@ -1709,13 +1925,14 @@ func file_holdfast_v1_queue_proto_init() {
 		return
 	}
 	file_holdfast_v1_queue_proto_msgTypes[1].OneofWrappers = []any{}
+	file_holdfast_v1_queue_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_queue_proto_rawDesc), len(file_holdfast_v1_queue_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   10,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -92,6 +92,8 @@ const (
 	PushState_PUSH_STATE_DONE PushState = 3
 	// Its attempts are exhausted, or a retry cannot help.
 	PushState_PUSH_STATE_FAILED PushState = 4
+	// The job does not match its filter. Only a subscriber with `match` can have this state.
+	PushState_PUSH_STATE_SKIPPED PushState = 5
 )
 
 // Enum value maps for PushState.
@@ -102,6 +104,7 @@ var (
 		2: "PUSH_STATE_ACCEPTED",
 		3: "PUSH_STATE_DONE",
 		4: "PUSH_STATE_FAILED",
+		5: "PUSH_STATE_SKIPPED",
 	}
 	PushState_value = map[string]int32{
 		"PUSH_STATE_UNSPECIFIED": 0,
@@ -109,6 +112,7 @@ var (
 		"PUSH_STATE_ACCEPTED":    2,
 		"PUSH_STATE_DONE":        3,
 		"PUSH_STATE_FAILED":      4,
+		"PUSH_STATE_SKIPPED":     5,
 	}
 )
 
@@ -155,7 +159,10 @@ type Subscriber struct {
 	// With `secret_per_subscriber` and a `url`: the secrets that sign its requests, the newest first.
 	// Only the server sets them. When the list of subscribers is replaced, they stay with the URL, or
 	// else with a name that the caller chose.
-	Secrets       []*PushSecret `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty"`
+	Secrets []*PushSecret `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty"`
+	// At most 8 conditions, each on another attribute. The subscriber gets only the jobs that meet
+	// all of them. A job that no subscriber wants is done. Empty: all jobs. Needs feature level 7.
+	Match         []*AttributeMatch `protobuf:"bytes,6,rep,name=match,proto3" json:"match,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -225,6 +232,79 @@ func (x *Subscriber) GetSecrets() []*PushSecret {
 	return nil
 }
 
+func (x *Subscriber) GetMatch() []*AttributeMatch {
+	if x != nil {
+		return x.Match
+	}
+	return nil
+}
+
+// A condition on one attribute of a job. The job must have the attribute, and its value must equal
+// one of `values` or begin with one of `prefixes`. Comparisons are case-sensitive. The two lists
+// have 1..64 items together.
+type AttributeMatch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The attribute's name, as in JobSpec.attributes. Required.
+	Attribute string `protobuf:"bytes,1,opt,name=attribute,proto3" json:"attribute,omitempty"`
+	// Whole values.
+	Values []string `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`
+	// Beginnings of values. An empty one matches every value.
+	Prefixes      []string `protobuf:"bytes,3,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttributeMatch) Reset() {
+	*x = AttributeMatch{}
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttributeMatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttributeMatch) ProtoMessage() {}
+
+func (x *AttributeMatch) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttributeMatch.ProtoReflect.Descriptor instead.
+func (*AttributeMatch) Descriptor() ([]byte, []int) {
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *AttributeMatch) GetAttribute() string {
+	if x != nil {
+		return x.Attribute
+	}
+	return ""
+}
+
+func (x *AttributeMatch) GetValues() []string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *AttributeMatch) GetPrefixes() []string {
+	if x != nil {
+		return x.Prefixes
+	}
+	return nil
+}
+
 // A key that signs requests, as the Standard Webhooks specification says.
 type PushSecret struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -238,7 +318,7 @@ type PushSecret struct {
 
 func (x *PushSecret) Reset() {
 	*x = PushSecret{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[1]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -250,7 +330,7 @@ func (x *PushSecret) String() string {
 func (*PushSecret) ProtoMessage() {}
 
 func (x *PushSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[1]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -263,7 +343,7 @@ func (x *PushSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushSecret.ProtoReflect.Descriptor instead.
 func (*PushSecret) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{1}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *PushSecret) GetSecret() string {
@@ -293,7 +373,7 @@ type IronMqQueue struct {
 
 func (x *IronMqQueue) Reset() {
 	*x = IronMqQueue{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[2]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -305,7 +385,7 @@ func (x *IronMqQueue) String() string {
 func (*IronMqQueue) ProtoMessage() {}
 
 func (x *IronMqQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[2]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -318,7 +398,7 @@ func (x *IronMqQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IronMqQueue.ProtoReflect.Descriptor instead.
 func (*IronMqQueue) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *IronMqQueue) GetProject() string {
@@ -375,7 +455,7 @@ type PushSettings struct {
 
 func (x *PushSettings) Reset() {
 	*x = PushSettings{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[3]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -387,7 +467,7 @@ func (x *PushSettings) String() string {
 func (*PushSettings) ProtoMessage() {}
 
 func (x *PushSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[3]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -400,7 +480,7 @@ func (x *PushSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushSettings.ProtoReflect.Descriptor instead.
 func (*PushSettings) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PushSettings) GetSubscribers() []*Subscriber {
@@ -511,7 +591,7 @@ type UpdatePushRequest struct {
 
 func (x *UpdatePushRequest) Reset() {
 	*x = UpdatePushRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[4]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -523,7 +603,7 @@ func (x *UpdatePushRequest) String() string {
 func (*UpdatePushRequest) ProtoMessage() {}
 
 func (x *UpdatePushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[4]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -536,7 +616,7 @@ func (x *UpdatePushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePushRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePushRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *UpdatePushRequest) GetQueue() string {
@@ -594,7 +674,7 @@ type UpdatePushResponse struct {
 
 func (x *UpdatePushResponse) Reset() {
 	*x = UpdatePushResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[5]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -606,7 +686,7 @@ func (x *UpdatePushResponse) String() string {
 func (*UpdatePushResponse) ProtoMessage() {}
 
 func (x *UpdatePushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[5]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -619,7 +699,7 @@ func (x *UpdatePushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePushResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePushResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *UpdatePushResponse) GetSettings() *PushSettings {
@@ -634,6 +714,226 @@ func (x *UpdatePushResponse) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
+}
+
+// For PutSubscriber.
+type PutSubscriberRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue that pushes. Required.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The subscriber as a whole. Its `secrets` are ignored. Required.
+	Subscriber    *Subscriber `protobuf:"bytes,2,opt,name=subscriber,proto3" json:"subscriber,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutSubscriberRequest) Reset() {
+	*x = PutSubscriberRequest{}
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutSubscriberRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutSubscriberRequest) ProtoMessage() {}
+
+func (x *PutSubscriberRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutSubscriberRequest.ProtoReflect.Descriptor instead.
+func (*PutSubscriberRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *PutSubscriberRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *PutSubscriberRequest) GetSubscriber() *Subscriber {
+	if x != nil {
+		return x.Subscriber
+	}
+	return nil
+}
+
+// From PutSubscriber.
+type PutSubscriberResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subscriber as it is now, with its name and its secrets.
+	Subscriber *Subscriber `protobuf:"bytes,1,opt,name=subscriber,proto3" json:"subscriber,omitempty"`
+	// The version of the queue's push settings.
+	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	// True if the queue had no subscriber with that name.
+	Created       bool `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutSubscriberResponse) Reset() {
+	*x = PutSubscriberResponse{}
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutSubscriberResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutSubscriberResponse) ProtoMessage() {}
+
+func (x *PutSubscriberResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutSubscriberResponse.ProtoReflect.Descriptor instead.
+func (*PutSubscriberResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *PutSubscriberResponse) GetSubscriber() *Subscriber {
+	if x != nil {
+		return x.Subscriber
+	}
+	return nil
+}
+
+func (x *PutSubscriberResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *PutSubscriberResponse) GetCreated() bool {
+	if x != nil {
+		return x.Created
+	}
+	return false
+}
+
+// For DeleteSubscriber.
+type DeleteSubscriberRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue that pushes. Required.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The subscriber's name. Required.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteSubscriberRequest) Reset() {
+	*x = DeleteSubscriberRequest{}
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteSubscriberRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteSubscriberRequest) ProtoMessage() {}
+
+func (x *DeleteSubscriberRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteSubscriberRequest.ProtoReflect.Descriptor instead.
+func (*DeleteSubscriberRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *DeleteSubscriberRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *DeleteSubscriberRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// From DeleteSubscriber.
+type DeleteSubscriberResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False if there was no such subscriber.
+	Deleted       bool `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteSubscriberResponse) Reset() {
+	*x = DeleteSubscriberResponse{}
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteSubscriberResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteSubscriberResponse) ProtoMessage() {}
+
+func (x *DeleteSubscriberResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteSubscriberResponse.ProtoReflect.Descriptor instead.
+func (*DeleteSubscriberResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *DeleteSubscriberResponse) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
 }
 
 // For GetPush.
@@ -652,7 +952,7 @@ type GetPushRequest struct {
 
 func (x *GetPushRequest) Reset() {
 	*x = GetPushRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[6]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -664,7 +964,7 @@ func (x *GetPushRequest) String() string {
 func (*GetPushRequest) ProtoMessage() {}
 
 func (x *GetPushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[6]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -677,7 +977,7 @@ func (x *GetPushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPushRequest.ProtoReflect.Descriptor instead.
 func (*GetPushRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetPushRequest) GetQueue() string {
@@ -716,7 +1016,7 @@ type GetPushResponse struct {
 
 func (x *GetPushResponse) Reset() {
 	*x = GetPushResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[7]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -728,7 +1028,7 @@ func (x *GetPushResponse) String() string {
 func (*GetPushResponse) ProtoMessage() {}
 
 func (x *GetPushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[7]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -741,7 +1041,7 @@ func (x *GetPushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPushResponse.ProtoReflect.Descriptor instead.
 func (*GetPushResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetPushResponse) GetSettings() *PushSettings {
@@ -786,7 +1086,7 @@ type SubscriberActivity struct {
 
 func (x *SubscriberActivity) Reset() {
 	*x = SubscriberActivity{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[8]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -798,7 +1098,7 @@ func (x *SubscriberActivity) String() string {
 func (*SubscriberActivity) ProtoMessage() {}
 
 func (x *SubscriberActivity) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[8]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -811,7 +1111,7 @@ func (x *SubscriberActivity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscriberActivity.ProtoReflect.Descriptor instead.
 func (*SubscriberActivity) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SubscriberActivity) GetSubscriber() string {
@@ -867,7 +1167,7 @@ type DeletePushRequest struct {
 
 func (x *DeletePushRequest) Reset() {
 	*x = DeletePushRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[9]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -879,7 +1179,7 @@ func (x *DeletePushRequest) String() string {
 func (*DeletePushRequest) ProtoMessage() {}
 
 func (x *DeletePushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[9]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -892,7 +1192,7 @@ func (x *DeletePushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePushRequest.ProtoReflect.Descriptor instead.
 func (*DeletePushRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeletePushRequest) GetQueue() string {
@@ -911,7 +1211,7 @@ type DeletePushResponse struct {
 
 func (x *DeletePushResponse) Reset() {
 	*x = DeletePushResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[10]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -923,7 +1223,7 @@ func (x *DeletePushResponse) String() string {
 func (*DeletePushResponse) ProtoMessage() {}
 
 func (x *DeletePushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[10]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -936,7 +1236,7 @@ func (x *DeletePushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePushResponse.ProtoReflect.Descriptor instead.
 func (*DeletePushResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{15}
 }
 
 // For RotatePushSecret.
@@ -955,7 +1255,7 @@ type RotatePushSecretRequest struct {
 
 func (x *RotatePushSecretRequest) Reset() {
 	*x = RotatePushSecretRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[11]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -967,7 +1267,7 @@ func (x *RotatePushSecretRequest) String() string {
 func (*RotatePushSecretRequest) ProtoMessage() {}
 
 func (x *RotatePushSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[11]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -980,7 +1280,7 @@ func (x *RotatePushSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotatePushSecretRequest.ProtoReflect.Descriptor instead.
 func (*RotatePushSecretRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RotatePushSecretRequest) GetQueue() string {
@@ -1015,7 +1315,7 @@ type RotatePushSecretResponse struct {
 
 func (x *RotatePushSecretResponse) Reset() {
 	*x = RotatePushSecretResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[12]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1027,7 +1327,7 @@ func (x *RotatePushSecretResponse) String() string {
 func (*RotatePushSecretResponse) ProtoMessage() {}
 
 func (x *RotatePushSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[12]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1040,7 +1340,7 @@ func (x *RotatePushSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotatePushSecretResponse.ProtoReflect.Descriptor instead.
 func (*RotatePushSecretResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RotatePushSecretResponse) GetSecrets() []*PushSecret {
@@ -1067,7 +1367,7 @@ type RotateSubscriberSecretRequest struct {
 
 func (x *RotateSubscriberSecretRequest) Reset() {
 	*x = RotateSubscriberSecretRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[13]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1379,7 @@ func (x *RotateSubscriberSecretRequest) String() string {
 func (*RotateSubscriberSecretRequest) ProtoMessage() {}
 
 func (x *RotateSubscriberSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[13]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1392,7 @@ func (x *RotateSubscriberSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSubscriberSecretRequest.ProtoReflect.Descriptor instead.
 func (*RotateSubscriberSecretRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RotateSubscriberSecretRequest) GetQueue() string {
@@ -1134,7 +1434,7 @@ type RotateSubscriberSecretResponse struct {
 
 func (x *RotateSubscriberSecretResponse) Reset() {
 	*x = RotateSubscriberSecretResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[14]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1146,7 +1446,7 @@ func (x *RotateSubscriberSecretResponse) String() string {
 func (*RotateSubscriberSecretResponse) ProtoMessage() {}
 
 func (x *RotateSubscriberSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[14]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1159,7 +1459,7 @@ func (x *RotateSubscriberSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSubscriberSecretResponse.ProtoReflect.Descriptor instead.
 func (*RotateSubscriberSecretResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RotateSubscriberSecretResponse) GetSecrets() []*PushSecret {
@@ -1196,7 +1496,7 @@ type PushStatus struct {
 
 func (x *PushStatus) Reset() {
 	*x = PushStatus{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[15]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1208,7 +1508,7 @@ func (x *PushStatus) String() string {
 func (*PushStatus) ProtoMessage() {}
 
 func (x *PushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[15]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1221,7 +1521,7 @@ func (x *PushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushStatus.ProtoReflect.Descriptor instead.
 func (*PushStatus) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PushStatus) GetSubscriber() string {
@@ -1291,7 +1591,7 @@ type GetPushStatusRequest struct {
 
 func (x *GetPushStatusRequest) Reset() {
 	*x = GetPushStatusRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[16]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1303,7 +1603,7 @@ func (x *GetPushStatusRequest) String() string {
 func (*GetPushStatusRequest) ProtoMessage() {}
 
 func (x *GetPushStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[16]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1316,7 +1616,7 @@ func (x *GetPushStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPushStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetPushStatusRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetPushStatusRequest) GetJobId() uint64 {
@@ -1339,7 +1639,7 @@ type GetPushStatusResponse struct {
 
 func (x *GetPushStatusResponse) Reset() {
 	*x = GetPushStatusResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[17]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1351,7 +1651,7 @@ func (x *GetPushStatusResponse) String() string {
 func (*GetPushStatusResponse) ProtoMessage() {}
 
 func (x *GetPushStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[17]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1364,7 +1664,7 @@ func (x *GetPushStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPushStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetPushStatusResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetPushStatusResponse) GetQueue() string {
@@ -1394,7 +1694,7 @@ type AckPushRequest struct {
 
 func (x *AckPushRequest) Reset() {
 	*x = AckPushRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[18]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1406,7 +1706,7 @@ func (x *AckPushRequest) String() string {
 func (*AckPushRequest) ProtoMessage() {}
 
 func (x *AckPushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[18]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1419,7 +1719,7 @@ func (x *AckPushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckPushRequest.ProtoReflect.Descriptor instead.
 func (*AckPushRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AckPushRequest) GetAck() string {
@@ -1445,7 +1745,7 @@ type AckPushResponse struct {
 
 func (x *AckPushResponse) Reset() {
 	*x = AckPushResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[19]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1757,7 @@ func (x *AckPushResponse) String() string {
 func (*AckPushResponse) ProtoMessage() {}
 
 func (x *AckPushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[19]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,24 +1770,29 @@ func (x *AckPushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckPushResponse.ProtoReflect.Descriptor instead.
 func (*AckPushResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{24}
 }
 
 var File_holdfast_push_v1_push_proto protoreflect.FileDescriptor
 
 const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x1bholdfast/push/v1/push.proto\x12\x10holdfast.push.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x81\x02\n" +
+	"\x1bholdfast/push/v1/push.proto\x12\x10holdfast.push.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb9\x02\n" +
 	"\n" +
 	"Subscriber\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x14\n" +
 	"\x05queue\x18\x03 \x01(\tR\x05queue\x12C\n" +
 	"\aheaders\x18\x04 \x03(\v2).holdfast.push.v1.Subscriber.HeadersEntryR\aheaders\x126\n" +
-	"\asecrets\x18\x05 \x03(\v2\x1c.holdfast.push.v1.PushSecretR\asecrets\x1a:\n" +
+	"\asecrets\x18\x05 \x03(\v2\x1c.holdfast.push.v1.PushSecretR\asecrets\x126\n" +
+	"\x05match\x18\x06 \x03(\v2 .holdfast.push.v1.AttributeMatchR\x05match\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"b\n" +
+	"\x0eAttributeMatch\x12\x1c\n" +
+	"\tattribute\x18\x01 \x01(\tR\tattribute\x12\x16\n" +
+	"\x06values\x18\x02 \x03(\tR\x06values\x12\x1a\n" +
+	"\bprefixes\x18\x03 \x03(\tR\bprefixes\"a\n" +
 	"\n" +
 	"PushSecret\x12\x16\n" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x12;\n" +
@@ -1524,7 +1829,23 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"j\n" +
 	"\x12UpdatePushResponse\x12:\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1e.holdfast.push.v1.PushSettingsR\bsettings\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"n\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\"j\n" +
+	"\x14PutSubscriberRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12<\n" +
+	"\n" +
+	"subscriber\x18\x02 \x01(\v2\x1c.holdfast.push.v1.SubscriberR\n" +
+	"subscriber\"\x89\x01\n" +
+	"\x15PutSubscriberResponse\x12<\n" +
+	"\n" +
+	"subscriber\x18\x01 \x01(\v2\x1c.holdfast.push.v1.SubscriberR\n" +
+	"subscriber\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x18\n" +
+	"\acreated\x18\x03 \x01(\bR\acreated\"C\n" +
+	"\x17DeleteSubscriberRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"4\n" +
+	"\x18DeleteSubscriberResponse\x12\x18\n" +
+	"\adeleted\x18\x01 \x01(\bR\adeleted\"n\n" +
 	"\x0eGetPushRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12!\n" +
 	"\fshow_secrets\x18\x02 \x01(\bR\vshowSecrets\x12#\n" +
@@ -1589,16 +1910,19 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\bPushMode\x12\x19\n" +
 	"\x15PUSH_MODE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PUSH_MODE_MULTICAST\x10\x01\x12\x15\n" +
-	"\x11PUSH_MODE_UNICAST\x10\x02*\x84\x01\n" +
+	"\x11PUSH_MODE_UNICAST\x10\x02*\x9c\x01\n" +
 	"\tPushState\x12\x1a\n" +
 	"\x16PUSH_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12PUSH_STATE_PENDING\x10\x01\x12\x17\n" +
 	"\x13PUSH_STATE_ACCEPTED\x10\x02\x12\x13\n" +
 	"\x0fPUSH_STATE_DONE\x10\x03\x12\x15\n" +
-	"\x11PUSH_STATE_FAILED\x10\x042\xa2\x05\n" +
+	"\x11PUSH_STATE_FAILED\x10\x04\x12\x16\n" +
+	"\x12PUSH_STATE_SKIPPED\x10\x052\xef\x06\n" +
 	"\x04Push\x12W\n" +
 	"\n" +
-	"UpdatePush\x12#.holdfast.push.v1.UpdatePushRequest\x1a$.holdfast.push.v1.UpdatePushResponse\x12N\n" +
+	"UpdatePush\x12#.holdfast.push.v1.UpdatePushRequest\x1a$.holdfast.push.v1.UpdatePushResponse\x12`\n" +
+	"\rPutSubscriber\x12&.holdfast.push.v1.PutSubscriberRequest\x1a'.holdfast.push.v1.PutSubscriberResponse\x12i\n" +
+	"\x10DeleteSubscriber\x12).holdfast.push.v1.DeleteSubscriberRequest\x1a*.holdfast.push.v1.DeleteSubscriberResponse\x12N\n" +
 	"\aGetPush\x12 .holdfast.push.v1.GetPushRequest\x1a!.holdfast.push.v1.GetPushResponse\x12W\n" +
 	"\n" +
 	"DeletePush\x12#.holdfast.push.v1.DeletePushRequest\x1a$.holdfast.push.v1.DeletePushResponse\x12i\n" +
@@ -1620,82 +1944,94 @@ func file_holdfast_push_v1_push_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_push_v1_push_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_push_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_holdfast_push_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_holdfast_push_v1_push_proto_goTypes = []any{
 	(PushMode)(0),                          // 0: holdfast.push.v1.PushMode
 	(PushState)(0),                         // 1: holdfast.push.v1.PushState
 	(*Subscriber)(nil),                     // 2: holdfast.push.v1.Subscriber
-	(*PushSecret)(nil),                     // 3: holdfast.push.v1.PushSecret
-	(*IronMqQueue)(nil),                    // 4: holdfast.push.v1.IronMqQueue
-	(*PushSettings)(nil),                   // 5: holdfast.push.v1.PushSettings
-	(*UpdatePushRequest)(nil),              // 6: holdfast.push.v1.UpdatePushRequest
-	(*UpdatePushResponse)(nil),             // 7: holdfast.push.v1.UpdatePushResponse
-	(*GetPushRequest)(nil),                 // 8: holdfast.push.v1.GetPushRequest
-	(*GetPushResponse)(nil),                // 9: holdfast.push.v1.GetPushResponse
-	(*SubscriberActivity)(nil),             // 10: holdfast.push.v1.SubscriberActivity
-	(*DeletePushRequest)(nil),              // 11: holdfast.push.v1.DeletePushRequest
-	(*DeletePushResponse)(nil),             // 12: holdfast.push.v1.DeletePushResponse
-	(*RotatePushSecretRequest)(nil),        // 13: holdfast.push.v1.RotatePushSecretRequest
-	(*RotatePushSecretResponse)(nil),       // 14: holdfast.push.v1.RotatePushSecretResponse
-	(*RotateSubscriberSecretRequest)(nil),  // 15: holdfast.push.v1.RotateSubscriberSecretRequest
-	(*RotateSubscriberSecretResponse)(nil), // 16: holdfast.push.v1.RotateSubscriberSecretResponse
-	(*PushStatus)(nil),                     // 17: holdfast.push.v1.PushStatus
-	(*GetPushStatusRequest)(nil),           // 18: holdfast.push.v1.GetPushStatusRequest
-	(*GetPushStatusResponse)(nil),          // 19: holdfast.push.v1.GetPushStatusResponse
-	(*AckPushRequest)(nil),                 // 20: holdfast.push.v1.AckPushRequest
-	(*AckPushResponse)(nil),                // 21: holdfast.push.v1.AckPushResponse
-	nil,                                    // 22: holdfast.push.v1.Subscriber.HeadersEntry
-	nil,                                    // 23: holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
-	(*timestamppb.Timestamp)(nil),          // 24: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),            // 25: google.protobuf.Duration
-	(*fieldmaskpb.FieldMask)(nil),          // 26: google.protobuf.FieldMask
+	(*AttributeMatch)(nil),                 // 3: holdfast.push.v1.AttributeMatch
+	(*PushSecret)(nil),                     // 4: holdfast.push.v1.PushSecret
+	(*IronMqQueue)(nil),                    // 5: holdfast.push.v1.IronMqQueue
+	(*PushSettings)(nil),                   // 6: holdfast.push.v1.PushSettings
+	(*UpdatePushRequest)(nil),              // 7: holdfast.push.v1.UpdatePushRequest
+	(*UpdatePushResponse)(nil),             // 8: holdfast.push.v1.UpdatePushResponse
+	(*PutSubscriberRequest)(nil),           // 9: holdfast.push.v1.PutSubscriberRequest
+	(*PutSubscriberResponse)(nil),          // 10: holdfast.push.v1.PutSubscriberResponse
+	(*DeleteSubscriberRequest)(nil),        // 11: holdfast.push.v1.DeleteSubscriberRequest
+	(*DeleteSubscriberResponse)(nil),       // 12: holdfast.push.v1.DeleteSubscriberResponse
+	(*GetPushRequest)(nil),                 // 13: holdfast.push.v1.GetPushRequest
+	(*GetPushResponse)(nil),                // 14: holdfast.push.v1.GetPushResponse
+	(*SubscriberActivity)(nil),             // 15: holdfast.push.v1.SubscriberActivity
+	(*DeletePushRequest)(nil),              // 16: holdfast.push.v1.DeletePushRequest
+	(*DeletePushResponse)(nil),             // 17: holdfast.push.v1.DeletePushResponse
+	(*RotatePushSecretRequest)(nil),        // 18: holdfast.push.v1.RotatePushSecretRequest
+	(*RotatePushSecretResponse)(nil),       // 19: holdfast.push.v1.RotatePushSecretResponse
+	(*RotateSubscriberSecretRequest)(nil),  // 20: holdfast.push.v1.RotateSubscriberSecretRequest
+	(*RotateSubscriberSecretResponse)(nil), // 21: holdfast.push.v1.RotateSubscriberSecretResponse
+	(*PushStatus)(nil),                     // 22: holdfast.push.v1.PushStatus
+	(*GetPushStatusRequest)(nil),           // 23: holdfast.push.v1.GetPushStatusRequest
+	(*GetPushStatusResponse)(nil),          // 24: holdfast.push.v1.GetPushStatusResponse
+	(*AckPushRequest)(nil),                 // 25: holdfast.push.v1.AckPushRequest
+	(*AckPushResponse)(nil),                // 26: holdfast.push.v1.AckPushResponse
+	nil,                                    // 27: holdfast.push.v1.Subscriber.HeadersEntry
+	nil,                                    // 28: holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
+	(*timestamppb.Timestamp)(nil),          // 29: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),            // 30: google.protobuf.Duration
+	(*fieldmaskpb.FieldMask)(nil),          // 31: google.protobuf.FieldMask
 }
 var file_holdfast_push_v1_push_proto_depIdxs = []int32{
-	22, // 0: holdfast.push.v1.Subscriber.headers:type_name -> holdfast.push.v1.Subscriber.HeadersEntry
-	3,  // 1: holdfast.push.v1.Subscriber.secrets:type_name -> holdfast.push.v1.PushSecret
-	24, // 2: holdfast.push.v1.PushSecret.expire_time:type_name -> google.protobuf.Timestamp
-	2,  // 3: holdfast.push.v1.PushSettings.subscribers:type_name -> holdfast.push.v1.Subscriber
-	0,  // 4: holdfast.push.v1.PushSettings.mode:type_name -> holdfast.push.v1.PushMode
-	25, // 5: holdfast.push.v1.PushSettings.ack_time:type_name -> google.protobuf.Duration
-	25, // 6: holdfast.push.v1.PushSettings.timeout:type_name -> google.protobuf.Duration
-	3,  // 7: holdfast.push.v1.PushSettings.secrets:type_name -> holdfast.push.v1.PushSecret
-	4,  // 8: holdfast.push.v1.PushSettings.ironmq:type_name -> holdfast.push.v1.IronMqQueue
-	5,  // 9: holdfast.push.v1.UpdatePushRequest.settings:type_name -> holdfast.push.v1.PushSettings
-	26, // 10: holdfast.push.v1.UpdatePushRequest.update_mask:type_name -> google.protobuf.FieldMask
-	23, // 11: holdfast.push.v1.UpdatePushRequest.subscriber_secrets:type_name -> holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
-	5,  // 12: holdfast.push.v1.UpdatePushResponse.settings:type_name -> holdfast.push.v1.PushSettings
-	5,  // 13: holdfast.push.v1.GetPushResponse.settings:type_name -> holdfast.push.v1.PushSettings
-	10, // 14: holdfast.push.v1.GetPushResponse.activities:type_name -> holdfast.push.v1.SubscriberActivity
-	24, // 15: holdfast.push.v1.SubscriberActivity.hold_end_time:type_name -> google.protobuf.Timestamp
-	24, // 16: holdfast.push.v1.SubscriberActivity.down_time:type_name -> google.protobuf.Timestamp
-	25, // 17: holdfast.push.v1.RotatePushSecretRequest.keep_old:type_name -> google.protobuf.Duration
-	3,  // 18: holdfast.push.v1.RotatePushSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
-	25, // 19: holdfast.push.v1.RotateSubscriberSecretRequest.keep_old:type_name -> google.protobuf.Duration
-	3,  // 20: holdfast.push.v1.RotateSubscriberSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
-	1,  // 21: holdfast.push.v1.PushStatus.state:type_name -> holdfast.push.v1.PushState
-	24, // 22: holdfast.push.v1.PushStatus.last_try_time:type_name -> google.protobuf.Timestamp
-	24, // 23: holdfast.push.v1.PushStatus.due_time:type_name -> google.protobuf.Timestamp
-	10, // 24: holdfast.push.v1.PushStatus.activity:type_name -> holdfast.push.v1.SubscriberActivity
-	17, // 25: holdfast.push.v1.GetPushStatusResponse.statuses:type_name -> holdfast.push.v1.PushStatus
-	6,  // 26: holdfast.push.v1.Push.UpdatePush:input_type -> holdfast.push.v1.UpdatePushRequest
-	8,  // 27: holdfast.push.v1.Push.GetPush:input_type -> holdfast.push.v1.GetPushRequest
-	11, // 28: holdfast.push.v1.Push.DeletePush:input_type -> holdfast.push.v1.DeletePushRequest
-	13, // 29: holdfast.push.v1.Push.RotatePushSecret:input_type -> holdfast.push.v1.RotatePushSecretRequest
-	15, // 30: holdfast.push.v1.Push.RotateSubscriberSecret:input_type -> holdfast.push.v1.RotateSubscriberSecretRequest
-	18, // 31: holdfast.push.v1.Push.GetPushStatus:input_type -> holdfast.push.v1.GetPushStatusRequest
-	20, // 32: holdfast.push.v1.Push.AckPush:input_type -> holdfast.push.v1.AckPushRequest
-	7,  // 33: holdfast.push.v1.Push.UpdatePush:output_type -> holdfast.push.v1.UpdatePushResponse
-	9,  // 34: holdfast.push.v1.Push.GetPush:output_type -> holdfast.push.v1.GetPushResponse
-	12, // 35: holdfast.push.v1.Push.DeletePush:output_type -> holdfast.push.v1.DeletePushResponse
-	14, // 36: holdfast.push.v1.Push.RotatePushSecret:output_type -> holdfast.push.v1.RotatePushSecretResponse
-	16, // 37: holdfast.push.v1.Push.RotateSubscriberSecret:output_type -> holdfast.push.v1.RotateSubscriberSecretResponse
-	19, // 38: holdfast.push.v1.Push.GetPushStatus:output_type -> holdfast.push.v1.GetPushStatusResponse
-	21, // 39: holdfast.push.v1.Push.AckPush:output_type -> holdfast.push.v1.AckPushResponse
-	33, // [33:40] is the sub-list for method output_type
-	26, // [26:33] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	27, // 0: holdfast.push.v1.Subscriber.headers:type_name -> holdfast.push.v1.Subscriber.HeadersEntry
+	4,  // 1: holdfast.push.v1.Subscriber.secrets:type_name -> holdfast.push.v1.PushSecret
+	3,  // 2: holdfast.push.v1.Subscriber.match:type_name -> holdfast.push.v1.AttributeMatch
+	29, // 3: holdfast.push.v1.PushSecret.expire_time:type_name -> google.protobuf.Timestamp
+	2,  // 4: holdfast.push.v1.PushSettings.subscribers:type_name -> holdfast.push.v1.Subscriber
+	0,  // 5: holdfast.push.v1.PushSettings.mode:type_name -> holdfast.push.v1.PushMode
+	30, // 6: holdfast.push.v1.PushSettings.ack_time:type_name -> google.protobuf.Duration
+	30, // 7: holdfast.push.v1.PushSettings.timeout:type_name -> google.protobuf.Duration
+	4,  // 8: holdfast.push.v1.PushSettings.secrets:type_name -> holdfast.push.v1.PushSecret
+	5,  // 9: holdfast.push.v1.PushSettings.ironmq:type_name -> holdfast.push.v1.IronMqQueue
+	6,  // 10: holdfast.push.v1.UpdatePushRequest.settings:type_name -> holdfast.push.v1.PushSettings
+	31, // 11: holdfast.push.v1.UpdatePushRequest.update_mask:type_name -> google.protobuf.FieldMask
+	28, // 12: holdfast.push.v1.UpdatePushRequest.subscriber_secrets:type_name -> holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
+	6,  // 13: holdfast.push.v1.UpdatePushResponse.settings:type_name -> holdfast.push.v1.PushSettings
+	2,  // 14: holdfast.push.v1.PutSubscriberRequest.subscriber:type_name -> holdfast.push.v1.Subscriber
+	2,  // 15: holdfast.push.v1.PutSubscriberResponse.subscriber:type_name -> holdfast.push.v1.Subscriber
+	6,  // 16: holdfast.push.v1.GetPushResponse.settings:type_name -> holdfast.push.v1.PushSettings
+	15, // 17: holdfast.push.v1.GetPushResponse.activities:type_name -> holdfast.push.v1.SubscriberActivity
+	29, // 18: holdfast.push.v1.SubscriberActivity.hold_end_time:type_name -> google.protobuf.Timestamp
+	29, // 19: holdfast.push.v1.SubscriberActivity.down_time:type_name -> google.protobuf.Timestamp
+	30, // 20: holdfast.push.v1.RotatePushSecretRequest.keep_old:type_name -> google.protobuf.Duration
+	4,  // 21: holdfast.push.v1.RotatePushSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
+	30, // 22: holdfast.push.v1.RotateSubscriberSecretRequest.keep_old:type_name -> google.protobuf.Duration
+	4,  // 23: holdfast.push.v1.RotateSubscriberSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
+	1,  // 24: holdfast.push.v1.PushStatus.state:type_name -> holdfast.push.v1.PushState
+	29, // 25: holdfast.push.v1.PushStatus.last_try_time:type_name -> google.protobuf.Timestamp
+	29, // 26: holdfast.push.v1.PushStatus.due_time:type_name -> google.protobuf.Timestamp
+	15, // 27: holdfast.push.v1.PushStatus.activity:type_name -> holdfast.push.v1.SubscriberActivity
+	22, // 28: holdfast.push.v1.GetPushStatusResponse.statuses:type_name -> holdfast.push.v1.PushStatus
+	7,  // 29: holdfast.push.v1.Push.UpdatePush:input_type -> holdfast.push.v1.UpdatePushRequest
+	9,  // 30: holdfast.push.v1.Push.PutSubscriber:input_type -> holdfast.push.v1.PutSubscriberRequest
+	11, // 31: holdfast.push.v1.Push.DeleteSubscriber:input_type -> holdfast.push.v1.DeleteSubscriberRequest
+	13, // 32: holdfast.push.v1.Push.GetPush:input_type -> holdfast.push.v1.GetPushRequest
+	16, // 33: holdfast.push.v1.Push.DeletePush:input_type -> holdfast.push.v1.DeletePushRequest
+	18, // 34: holdfast.push.v1.Push.RotatePushSecret:input_type -> holdfast.push.v1.RotatePushSecretRequest
+	20, // 35: holdfast.push.v1.Push.RotateSubscriberSecret:input_type -> holdfast.push.v1.RotateSubscriberSecretRequest
+	23, // 36: holdfast.push.v1.Push.GetPushStatus:input_type -> holdfast.push.v1.GetPushStatusRequest
+	25, // 37: holdfast.push.v1.Push.AckPush:input_type -> holdfast.push.v1.AckPushRequest
+	8,  // 38: holdfast.push.v1.Push.UpdatePush:output_type -> holdfast.push.v1.UpdatePushResponse
+	10, // 39: holdfast.push.v1.Push.PutSubscriber:output_type -> holdfast.push.v1.PutSubscriberResponse
+	12, // 40: holdfast.push.v1.Push.DeleteSubscriber:output_type -> holdfast.push.v1.DeleteSubscriberResponse
+	14, // 41: holdfast.push.v1.Push.GetPush:output_type -> holdfast.push.v1.GetPushResponse
+	17, // 42: holdfast.push.v1.Push.DeletePush:output_type -> holdfast.push.v1.DeletePushResponse
+	19, // 43: holdfast.push.v1.Push.RotatePushSecret:output_type -> holdfast.push.v1.RotatePushSecretResponse
+	21, // 44: holdfast.push.v1.Push.RotateSubscriberSecret:output_type -> holdfast.push.v1.RotateSubscriberSecretResponse
+	24, // 45: holdfast.push.v1.Push.GetPushStatus:output_type -> holdfast.push.v1.GetPushStatusResponse
+	26, // 46: holdfast.push.v1.Push.AckPush:output_type -> holdfast.push.v1.AckPushResponse
+	38, // [38:47] is the sub-list for method output_type
+	29, // [29:38] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_push_v1_push_proto_init() }
@@ -1709,7 +2045,7 @@ func file_holdfast_push_v1_push_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_push_v1_push_proto_rawDesc), len(file_holdfast_push_v1_push_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   22,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

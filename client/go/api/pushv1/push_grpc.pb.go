@@ -21,6 +21,8 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Push_UpdatePush_FullMethodName             = "/holdfast.push.v1.Push/UpdatePush"
+	Push_PutSubscriber_FullMethodName          = "/holdfast.push.v1.Push/PutSubscriber"
+	Push_DeleteSubscriber_FullMethodName       = "/holdfast.push.v1.Push/DeleteSubscriber"
 	Push_GetPush_FullMethodName                = "/holdfast.push.v1.Push/GetPush"
 	Push_DeletePush_FullMethodName             = "/holdfast.push.v1.Push/DeletePush"
 	Push_RotatePushSecret_FullMethodName       = "/holdfast.push.v1.Push/RotatePushSecret"
@@ -44,6 +46,17 @@ type PushClient interface {
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue
 	UpdatePush(ctx context.Context, in *UpdatePushRequest, opts ...grpc.CallOption) (*UpdatePushResponse, error)
+	// Adds one subscriber, or replaces the one with the same name, and leaves the others as they are.
+	// Concurrent calls do not overwrite each other. Turns pushing on and creates the queue if
+	// necessary. The caller also needs the permission to work on the queue, and to enqueue in the
+	// subscriber's queue.
+	// Idempotency: a repeat changes nothing, so a program can call this at every start.
+	// Options: permission=manage queue_field=queue
+	PutSubscriber(ctx context.Context, in *PutSubscriberRequest, opts ...grpc.CallOption) (*PutSubscriberResponse, error)
+	// Removes one subscriber, and leaves the others as they are. After the last one, the jobs wait.
+	// Idempotency: a repeat changes nothing.
+	// Options: permission=manage queue_field=queue
+	DeleteSubscriber(ctx context.Context, in *DeleteSubscriberRequest, opts ...grpc.CallOption) (*DeleteSubscriberResponse, error)
 	// Returns a queue's push settings. NOT_FOUND: there is no such queue.
 	// Idempotency: changes nothing.
 	// Options: permission=inspect queue_field=queue read_only
@@ -84,6 +97,26 @@ func (c *pushClient) UpdatePush(ctx context.Context, in *UpdatePushRequest, opts
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpdatePushResponse)
 	err := c.cc.Invoke(ctx, Push_UpdatePush_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pushClient) PutSubscriber(ctx context.Context, in *PutSubscriberRequest, opts ...grpc.CallOption) (*PutSubscriberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PutSubscriberResponse)
+	err := c.cc.Invoke(ctx, Push_PutSubscriber_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pushClient) DeleteSubscriber(ctx context.Context, in *DeleteSubscriberRequest, opts ...grpc.CallOption) (*DeleteSubscriberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteSubscriberResponse)
+	err := c.cc.Invoke(ctx, Push_DeleteSubscriber_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -165,6 +198,17 @@ type PushServer interface {
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue
 	UpdatePush(context.Context, *UpdatePushRequest) (*UpdatePushResponse, error)
+	// Adds one subscriber, or replaces the one with the same name, and leaves the others as they are.
+	// Concurrent calls do not overwrite each other. Turns pushing on and creates the queue if
+	// necessary. The caller also needs the permission to work on the queue, and to enqueue in the
+	// subscriber's queue.
+	// Idempotency: a repeat changes nothing, so a program can call this at every start.
+	// Options: permission=manage queue_field=queue
+	PutSubscriber(context.Context, *PutSubscriberRequest) (*PutSubscriberResponse, error)
+	// Removes one subscriber, and leaves the others as they are. After the last one, the jobs wait.
+	// Idempotency: a repeat changes nothing.
+	// Options: permission=manage queue_field=queue
+	DeleteSubscriber(context.Context, *DeleteSubscriberRequest) (*DeleteSubscriberResponse, error)
 	// Returns a queue's push settings. NOT_FOUND: there is no such queue.
 	// Idempotency: changes nothing.
 	// Options: permission=inspect queue_field=queue read_only
@@ -203,6 +247,12 @@ type UnimplementedPushServer struct{}
 
 func (UnimplementedPushServer) UpdatePush(context.Context, *UpdatePushRequest) (*UpdatePushResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdatePush not implemented")
+}
+func (UnimplementedPushServer) PutSubscriber(context.Context, *PutSubscriberRequest) (*PutSubscriberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutSubscriber not implemented")
+}
+func (UnimplementedPushServer) DeleteSubscriber(context.Context, *DeleteSubscriberRequest) (*DeleteSubscriberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteSubscriber not implemented")
 }
 func (UnimplementedPushServer) GetPush(context.Context, *GetPushRequest) (*GetPushResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetPush not implemented")
@@ -257,6 +307,42 @@ func _Push_UpdatePush_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(PushServer).UpdatePush(ctx, req.(*UpdatePushRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Push_PutSubscriber_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutSubscriberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PushServer).PutSubscriber(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Push_PutSubscriber_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PushServer).PutSubscriber(ctx, req.(*PutSubscriberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Push_DeleteSubscriber_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteSubscriberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PushServer).DeleteSubscriber(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Push_DeleteSubscriber_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PushServer).DeleteSubscriber(ctx, req.(*DeleteSubscriberRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -379,6 +465,14 @@ var Push_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdatePush",
 			Handler:    _Push_UpdatePush_Handler,
+		},
+		{
+			MethodName: "PutSubscriber",
+			Handler:    _Push_PutSubscriber_Handler,
+		},
+		{
+			MethodName: "DeleteSubscriber",
+			Handler:    _Push_DeleteSubscriber_Handler,
 		},
 		{
 			MethodName: "GetPush",

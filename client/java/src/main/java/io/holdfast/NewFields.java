@@ -4,7 +4,9 @@ package io.holdfast;
 
 import com.google.protobuf.Message;
 import holdfast.push.v1.PushSettings;
+import holdfast.push.v1.PutSubscriberRequest;
 import holdfast.push.v1.RotateSubscriberSecretRequest;
+import holdfast.push.v1.Subscriber;
 import holdfast.push.v1.UpdatePushRequest;
 import holdfast.schedule.v1.PutScheduleRequest;
 import io.holdfast.v1.BatchSpec;
@@ -13,6 +15,7 @@ import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobFilter;
 import io.holdfast.v1.JobSpec;
+import io.holdfast.v1.ListGroupsRequest;
 import io.holdfast.v1.ListJobsRequest;
 import io.holdfast.v1.PurgeQueueRequest;
 import io.holdfast.v1.Queue;
@@ -46,7 +49,13 @@ final class NewFields {
     if (request instanceof UpdateQueueRequest m) {
       return in(m, known);
     }
+    if (request instanceof ListGroupsRequest m) {
+      return in(m, known);
+    }
     if (request instanceof UpdatePushRequest m) {
+      return in(m, known);
+    }
+    if (request instanceof PutSubscriberRequest m) {
       return in(m, known);
     }
     if (request instanceof RotateSubscriberSecretRequest m) {
@@ -184,6 +193,13 @@ final class NewFields {
     return 0;
   }
 
+  private static int in(ListGroupsRequest m, int known) {
+    if (known < 7 && m.getOnlyOverridden()) {
+      return 7;
+    }
+    return 0;
+  }
+
   private static int in(UpdatePushRequest m, int known) {
     if (m.hasSettings() && in(m.getSettings(), known) > 0) {
       return in(m.getSettings(), known);
@@ -210,6 +226,11 @@ final class NewFields {
   }
 
   private static int in(PushSettings m, int known) {
+    for (var one : m.getSubscribersList()) {
+      if (in(one, known) > 0) {
+        return in(one, known);
+      }
+    }
     if (known < 7 && m.getSendAttributes()) {
       return 7;
     }
@@ -218,6 +239,20 @@ final class NewFields {
     }
     if (known < 7 && m.getSecretPerSubscriber()) {
       return 7;
+    }
+    return 0;
+  }
+
+  private static int in(Subscriber m, int known) {
+    if (known < 7 && m.getMatchCount() > 0) {
+      return 7;
+    }
+    return 0;
+  }
+
+  private static int in(PutSubscriberRequest m, int known) {
+    if (m.hasSubscriber() && in(m.getSubscriber(), known) > 0) {
+      return in(m.getSubscriber(), known);
     }
     return 0;
   }
