@@ -15,6 +15,7 @@ import { failuresView } from './views/failures.js';
 import { findView } from './views/find.js';
 import { followUpsView } from './views/follow_ups.js';
 import { jobView } from './views/job.js';
+import { keyView } from './views/key.js';
 import { loginView, readSession, sessionButton } from './views/login.js';
 import { overviewView } from './views/overview.js';
 import { placementView } from './views/placement.js';
@@ -47,6 +48,7 @@ const VIEWS = [
   { name: 'queue', draw: queueView, parent: 'queues' },
   { name: 'job', draw: jobView, parent: 'queues' },
   { name: 'find', draw: findView, parent: 'queues' },
+  { name: 'key', draw: keyView, parent: 'queues' },
   { name: 'follow-ups', draw: followUpsView, parent: 'queues' },
   { name: 'transit', draw: transitView, parent: 'queues' },
   { name: 'schedule', draw: scheduleView, parent: 'schedules' },
@@ -86,7 +88,8 @@ function drawView() {
   } catch (error) {
     show(main, banner('bad', messageOf(error)));
   }
-  ((loginNeeded && main.querySelector('input')) || main).focus({ preventScroll: true });
+  const first = [...main.querySelectorAll('input')].find((each) => loginNeeded || each.autofocus);
+  (first ?? main).focus({ preventScroll: true });
   scrollTo(0, 0);
 }
 
@@ -95,8 +98,10 @@ function find(event) {
   event.preventDefault();
   const text = search.value.trim();
   search.value = '';
-  if (/^[1-9]\d{0,15}$/.test(text)) go(href('job', { id: text }));
-  else if (text) go(href('find', { text, queue: route().params.queue }));
+  const [, queue = route().params.queue, key] = /^(?:(\S+)\s+)?key:\s*(.+)$/i.exec(text) ?? [];
+  if (key) go(href('key', { queue, key }));
+  else if (/^[1-9]\d{0,15}$/.test(text)) go(href('job', { id: text }));
+  else if (text) go(href('find', { text, queue }));
 }
 
 /** @param {number} step */

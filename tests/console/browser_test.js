@@ -238,12 +238,13 @@ async function groupsSayWhyTheyWait() {
   const queue = 'ledger';
   await server.call('Holdfast/UpdateQueue', { queue: { name: queue, max_jobs: '99' } });
   await user.open('queue', { queue });
-  assert.doesNotMatch((await page.locator('main').textContent()) ?? '', /group/i);
+  assert.doesNotMatch((await page.locator('dt').allTextContents()).join(), /group/i);
   await user.click('Edit options');
   await user.fill({
     'Max reserved jobs per group': '1',
     'Rate limit per group': '1/h',
     'Burst per group': '2',
+    'Reserved jobs at which a group yields': '4',
   });
   await user.field('When a job of a group fails').selectOption('Stop');
   await user.confirm('Save options');
@@ -255,8 +256,9 @@ async function groupsSayWhyTheyWait() {
       saved.group_failure,
       saved.group_max_rate,
       saved.max_rate?.jobs ?? 0,
+      saved.group_balance,
     ],
-    ['1', 'GROUP_FAILURE_STOP', { jobs: 1, period: '3600s', burst: 2 }, 0],
+    ['1', 'GROUP_FAILURE_STOP', { jobs: 1, period: '3600s', burst: 2 }, 0, '4'],
   );
 
   const stopped = await startGroup(queue, 'acme');
@@ -324,7 +326,7 @@ async function groupsArePagedAndSearched() {
   const queue = 'tenants';
   await server.enqueue(queue, ['plain']);
   await user.open('queue', { queue, state: 'ready' });
-  assert.doesNotMatch(await page.locator('main').innerText(), /group/i);
+  assert.equal(await user.field('In group').isVisible(), false);
   const jobs = Array.from({ length: 60 }, (_, i) => ({ group: `t${100 + i}` }));
   await server.call('Holdfast/Enqueue', { queue, jobs });
   await user.returnToTab();
@@ -515,6 +517,13 @@ async function olderLevelIsExplained() {
   await visitor.fill({ 'Dead letter queue': 'plain.dead' });
   await visitor.click('Save options');
   await visitor.sees('cluster upgrade', visitor.page.getByRole('alert'));
+  await visitor.open('queue', { queue: 'plain', tab: 'groups' });
+  await visitor.click('Limit or pause a group');
+  await visitor.fill({ Group: 'acme' });
+  await visitor.click('Continue');
+  await visitor.field('State').selectOption('Paused');
+  await visitor.click('Save group');
+  await visitor.sees('cluster upgrade', visitor.page.locator('dialog').getByRole('alert'));
   await visitor.open('queue', { queue: 'plain', state: 'ready' });
   await visitor.click('Move all ready');
   await visitor.sees('Below feature level 6, a move copies');
@@ -593,6 +602,7 @@ async function markupStaysTextOnAPhone() {
     ['batches', {}, []],
     ['failures', { queue }, ['type', 'message']],
     ['find', { queue, text: MARKUP }, ['Find "', 'body', 'group']],
+    ['key', { queue, key: mark('miss') }, ['miss']],
     ['transit', { queue }, []],
     ['follow-ups', { id, queue, selector: `${id}-${id}-${id}`, jobs: '2' }, ['body', 'group']],
     ['workers', {}, ['holder', 'version']],
@@ -634,7 +644,7 @@ async function settingsSurviveAReload() {
 }
 
 async function loginAndPermissions() {
-  const [id] = await server.fail('guarded', ['private'], { message: 'failed' });
+  const [id] = await server.fail('guarded', ['private'], { message: 'failed' }, { group: 'acme' });
   await server.call('Holdfast/Enqueue', { queue: 'guarded', batch: { name: 'nightly' } });
   server.token = (
     await server.call('Tokens/CreateToken', { name: 'root', allow: ['admin'] })
@@ -662,6 +672,9 @@ async function loginAndPermissions() {
   await user.click('Retry');
   await user.sees('manage', page.locator('#notices .bad'));
   assert.deepEqual(await server.counts('guarded'), { ready: 0, buried: 1 });
+  await user.open('queue', { queue: 'guarded', tab: 'groups' });
+  await user.click('Pause group');
+  await user.sees('manage', page.locator('#notices .bad').nth(1));
   await user.open('batches');
   await user.sees(/^1 batch$/);
   await user.click('Cancel batch', user.row('nightly'));
@@ -693,7 +706,10 @@ describe('the console', () => {
   it('names the existing job after a repeated enqueue', repeatNamesTheExistingJob);
   it('previews, saves, runs, edits and deletes a schedule', scheduleLifeCycle);
   it('says why each group waits, and frees it', groupsSayWhyTheyWait);
-  it('pages and searches groups, and hides them in a queue without any', groupsArePagedAndSearched);
+  it(
+    'pages and searches groups, and hides their filter in a queue without any',
+    groupsArePagedAndSearched,
+  );
   it('keeps lists and actions to one group, whatever its name', actionsKeepToTheirGroup);
   it('shows the progress of batches, and cancels one', batchesShowProgressAndCancel);
   it('sends dead letters back, and says why the task waits', deadLettersGoBack);

@@ -484,6 +484,76 @@ async function viewerCannotAct() {
   assert.deepEqual([counts?.ready, counts?.reserved, counts?.finished], ['0', '1', '1']);
 }
 
+async function failureShowsItsLog() {
+  const queue = 'logged';
+  const markup = `<img src=x onerror="alert('x')">`;
+  const [id] = await server.enqueue(queue, ['x']);
+  const lines = Array.from({ length: 90 }, (_, i) => `line ${i}`);
+  const log = [...lines, `${markup}\u202e${'W'.repeat(300)}`].join('\n');
+  for (const stack of [
+    'Log:\nfirst try',
+    `at resize\n\nLast progress: 40% ${markup}\nLog:\n${log}`,
+    'at upload',
+  ]) {
+    await server.call('Holdfast/Bury', { leases: await reserve(queue), failure: { stack } });
+    await server.call('Holdfast/KickJobs', { job_ids: [id] });
+  }
+  await page.setViewportSize(PHONE);
+  await user.open('job', { id });
+  const card = page.locator('.card', { has: page.locator('h2:text-is("Log")') });
+  await user.sees('Of failed attempt 2', card);
+  await user.sees(`Last progress: 40% ${markup}`, card);
+  assert.equal(await card.locator('pre').textContent(), log.replace('\u202e', '[U+202E]'));
+  const blocks = await page.locator('.timeline details').allTextContents();
+  assert.deepEqual(
+    blocks.map((text) => text.slice(0, 16)),
+    ['Logfirst try', 'Stackat resize', 'LogLast progress', 'Stackat upload'],
+  );
+  assert.equal(await page.locator('main img').count(), 0);
+  assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+  await page.setViewportSize(DESKTOP);
+}
+
+async function keyOpensItsJob() {
+  const queue = 'eu/invoices';
+  const key = 'no=17 <img src=x> &#';
+  const [id] = await server.enqueue(queue, ['x'], {
+    dedup_key: key,
+    dedup_scope: 'DEDUP_SCOPE_DONE',
+  });
+  await reserve(queue);
+  await user.open('overview');
+  await user.find(` ${queue}  key: ${key} `);
+  assert.equal(await openedJob(), id);
+  await page.goBack();
+  await page.waitForURL(/overview$/);
+  await user.find(`key:${key}`);
+  await page.keyboard.type(`${queue}\n`);
+  assert.equal(await openedJob(), id);
+  await user.open('queue', { queue });
+  await user.find(key);
+  await user.sees(`Job ${id} has this dedup key.`);
+
+  await user.open('queue', { queue });
+  await user.click('Find by key');
+  await user.fill({ 'Dedup key': ` ${key} ` });
+  await user.click('Open job');
+  await user.click('Cancel job');
+  await user.confirm(`Cancel job ${id} of ${queue}`);
+  await headingSays('cancelled');
+  await user.find(`${queue} key:${key}`);
+  await user.sees(`No job in ${queue} has the key "${key}".`);
+  await user.sees('only while the queue remembers it');
+
+  // The window outlasts the job, so the key leads to its record.
+  const done = await complete(queue, 'x', undefined, { dedup_key: '17' });
+  await user.find('key:17');
+  assert.equal(await openedJob(), done);
+  await user.open('find', { queue, text: 'k'.repeat(256) });
+  await user.click('Look it up as a dedup key');
+  await user.sees('255', page.getByRole('alert'));
+}
+
 // The tests share one node. The last locks it.
 describe("the console's story of a job", () => {
   // The graphs take their first samples while the other tests run.
@@ -504,6 +574,8 @@ describe("the console's story of a job", () => {
     "keeps users' text harmless, and the current tab visible on a phone",
     usersTextCannotChangeThePage,
   );
+  it("shows a failure's log apart from its stack, as text", failureShowsItsLog);
+  it('opens a job by its dedup key, and explains a miss', keyOpensItsJob);
   it('plots wait time and run time, with gaps', queuePlotsWaitAndRunTime);
   it('shows why a viewer may not cancel, rerun or purge', viewerCannotAct);
 });

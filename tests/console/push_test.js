@@ -29,12 +29,14 @@ const PRIVATE = {
   queue: '',
   headers: { 'X-Key': 'hush: hush' },
   secrets: [],
+  match: [{ attribute: 'a b', values: ['x,y', ' z'], prefixes: [''] }],
 };
 
 const [server, browser] = await Promise.all([new Server().start(ALLOW), launch()]);
 const user = await Visitor.arrive(browser, server.url);
 const { page } = user;
 const dialog = page.locator('dialog');
+const FILTER = 'Filter, one attribute per line';
 
 /** @param {string} queue */
 async function settingsOf(queue) {
@@ -50,19 +52,15 @@ async function pushGoesOnAndOff() {
   await user.fill({ 'URL or queue': 'audit', 'Headers, one per line': 'X-Key 1' });
   await user.click('Turn on push', dialog);
   await user.sees('"X-Key 1" is not a header');
-  await user.fill({ 'Headers, one per line': ' X-Key : 1\n\n', Timeout: '30s' });
+  await user.fill({ 'Headers, one per line': ' X-Key : 1\n\n' });
   await user.click('Turn on push', dialog);
   await user.sees(/url/i, dialog.getByRole('alert'));
   await user.fill({ 'URL or queue': ` http://${address}/jobs ` });
-  await user.click('Add subscriber');
-  await page.keyboard.type('audit');
-  await user.field('Type').last().selectOption('Queue');
   await user.confirm('Turn on push');
   await user.sees('X-Key', user.row(`${address}/jobs`));
   await user.sees('push', page.locator('h1'));
-  const { subscribers, timeout } = await settingsOf(queue);
-  assert.deepEqual([timeout, subscribers[0].headers], ['30s', { 'X-Key': '1' }]);
-  await server.readyJobs('audit', 1);
+  assert.deepEqual((await settingsOf(queue)).subscribers[0].headers, { 'X-Key': '1' });
+  await server.readyJobs(queue, 0);
 
   await server.sampled(queue);
   await user.open('queues');
@@ -92,13 +90,58 @@ async function editKeepsWhatItDoesNotShow() {
 
   await user.click('Edit push');
   await user.fill({ 'Requests at once': '5' });
-  const url = `http://${address}/new`;
-  await user.field('URL or queue').nth(1).fill(url);
-  await dialog.getByRole('button', { name: 'Remove' }).last().click();
   await user.confirm('Save settings');
+  await user.click('Edit', user.row('billing'));
+  await user.confirm('Save subscriber');
+  const url = `http://${address}/new`;
+  await user.click('Edit', user.row('/old'));
+  await user.fill({ 'URL or queue': url });
+  await user.confirm('Save subscriber');
+  await user.click('Remove', user.row('gone'));
+  await user.confirm('Remove subscriber');
   const saved = await settingsOf(queue);
-  assert.deepEqual(saved.subscribers, [PRIVATE, { ...PRIVATE, name: url, url, headers: {} }]);
+  const moved = { ...PRIVATE, name: url, url, headers: {}, match: [] };
+  assert.deepEqual(saved.subscribers, [PRIVATE, moved]);
   assert.deepEqual([saved.concurrency, saved.timeout], [5, '7s']);
+}
+
+async function subscriberGetsAFilter() {
+  const queue = 'topic';
+  await server.call('Holdfast/UpdateQueue', { queue: { name: queue, keep_finished: '3600s' } });
+  await server.call('Push/PutSubscriber', { queue, subscriber: { queue: 'archive' } });
+  await user.open('queue', { queue });
+  await user.click('Add subscriber');
+  await user.field('Type').selectOption('Queue');
+  await user.fill({ 'URL or queue': 'archive' });
+  await user.click('Add subscriber', dialog);
+  await user.sees('archive already subscribes');
+  await user.fill({ 'URL or queue': 'ledger', [FILTER]: 'type=refund.*' });
+  await user.click('Add subscriber', dialog);
+  await user.sees('"type=refund.*" is not a condition');
+  await user.fill({ [FILTER]: ` type = paid, ${JSON.stringify(MARKUP)}\ntype^=refund.\n` });
+  await server.call('Push/PutSubscriber', { queue, subscriber: { queue: 'meanwhile' } });
+  await user.confirm('Add subscriber');
+  await user.sees(`type=paid, ${JSON.stringify(MARKUP)}`, user.row('ledger'));
+  const matches = async () =>
+    Object.fromEntries(
+      (await settingsOf(queue)).subscribers.map(({ name, match }) => [name, match]),
+    );
+  const ledger = [{ attribute: 'type', values: ['paid', MARKUP], prefixes: ['refund.'] }];
+  assert.deepEqual(await matches(), { archive: [], meanwhile: [], ledger });
+
+  const [id] = await server.enqueue(queue, ['x'], { attributes: { type: 'shipped' } });
+  await server.readyJobs('archive', 1);
+  await user.open('job', { id });
+  await user.sees(/^skipped$/, user.row('ledger'));
+
+  await user.open('queue', { queue });
+  await user.click('Edit', user.row('ledger'));
+  await user.fill({ [FILTER]: '' });
+  await user.confirm('Save subscriber');
+  await user.click('Remove', user.row('meanwhile'));
+  await server.shell(await user.copy('Copy command'));
+  assert.deepEqual(await matches(), { archive: [], ledger: [] });
+  await user.confirm('Remove subscriber');
 }
 
 async function secretIsShownAndRotated() {
@@ -149,6 +192,9 @@ async function newerSettingsAreEdited() {
   await user.click('Rotate secret');
   const shown = await user.copy('Copy secret');
   await user.confirm('Close');
+  await user.click('Edit', user.row('beta'));
+  await user.fill({ Name: 'gamma' });
+  await user.confirm('Save subscriber');
   await user.click('Edit push');
   await user.fill({ 'Do not retry': '', 'IronMQ project': '', 'IronMQ name': '' });
   await user.confirm('Save settings');
@@ -159,8 +205,11 @@ async function newerSettingsAreEdited() {
   );
   assert.notEqual(shown, saved.subscribers[1].secrets[0].secret);
   assert.deepEqual(
-    after.subscribers.map(({ secrets }) => secrets[0].secret),
-    [saved.subscribers[0].secrets[0].secret, shown],
+    after.subscribers.map(({ name, secrets }) => [name, secrets[0].secret]),
+    [
+      ['alpha', saved.subscribers[0].secrets[0].secret],
+      ['gamma', shown],
+    ],
   );
 }
 
@@ -217,9 +266,11 @@ async function statusesStayTextOnAPhone() {
     assert.equal(await page.locator('main img, [role=alert]').count(), 0);
     assert((await page.evaluate(() => document.documentElement.scrollWidth)) <= PHONE.width);
   }
-  await user.click('Edit push');
-  assert(await dialog.evaluate((element) => element.scrollWidth <= element.clientWidth));
-  await user.confirm('Cancel');
+  for (const open of [() => user.click('Edit push'), () => user.click('Edit', user.row(name))]) {
+    await open();
+    assert(await dialog.evaluate((element) => element.scrollWidth <= element.clientWidth));
+    await user.confirm('Cancel');
+  }
   await page.setViewportSize(DESKTOP);
 }
 
@@ -244,7 +295,7 @@ async function viewerGetsNoSecrets() {
   await user.fill({ Token: secret });
   await page.keyboard.press('Enter');
   await user.sees('X-Key', user.row('billing'));
-  for (const label of ['Edit push', 'Show secret']) {
+  for (const label of ['Edit', 'Add subscriber', 'Show secret']) {
     const refusal = page.waitForResponse(
       (response) => response.url().endsWith('/GetPush') && response.status() === 403,
     );
@@ -265,6 +316,7 @@ describe('push in the console', () => {
 
   it('is turned on, marks its queue, and is turned off', pushGoesOnAndOff);
   it("keeps hidden values and others' changes in an edit", editKeepsWhatItDoesNotShow);
+  it('adds, edits and removes one subscriber with a filter', subscriberGetsAFilter);
   it('shows and rotates the secret', secretIsShownAndRotated);
   it('edits the newer settings, and the secret of one subscriber', newerSettingsAreEdited);
   it('shows a hold, and ends it', holdIsShownAndEnded);

@@ -11,9 +11,11 @@ import {
   parseRate,
   rate,
   span,
+  splitStack,
   typedName,
   visibleName,
 } from '../../console/web/lib/format.js';
+import { matchLines, parseMatch } from '../../console/web/lib/match.js';
 import { exactTime, milliseconds, parseTime } from '../../console/web/lib/timestamp.js';
 
 test('indenting JSON changes only white space outside strings', () => {
@@ -60,6 +62,33 @@ test('sloppy input works, and ambiguous input is refused', () => {
   for (const text of ['1,5', '1.5', '-1'])
     assert.throws(() => parseCount(text), /not a whole number/);
   assert.throws(() => parseRate('100'), /not a rate/);
+});
+
+test("a subscriber's filter survives a form, whatever its text", () => {
+  const odd = ['', ' a ', 'a,b', '"', "'", '\\', 'a=b', 'a*', 'x\r\ny', '\u2028\0', 'größe'];
+  const match = odd.map((text) => ({ attribute: `${text}^`, values: odd, prefixes: [text] }));
+  assert.deepEqual(parseMatch(matchLines(match).join('\n')), match);
+});
+
+test('a sloppy filter works, and one that would silently match nothing is refused', () => {
+  const match = parseMatch("\ufeff type = paid , on hold,\r\n\r\ntype^=refund.\nby == o'neil ");
+  assert.deepEqual(matchLines(match), ['type=paid, "on hold"', 'type^=refund.', `by="o'neil"`]);
+  assert.equal(match.length, 2);
+  const wrong = ['a', 'a=', 'a: b', 'a!=b', 'a=b*', 'a=b|c', 'a=b c=d', 'a=b,,c'];
+  for (const text of [...wrong, "a='b'", 'a=“b”', 'a="b', 'a="b" c', 'a="\\x"'])
+    assert.throws(() => parseMatch(text), /is not a condition/, text);
+});
+
+test("a log is separated from a failure's stack, with or without the other parts", () => {
+  const parts = (/** @type {string} */ text) => Object.values(splitStack(text));
+  assert.deepEqual(parts('at f\n\nLast progress: 4% a\nb\nLog:\n...\nx'), [
+    'at f',
+    '4% a\nb',
+    '...\nx',
+  ]);
+  assert.deepEqual(parts('Log:\nx\n\nLog:\ny'), ['', undefined, 'x\n\nLog:\ny']);
+  assert.deepEqual(parts('Last progress: 4%\nLog:\n'), ['', '4%', '']);
+  assert.deepEqual(parts('Error: see\nLog:\n\nLog: x'), ['Error: see\nLog:\n\nLog: x']);
 });
 
 test('a time is read in its zone, and one that does not exist is refused', () => {

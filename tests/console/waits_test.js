@@ -134,6 +134,83 @@ async function queueSaysWhyItsJobsWait() {
   await user.sees('succeeded', title);
 }
 
+/** @param {string} queue */
+async function overridesOf(queue) {
+  const { groups } = await server.call('Holdfast/ListGroups', { queue, only_overridden: true });
+  return groups[0]?.overrides;
+}
+
+async function groupGetsItsOwnLimits() {
+  const queue = 'plans';
+  await setQueue({ name: queue, group_max_reserved: '2' });
+  await user.open('queue', { queue });
+  await user.click('Groups 0');
+  await user.click('Limit or pause a group');
+  await user.fill({ Group: ` ${HOSTILE} ` });
+  await user.click('Continue');
+  await user.sees('This group has no jobs yet');
+  await user.field('Limit on reserved jobs').selectOption('Custom');
+  await user.field('Rate limit').selectOption('None');
+  await user.field('State').selectOption('Paused');
+  await user.fill({ 'Max reserved jobs': '0' });
+  await user.click('Save group');
+  await user.sees('must be above 0');
+  await user.fill({ 'Max reserved jobs': ' 1,000 ' });
+  await user.confirm('Save group');
+  const row = user.row(SHOWN);
+  for (const text of [/^paused$/, 'Max 1,000 reserved', 'No rate limit'])
+    await user.sees(text, row);
+  const first = await overridesOf(queue);
+  assert.deepEqual([first?.max_reserved, first?.max_rate?.jobs, first?.paused], ['1000', 0, true]);
+  await assertTextFitsAPhone();
+
+  // Someone else resumes the group while the form is open.
+  await user.click('Set limits', row);
+  await user.field('Limit on reserved jobs').selectOption('None');
+  await user.field('Rate limit').selectOption('Custom');
+  await user.fill({ Rate: '50/s', Burst: '5' });
+  await server.call('Holdfast/UpdateGroup', { queue, group: HOSTILE, update_mask: 'paused' });
+  await user.confirm('Save group');
+  for (const text of ['Unlimited reserved', 'Max 50/s, burst 5']) await user.sees(text, row);
+  assert.deepEqual(await overridesOf(queue), {
+    max_reserved: '0',
+    max_rate: { jobs: 50, period: '1s', burst: 5 },
+    paused: false,
+  });
+
+  await server.enqueue(queue, ['x'], { group: 'ordinary' });
+  await user.click('Summary');
+  await user.click('1', fact('Groups with overrides'));
+  await user.sees(/^1 group$/);
+  await user.click('Set limits', row);
+  await user.field('Limit on reserved jobs').selectOption('As the queue (2)');
+  await user.field('Rate limit').selectOption('As the queue (none)');
+  await user.confirm('Save group');
+  await user.sees('No groups with overrides found');
+  await user.field('Only groups with overrides').click();
+  await user.sees('ordinary');
+}
+
+async function pausedGroupIsResumed() {
+  const queue = 'abuse';
+  const [id] = await server.enqueue(queue, ['x'], { group: HOSTILE });
+  const overrides = { max_reserved: '3' };
+  await server.call('Holdfast/UpdateGroup', { queue, group: HOSTILE, overrides });
+  await user.open('queue', { queue, tab: 'groups' });
+  await user.click('Pause group');
+  await user.sees(/Paused until you resume it.Began/, user.row(SHOWN));
+  await user.click('Summary');
+  await user.sees(/^1$/, fact('Paused groups'));
+  await user.sees('Resume group', why);
+  await user.open('job', { id });
+  await user.sees('Resume group', why);
+  await assertTextFitsAPhone();
+  await user.click('Resume group', why);
+  await user.sees('No worker is taking jobs', why);
+  await why.getByText('Resume group').waitFor({ state: 'detached' });
+  assert.deepEqual(await overridesOf(queue), { ...overrides, paused: false });
+}
+
 async function pagesOutliveAFailingWhy() {
   const queue = 'slow';
   const [id] = await server.enqueue(queue, ['still shown']);
@@ -405,6 +482,11 @@ describe('waits in the console', () => {
 
   it('says why a job waits, with links and a command that works', jobSaysWhyItWaits);
   it("says why a queue's jobs wait, and follows the user's actions", queueSaysWhyItsJobsWait);
+  it(
+    'gives a group without jobs its own limits, none, and those of its queue',
+    groupGetsItsOwnLimits,
+  );
+  it('pauses a group, and resumes it from the cause of a wait', pausedGroupIsResumed);
   it('shows a page without its causes, and causes without their page', pagesOutliveAFailingWhy);
   it('does not ask why at each refresh', whyIsNotPolledWithThePage);
   it('lists, opens and deletes jobs in transit', transitIsListedAndDeleted);

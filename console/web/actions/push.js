@@ -1,13 +1,13 @@
-// Turns a queue's pushing on and off, edits it, and shows and rotates its secret (docs/push.md).
+// Edits a queue's push settings, shows and rotates its secret, and turns it off (docs/push.md).
 
 import { ApiError, call } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
 import { exactSpan, parseCount, parseDuration } from '../lib/format.js';
 import { time } from '../lib/time.js';
-import { button, copyButton } from '../parts/buttons.js';
+import { copyButton } from '../parts/buttons.js';
 import { ask } from '../parts/dialog.js';
 import { note } from '../parts/elements.js';
-import { choice, field, textArea, valuesOf } from '../parts/forms.js';
+import { choice, field, maskOf, valuesOf } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
 /** @import { Values } from '../parts/forms.js' */
@@ -32,95 +32,7 @@ function parseStatuses(text) {
   return words.map(Number);
 }
 
-/** @param {string} text */
-function parseHeaders(text) {
-  /** @type {Map<string, [string, string]>} */
-  const headers = new Map();
-  for (const line of text.split(/\r?\n/).filter((each) => each.trim())) {
-    const [, name, value] = /^\s*([^:\s]+)\s*:(.*)$/.exec(line) ?? [];
-    if (!name) throw new Error(`"${line}" is not a header. Write it like X-Api-Key: 123.`);
-    if (headers.has(name.toLowerCase())) throw new Error(`The header ${name} appears twice.`);
-    headers.set(name.toLowerCase(), [name, value.trim()]);
-  }
-  return Object.fromEntries(headers.values());
-}
-
-/**
- * Whether the server has derived the name from the target.
- * @param {Partial<Api.Subscriber>} subscriber
- */
-export function hasDefaultName({ name, queue, url = '' }) {
-  return name === (queue || url.replace(/[?#].*/, '').replace(/\/\/[^/]*@/, '//'));
-}
-
-/** One subscriber's fields in the form. */
-class SubscriberFields {
-  static #count = 0;
-  #id = `subscriber-${++SubscriberFields.#count}`;
-  #stored;
-  #shown;
-
-  /** @param {Partial<Api.Subscriber>} stored */
-  constructor(stored) {
-    const lines = Object.entries(stored.headers ?? {}).map(([name, value]) => `${name}: ${value}`);
-    this.#stored = stored;
-    this.#shown = {
-      type: stored.queue ? 'queue' : 'url',
-      target: stored.queue || stored.url || '',
-      // A derived name must follow a change of the target.
-      name: hasDefaultName(stored) ? '' : (stored.name ?? ''),
-      headers: lines.sort().join('\n'),
-    };
-    const { type, target, name, headers } = this.#shown;
-    const typeField = choice('Type', `${this.#id}-type`, { url: 'URL', queue: 'Queue' }, type);
-    const headerField = textArea('Headers, one per line', `${this.#id}-headers`, headers);
-    headerField.hidden = type === 'queue';
-    typeField.onchange = ({ target }) =>
-      (headerField.hidden = /** @type {HTMLSelectElement} */ (target).value === 'queue');
-    /** @type {HTMLElement} */
-    this.element = box(
-      'card stack',
-      field('URL or queue', `${this.#id}-target`, {
-        value: target,
-        required: true,
-        autofocus: !target,
-      }),
-      box(
-        'fields',
-        typeField,
-        field('Name', `${this.#id}-name`, { value: name, placeholder: 'optional' }),
-        box(
-          'row',
-          button('Remove', () => this.element.remove()),
-        ),
-      ),
-      headerField,
-    );
-  }
-
-  /**
-   * What was not touched stays exactly as it is stored.
-   * @param {Values} values
-   * @returns {Partial<Api.Subscriber>}
-   */
-  read(values) {
-    const [type, target, name, headers] = Object.keys(this.#shown).map(
-      (key) => values[`${this.#id}-${key}`],
-    );
-    const shown = this.#shown;
-    const keepsName = name === shown.name && (name !== '' || target === shown.target);
-    const subscriber = { name: keepsName ? this.#stored.name : name.trim() };
-    if (type === 'queue') return { ...subscriber, queue: target.trim() };
-    const keepsHeaders = headers.replaceAll('\r\n', '\n') === shown.headers;
-    return {
-      ...subscriber,
-      url: target.trim(),
-      headers: keepsHeaders ? this.#stored.headers : parseHeaders(headers),
-    };
-  }
-}
-
-/** @param {Partial<Api.PushSettings>} settings */
+/** @param {Api.PushSettings} settings */
 function settingFields(settings) {
   const { mode, ack_later, ack_time, timeout, concurrency, ironmq } = settings;
   return [
@@ -141,7 +53,7 @@ function settingFields(settings) {
         hint: "Empty: the job's lease length.",
       }),
       field('Do not retry', 'no_retry_statuses', {
-        value: settings.no_retry_statuses?.join(', '),
+        value: settings.no_retry_statuses.join(', '),
         hint: 'HTTP statuses, such as 410.',
       }),
     ),
@@ -169,14 +81,12 @@ function settingFields(settings) {
 }
 
 /**
- * @param {SubscriberFields[]} rows
  * @param {Values} values
  * @returns {Api.Request<Api.PushSettings>}
  */
-function toSettings(rows, values) {
+function toSettings(values) {
   const { iron_project: project, iron_name: name } = values;
   return {
-    subscribers: rows.filter((row) => row.element.parentNode).map((row) => row.read(values)),
     mode: /** @type {Api.PushMode} */ (values.mode),
     ack_later: values.ack === 'later',
     ack_time: parseDuration(values.ack_time),
@@ -191,47 +101,38 @@ function toSettings(rows, values) {
 }
 
 /**
- * Reads the hidden values too, so that saving cannot erase them.
+ * Sets the fields that `settings` has, unless anything has changed since that version.
+ * @param {string} queue
+ * @param {Api.Request<Api.PushSettings>} settings
+ * @param {string} expected_version
+ */
+export async function updatePush(queue, settings, expected_version) {
+  const request = { queue, settings, update_mask: maskOf(settings), expected_version };
+  await call('Push/UpdatePush', request).catch((error) => {
+    const isStale = error instanceof ApiError && error.reason === 'CLUSTER_CHANGED';
+    throw isStale ? new Error(CONFLICT) : error;
+  });
+}
+
+/**
+ * Leaves the subscribers as they are.
  * @param {string} queue
  */
 export async function editPush(queue) {
-  const { settings, version } = await call('Push/GetPush', { queue, show_secrets: true });
-  const rows = (settings?.subscribers ?? [{}]).map((each) => new SubscriberFields(each));
-  const list = box('stack', ...rows.map((row) => row.element));
-  function addRow() {
-    const row = new SubscriberFields({});
-    rows.push(row);
-    list.append(row.element);
-    row.element.querySelector('input')?.focus();
-  }
+  const { settings, version } = await call('Push/GetPush', { queue });
+  if (!settings) throw new Error(`${queue} no longer pushes.`);
   const form = ask({
-    title: settings ? `Push settings of ${queue}` : `Turn on push for ${queue}`,
-    content: [
-      !settings && h('p', {}, 'The queue sends its jobs, including those that wait now.'),
-      box('spread', h('h3', {}, 'Subscribers'), button('Add subscriber', addRow)),
-      list,
-      settingFields(settings ?? {}),
-    ],
-    confirm: settings ? 'Save settings' : 'Turn on push',
+    title: `Push settings of ${queue}`,
+    content: settingFields(settings),
+    confirm: 'Save settings',
     async action(values) {
-      const after = toSettings(rows, values);
-      if (settings && JSON.stringify(after) === before) return;
-      // No expected_version stands for "does not push yet".
-      if (!settings && (await call('Push/GetPush', { queue })).settings) throw new Error(CONFLICT);
-      await call('Push/UpdatePush', {
-        queue,
-        settings: after,
-        update_mask:
-          'subscribers,mode,ackLater,ackTime,timeout,concurrency,noRetryStatuses,sendAttributes,secretPerSubscriber,errorQueue,ironmq',
-        expected_version: version,
-      }).catch((error) => {
-        const isStale = error instanceof ApiError && error.reason === 'CLUSTER_CHANGED';
-        throw isStale ? new Error(CONFLICT) : error;
-      });
-      notify(settings ? `Saved the push settings of ${queue}.` : `Push is on for ${queue}.`);
+      const after = toSettings(values);
+      if (JSON.stringify(after) === before) return;
+      await updatePush(queue, after, version);
+      notify(`Saved the push settings of ${queue}.`);
     },
   });
-  const before = JSON.stringify(toSettings(rows, valuesOf(form)));
+  const before = JSON.stringify(toSettings(valuesOf(form)));
 }
 
 /**

@@ -14,7 +14,7 @@ import {
 import { OPTIONS } from '../lib/option_table.js';
 import { ask } from '../parts/dialog.js';
 import { banner, facts, note, queueLink } from '../parts/elements.js';
-import { choice, field, valuesOf } from '../parts/forms.js';
+import { changes, choice, field, valuesOf } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
 /** @import { Option } from '../lib/option_table.js' */
@@ -25,6 +25,7 @@ const HINTS = {
   back_after_attempts: 'Keeps a failing job from blocking the others.',
   cancel_mode: 'Wait: when its handler has stopped.',
   dead_letter_queue: 'Gets the jobs that run out of attempts or time.',
+  group_balance: '1 shares the workers evenly. Empty: groups take turns.',
   keep_finished: 'Such as 7d. Empty: no history.',
   keep_finished_max_jobs: 'The oldest records go first.',
 };
@@ -144,17 +145,6 @@ function formField(name, value) {
 }
 
 /**
- * The names of the options that differ, so that saving keeps other people's changes.
- * @param {Record<string, unknown>} before
- * @param {Record<string, unknown>} after
- */
-function changedNames(before, after) {
-  return Object.keys(after).filter(
-    (name) => JSON.stringify(before[name]) !== JSON.stringify(after[name]),
-  );
-}
-
-/**
  * @param {string} name
  * @param {string} value
  */
@@ -209,11 +199,8 @@ export async function editOptions(name) {
     ],
     confirm: 'Save options',
     async action(values) {
-      const options = toOptions(values);
-      const names = changedNames(toOptions(before), options);
-      if (names.length === 0) return;
-      const changed = Object.fromEntries(names.map((each) => [each, options[each]]));
-      const update_mask = names.join(',').replace(/_(.)/g, (_, letter) => letter.toUpperCase());
+      const { changed, update_mask } = changes(toOptions(before), toOptions(values));
+      if (!update_mask) return;
       await call('Holdfast/UpdateQueue', { queue: { name, ...changed }, update_mask });
       notify(`Saved the options of ${name}.`);
     },

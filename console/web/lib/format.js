@@ -142,6 +142,18 @@ export function errorText(error) {
 }
 
 /**
+ * Separates a failure's stack from the progress and the log that `job.log` appends to it.
+ * @param {string} text
+ * @returns {{stack: string, progress?: string, log?: string}}
+ */
+export function splitStack(text) {
+  const found = /(?:^\n?|\n\n)(?:Last progress: (.{0,256}?)\n)?Log:(?:\n|$)/s.exec(text);
+  if (!found) return { stack: text };
+  const log = text.slice(found.index + found[0].length);
+  return { stack: text.slice(0, found.index), progress: found[1], log };
+}
+
+/**
  * Trims a typed name. An untouched field keeps its value, because a real name may have such spaces.
  * @param {string} text
  * @param {string} [shown] The field's initial value.

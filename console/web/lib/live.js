@@ -114,7 +114,7 @@ export function refresh(rows) {
   for (const region of regions) void region.load(rows);
 }
 
-/** Reloads every region after the user has changed something in a dialog. */
+/** Reloads every region after the user has changed something. */
 export function refreshAfterAction() {
   ++actions;
   refresh('rearrange');

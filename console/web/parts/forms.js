@@ -39,9 +39,11 @@ export function field(label, name, { hint, ...attributes } = {}) {
 /**
  * @param {string} label
  * @param {string} name
+ * @param {string} [value]
+ * @param {string} [hint]
  */
-export function textArea(label, name, value = '') {
-  return labeled(label, h('textarea', { name, rows: 3, spellcheck: 'false' }, value));
+export function textArea(label, name, value, hint) {
+  return labeled(label, h('textarea', { name, rows: 3, spellcheck: 'false' }, value), hint);
 }
 
 /**
@@ -61,6 +63,30 @@ export function choice(label, name, options, current, hint) {
 /** @param {HTMLFormElement} element */
 export function valuesOf(element) {
   return /** @type {Values} */ (Object.fromEntries(new FormData(element)));
+}
+
+/**
+ * The fields that differ and their mask, so that saving keeps other people's changes.
+ * @param {Record<string, unknown>} before
+ * @param {Record<string, unknown>} after
+ */
+export function changes(before, after) {
+  const changed = Object.fromEntries(
+    Object.entries(after).filter(
+      ([name, value]) => JSON.stringify(before[name]) !== JSON.stringify(value),
+    ),
+  );
+  return { changed, update_mask: maskOf(changed) };
+}
+
+/**
+ * Names each field of a message, also one that is undefined.
+ * @param {object} message
+ */
+export function maskOf(message) {
+  return Object.keys(message)
+    .join()
+    .replace(/_(.)/g, (_, letter) => letter.toUpperCase());
 }
 
 /**

@@ -5,6 +5,7 @@ import { capitalize, errorText, fineSpan, plural, words } from '../lib/format.js
 import { time } from '../lib/time.js';
 import { milliseconds } from '../lib/timestamp.js';
 import { note, queueLink } from './elements.js';
+import { stackAndLog } from './job_log.js';
 import { sequel, stateTone, stateWord } from './job_state.js';
 
 /** @import { Child, Children } from '../lib/dom.js' */
@@ -51,10 +52,7 @@ function failures({ failure_records: records }) {
     tone: 'bad',
     title: h('strong', {}, `Attempt ${record.attempt}: ${words(record.cause)}`),
     worker: record.worker,
-    details: [
-      h('p', {}, errorText(record)),
-      record.stack && h('details', {}, h('summary', {}, 'Stack'), h('pre', {}, record.stack)),
-    ],
+    details: [h('p', {}, errorText(record)), stackAndLog(record)],
     dropped: record.number - (records[i - 1]?.number ?? 0) - 1,
   }));
 }

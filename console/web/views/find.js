@@ -22,6 +22,7 @@ import { stateBadge } from '../parts/job_state.js';
 import { missingShards } from '../parts/missing_shards.js';
 import { table } from '../parts/table.js';
 import { PREVIEWS } from './job_list.js';
+import { keyHint } from './key.js';
 import { queueTable } from './queues.js';
 
 /** @import { Params } from '../lib/route.js' */
@@ -189,6 +190,7 @@ export function findView({ text = '', queue }) {
   const isAttribute = /^[\w.-]+=/.test(text);
   return [
     scopedHeading(`Find "${text}"`, queue),
+    keyHint(text, queue),
     !isAttribute && [
       subheading('Queues', link(href('queues', { search: text }), 'All matches')),
       live(async () => {

@@ -1,17 +1,18 @@
 // The groups of one queue (docs/groups.md), and why they wait. failures.js has the failure groups.
 
+import { chooseGroup, editGroup, groupPauseButton } from '../actions/group.js';
 import { deleteJob, retryJob } from '../actions/job.js';
 import { endHolds } from '../actions/queue.js';
 import { editOptions } from '../actions/queue_options.js';
 import { call } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
 import { apiState, STATES } from '../lib/filter.js';
-import { capitalize, number, plural } from '../lib/format.js';
+import { capitalize, number, plural, rate } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { go, href, hrefWith, route } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { banner, groupLink, groupName, jobLink, link, note } from '../parts/elements.js';
+import { badge, banner, groupLink, groupName, jobLink, link, note } from '../parts/elements.js';
 import { searchBox } from '../parts/forms.js';
 import { pager, table } from '../parts/table.js';
 
@@ -35,7 +36,7 @@ const PAGE_SIZE = 50;
  * @param {Api.JobGroup} group
  * @returns {Wait | undefined}
  */
-function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved }) {
+function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved, overrides }) {
   const job = ['job ', jobLink(id)];
   const retry = button(`Retry job ${id}`, () => retryJob(id));
   const remove = (/** @type {string} */ state) =>
@@ -45,6 +46,8 @@ function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved }) {
   switch (wait) {
     case 'GROUP_WAIT_UNSPECIFIED':
       return undefined;
+    case 'GROUP_WAIT_PAUSED':
+      return { tone: 'warning', reason: 'Paused until you resume it' };
     case 'GROUP_WAIT_BURIED':
       if (Number(buried) > 1) {
         return {
@@ -83,7 +86,7 @@ function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved }) {
         tone: 'muted',
         reason: ['At its limit while workers run ', running],
         end: 'The lease ends',
-        actions: [options, remove('reserved')],
+        actions: [!overrides?.max_reserved && options, remove('reserved')],
       };
     case 'GROUP_WAIT_RUN':
       return {
@@ -93,7 +96,12 @@ function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved }) {
         actions: remove('reserved'),
       };
     case 'GROUP_WAIT_RATE':
-      return { tone: 'muted', reason: 'At its rate limit', end: 'Next job', actions: options };
+      return {
+        tone: 'muted',
+        reason: 'At its rate limit',
+        end: 'Next job',
+        actions: !overrides?.max_rate && options,
+      };
     default:
       return { tone: 'muted', reason: 'Waiting for a reason that this version does not know' };
   }
@@ -103,8 +111,13 @@ function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved }) {
  * @param {Wait} wait
  * @param {Api.JobGroup} group
  */
-function waitText({ reason, end = 'Ends' }, { wait_end_time }) {
-  return [reason, '.', wait_end_time && note(`${end} `, time(wait_end_time))];
+function waitText({ reason, end = 'Ends' }, { wait_end_time, pause_time }) {
+  return [
+    reason,
+    '.',
+    pause_time && note('Began ', time(pause_time)),
+    wait_end_time && note(`${end} `, time(wait_end_time)),
+  ];
 }
 
 /**
@@ -131,6 +144,17 @@ export function stoppedGroupsBanner({ name: queue, counts }) {
       link(href('queue', { queue, state: 'buried' }), 'See all buried jobs'),
     )
   );
+}
+
+/** @param {Api.GroupOverrides} overrides */
+function overridesText({ max_reserved, max_rate, paused }) {
+  const reserved = Number(max_reserved) ? `Max ${number(max_reserved)}` : 'Unlimited';
+  const burst = max_rate && max_rate.burst > 1 ? `, burst ${number(max_rate.burst)}` : '';
+  return [
+    paused && badge('paused', 'warning'),
+    max_reserved && h('p', {}, `${reserved} reserved`),
+    max_rate && h('p', {}, max_rate.jobs ? `Max ${rate(max_rate)}${burst}` : 'No rate limit'),
+  ];
 }
 
 /**
@@ -160,6 +184,7 @@ function columns(queue) {
       cell: ({ group: { oldest_job_id: id, oldest_job_create_time: created } }) =>
         created && [jobLink(id), note(time(created))],
     },
+    { title: 'Overrides', cell: ({ group }) => group.overrides && overridesText(group.overrides) },
     {
       title: 'Why it waits',
       kind: 'text',
@@ -168,25 +193,33 @@ function columns(queue) {
     {
       title: 'Actions',
       kind: 'tight',
-      cell: ({ wait }) => wait?.actions && box('row', wait.actions),
+      cell: ({ group: { name, overrides }, wait }) => [
+        box(
+          'row',
+          button('Set limits', () => editGroup(queue, name)),
+          groupPauseButton(queue, name, overrides?.paused ? 'Resume' : 'Pause'),
+        ),
+        wait?.actions && box('row', wait.actions),
+      ],
     },
   ];
 }
 
 /** @param {string} queue */
 async function drawGroups(queue) {
-  const { search, waiting, page } = route().params;
+  const { search, waiting, overridden, page } = route().params;
   const { groups, next_page_token } = await call('Holdfast/ListGroups', {
     queue,
     prefix: search,
     only_waiting: Boolean(waiting),
+    only_overridden: Boolean(overridden),
     page_size: PAGE_SIZE,
     page_token: page,
   });
   const rows = groups.map((group) => ({ group, wait: waitOf(queue, group) }));
   const empty = next_page_token
     ? 'No match among the groups examined so far.'
-    : `No ${waiting ? 'waiting ' : ''}groups found.`;
+    : `No ${waiting ? 'waiting ' : ''}groups ${overridden ? 'with overrides ' : ''}found.`;
   return [
     table(columns(queue), rows, { key: ({ group }) => group.name, empty }),
     pager(plural(groups.length, 'group'), next_page_token, {
@@ -199,17 +232,18 @@ async function drawGroups(queue) {
  * @param {string} queue
  * @param {Params} params
  */
-export function groupList(queue, { waiting }) {
-  const onlyWaiting = h('input', {
-    type: 'checkbox',
-    checked: Boolean(waiting),
-    onchange: () => go(hrefWith({ waiting: waiting ? undefined : '1' })),
+export function groupList(queue, params) {
+  const filters = { waiting: 'Only groups that wait', overridden: 'Only groups with overrides' };
+  const checkboxes = Object.entries(filters).map(([name, label]) => {
+    const checked = Boolean(params[name]);
+    const onchange = () => go(hrefWith({ [name]: checked ? undefined : '1' }));
+    return h('label', { class: 'row' }, h('input', { type: 'checkbox', checked, onchange }), label);
   });
   return [
     box(
-      'row',
-      searchBox('Name starts with'),
-      h('label', { class: 'row' }, onlyWaiting, 'Only groups that wait'),
+      'spread',
+      box('row', searchBox('Name starts with'), checkboxes),
+      button('Limit or pause a group', () => chooseGroup(queue)),
     ),
     live(() => drawGroups(queue)),
   ];

@@ -33,6 +33,7 @@ import {
   subheading,
 } from '../parts/elements.js';
 import { attributeFacts } from '../parts/job_body.js';
+import { logCard } from '../parts/job_log.js';
 import { jobProgress, sequel, stateBadge } from '../parts/job_state.js';
 import { timeline } from '../parts/job_timeline.js';
 import { followUpsCard } from './follow_ups.js';
@@ -212,6 +213,7 @@ async function drawJob(job, why) {
         statuses,
         progressCard(job),
         resultCard(job),
+        logCard(job),
         bodyCard(job),
         card(subheading('Timeline'), timeline(job, pushes)),
       ),

@@ -4,16 +4,17 @@ import {
   ACKS,
   ATTRIBUTES,
   editPush,
-  hasDefaultName,
   MODES,
   showSecrets,
   SIGNERS,
   turnOffPush,
 } from '../actions/push.js';
 import { endHolds } from '../actions/queue.js';
+import { defaultName, editSubscriber, removeSubscriber } from '../actions/subscriber.js';
 import { call, ignoring } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
 import { exactSpan, number, words } from '../lib/format.js';
+import { matchLines } from '../lib/match.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import { badge, card, facts, note, queueLink, subheading } from '../parts/elements.js';
@@ -32,8 +33,13 @@ const SUBSCRIBER_COLUMNS = [
     kind: 'text',
     cell: (subscriber) => [
       subscriber.queue ? ['The queue ', queueLink(subscriber.queue)] : subscriber.url,
-      !hasDefaultName(subscriber) && note(subscriber.name),
+      subscriber.name !== defaultName(subscriber) && note(subscriber.name),
     ],
+  },
+  {
+    title: 'Filter',
+    kind: 'text named',
+    cell: ({ match }) => matchLines(match).map((line) => h('p', {}, h('code', {}, line))),
   },
   {
     title: 'Headers',
@@ -79,12 +85,20 @@ function paceColumn(queue, activities) {
 
 /**
  * @param {string} queue
+ * @param {Api.PushSettings} settings
  * @returns {Column<Api.Subscriber>}
  */
-function secretColumn(queue) {
+function actionColumn(queue, { secret_per_subscriber }) {
   return {
-    title: 'Secret',
-    cell: ({ name, url }) => url && button('Show secret', () => showSecrets(queue, name)),
+    title: 'Actions',
+    kind: 'tight',
+    cell: ({ name, url }) =>
+      box(
+        'row',
+        button('Edit', () => editSubscriber(queue, name)),
+        secret_per_subscriber && url && button('Show secret', () => showSecrets(queue, name)),
+        button('Remove', () => removeSubscriber(queue, name), 'danger'),
+      ),
   };
 }
 
@@ -98,6 +112,7 @@ const statusColumns = (queue) => [
     title: 'Status',
     cell: ({ state, due_time, activity }) => [
       badge(words(state), TONES[state] ?? 'muted'),
+      state === 'PUSH_STATE_SKIPPED' && note('The job does not match its filter'),
       due_time && note(state === 'PUSH_STATE_ACCEPTED' ? 'Deadline ' : 'Next try ', time(due_time)),
       activity && standstill(queue, activity),
     ],
@@ -124,34 +139,35 @@ export async function pushCard({ name: queue, pushes }) {
   if (!settings) return undefined;
   const { subscribers, mode, timeout, concurrency, ack_later, ack_time, error_queue } = settings;
   const { send_attributes, no_retry_statuses, secret_per_subscriber, ironmq } = settings;
-  const columns = [...SUBSCRIBER_COLUMNS, paceColumn(queue, activities)];
-  if (secret_per_subscriber) columns.push(secretColumn(queue));
+  const columns = [
+    ...SUBSCRIBER_COLUMNS,
+    paceColumn(queue, activities),
+    actionColumn(queue, settings),
+  ];
   return card(
     subheading(
       'Push',
+      button('Add subscriber', () => editSubscriber(queue)),
       button('Edit push', () => editPush(queue)),
       !secret_per_subscriber && button('Show secret', () => showSecrets(queue)),
       button('Turn off', () => turnOffPush(queue), 'danger'),
     ),
-    box(
-      'split',
-      table(columns, subscribers, {
-        key: ({ name }) => name,
-        empty: 'There are no subscribers, so the jobs wait.',
-      }),
-      facts({
-        'Each job goes to': MODES[mode],
-        Timeout: exactSpan(timeout),
-        'Requests at once': number(concurrency),
-        '202 means': ack_later ? ACKS.later : ACKS.now,
-        'Time to acknowledge': ack_later && (exactSpan(ack_time) || "The job's lease length"),
-        'Do not retry': no_retry_statuses.length > 0 && no_retry_statuses.join(', '),
-        Attributes: send_attributes && ATTRIBUTES.on,
-        Secret: secret_per_subscriber && SIGNERS.subscriber,
-        IronMQ: ironmq && `${ironmq.name} in the project ${ironmq.project}`,
-        'Error queue': error_queue ? queueLink(error_queue) : undefined,
-      }),
-    ),
+    table(columns, subscribers, {
+      key: ({ name }) => name,
+      empty: 'There are no subscribers, so the jobs wait.',
+    }),
+    facts({
+      'Each job goes to': MODES[mode],
+      Timeout: exactSpan(timeout),
+      'Requests at once': number(concurrency),
+      '202 means': ack_later ? ACKS.later : ACKS.now,
+      'Time to acknowledge': ack_later && (exactSpan(ack_time) || "The job's lease length"),
+      'Do not retry': no_retry_statuses.length > 0 && no_retry_statuses.join(', '),
+      Attributes: send_attributes && ATTRIBUTES.on,
+      Secret: secret_per_subscriber && SIGNERS.subscriber,
+      IronMQ: ironmq && `${ironmq.name} in the project ${ironmq.project}`,
+      'Error queue': error_queue ? queueLink(error_queue) : undefined,
+    }),
   );
 }
 
@@ -162,7 +178,7 @@ export function pushOffCard({ name, pushes }) {
     card(
       subheading(
         'Send jobs to URLs or other queues',
-        button('Turn on push', () => editPush(name)),
+        button('Turn on push', () => editSubscriber(name)),
       ),
     )
   );

@@ -9,7 +9,7 @@ import { box, h } from '../lib/dom.js';
 import { STATES } from '../lib/filter.js';
 import { bytes, capitalize, number, seconds, span } from '../lib/format.js';
 import { live } from '../lib/live.js';
-import { href, hrefWith } from '../lib/route.js';
+import { go, href, hrefWith } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import {
@@ -44,7 +44,6 @@ const LETTER_SAMPLE_JOBS = 20;
  * @param {Params} params
  */
 function tabs({ name: queue, counts }, params) {
-  const onGroups = params.tab === 'groups';
   const current = params.tab ?? params.state;
   return h(
     'nav',
@@ -59,12 +58,11 @@ function tabs({ name: queue, counts }, params) {
         state === current,
       ),
     ),
-    (onGroups || Number(counts?.groups) > 0) &&
-      tab(
-        href('queue', { queue, tab: 'groups' }),
-        ['Groups ', badge(number(counts?.groups), 'muted')],
-        onGroups,
-      ),
+    tab(
+      href('queue', { queue, tab: 'groups' }),
+      ['Groups ', badge(number(counts?.groups), 'muted')],
+      current === 'groups',
+    ),
     tab(href('queue', { queue, tab: 'batches' }), 'Batches', current === 'batches'),
     tab(href('transit', { queue }), 'In transit', false),
     ['failures', 'workers', 'schedules'].map((view) =>
@@ -137,22 +135,20 @@ function waitState({ paused, hold_end_time, update_time, counts }) {
     paused,
     Boolean(hold_end_time),
     update_time,
+    counts?.paused_groups,
     stuck.map((count) => Number(count) > 0),
   ].join();
 }
 
-/** @param {Api.Queue} queue */
-async function summary(queue) {
+/**
+ * @param {Api.Queue} queue
+ * @param {Api.QueueCounts} [sampled] Only these counts have the age of the oldest job.
+ */
+function totals(queue, sampled) {
   const { name, counts } = queue;
-  const {
-    problems,
-    history,
-    counts: sampled,
-  } = await call('Manage/GetOverview', {
-    queue: name,
-    with_history: true,
-  });
-  const totals = facts({
+  const overridden = href('queue', { queue: name, tab: 'groups', overridden: '1' });
+  const groupCount = (count = '0') => Number(count) > 0 && link(overridden, number(count));
+  return facts({
     Shard: String(queue.shard),
     Created: time(queue.create_time),
     'Oldest ready job': span(seconds(sampled?.oldest_ready_age)),
@@ -165,6 +161,17 @@ async function summary(queue) {
     'Failed attempts': number(counts?.total_failed),
     'Expired leases': number(counts?.total_timeouts),
     'Size of records': Number(counts?.finished) > 0 && bytes(counts?.finished_bytes),
+    'Groups with overrides': groupCount(counts?.overridden_groups),
+    'Paused groups': groupCount(counts?.paused_groups),
+  });
+}
+
+/** @param {Api.Queue} queue */
+async function summary(queue) {
+  const { name } = queue;
+  const { problems, history, counts } = await call('Manage/GetOverview', {
+    queue: name,
+    with_history: true,
   });
   return [
     box(
@@ -188,7 +195,7 @@ async function summary(queue) {
       ),
       box(
         'stack',
-        card(subheading('Totals'), totals),
+        card(subheading('Totals'), totals(queue, counts)),
         labelCards(queue),
         pushOffCard(queue),
         card(
@@ -253,6 +260,7 @@ export function queueView(params) {
     return [
       heading(
         h('span', { class: 'row' }, name, queueStatus(queue)),
+        button('Find by key', () => go(href('key', { queue: name }))),
         button('Enqueue', () => enqueue(name, job_group)),
         pauseButtons(queue),
       ),

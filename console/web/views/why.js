@@ -1,5 +1,6 @@
 // Says why a job, or the jobs of a queue, are not running (Manage.Why).
 
+import { groupPauseButton } from '../actions/group.js';
 import { call, ignoring, messageOf } from '../lib/api.js';
 import { box, h, show } from '../lib/dom.js';
 import { capitalize, plural, visibleName } from '../lib/format.js';
@@ -47,21 +48,23 @@ function causeLinks(cause, queue, ownJob) {
 
 /**
  * @param {Api.WaitCause} cause
- * @param {Child[]} links
+ * @param {string} queue
+ * @param {string} [ownJob]
  */
-function causeItem({ kind, message, since, until, command, needs_action, other_queue }, links) {
+function causeItem(cause, queue, ownJob) {
+  const { kind, message, since, until, command, needs_action, other_queue, group } = cause;
   // A queue's name must keep its case.
   const text = other_queue && message.startsWith(`${other_queue} `) ? message : capitalize(message);
   const details = [
     since && ['Began ', time(since)],
     // A worker may have renewed a lease since the call.
     until && Date.parse(until) > now() && ['Ends ', time(until)],
-    ...links,
+    ...causeLinks(cause, queue, ownJob),
   ].filter(Boolean);
   // The key keeps a refresh from giving a focused button another command.
   return h(
     'li',
-    { 'data-key': `${kind} ${command}` },
+    { 'data-key': `${kind} ${group} ${command}` },
     h('p', {}, `${text}. `, needs_action && badge('needs action', 'warning')),
     details.length > 0 && note(details.map((each, i) => [i > 0 && ' · ', each])),
     command &&
@@ -70,6 +73,7 @@ function causeItem({ kind, message, since, until, command, needs_action, other_q
         h('code', {}, visibleName(command)),
         copyButton('Copy', () => command),
       ),
+    kind === 'group_paused' && group && groupPauseButton(queue, group, 'Resume'),
   );
 }
 
@@ -154,9 +158,7 @@ export class WhyCard {
       return h('div', { id: ID }, note(`Could not find out why jobs wait. ${this.#error}`));
     if (!answer?.causes.length) return h('div', { id: ID, hidden: true });
     const { summary, causes, queue, unreachable_node_ids: silent } = answer;
-    const items = causes.map((cause) =>
-      causeItem(cause, causeLinks(cause, queue, this.#request.job_id)),
-    );
+    const items = causes.map((cause) => causeItem(cause, queue, this.#request.job_id));
     return h(
       'div',
       { id: ID, class: 'card stack' },
