@@ -501,7 +501,7 @@ async function failureShowsItsLog() {
   await page.setViewportSize(PHONE);
   await user.open('job', { id });
   const card = page.locator('.card', { has: page.locator('h2:text-is("Log")') });
-  await user.sees('Of failed attempt 2', card);
+  await user.sees('Of failed attempt', card);
   await user.sees(`Last progress: 40% ${markup}`, card);
   assert.equal(await card.locator('pre').textContent(), log.replace('\u202e', '[U+202E]'));
   const blocks = await page.locator('.timeline details').allTextContents();

@@ -150,7 +150,7 @@ async function groupGetsItsOwnLimits() {
   await user.click('Continue');
   await user.sees('This group has no jobs yet');
   await user.field('Limit on reserved jobs').selectOption('Custom');
-  await user.field('Rate limit').selectOption('None');
+  await user.field('Rate limit').selectOption('No limit');
   await user.field('State').selectOption('Paused');
   await user.fill({ 'Max reserved jobs': '0' });
   await user.click('Save group');
@@ -166,7 +166,7 @@ async function groupGetsItsOwnLimits() {
 
   // Someone else resumes the group while the form is open.
   await user.click('Set limits', row);
-  await user.field('Limit on reserved jobs').selectOption('None');
+  await user.field('Limit on reserved jobs').selectOption('No limit');
   await user.field('Rate limit').selectOption('Custom');
   await user.fill({ Rate: '50/s', Burst: '5' });
   await server.call('Holdfast/UpdateGroup', { queue, group: HOSTILE, update_mask: 'paused' });
@@ -184,7 +184,7 @@ async function groupGetsItsOwnLimits() {
   await user.sees(/^1 group$/);
   await user.click('Set limits', row);
   await user.field('Limit on reserved jobs').selectOption('As the queue (2)');
-  await user.field('Rate limit').selectOption('As the queue (none)');
+  await user.field('Rate limit').selectOption('As the queue (no limit)');
   await user.confirm('Save group');
   await user.sees('No groups with overrides found');
   await user.field('Only groups with overrides').click();

@@ -20,7 +20,11 @@ import { notify } from '../parts/notices.js';
  * @param {HTMLElement[]} inputs
  */
 function limitFields(label, name, { own, ofQueue }, inputs) {
-  const options = { queue: `As the queue (${ofQueue || 'none'})`, none: 'None', own: 'Custom' };
+  const options = {
+    queue: `As the queue (${ofQueue || 'no limit'})`,
+    none: 'No limit',
+    own: 'Custom',
+  };
   const current = own === undefined ? 'queue' : own ? 'own' : 'none';
   const showFor = (/** @type {string} */ value) =>
     inputs.forEach((input) => (input.hidden = value !== 'own'));
