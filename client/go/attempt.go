@@ -1,19 +1,16 @@
 package holdfast
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
-	"time"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/inspect"
 )
 
-// attempt takes one job from its arrival to its settlement, on one goroutine.
+// attempt takes one job from its arrival to its settlement, on one goroutine at a time.
 type attempt struct {
 	w      *Worker
 	job    *RawJob
@@ -21,14 +18,21 @@ type attempt struct {
 	ctx    context.Context // Ends when the lease is lost, or the worker cancels its handlers.
 	place  *place          // Nil for a job without a group.
 	ticket ticket
+	tail   logTail
+}
+
+// newAttempt starts to renew the job's lease. The caller must end the attempt with finish.
+func newAttempt(w *Worker, message *pb.Job) *attempt {
+	ctx, cancel := context.WithCancelCause(w.working)
+	a := &attempt{w: w, ctx: ctx, lease: keepLease(w.settler, message, cancel)}
+	a.job = newRawJob(a)
+	w.leases.Store(keyOf(message.Lease), a.lease)
+	return a
 }
 
 // startAttempt does not block. Jobs get their slots in the order of these calls.
 func startAttempt(w *Worker, message *pb.Job) {
-	ctx, cancel := context.WithCancelCause(w.working)
-	a := &attempt{w: w, ctx: ctx, lease: keepLease(w.settler, message, cancel)}
-	a.job = newRawJob(w.client, a.lease)
-	w.leases.Store(keyOf(message.Lease), a.lease)
+	a := newAttempt(w, message)
 	w.slots.arrive()
 	var ahead *place
 	if a.place, ahead = w.runs.join(message); ahead == nil {
@@ -37,13 +41,12 @@ func startAttempt(w *Worker, message *pb.Job) {
 		w.blocked.addInLine(message.Queue, 1)
 	}
 	go func() {
-		defer cancel(nil)
 		verdict := Snooze(0)
 		if a.awaitTurn(ahead) {
-			verdict = a.supervise()
+			verdict = w.supervise(a.ctx, message.Queue, a)
 		}
 		w.slots.release(a.ticket)
-		a.finish(a.settle(verdict))
+		a.finish(a.settle(verdict), w.slots.end)
 	}()
 }
 
@@ -77,53 +80,9 @@ func (a *attempt) waitInLine(ahead *place) bool {
 	return a.place.follow(a.w.taking, ahead, a.w.queues)
 }
 
-// supervise runs the handler on another goroutine, which may hang or end without returning.
-func (a *attempt) supervise() Verdict {
-	timeout := cmp.Or(a.w.options.QueueTimeouts[a.job.Queue], a.w.options.Timeout)
-	ctx, cancel := context.WithTimeoutCause(a.ctx, timeout, ErrJobTimeout)
-	defer cancel()
+func (a *attempt) run(ctx context.Context) error {
 	a.job.supervised = ctx
-	ended := make(chan error, 1)
-	go func() {
-		var err error = &PanicError{Value: "the handler did not return: it called runtime.Goexit"}
-		defer func() { ended <- err }()
-		err = a.w.handlers[a.job.Queue](ctx, a.job).err
-	}()
-	var err error
-	select {
-	case err = <-ended:
-	case <-ctx.Done():
-		err = a.awaitCancelled(context.Cause(ctx), ended)
-	}
-	switch verdict := verdictOf(err); {
-	case ctx.Err() == nil, verdict.isExplicit():
-		return verdict
-	case errors.Is(context.Cause(ctx), ErrJobTimeout):
-		return Retry(fmt.Errorf("%w after %v", ErrJobTimeout, timeout))
-	default:
-		return Snooze(0)
-	}
-}
-
-// awaitCancelled returns the handler's error, or abandons the handler after its grace.
-func (a *attempt) awaitCancelled(cause error, ended <-chan error) error {
-	if errors.Is(cause, ErrStopping) {
-		return <-ended // The job stays leased, so that no second copy runs beside this one.
-	}
-	select {
-	case err := <-ended:
-		return err
-	case <-time.After(a.w.options.Grace):
-	}
-	a.warn("abandoned a handler that ignores its context", "cause", cause)
-	if total := a.w.slots.addAbandoned(1); total > max(abandonedMax, a.w.options.Concurrency) {
-		a.w.fail(fmt.Errorf("%w: %d handlers ignore their contexts", ErrStuck, total))
-	}
-	go func() {
-		<-ended
-		a.w.slots.addAbandoned(-1)
-	}()
-	return cause
+	return a.w.handlers[a.job.Queue](ctx, a.job).err
 }
 
 // settle sends the verdict, and returns the one that has taken effect.
@@ -152,6 +111,7 @@ func (a *attempt) settle(verdict Verdict) Verdict {
 		report = failureReport(verdict.cause, a.w.options.Name)
 		a.warn("job "+string(verdict.outcome),
 			"error", strings.TrimSpace(report.Message+"\n"+report.Stack))
+		report.Stack = a.tail.appendTo(report.Stack)
 	}
 	if err := a.w.settler.giveBack(a.lease.job, verdict, report); err != nil {
 		return Verdict{outcome: Lost, cause: err}
@@ -196,8 +156,10 @@ func (a *attempt) complete(verdict Verdict, output output) Verdict {
 	return verdict
 }
 
-func (a *attempt) finish(verdict Verdict) {
-	defer a.w.slots.end(verdict.outcome)
+// finish reports the verdict that has taken effect, and then passes its outcome to count.
+func (a *attempt) finish(verdict Verdict, count func(Outcome)) {
+	defer count(verdict.outcome)
+	defer a.lease.cancel(nil)
 	a.lease.end()
 	a.w.leases.Delete(keyOf(a.lease.job.Lease))
 	a.w.runs.leave(a.place, verdict.outcome)

@@ -112,12 +112,15 @@ func WithoutLeaderHints() ClientOption {
 	return func(s *settings) error { s.noHints = true; return nil }
 }
 
-// Hooks carry context, such as a trace, from producers to handlers. Either field may be nil.
+// Hooks carry context, such as a trace, from producers to handlers. Any field may be nil.
 type Hooks struct {
 	// Enqueue returns an option for a new job. The caller's options override it.
 	Enqueue func(context.Context) JobOption
 	// Work surrounds the middleware of each worker of the client.
 	Work Middleware
+	// WorkJobs takes the place of Work for [HandleJobs]. It runs before each call, and returns the
+	// handler's context and a function that gets the handler's error.
+	WorkJobs func(ctx context.Context, jobs []*RawJob) (_ context.Context, end func(error))
 }
 
 // WithHooks adds hooks to the client.

@@ -2,7 +2,6 @@ package holdfast
 
 import (
 	"context"
-	"maps"
 	"runtime"
 	"slices"
 	"time"
@@ -25,18 +24,49 @@ var (
 	errDraining = status.Error(codes.Unavailable, "the node is about to stop")
 )
 
-// feed keeps one Work stream open at a node that serves. It belongs to the goroutine in Worker.Run.
+// An intake gets the jobs of one feed, and sets their number. It is safe for concurrent use.
+type intake interface {
+	// receive does not block.
+	receive(jobs []*pb.Job)
+	// demand returns how many more jobs fit, and which queues the node should skip if it can.
+	demand(canSkip bool) (jobs int, skipped []string)
+	// changed is signalled when the demand or the worker's health may have changed.
+	changed() wakeUp
+}
+
+// singleJobs is the intake of all queues whose handlers take one job.
+type singleJobs struct{ w *Worker }
+
+func (s singleJobs) receive(jobs []*pb.Job) {
+	for _, job := range jobs {
+		startAttempt(s.w, job)
+	}
+}
+
+func (s singleJobs) demand(canSkip bool) (int, []string) {
+	load := s.w.slots.load()
+	var p parked // Without skips, only their slots bound the jobs at a limit.
+	if canSkip {
+		p = s.w.blocked.parked(s.w.handlers, load.settlingMax())
+	}
+	return load.demand(p), p.skipped
+}
+
+func (s singleJobs) changed() wakeUp { return s.w.slots.changed }
+
+// feed keeps one Work stream open at a node that serves. It belongs to one goroutine at a time.
 type feed struct {
 	w         *Worker
+	intake    intake
 	cluster   *cluster
 	subscribe *pb.Subscribe
 	follows   string  // The queue whose leader the stream follows. Empty: none.
 	links     []*link // Those that may still be open.
 }
 
-func newFeed(w *Worker) *feed {
-	f := &feed{w: w, cluster: w.client.cluster, subscribe: &pb.Subscribe{
-		Queues: slices.Sorted(maps.Keys(w.handlers)),
+func newFeed(w *Worker, intake intake, queues ...string) *feed {
+	f := &feed{w: w, intake: intake, cluster: w.client.cluster, subscribe: &pb.Subscribe{
+		Queues: queues,
 		Lease:  optionalDuration(w.options.Lease),
 		Worker: &pb.WorkerIdentity{
 			Name: w.options.Name, Version: "holdfast-go", StartTime: timestamppb.Now(),
@@ -54,7 +84,7 @@ func newFeed(w *Worker) *feed {
 func (f *feed) run() error {
 	for failures := 0; f.w.taking.Err() == nil; {
 		n := f.cluster.pick(f.follows)
-		l, err := openLink(f.w, n, f.subscribe, f.follows)
+		l, err := openLink(f, n)
 		if err == nil {
 			if failures > 0 {
 				f.cluster.log().Info("holdfast: the worker is connected", "node", n.address)
@@ -85,8 +115,8 @@ func (f *feed) run() error {
 
 // serve asks for jobs until the stream must be replaced. Nil means that its node is not at fault.
 func (f *feed) serve(l *link) error {
-	f.w.node.Store(&l.node.address)
-	defer f.w.node.Store(nil)
+	f.w.nodes.Store(f, l.node.address)
+	defer f.w.nodes.Delete(f)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	moved := make(chan struct{})
@@ -94,7 +124,7 @@ func (f *feed) serve(l *link) error {
 	for {
 		l.topUp()
 		select {
-		case <-f.w.slots.changed:
+		case <-f.intake.changed():
 			runtime.Gosched() // Lets other handlers end, so that their credits share a message.
 		case <-l.ctx.Done():
 			return context.Cause(l.ctx)

@@ -52,6 +52,31 @@ func TestDelayedReportIsRendered(t *testing.T) {
 	}
 }
 
+func index(ctx context.Context, jobs []*holdfast.Job[Report]) error {
+	var rows []Report
+	for _, job := range jobs {
+		if job.Data.Pages < 1 {
+			job.Fail(holdfast.Bury(errors.New("the report is empty")))
+			continue
+		}
+		job.Log("indexing")
+		rows = append(rows, job.Data)
+	}
+	return insertAll(ctx, rows)
+}
+
+func insertAll(context.Context, []Report) error { return nil }
+
+func TestDrainDoesNotWaitForAFullCall(t *testing.T) {
+	node := holdfasttest.StartWithClock(t)
+	hf := node.Client(quiet)
+	worker := holdfast.NewWorker(hf, nil)
+	reports.HandleJobs(worker, &holdfast.JobsOptions{MaxJobs: 500, MaxWait: time.Minute}, index)
+
+	must(reports.EnqueueMany(t.Context(), hf, []Report{{3}, {0}, {1}}))
+	equal(t, node.Drain(worker, nil), holdfasttest.DrainResult{Done: 2, Failed: 1, Buried: 1})
+}
+
 func TestHandlerRunsWithoutANode(t *testing.T) {
 	equal(t, holdfast.OutcomeOf(render(t.Context(), holdfast.NewJob(Report{}))), holdfast.Buried)
 	job := holdfast.NewJob(Report{Pages: 1})

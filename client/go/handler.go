@@ -19,9 +19,7 @@ import (
 // Wait for your goroutines before you return. An errgroup reports only its first error, so a [Skip]
 // inside one can hide a failure. Use [errors.Join] instead.
 func Handle[T any](w *Worker, queue string, handler func(context.Context, *Job[T]) error) {
-	if handler == nil || w.handlers[queue] != nil || w.started.Load() {
-		panic(fmt.Sprintf("holdfast: the queue %q needs exactly one handler, set before Run", queue))
-	}
+	w.checkNewHandler(queue, handler == nil)
 	chain := layerOf(w.client.codec, handler)
 	for _, middleware := range slices.Backward(w.options.Middleware) {
 		chain = surround(chain, middleware)
@@ -32,15 +30,28 @@ func Handle[T any](w *Worker, queue string, handler func(context.Context, *Job[T
 	w.handlers[queue] = chain
 }
 
+func (w *Worker) checkNewHandler(queue string, isNil bool) {
+	if isNil || w.handlers[queue] != nil || w.collectors[queue] != nil || w.started.Load() {
+		panic(fmt.Sprintf("holdfast: the queue %q needs exactly one handler, set before Run", queue))
+	}
+}
+
+func decodeJob[T any](codec Codec, raw *RawJob) (*Job[T], error) {
+	job := &Job[T]{RawJob: raw}
+	if err := catch(func() error { return codec.Decode(raw.Body, &job.Data) }); err != nil {
+		return nil, fmt.Errorf("could not decode the body as %T: %w", job.Data, err)
+	}
+	return job, nil
+}
+
 func layerOf[T any](codec Codec, handler func(context.Context, *Job[T]) error) layer {
 	return func(ctx context.Context, raw *RawJob) ending {
-		job := &Job[T]{RawJob: raw}
-		if err := catch(func() error { return codec.Decode(raw.Body, &job.Data) }); err != nil {
-			err = fmt.Errorf("could not decode the body as %T: %w", job.Data, err)
+		job, err := decodeJob[T](codec, raw)
+		if err != nil {
 			return ending{err: err, unforgivable: err}
 		}
 		rollBack := raw.checkpoint()
-		err := catch(func() error { return handler(ctx, job) })
+		err = catch(func() error { return handler(ctx, job) })
 		return conclude(ctx, raw, ending{err: err}, rollBack)
 	}
 }

@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,7 +45,8 @@ type RawJob struct {
 	Envelope        *pb.JobEnvelope      // Of a job from SQS, or nil.
 
 	client     *Client
-	lease      *lease
+	lease      *lease          // Nil without a worker.
+	tail       *logTail        // Nil without a worker.
 	supervised context.Context // The context that the worker gives to the outermost layer.
 
 	mu     sync.Mutex
@@ -59,23 +61,80 @@ type output struct {
 	followUpBytes int
 	rejection     error // Of the last follow-up that could not be added.
 	refusal       error // Of the last one that was invalid or would lose data. It fails the job.
+	failure       error // From Fail.
 }
 
-func newRawJob(c *Client, l *lease) *RawJob {
-	m := l.job
+func newRawJob(a *attempt) *RawJob {
+	m := a.lease.job
 	return &RawJob{
 		ID: m.Id, Queue: m.Queue, Body: m.Body, Attributes: m.Attributes, Group: m.Group,
 		Priority: m.Priority, Attempt: int(m.Attempts), Failures: int(m.Failures),
 		Token: m.Lease.GetToken(), CreatedAt: m.CreateTime.AsTime(),
 		Batch: m.Batch, EndedBatch: m.EndedBatch, Origin: m.Origin,
 		TypedAttributes: m.TypedAttributes, Envelope: m.Envelope,
-		client: c, lease: l,
+		client: a.w.client, lease: a.lease, tail: &a.tail,
 	}
 }
 
 // CancelRequested reports whether the job was cancelled in a queue with CANCEL_MODE_WAIT. Its
 // handler's context has then ended, but the job keeps its lease until the handler returns.
 func (j *RawJob) CancelRequested() bool { return j.lease != nil && j.lease.cancelRequested.Load() }
+
+// Err returns [ErrJobCancelled] or [ErrLeaseLost] once the job is no longer this worker's, and nil
+// until then. A handler of [HandleJobs] can use it to leave out such jobs.
+func (j *RawJob) Err() error {
+	if j.CancelRequested() {
+		return ErrJobCancelled
+	}
+	if j.lease != nil {
+		if cause := j.lease.loss.Load(); cause != nil {
+			return *cause
+		}
+	}
+	return nil
+}
+
+// Fail ends this job as if a handler had returned err for it alone, whatever the handler then
+// returns. err may be any error or [Verdict], and nil does nothing. The job keeps its lease until
+// the handler returns. Of several errors, the first counts that is not a [Skip].
+//
+// After a timeout or [ErrStopping], only a verdict counts.
+func (j *RawJob) Fail(err error) {
+	interrupted := j.supervised != nil && j.supervised.Err() != nil
+	if err == nil || interrupted && !verdictOf(err).isExplicit() {
+		return
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if OutcomeOf(j.output.failure) == Done {
+		j.output.failure = err
+	}
+}
+
+// Failure returns the error that [RawJob.Fail] has set, or nil.
+func (j *RawJob) Failure() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.output.failure
+}
+
+func (j *RawJob) takeFailure() (failure error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	failure, j.output.failure = j.output.failure, nil
+	return failure
+}
+
+// Log writes a line to the client's logger at the info level, with the job's id and queue. If the
+// attempt fails, its last 4 KiB of lines and its last progress follow the stack in the job's
+// failure record.
+func (j *RawJob) Log(text string) {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	j.client.log().Info(text, "queue", j.Queue, "job", j.ID, "attempt", j.Attempt)
+	if j.tail != nil {
+		j.tail.add(text)
+	}
+}
 
 // SetResult sets the value that [Wait] returns if the job succeeds. The value is encoded after the
 // handler has returned. If that fails or gives more than 256 KiB, the job is still done, and its
@@ -104,6 +163,7 @@ func (j *RawJob) Progress(fraction float64, text string) {
 	}
 	if j.lease != nil {
 		j.lease.report(progress)
+		j.tail.progress.Store(progress)
 	}
 }
 

@@ -18,6 +18,7 @@ const linkPatience = 2 * time.Second
 // ignore errors, because the reader gets the stream's status.
 type link struct {
 	w         *Worker
+	intake    intake
 	node      *node
 	stream    pb.Holdfast_WorkClient
 	ctx       context.Context // Ends with the stream. Its cause is the stream's error.
@@ -33,8 +34,11 @@ type link struct {
 }
 
 // openLink subscribes without credits, so that giving up on a slow node strands no job.
-func openLink(w *Worker, n *node, subscribe *pb.Subscribe, follows string) (*link, error) {
-	l := &link{w: w, node: n, draining: make(chan struct{}), stopped: make(chan struct{})}
+func openLink(f *feed, n *node) (*link, error) {
+	w, subscribe, follows := f.w, f.subscribe, f.follows
+	l := &link{
+		w: w, intake: f.intake, node: n, draining: make(chan struct{}), stopped: make(chan struct{}),
+	}
 	l.ctx, l.cancel = context.WithCancelCause(askForHint(context.Background(), follows))
 	opening, cancel := context.WithTimeout(w.taking, attemptMax)
 	defer cancel()
@@ -65,11 +69,9 @@ func (l *link) read(response *pb.WorkResponse) {
 	var err error
 	for ; err == nil; response, err = l.stream.Recv() {
 		l.messages.Add(1)
-		for _, job := range response.Jobs {
-			startAttempt(l.w, job)
-		}
+		l.intake.receive(response.Jobs)
 		l.credits.Add(-int64(len(response.Jobs)))
-		l.w.slots.signal()
+		l.intake.changed().signal()
 		for _, cancelled := range response.Cancelled {
 			if held, ok := l.w.leases.Load(keyOf(cancelled.Lease)); ok && cancelled.LeaseContinues {
 				held.(*lease).requestCancel()
@@ -91,19 +93,15 @@ func (l *link) read(response *pb.WorkResponse) {
 func (l *link) topUp() {
 	// In this order, a job that arrives meanwhile counts twice rather than not at all.
 	credits := l.credits.Load()
-	load := l.w.slots.load()
-	var p parked // Without skips, only their slots bound the jobs at a limit.
-	if l.canSkip {
-		p = l.w.blocked.parked(load.settlingMax())
-	}
-	more, abandoned := max(int64(load.demand(p))-credits, 0), load.abandoned
-	sameSkips := slices.Equal(p.skipped, l.skipped)
+	demand, skipped := l.intake.demand(l.canSkip)
+	more, abandoned := max(int64(demand)-credits, 0), int(l.w.slots.abandoned.Load())
+	sameSkips := slices.Equal(skipped, l.skipped)
 	if more == 0 && abandoned == l.abandoned && sameSkips || l.w.taking.Err() != nil {
 		return
 	}
 	request := &pb.WorkRequest{AddCredits: uint32(more)}
 	if !sameSkips {
-		l.skipped, request.Skip = p.skipped, &pb.SkippedQueues{Queues: p.skipped}
+		l.skipped, request.Skip = skipped, &pb.SkippedQueues{Queues: skipped}
 	}
 	if abandoned != l.abandoned {
 		l.abandoned = abandoned

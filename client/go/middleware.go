@@ -53,7 +53,7 @@ func surround(inner layer, middleware Middleware) layer {
 // middleware can release ctx. It drops what a failed run has produced, because that middleware may
 // hide the error or run the handler again.
 func conclude(ctx context.Context, job *RawJob, end ending, rollBack func()) ending {
-	end.err = cmp.Or(end.err, end.unforgivable)
+	end.err = cmp.Or(job.takeFailure(), end.err, end.unforgivable)
 	verdict, hasError := verdictIn(end.err)
 	switch {
 	case verdict.isExplicit() && (!hasError || verdict.outcome != Done):

@@ -28,3 +28,10 @@ func (q Queue[T]) EnqueueMany(
 func (q Queue[T]) Handle(w *Worker, handler func(context.Context, *Job[T]) error) {
 	Handle(w, string(q), handler)
 }
+
+// HandleJobs calls [HandleJobs].
+func (q Queue[T]) HandleJobs(
+	w *Worker, options *JobsOptions, handler func(context.Context, []*Job[T]) error,
+) {
+	HandleJobs(w, string(q), options, handler)
+}

@@ -40,13 +40,18 @@ func (r *runs) join(job *pb.Job) (own, ahead *place) {
 	}
 	own = &place{
 		key:       groupKey{job.Queue, job.Group},
-		handedOut: job.LeaseExpireTime.AsTime().Add(-job.LeaseRemaining.AsDuration()),
+		handedOut: handedOutAt(job),
 		queued:    make(chan struct{}),
 		ended:     make(chan struct{}),
 	}
 	previous, _ := r.last.Swap(own.key, own)
 	ahead, _ = previous.(*place)
 	return own, ahead
+}
+
+// handedOutAt returns when the node sent the job, by the node's clock.
+func handedOutAt(job *pb.Job) time.Time {
+	return job.LeaseExpireTime.AsTime().Add(-job.LeaseRemaining.AsDuration())
 }
 
 func (r *runs) leave(p *place, outcome Outcome) {
@@ -62,6 +67,19 @@ func (r *runs) leave(p *place, outcome Outcome) {
 	}
 }
 
+func (p *place) hasEnded() bool {
+	select {
+	case <-p.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+func (p *place) sameRun(other *place) bool {
+	return p.handedOut.Sub(other.handedOut).Abs() <= sameRunWithin
+}
+
 // follow waits until the job may request a slot, and returns false if it must go back. While the
 // queue's options cannot be read, it keeps the order.
 func (p *place) follow(ctx context.Context, ahead *place, queues *queueCache) bool {
@@ -74,8 +92,7 @@ func (p *place) follow(ctx context.Context, ahead *place, queues *queueCache) bo
 		case <-queued:
 			return true
 		case <-ahead.ended:
-			sameRun := queued == nil && p.handedOut.Sub(ahead.handedOut).Abs() <= sameRunWithin
-			return ahead.outcome == Done || !sameRun
+			return ahead.outcome == Done || queued != nil || !p.sameRun(ahead)
 		case <-ctx.Done():
 			return false
 		case <-time.After(queueKnownFor):

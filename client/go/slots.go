@@ -4,20 +4,37 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // slots counts a worker's jobs, and lets them start in order. It is safe for concurrent use.
 //
 //	arrive ──▶ held, first waiting and then running ──release──▶ settling ──end──▶
+//
+// The jobs of collectors use none of the capacity, and each of their calls takes one slot.
 type slots struct {
 	concurrency, capacity int
-	changed               chan struct{} // Signals new counts to the goroutine in Worker.Run.
+	changed               wakeUp // Signals new counts to the feed, and after its end to Worker.Run.
+	abandoned             atomic.Int64
 
-	mu                                 sync.Mutex
-	held, running, settling, abandoned int
-	line                               []ticket
-	outcomes                           map[Outcome]uint64
+	mu                      sync.Mutex
+	held, running, settling int
+	collected               int // The unfinished jobs of all collectors.
+	line                    []ticket
+	outcomes                map[Outcome]uint64
+}
+
+// A wakeUp notifies one goroutine. Signals that it has not yet received count as one.
+type wakeUp chan struct{}
+
+func newWakeUp() wakeUp { return make(wakeUp, 1) }
+
+func (w wakeUp) signal() {
+	select {
+	case w <- struct{}{}:
+	default:
+	}
 }
 
 // A ticket is closed when its job has a slot.
@@ -26,14 +43,7 @@ type ticket chan struct{}
 func newSlots(concurrency, prefetch int) *slots {
 	return &slots{
 		concurrency: concurrency, capacity: concurrency + prefetch,
-		changed: make(chan struct{}, 1), outcomes: map[Outcome]uint64{},
-	}
-}
-
-func (s *slots) signal() {
-	select {
-	case s.changed <- struct{}{}:
-	default:
+		changed: newWakeUp(), outcomes: map[Outcome]uint64{},
 	}
 }
 
@@ -64,6 +74,20 @@ func (s *slots) grant() {
 func (s *slots) release(t ticket) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.free(t)
+	s.held--
+	s.settling++
+	s.changed.signal()
+}
+
+// releaseCall is like release, for a call of a collector.
+func (s *slots) releaseCall(t ticket) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.free(t)
+}
+
+func (s *slots) free(t ticket) {
 	select {
 	case <-t:
 		s.running--
@@ -71,9 +95,20 @@ func (s *slots) release(t ticket) {
 	default:
 		s.line = slices.DeleteFunc(s.line, func(other ticket) bool { return other == t })
 	}
-	s.held--
-	s.settling++
-	s.signal()
+}
+
+func (s *slots) collect(jobs int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.collected += jobs
+}
+
+func (s *slots) endCollected(outcome Outcome) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.collected--
+	s.outcomes[outcome]++
+	s.changed.signal()
 }
 
 func (s *slots) end(outcome Outcome) {
@@ -81,24 +116,16 @@ func (s *slots) end(outcome Outcome) {
 	defer s.mu.Unlock()
 	s.settling--
 	s.outcomes[outcome]++
-	s.signal()
-}
-
-func (s *slots) addAbandoned(change int) (total int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.abandoned += change
-	s.signal()
-	return s.abandoned
+	s.changed.signal()
 }
 
 // load is a snapshot of the counts.
-type load struct{ capacity, held, settling, abandoned int }
+type load struct{ capacity, held, settling int }
 
 func (s *slots) load() load {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return load{s.capacity, s.held, s.settling, s.abandoned}
+	return load{s.capacity, s.held, s.settling}
 }
 
 // demand returns how many more jobs fit. Two rounds of jobs may be settling meanwhile, so that new
@@ -113,7 +140,7 @@ func (l load) settlingMax() int { return 3 * l.capacity }
 func (s *slots) unfinished() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.held + s.settling
+	return s.held + s.settling + s.collected
 }
 
 // awaitIdle returns the number of jobs that have not ended in time.
@@ -131,8 +158,9 @@ func (s *slots) awaitIdle(timeout time.Duration) int {
 func (s *slots) status() WorkerStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	abandoned := int(s.abandoned.Load())
 	return WorkerStatus{
-		Running: s.running, Abandoned: s.abandoned, Stuck: s.abandoned >= s.concurrency,
+		Running: s.running, Abandoned: abandoned, Stuck: abandoned >= s.concurrency,
 		Outcomes: maps.Clone(s.outcomes),
 	}
 }

@@ -36,20 +36,21 @@ type cancelledError struct{}
 func (cancelledError) Error() string { return "holdfast: the job was cancelled" }
 func (cancelledError) Unwrap() error { return ErrLeaseLost }
 
-// Worker runs the jobs of some queues and renews their leases. Call [Handle] for each queue, and
-// then [Worker.Run] once.
+// Worker runs the jobs of some queues and renews their leases. Call [Handle] or [HandleJobs] for
+// each queue, and then [Worker.Run] once.
 type Worker struct {
-	client   *Client
-	options  WorkerOptions
-	handlers map[string]layer
-	started  atomic.Bool
-	slots    *slots
-	blocked  *blockedQueues
-	runs     runs
-	queues   *queueCache
-	settler  *settler
-	leases   sync.Map               // From leaseKey to *lease.
-	node     atomic.Pointer[string] // The address of the node that sends jobs, or nil.
+	client     *Client
+	options    WorkerOptions
+	handlers   map[string]layer
+	collectors map[string]*collector
+	started    atomic.Bool
+	slots      *slots
+	blocked    *blockedQueues
+	runs       runs
+	queues     *queueCache
+	settler    *settler
+	leases     sync.Map // From leaseKey to *lease.
+	nodes      sync.Map // From each connected *feed to the address of its node.
 
 	// Run sets these.
 	taking  context.Context // Ends when the worker starts no more jobs.
@@ -60,7 +61,7 @@ type Worker struct {
 
 // WorkerStatus describes a worker for a health check.
 type WorkerStatus struct {
-	Node      string             // The node that sends jobs. Empty: none.
+	Node      string             // A node that sends jobs. Empty: none.
 	Running   int                // Handlers that have a slot.
 	Abandoned int                // Handlers that still run after their Grace.
 	Stuck     bool               // At least Concurrency handlers are abandoned.
@@ -72,7 +73,8 @@ type WorkerStatus struct {
 func NewWorker(c *Client, options *WorkerOptions) *Worker {
 	o := cmp.Or(options, &WorkerOptions{}).withDefaults()
 	w := &Worker{
-		client: c, options: o, handlers: map[string]layer{},
+		client: c, options: o,
+		handlers: map[string]layer{}, collectors: map[string]*collector{},
 		slots:   newSlots(o.Concurrency, o.Prefetch),
 		queues:  &queueCache{client: c},
 		settler: newSettler(c.cluster, o.Name),
@@ -91,7 +93,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if err := w.options.check(); err != nil {
 		return err
 	}
-	if len(w.handlers) == 0 || w.started.Swap(true) {
+	if len(w.Queues()) == 0 || w.started.Swap(true) {
 		return invalid("worker", "needs a handler, and can run only once")
 	}
 	var cancel context.CancelCauseFunc
@@ -102,11 +104,19 @@ func (w *Worker) Run(ctx context.Context) error {
 		cancel(ErrStopping)
 	})()
 
-	feed := newFeed(w)
-	defer feed.close()
-	if err := feed.run(); err != nil {
-		w.fail(err)
+	var feeding sync.WaitGroup
+	for _, collector := range w.collectors {
+		feeding.Go(collector.run)
 	}
+	for _, feed := range w.newFeeds() {
+		defer feed.close()
+		feeding.Go(func() {
+			if err := feed.run(); err != nil {
+				w.fail(err)
+			}
+		})
+	}
+	feeding.Wait()
 	w.slots.awaitIdle(w.options.StopTimeout)
 	cancel(ErrStopping)
 	if left := w.slots.awaitIdle(cancelGrace); left > 0 {
@@ -116,6 +126,17 @@ func (w *Worker) Run(ctx context.Context) error {
 		return *err
 	}
 	return nil
+}
+
+// newFeeds gives each collector a separate stream, because a stream's queues share its credits.
+func (w *Worker) newFeeds() (feeds []*feed) {
+	if len(w.handlers) > 0 {
+		feeds = append(feeds, newFeed(w, singleJobs{w}, slices.Sorted(maps.Keys(w.handlers))...))
+	}
+	for queue, collector := range w.collectors {
+		feeds = append(feeds, newFeed(w, collector, queue))
+	}
+	return feeds
 }
 
 // Main calls [Worker.Run] until SIGTERM or SIGINT, for a program that is only a worker. A second
@@ -131,14 +152,18 @@ func (w *Worker) Main() {
 }
 
 // Queues returns the sorted names of the queues that have a handler.
-func (w *Worker) Queues() []string { return slices.Sorted(maps.Keys(w.handlers)) }
+func (w *Worker) Queues() []string {
+	queues := slices.AppendSeq(slices.Collect(maps.Keys(w.handlers)), maps.Keys(w.collectors))
+	slices.Sort(queues)
+	return queues
+}
 
 // Status may be called from any goroutine at any time.
 func (w *Worker) Status() WorkerStatus {
 	s := w.slots.status()
 	s.Blocked = w.blocked.list()
-	if address := w.node.Load(); address != nil {
-		s.Node = *address
+	for _, address := range w.nodes.Range {
+		s.Node = max(s.Node, address.(string))
 	}
 	return s
 }

@@ -16,7 +16,7 @@ const NoTimeout time.Duration = math.MaxInt64
 
 // WorkerOptions configure a [Worker]. A zero field has its default.
 type WorkerOptions struct {
-	// Concurrency is how many handlers run at once. Default: 10.
+	// Concurrency is how many handlers run at once. A call with many jobs is one. Default: 10.
 	Concurrency int
 	// Prefetch is how many more jobs the worker holds. Raise it for jobs under 5 ms. Together with
 	// Concurrency, it is at most 10,000.
@@ -45,7 +45,7 @@ type WorkerOptions struct {
 	ReleaseOnDisconnect bool
 	// Name identifies the worker in the console and in records. Default: HOST:PID.
 	Name string
-	// Middleware surrounds each handler. The first one is the outermost.
+	// Middleware surrounds each handler. The first one is the outermost. [HandleJobs] rejects it.
 	Middleware []Middleware
 	// OnOutcome is called after each attempt, when the server has answered. Calls are concurrent.
 	OnOutcome func(job *RawJob, outcome Outcome, err error)

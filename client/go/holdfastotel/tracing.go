@@ -22,8 +22,9 @@ import (
 
 // Tracing adds the caller's trace context to each new job, and runs each handler in a span. The
 // span of the first attempt is a child of the producer's. A retry starts a trace that links to it.
+// A call with many jobs has one span, which links to the producers of all of them.
 func Tracing() holdfast.ClientOption {
-	return holdfast.WithHooks(holdfast.Hooks{Enqueue: Parent, Work: traceJob})
+	return holdfast.WithHooks(holdfast.Hooks{Enqueue: Parent, Work: traceJob, WorkJobs: traceJobs})
 }
 
 // Parent adds the trace context of ctx to a job that is made without a client, as in an outbox.
@@ -62,11 +63,46 @@ func traceJob(ctx context.Context, job *holdfast.RawJob, next func(context.Conte
 	ctx, span := otel.Tracer("holdfast").Start(ctx, "process "+job.Queue, options...)
 	defer span.End()
 	err := next(ctx)
-	failure := cmp.Or(err, context.Cause(ctx)) // After a cancellation, nil is no success.
-	switch holdfast.OutcomeOf(failure) {
-	case holdfast.Failed, holdfast.Buried:
+	recordFailure(ctx, span, err)
+	return err
+}
+
+func traceJobs(ctx context.Context, jobs []*holdfast.RawJob) (context.Context, func(error)) {
+	var links []trace.Link
+	for _, job := range jobs {
+		producer := propagator().Extract(context.Background(), propagation.MapCarrier(job.Attributes))
+		if link := trace.LinkFromContext(producer); link.SpanContext.IsValid() {
+			links = append(links, link)
+		}
+	}
+	ctx, span := otel.Tracer("holdfast").Start(ctx, "process "+jobs[0].Queue,
+		trace.WithSpanKind(trace.SpanKindConsumer), trace.WithNewRoot(), trace.WithLinks(links...),
+		trace.WithAttributes(
+			attribute.String("messaging.system", "holdfast"),
+			attribute.String("messaging.destination.name", jobs[0].Queue),
+			attribute.Int("messaging.batch.message_count", len(jobs)),
+		))
+	return ctx, func(err error) {
+		defer span.End()
+		for _, job := range jobs {
+			err = cmp.Or(err, failureOf(job.Failure()))
+		}
+		recordFailure(ctx, span, err)
+	}
+}
+
+func recordFailure(ctx context.Context, span trace.Span, err error) {
+	// After a cancellation, nil is no success.
+	if failure := failureOf(cmp.Or(err, context.Cause(ctx))); failure != nil {
 		span.RecordError(failure)
 		span.SetStatus(otelcodes.Error, failure.Error())
 	}
-	return err
+}
+
+// failureOf returns nil for a verdict that is no failure.
+func failureOf(err error) error {
+	if outcome := holdfast.OutcomeOf(err); outcome == holdfast.Failed || outcome == holdfast.Buried {
+		return err
+	}
+	return nil
 }

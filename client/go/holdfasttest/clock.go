@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"holdfast.example/holdfast"
+	"holdfast.example/holdfast/internal/drain"
 	"holdfast.example/holdfast/internal/jobspec"
 )
 
@@ -54,7 +55,8 @@ func (n *Node) Advance(d time.Duration) {
 }
 
 // Drain runs a new worker until its queues have no work left, and then stops it. Whenever their
-// jobs only wait for time to pass, it advances the clock. options may be nil.
+// jobs only wait for time to pass, it advances the clock. options may be nil. A handler of many
+// jobs does not wait for its MaxWait.
 //
 // It fails the test if the worker fails, or at the Timeout or MaxFailures.
 func (n *Node) Drain(worker *holdfast.Worker, options *DrainOptions) DrainResult {
@@ -72,7 +74,7 @@ func (n *Node) Drain(worker *holdfast.Worker, options *DrainOptions) DrainResult
 		step += " " + queue
 	}
 
-	ctx, stop := context.WithCancel(n.t.Context())
+	ctx, stop := context.WithCancel(drain.Mark(n.t.Context()))
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- worker.Run(ctx) }()

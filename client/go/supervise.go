@@ -1,0 +1,73 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// A task is one call of a handler, with one job or with many.
+type task interface {
+	run(ctx context.Context) error
+	warn(message string, args ...any)
+}
+
+// supervise runs a handler on another goroutine, which may hang or end without returning.
+func (w *Worker) supervise(ctx context.Context, queue string, t task) Verdict {
+	timeout := cmp.Or(w.options.QueueTimeouts[queue], w.options.Timeout)
+	limited, cancel := context.WithTimeoutCause(ctx, timeout, ErrJobTimeout)
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() {
+		var err error = &PanicError{Value: "the handler did not return: it called runtime.Goexit"}
+		defer func() { ended <- err }()
+		err = t.run(limited)
+	}()
+	var err error
+	select {
+	case err = <-ended:
+	case <-limited.Done():
+		err = w.awaitCancelled(t, context.Cause(limited), ended)
+	}
+	switch verdict := verdictOf(err); {
+	case limited.Err() == nil, verdict.isExplicit():
+		return verdict
+	case errors.Is(context.Cause(limited), ErrJobTimeout):
+		return Retry(fmt.Errorf("%w after %v", ErrJobTimeout, timeout))
+	default:
+		return Snooze(0)
+	}
+}
+
+// awaitCancelled returns the handler's error, or abandons the handler after its grace.
+func (w *Worker) awaitCancelled(t task, cause error, ended <-chan error) error {
+	if errors.Is(cause, ErrStopping) {
+		return <-ended // The job stays leased, so that no second copy runs beside this one.
+	}
+	select {
+	case err := <-ended:
+		return err
+	case <-time.After(w.options.Grace):
+	}
+	t.warn("abandoned a handler that ignores its context", "cause", cause)
+	if total := w.addAbandoned(1); total > max(abandonedMax, w.options.Concurrency) {
+		w.fail(fmt.Errorf("%w: %d handlers ignore their contexts", ErrStuck, total))
+	}
+	go func() {
+		<-ended
+		w.addAbandoned(-1)
+	}()
+	return cause
+}
+
+// addAbandoned makes each feed report the new count.
+func (w *Worker) addAbandoned(change int64) (total int) {
+	total = int(w.slots.abandoned.Add(change))
+	w.slots.changed.signal()
+	for _, collector := range w.collectors {
+		collector.changed().signal()
+	}
+	return total
+}
