@@ -153,7 +153,7 @@ func (c *cluster) attempt(ctx context.Context, n *node, call *call, patience tim
 		if failure.Reason == "" {
 			n.level.Store(0) // The node may come back with an older version.
 		}
-		return failure
+		return explainOldNode(n, call.request, failure)
 	}
 	if hint := readHint(header); hint.address != "" {
 		c.routes.learn(routeKey(call.request, hint.shards), hint)

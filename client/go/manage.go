@@ -55,9 +55,28 @@ func (c *Client) PutSchedule(
 // context ends with [ErrJobCancelled]. It returns [ErrNotFound] if the job has finished or never
 // existed. In a queue with CANCEL_MODE_WAIT, a reserved job stays until its handler has returned.
 func (c *Client) CancelJob(ctx context.Context, id uint64) error {
-	response, err := c.API().DeleteJobs(ctx, &pb.DeleteJobsRequest{
-		JobIds: []uint64{id}, CancelReserved: true, KeepFinished: durationpb.New(recordKeepMin),
+	return c.cancel(ctx, &pb.DeleteJobsRequest{JobIds: []uint64{id}})
+}
+
+// CancelJobByKey is like [Client.CancelJob], for the job that has a [DedupKey]. A retry never
+// cancels a later job with that key. The permission to enqueue is enough.
+func (c *Client) CancelJobByKey(ctx context.Context, queue, dedupKey string) error {
+	return c.cancel(ctx, &pb.DeleteJobsRequest{Key: &pb.JobKey{Queue: queue, DedupKey: dedupKey}})
+}
+
+// GetJobByKey returns the job that has a [DedupKey], or its record if it has finished. It returns
+// [ErrNotFound] once the queue has forgotten the key, so consider [DedupUntilDone].
+func (c *Client) GetJobByKey(ctx context.Context, queue, dedupKey string) (*pb.Job, error) {
+	response, err := c.API().Peek(ctx, &pb.PeekRequest{
+		Target:       &pb.PeekRequest_Key{Key: &pb.JobKey{Queue: queue, DedupKey: dedupKey}},
+		WithFinished: true,
 	})
+	return response.GetJob(), err
+}
+
+func (c *Client) cancel(ctx context.Context, request *pb.DeleteJobsRequest) error {
+	request.CancelReserved, request.KeepFinished = true, durationpb.New(recordKeepMin)
+	response, err := c.API().DeleteJobs(ctx, request)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/api/pushv1"
 )
 
 // checkVersion fails if the node would ignore a part of the request.
@@ -23,13 +24,39 @@ func checkVersion(ctx context.Context, n *node, request proto.Message) *Error {
 			name, level = newFieldIn(request, level)
 			continue
 		case failure.Code == codes.Unimplemented:
-			failure.Reason = "SERVER_TOO_OLD"
-			failure.Message = fmt.Sprintf("%s is too old for %s; upgrade it", n.address, name)
+			failure = tooOld(n, name)
 		}
 		failure.OutcomeUnknown = false // The request itself was not sent.
 		return failure
 	}
 	return nil
+}
+
+// explainOldNode replaces the failure of a call that the node is too old to understand. Such a node
+// lacks the method, or ignores a key and reports that the id is missing.
+func explainOldNode(n *node, request proto.Message, failure *Error) *Error {
+	feature, isOld := "finding a job by its key", false
+	switch r := request.(type) {
+	case *pb.PeekRequest:
+		isOld = r.GetKey() != nil && failure.Field == "target"
+	case *pb.WaitForJobRequest:
+		isOld = r.Key != nil && r.JobId == 0 && failure.Field == "job_id"
+	case *pb.DeleteJobsRequest:
+		isOld = r.Key != nil && len(r.JobIds) == 0 && failure.Field == "job_ids"
+	case *pb.UpdateGroupRequest:
+		feature, isOld = "a group's overrides", failure.Code == codes.Unimplemented
+	case *pushv1.PutSubscriberRequest, *pushv1.DeleteSubscriberRequest:
+		feature, isOld = "changing a single subscriber", failure.Code == codes.Unimplemented
+	}
+	if isOld {
+		return tooOld(n, feature)
+	}
+	return failure
+}
+
+func tooOld(n *node, feature string) *Error {
+	message := fmt.Sprintf("%s is too old for %s; upgrade it", n.address, feature)
+	return &Error{Code: codes.Unimplemented, Reason: "SERVER_TOO_OLD", Message: message}
 }
 
 // requireLevel fails with Unimplemented if the node lacks a feature level. It needs no leader.

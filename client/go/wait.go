@@ -30,13 +30,20 @@ var (
 
 // WaitError says why a wait has no result. It wraps [ErrJobFailed], [ErrResultLost] or an [*Error].
 type WaitError struct {
-	JobID uint64  // The job, or the last one that has replaced it.
+	JobID uint64  // The job, or the last one that has replaced it. 0: the key led to no job.
 	Job   *pb.Job // Its last known state, with its outcome and last failure. It may be nil.
 	Err   error
+
+	DedupKey string // Only from WaitByKey.
 }
 
 // Error names the job and the cause.
-func (e *WaitError) Error() string { return fmt.Sprintf("waiting for job %d: %v", e.JobID, e.Err) }
+func (e *WaitError) Error() string {
+	if e.JobID == 0 && e.DedupKey != "" {
+		return fmt.Sprintf("waiting for the job with the key %q: %v", e.DedupKey, e.Err)
+	}
+	return fmt.Sprintf("waiting for job %d: %v", e.JobID, e.Err)
+}
 
 // Unwrap returns Err.
 func (e *WaitError) Unwrap() error { return e.Err }
@@ -54,14 +61,25 @@ type Progress struct {
 // A string result can be read as any string type, or as a type that encoding/json reads from a
 // string, such as time.Time.
 func Wait[R any](ctx context.Context, c *Client, id uint64, onProgress func(Progress)) (R, error) {
-	var result R
-	request := &pb.WaitForJobRequest{JobId: id, UntilProgress: onProgress != nil}
-	job, err := c.follow(ctx, request, onProgress)
+	return waitFor[R](ctx, &waiter{client: c, id: id, onProgress: onProgress})
+}
+
+// WaitByKey is like [Wait], for the job that has a [DedupKey]. It returns [ErrNotFound] if the
+// queue does not remember the key. Once it has found the job, the wait outlasts the key.
+func WaitByKey[R any](
+	ctx context.Context, c *Client, queue, dedupKey string, onProgress func(Progress),
+) (R, error) {
+	key := &pb.JobKey{Queue: queue, DedupKey: dedupKey}
+	return waitFor[R](ctx, &waiter{client: c, key: key, byKey: true, onProgress: onProgress})
+}
+
+func waitFor[R any](ctx context.Context, w *waiter) (result R, _ error) {
+	err := w.follow(ctx)
 	if err == nil {
-		err = readEnd(c.codec, job, &result)
+		err = readEnd(w.client.codec, w.job, &result)
 	}
 	if err != nil {
-		return result, &WaitError{JobID: request.JobId, Job: job, Err: err}
+		return result, &WaitError{JobID: w.id, Job: w.job, Err: err, DedupKey: w.key.GetDedupKey()}
 	}
 	return result, nil
 }
@@ -83,34 +101,79 @@ func EnqueueAndWait[R any](
 	return Wait[R](ctx, c, job.ID, nil)
 }
 
-// follow polls until the job is finished or buried. It moves the request on to each successor.
-func (c *Client) follow(
-	ctx context.Context, request *pb.WaitForJobRequest, onProgress func(Progress),
-) (job *pb.Job, _ error) {
-	request.Wait = durationpb.New(firstPoll)
+// waiter follows one job and its replacements. It uses a key only to find an id, because a job that
+// finishes during a failover may free its key.
+type waiter struct {
+	client     *Client
+	key        *pb.JobKey // Nil in a wait by id.
+	onProgress func(Progress)
+
+	byKey         bool // The next call looks up the key.
+	id            uint64
+	job           *pb.Job // From the latest response.
+	knownProgress uint64
+}
+
+// follow polls until the job is finished or buried.
+func (w *waiter) follow(ctx context.Context) error {
 	for answered := time.Now(); ; {
-		response, err := c.API().WaitForJob(ctx, request)
+		response, err := w.client.API().WaitForJob(ctx, w.request())
 		switch {
 		case errors.Is(err, ErrUnavailable) && ctx.Err() == nil && time.Since(answered) < outageMax:
 			continue
-		case errors.Is(err, ErrNotFound) && job != nil:
-			return job, errNoRecord
+		case errors.Is(err, ErrNotFound) && w.key != nil && !w.byKey:
+			w.byKey = true // The job may have been replaced without a record.
+		case errors.Is(err, ErrNotFound) && w.job != nil:
+			return errNoRecord
+		case errors.Is(err, ErrNotFound) && w.byKey:
+			return fmt.Errorf("%w; a job is found only while its queue remembers the key, "+
+				"and a finished one only with KeepFinished", err)
 		case errors.Is(err, ErrNotFound):
-			return nil, fmt.Errorf("%w; a finished job is found only with KeepFinished", err)
+			return fmt.Errorf("%w; a finished job is found only with KeepFinished", err)
 		case err != nil:
-			return job, err
+			return err
+		case w.advance(response.Job):
+			return nil
 		}
-		job, answered, request.Wait = response.Job, time.Now(), durationpb.New(longPoll)
-		switch progress := job.GetProgress(); {
-		case job.GetEnd().GetSuccessorJobId() != 0:
-			request.JobId, request.KnownProgress = job.End.SuccessorJobId, 0
-		case job.GetEnd() != nil || job.GetState() == pb.JobState_JOB_STATE_BURIED:
-			return job, nil
-		case onProgress != nil && progress != nil && progress.Version != request.KnownProgress:
-			request.KnownProgress = progress.Version
-			onProgress(Progress{progress.GetFraction(), progress.Text})
-		}
+		answered = time.Now()
 	}
+}
+
+func (w *waiter) request() *pb.WaitForJobRequest {
+	if w.byKey {
+		return &pb.WaitForJobRequest{Key: w.key}
+	}
+	wait := longPoll
+	if w.job == nil {
+		wait = firstPoll
+	}
+	return &pb.WaitForJobRequest{
+		JobId: w.id, Wait: durationpb.New(wait),
+		UntilProgress: w.onProgress != nil, KnownProgress: w.knownProgress,
+	}
+}
+
+// advance takes in a response, and reports whether the wait is over.
+func (w *waiter) advance(job *pb.Job) (over bool) {
+	mayAskKey := w.key != nil && !w.byKey
+	if w.byKey && job.GetId() != w.id {
+		w.id, w.knownProgress = job.GetId(), 0
+	}
+	w.job, w.byKey = job, false
+	end, progress := job.GetEnd(), job.GetProgress()
+	switch outcome := end.GetOutcome(); {
+	case end.GetSuccessorJobId() != 0:
+		w.id, w.knownProgress = end.SuccessorJobId, 0
+	case outcome == pb.JobOutcome_JOB_OUTCOME_REPLACED, outcome == pb.JobOutcome_JOB_OUTCOME_UNKNOWN:
+		w.byKey = mayAskKey
+		return !mayAskKey
+	case end != nil || job.GetState() == pb.JobState_JOB_STATE_BURIED:
+		return true
+	case w.onProgress != nil && progress != nil && progress.Version != w.knownProgress:
+		w.knownProgress = progress.Version
+		w.onProgress(Progress{progress.GetFraction(), progress.Text})
+	}
+	return false
 }
 
 var errNoRecord = fmt.Errorf("%w: the job has no record; set KeepFinished", ErrResultLost)
