@@ -1,0 +1,141 @@
+package holdfast
+
+import (
+	"context"
+	"iter"
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/fieldmaskpb"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+// Special numbers of jobs for [GroupMaxReserved] and [GroupMaxRate].
+const (
+	// NoLimit exempts the group from its queue's limit.
+	NoLimit = 0
+	// FollowQueue removes the group's override, so that its queue's limit applies again.
+	FollowQueue = math.MinInt32
+)
+
+// Rate limits hand-outs, including retries.
+type Rate struct {
+	Jobs   int           // Per period. Up to 1,000,000, or NoLimit or FollowQueue.
+	Period time.Duration // From 1 s to 1 day. 0: 1 s.
+	Burst  int           // How many jobs may start at once after a quiet time. 0: 1.
+}
+
+// A GroupOption changes one override of a group. An invalid value fails the call with [ErrInvalid].
+type GroupOption func(*groupChange) error
+
+type groupChange struct {
+	overrides pb.GroupOverrides
+	mask      fieldmaskpb.FieldMask
+}
+
+// GroupMaxReserved sets how many of the group's jobs may be reserved at once, in place of the
+// queue's group_max_reserved. It also takes [NoLimit] or [FollowQueue].
+func GroupMaxReserved(jobs int) GroupOption {
+	return func(g *groupChange) error {
+		g.overrides.MaxReserved, g.mask.Paths = nil, append(g.mask.Paths, "max_reserved")
+		if jobs >= 0 {
+			g.overrides.MaxReserved = proto.Uint64(uint64(jobs))
+		} else if jobs != FollowQueue {
+			return invalid("max_reserved", "is %d, but must be positive, NoLimit or FollowQueue", jobs)
+		}
+		return nil
+	}
+}
+
+// GroupMaxRate sets the group's rate, in place of the queue's group_max_rate. Its Jobs may also be
+// [NoLimit] or [FollowQueue].
+func GroupMaxRate(rate Rate) GroupOption {
+	return func(g *groupChange) error {
+		g.overrides.MaxRate, g.mask.Paths = nil, append(g.mask.Paths, "max_rate")
+		switch {
+		case rate.Jobs == FollowQueue:
+		case min(rate.Jobs, rate.Burst) < 0 || max(rate.Jobs, rate.Burst) > math.MaxInt32:
+			return invalid("max_rate", "has a number that is negative or too large: %+v", rate)
+		default:
+			g.overrides.MaxRate = &pb.RateLimit{
+				Jobs: uint32(rate.Jobs), Period: optionalDuration(rate.Period), Burst: uint32(rate.Burst),
+			}
+		}
+		return nil
+	}
+}
+
+func groupPaused(paused bool) GroupOption {
+	return func(g *groupChange) error {
+		g.overrides.Paused, g.mask.Paths = paused, append(g.mask.Paths, "paused")
+		return nil
+	}
+}
+
+// UpdateGroup changes the given overrides of a group, leaves its others as they are, and returns
+// the group. The group and its queue need not exist yet. A repeat changes nothing.
+//
+// It requires feature level 7 and the permission manage. Beyond 100,000 groups with overrides in a
+// queue, the error has the reason TOO_MANY_OVERRIDES.
+func (c *Client) UpdateGroup(
+	ctx context.Context, queue, group string, options ...GroupOption,
+) (*pb.JobGroup, error) {
+	var change groupChange
+	for _, option := range options {
+		if option == nil {
+			continue
+		}
+		if err := option(&change); err != nil {
+			return nil, err
+		}
+	}
+	if change.mask.Normalize(); len(change.mask.Paths) == 0 {
+		return nil, invalid("options", "are missing; pass GroupMaxReserved or GroupMaxRate")
+	}
+	return c.API().UpdateGroup(ctx, &pb.UpdateGroupRequest{
+		Queue: queue, Group: group, Overrides: &change.overrides, UpdateMask: &change.mask,
+	})
+}
+
+// PauseGroup stops the hand-outs of one group until [Client.ResumeGroup]. Its running jobs go on,
+// and producers can still enqueue. Otherwise, it is like [Client.UpdateGroup].
+func (c *Client) PauseGroup(ctx context.Context, queue, group string) (*pb.JobGroup, error) {
+	return c.UpdateGroup(ctx, queue, group, groupPaused(true))
+}
+
+// ResumeGroup ends the pause of a group. Its limits stay.
+func (c *Client) ResumeGroup(ctx context.Context, queue, group string) (*pb.JobGroup, error) {
+	return c.UpdateGroup(ctx, queue, group, groupPaused(false))
+}
+
+// GroupFilter selects groups. Its zero value selects all of them.
+type GroupFilter struct {
+	Name           string // Only the group with this name.
+	Prefix         string // Only groups whose names start with this.
+	OnlyWaiting    bool   // Only groups that wait, such as for a limit or a pause.
+	OnlyOverridden bool   // Only groups with a limit or a pause that is set for them alone.
+}
+
+// Groups iterates over a queue's groups in the order of their names. It ends after an error.
+func (c *Client) Groups(
+	ctx context.Context, queue string, filter GroupFilter,
+) iter.Seq2[*pb.JobGroup, error] {
+	return func(yield func(*pb.JobGroup, error) bool) {
+		for page, err := range Pages(ctx, c.API().ListGroups, &pb.ListGroupsRequest{
+			Queue: queue, Name: filter.Name, Prefix: filter.Prefix,
+			OnlyWaiting: filter.OnlyWaiting, OnlyOverridden: filter.OnlyOverridden,
+		}) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, group := range page.Groups {
+				if !yield(group, nil) {
+					return
+				}
+			}
+		}
+	}
+}
