@@ -6,6 +6,8 @@ holdfast_package(
     end_to_end = [
         "//tests/api/cli:groups_test",
         "//tests/api/cli:history_test",
+        "//tests/api/cli:keys_test",
+        "//tests/api/cli:overrides_test",
         "//tests/api/cli:workflows_test",
         "//tests/api/manage:transit_test",
         "//tests/api/manage:why_test",

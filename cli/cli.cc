@@ -99,20 +99,27 @@ bool IsCommand(CLI::App& app, const std::string& name) {
                      [&name](const CLI::App* command) { return command->check_name(name); });
 }
 
-// Checks the command at `name`, and its subcommand if it needs one. CLI11 would not name the word.
+// Checks the command at `name`, and the subcommands that it needs. CLI11 would not name the word.
 absl::Status CheckCommandExists(CLI::App& app, int name, int argc, const char* const* argv) {
   if (name == argc) return absl::OkStatus();
   if (!IsCommand(app, argv[name])) {
     return absl::InvalidArgumentError(
         absl::StrCat("there is no command '", Printable(argv[name]), "'; see holdfast help"));
   }
-  CLI::App& group = *app.get_subcommand(std::string(argv[name]));
-  if (group.get_require_subcommand_min() == 0 || name + 1 == argc) return absl::OkStatus();
-  const char* const word = argv[name + 1];
-  if (word[0] == '-' || IsCommand(group, word)) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("there is no command '", argv[name], " ",
-                                                 Printable(word), "'; see holdfast ", argv[name],
-                                                 " --help"));
+  std::string path = argv[name];
+  CLI::App* parent = app.get_subcommand(path);
+  for (int at = name + 1; at < argc && parent->get_require_subcommand_min() > 0; ++at) {
+    const std::string word = argv[at];
+    if (word.starts_with('-')) break;
+    if (!IsCommand(*parent, word)) {
+      return absl::InvalidArgumentError(absl::StrCat("there is no command '", path, " ",
+                                                     Printable(word), "'; see holdfast ", path,
+                                                     " --help"));
+    }
+    parent = parent->get_subcommand(word);
+    absl::StrAppend(&path, " ", word);
+  }
+  return absl::OkStatus();
 }
 
 // `holdfast work QUEUE... -- COMMAND...`: cuts the command off, which is not ours to parse.

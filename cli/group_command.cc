@@ -32,6 +32,7 @@ struct GroupListArguments {
   std::string prefix = {};
   uint32_t limit = 100;
   bool waiting = false;
+  bool overridden = false;
   bool stale = false;
 };
 
@@ -54,6 +55,7 @@ std::optional<std::vector<v1::JobGroup>> FetchJobGroups(CliContext* context,
   request.set_name(arguments.name);
   request.set_prefix(arguments.prefix);
   request.set_only_waiting(arguments.waiting);
+  request.set_only_overridden(arguments.overridden);
   request.set_stale(arguments.stale);
   std::vector<v1::JobGroup> groups;
   do {
@@ -61,7 +63,10 @@ std::optional<std::vector<v1::JobGroup>> FetchJobGroups(CliContext* context,
         std::min(arguments.limit + 1 - static_cast<uint32_t>(groups.size()), 1000U));
     const auto page = context->Call(&v1::Holdfast::Stub::ListGroups, request);
     if (!page.has_value()) return std::nullopt;
-    groups.insert(groups.end(), page->groups().begin(), page->groups().end());
+    for (const v1::JobGroup& group : page->groups()) {
+      // An older node ignores only_overridden.
+      if (group.has_overrides() || !arguments.overridden) groups.push_back(group);
+    }
     request.set_page_token(page->next_page_token());
   } while (groups.size() <= arguments.limit && !request.page_token().empty());
   return groups;
@@ -82,8 +87,8 @@ void RunGroupsCommand(CliContext* context, const GroupListArguments& arguments) 
     context->PrintJson(list);
   } else if (groups->empty()) {
     const bool is_narrowed = !arguments.name.empty() || !arguments.prefix.empty();
-    std::printf("no %s%sgroups\n", is_narrowed ? "matching " : "",
-                arguments.waiting ? "waiting " : "");
+    std::printf("no %s%sgroups%s\n", is_narrowed ? "matching " : "",
+                arguments.waiting ? "waiting " : "", arguments.overridden ? " with overrides" : "");
   } else {
     std::fputs(JobGroupsText(arguments.queue, *groups, absl::Now()).c_str(), stdout);
   }
@@ -102,6 +107,8 @@ void AddGroupsCommand(CLI::App* queue, CliContext* context) {
   command->add_option("name", arguments->name, "Only this group");
   command->add_option("--prefix", arguments->prefix, "Only groups whose names begin with this");
   command->add_flag("--waiting", arguments->waiting, "Only groups that can hand out no job now");
+  command->add_flag("--overridden", arguments->overridden,
+                    "Only groups that have their own limits, or are paused");
   command->add_option("--limit", arguments->limit, "Maximum number of groups")
       ->capture_default_str()
       ->check(CLI::Range(1U, 10'000'000U));

@@ -1,12 +1,15 @@
 #include "cli/group_output.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
+#include "cli/job_output.h"
 #include "cli/values.h"
 #include "google/protobuf/timestamp.pb.h"
 
@@ -36,6 +39,8 @@ std::string GroupWaitWord(v1::GroupWait wait) {
 std::string GroupWaitText(const std::string& queue, const v1::JobGroup& group, absl::Time now) {
   const std::string job = absl::StrCat(group.holding_job_id());
   const std::string name = ShellWord(queue);
+  const std::string both =
+      absl::StrCat(group.name().starts_with('-') ? "-- " : "", name, " ", ShellWord(group.name()));
   const std::string when =
       group.has_wait_end_time()
           ? absl::StrCat(TimeText(group.wait_end_time()), " (in ",
@@ -61,7 +66,14 @@ std::string GroupWaitText(const std::string& queue, const v1::JobGroup& group, a
       return absl::StrCat("is at its limit: ", reserved);
     case v1::GROUP_WAIT_RUN:
       return absl::StrCat("waits for the end of its run: ", reserved);
+    case v1::GROUP_WAIT_PAUSED:
+      return absl::StrCat("is paused since ", TimeText(group.pause_time()),
+                          "\n  to resume it: holdfast queue group resume ", both);
     case v1::GROUP_WAIT_RATE:
+      if (group.overrides().has_max_rate()) {
+        return absl::StrCat("waits for its own rate limit until ", when,
+                            "\n  to change that: holdfast queue group set --max-rate RATE ", both);
+      }
       return absl::StrCat("waits for its rate limit until ", when,
                           "\n  to change the rate of all groups: holdfast queue set ", name,
                           " --group-max-rate RATE");
@@ -85,13 +97,31 @@ nlohmann::json JobGroupJson(const v1::JobGroup& group) {
   if (group.wait() != v1::GROUP_WAIT_UNSPECIFIED) out["wait"] = GroupWaitWord(group.wait());
   if (group.holding_job_id() != 0) out["holding_job_id"] = group.holding_job_id();
   if (group.has_wait_end_time()) out["wait_end_time"] = TimeText(group.wait_end_time());
+  if (group.has_pause_time()) out["pause_time"] = TimeText(group.pause_time());
+  const v1::GroupOverrides& own = group.overrides();
+  if (own.has_max_reserved()) out["overrides"]["max_reserved"] = own.max_reserved();
+  if (own.has_max_rate()) out["overrides"]["max_rate"] = RateLimitJson(own.max_rate());
+  if (own.paused()) out["overrides"]["paused"] = true;
   return out;
+}
+
+std::string GroupOverridesText(const v1::GroupOverrides& overrides) {
+  std::vector<std::string> parts;
+  if (overrides.paused()) parts.emplace_back("paused");
+  if (overrides.has_max_reserved()) {
+    const uint64_t limit = overrides.max_reserved();
+    parts.push_back("max reserved " + (limit == 0 ? "none" : absl::StrCat(limit)));
+  }
+  if (overrides.has_max_rate()) parts.push_back("max rate " + RateLimitText(overrides.max_rate()));
+  return absl::StrJoin(parts, ", ");
 }
 
 std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGroup>& groups,
                           absl::Time now) {
   std::vector<TableRow> rows = {
       {"GROUP", "READY", "DELAYED", "RESERVED", "BURIED", "OLDEST JOB", "AGE", "WAITS FOR"}};
+  const bool shows_overrides = std::ranges::any_of(groups, &v1::JobGroup::has_overrides);
+  if (shows_overrides) rows.front().emplace_back("OVERRIDES");
   std::string reasons;
   for (const v1::JobGroup& group : groups) {
     const bool has_job = group.oldest_job_id() != 0;
@@ -102,6 +132,9 @@ std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGro
          has_job ? absl::StrCat(group.oldest_job_id()) : "-",
          has_job ? GroupSpanText(now - GroupInstant(group.oldest_job_create_time())) : "-",
          waits ? GroupWaitWord(group.wait()) : "-"});
+    if (shows_overrides) {
+      rows.back().push_back(group.has_overrides() ? GroupOverridesText(group.overrides()) : "-");
+    }
     if (!waits) continue;
     absl::StrAppend(&reasons, "\ngroup ", ShellWord(group.name()), " ",
                     GroupWaitText(queue, group, now), "\n");

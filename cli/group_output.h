@@ -15,6 +15,8 @@
 namespace holdfast {
 
 nlohmann::json JobGroupJson(const v1::JobGroup& group);
+// Such as "paused, max reserved 20". Empty if there are none.
+std::string GroupOverridesText(const v1::GroupOverrides& overrides);
 
 // A table. Below it, each group that waits has the reason and the commands that would free it.
 std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGroup>& groups,

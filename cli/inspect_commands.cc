@@ -6,6 +6,7 @@
 #include "cli/context.h"
 #include "cli/group_command.h"
 #include "cli/history_output.h"
+#include "cli/job_key.h"
 #include "cli/job_output.h"
 #include "cli/push_output.h"
 #include "cli/push_requests.h"
@@ -23,6 +24,7 @@ struct InspectArguments {
   bool has_state = false;
   std::optional<std::string> outcome;
   uint64_t job = 0;
+  std::optional<v1::JobKey> key;
   uint32_t limit = 20;
   bool bodies = false;
   bool newest_first = false;
@@ -36,10 +38,10 @@ struct InspectArguments {
 
 // Empty if the node is too old to push, or the job has left meanwhile.
 push::v1::GetPushStatusResponse PushStatusesToShow(CliContext* context,
-                                                   const InspectArguments& arguments) {
+                                                   const InspectArguments& arguments, uint64_t id) {
   if (!arguments.with_finished || arguments.stale) return {};
   push::v1::GetPushStatusRequest request;
-  request.set_job_id(arguments.job);
+  request.set_job_id(id);
   return context->client()
       .Call<push::v1::GetPushStatusResponse>(PushMethodPath("GetPushStatus"), request)
       .value_or(push::v1::GetPushStatusResponse());
@@ -75,10 +77,13 @@ bool SayIfJobHasFinished(CliContext* context, uint64_t id) {
 
 void Peek(CliContext* context, const InspectArguments& arguments) {
   v1::PeekRequest request;
-  if (arguments.job != 0) {
+  request.set_with_finished(arguments.with_finished);
+  if (arguments.key.has_value()) {
+    *request.mutable_key() = *arguments.key;
+  } else if (arguments.job != 0) {
     request.set_job_id(arguments.job);
-    request.set_with_finished(arguments.with_finished);
   } else {
+    if (arguments.with_finished) return SayJobIsNotNamed(context);
     if (arguments.queue.empty()) {
       return context->Misuse(
           absl::InvalidArgumentError("peek needs a QUEUE, or --id with a job's id"));
@@ -97,7 +102,12 @@ void Peek(CliContext* context, const InspectArguments& arguments) {
   request.set_stale(arguments.stale);
   const auto response = context->client().Call(&v1::Holdfast::Stub::Peek, request);
   if (response.ok() && response->has_job()) {
-    return PrintJob(context, response->job(), PushStatusesToShow(context, arguments));
+    const v1::Job& job = response->job();
+    return PrintJob(context, job, PushStatusesToShow(context, arguments, job.id()));
+  }
+  if (arguments.key.has_value()) {
+    return FailWithKey(context, *arguments.key,
+                       response.ok() ? absl::NotFoundError("") : response.status());
   }
   if (response.ok() || absl::IsNotFound(response.status())) {
     if (arguments.job != 0 && !arguments.with_finished &&
@@ -220,6 +230,16 @@ void ListJobs(CliContext* context, const InspectArguments& arguments) {
   }
 }
 
+void PrintChangedJob(const CliContext& context, const std::string& name,
+                     const v1::JobResult& result, const char* done, nlohmann::json* json) {
+  if (!context.json()) {
+    std::printf("%s %s\n", name.c_str(),
+                result.lease_continues() ? "cancelled, but it ends only with its lease" : done);
+  }
+  (*json)["result"] = done;
+  if (result.lease_continues()) (*json)["lease_continues"] = true;
+}
+
 template <class Response>
 void PrintJobResults(CliContext* context, const InspectArguments& arguments,
                      const Response& response, const char* done) {
@@ -236,33 +256,53 @@ void PrintJobResults(CliContext* context, const InspectArguments& arguments,
       if (hints && transit.empty()) SayIfJobHasFinished(context, id);
       results.push_back({{"id", id}, {"error", error.message()}});
     } else {
-      const bool lease_continues = response.results(i).lease_continues();
-      if (!context->json()) {
-        std::printf("%llu %s\n", static_cast<unsigned long long>(id),
-                    lease_continues ? "cancelled, but it ends only with its lease" : done);
-      }
-      results.push_back({{"id", id}, {"result", done}});
-      if (lease_continues) results.back()["lease_continues"] = true;
+      results.push_back({{"id", id}});
+      PrintChangedJob(*context, absl::StrCat(id), response.results(i), done, &results.back());
     }
   }
   if (context->json()) context->PrintJson(results);
 }
 
-void DeleteJobs(CliContext* context, const InspectArguments& arguments) {
-  v1::DeleteJobsRequest request;
+// The client adds a request id, so a retry cannot delete a later job that has the same key.
+void DeleteJobWithKey(CliContext* context, const v1::DeleteJobsRequest& request, const char* done) {
+  const auto response = context->client().Call(&v1::Holdfast::Stub::DeleteJobs, request);
+  if (!response.ok()) return FailWithKey(context, request.key(), response.status());
+  nlohmann::json results = nlohmann::json::array();
+  for (const v1::JobResult& result : response->results()) {
+    results.push_back({{"dedup_key", request.key().dedup_key()}});
+    // The response to a retry has no id.
+    if (result.job_id() != 0) results.back()["id"] = result.job_id();
+    const std::string name =
+        result.job_id() != 0 ? absl::StrCat(result.job_id()) : ShellWord(request.key().dedup_key());
+    if (!result.has_error()) {
+      PrintChangedJob(*context, name, result, done, &results.back());
+      continue;
+    }
+    google::rpc::Status error = result.error();
+    if (absl::IsNotFound(FromRpcStatus(error))) error.set_message(UnknownKeyText(request.key()));
+    context->FailItem("job " + name, error);
+    results.back()["error"] = error.message();
+  }
+  if (context->json()) context->PrintJson(results);
+}
+
+void DeleteNamedJobs(CliContext* context, const InspectArguments& arguments,
+                     v1::DeleteJobsRequest request, const char* done) {
+  if (arguments.key.has_value()) {
+    *request.mutable_key() = *arguments.key;
+    return DeleteJobWithKey(context, request, done);
+  }
+  if (arguments.jobs.empty()) return SayJobIsNotNamed(context);
   request.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
-  request.set_cancel_reserved(arguments.cancel_reserved);
   const auto response = context->Call(&v1::Holdfast::Stub::DeleteJobs, request);
-  if (response.has_value()) PrintJobResults(context, arguments, *response, "deleted");
+  if (response.has_value()) PrintJobResults(context, arguments, *response, done);
 }
 
 void RunJobsCancel(CliContext* context, const InspectArguments& arguments) {
   v1::DeleteJobsRequest request;
-  request.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
   request.set_cancel_reserved(true);
   *request.mutable_keep_finished() = ToProto(kShortKeepFinished);
-  const auto response = context->Call(&v1::Holdfast::Stub::DeleteJobs, request);
-  if (response.has_value()) PrintJobResults(context, arguments, *response, "cancelled");
+  DeleteNamedJobs(context, arguments, request, "cancelled");
 }
 
 void RunJobsRerun(CliContext* context, const InspectArguments& arguments) {
@@ -318,15 +358,54 @@ void AddJobHistoryCommands(CLI::App* jobs, CliContext* context) {
   arguments->with_finished = true;
   CLI::App* const show = add("show", "Shows a job, or the record of a finished job", Peek);
   show->add_option("id", arguments->job, "The job's id")
-      ->required()
       ->check(CLI::Range(uint64_t{1}, UINT64_MAX));
+  AddJobKeyFlags(show, &arguments->key)->excludes("id");
   AddStale(show, &arguments->stale);
   AddJobsWaitCommand(jobs, context);
-  for (CLI::App* const command :
-       {add("cancel", "Removes jobs, even from workers, and keeps their records", RunJobsCancel),
-        add("rerun", "Runs finished jobs again, and prints the ids of the copies", RunJobsRerun)}) {
-    command->add_option("id", arguments->jobs, "Ids")->required()->expected(1, 1000);
+  CLI::App* const cancel =
+      add("cancel", "Removes jobs, even from workers, and keeps their records", RunJobsCancel);
+  cancel->add_option("id", arguments->jobs, "Ids")->expected(1, 1000);
+  AddJobKeyFlags(cancel, &arguments->key)->excludes("id");
+  add("rerun", "Runs finished jobs again, and prints the ids of the copies", RunJobsRerun)
+      ->add_option("id", arguments->jobs, "Ids")
+      ->required()
+      ->expected(1, 1000);
+}
+
+// Ignoring a flag such as --dry-run or --state would delete a job that the user meant to spare.
+absl::Status CheckFlagsBesideKey(const CLI::App& command) {
+  for (const CLI::Option* const given : command.parse_order()) {
+    const std::string flag = given->get_name();
+    if (flag != "--queue" && flag != "--dedup-key" && flag != "--cancel-reserved" &&
+        flag != "--yes") {
+      return absl::InvalidArgumentError("--dedup-key names one job, so it excludes " + flag);
+    }
   }
+  return absl::OkStatus();
+}
+
+void AddJobsDeleteCommand(CLI::App* jobs, CliContext* context) {
+  const auto arguments = std::make_shared<InspectArguments>();
+  CLI::App* const command =
+      jobs->add_subcommand("delete", "Deletes jobs by id or key, or all that match in a queue");
+  const auto delete_in_bulk = AddBulkOptions(command, context, BulkAction::kDelete);
+  command->add_option("job", arguments->jobs, "Ids")->expected(1, 1000)->excludes("--queue");
+  AddJobKeyFlags(command, &arguments->key);
+  command->add_flag("--cancel-reserved", arguments->cancel_reserved,
+                    "With ids or a key: also delete jobs that a worker has, and end their leases");
+  command->callback([context, command, arguments, delete_in_bulk] {
+    if (arguments->key.has_value()) {
+      const absl::Status status = CheckFlagsBesideKey(*command);
+      if (!status.ok()) return context->Misuse(status);
+    } else if (arguments->jobs.empty()) {
+      if (!arguments->cancel_reserved) return delete_in_bulk();
+      return context->Misuse(
+          absl::InvalidArgumentError("--cancel-reserved needs ids, or --dedup-key"));
+    }
+    v1::DeleteJobsRequest request;
+    request.set_cancel_reserved(arguments->cancel_reserved);
+    DeleteNamedJobs(context, *arguments, request, "deleted");
+  });
 }
 
 }  // namespace
@@ -334,10 +413,11 @@ void AddJobHistoryCommands(CLI::App* jobs, CliContext* context) {
 void AddInspectCommands(CLI::App* app, CliContext* context) {
   auto peek = std::make_shared<InspectArguments>();
   CLI::App* command = app->add_subcommand("peek", "Shows a job without leasing it");
-  command->add_option("queue", peek->queue, "Queue");
+  command->add_option("queue,--queue", peek->queue, "Queue");
   command->add_option("--state", peek->state, "ready, delayed, reserved or buried")
       ->capture_default_str();
   command->add_option("--id", peek->job, "A job's id, instead of a queue");
+  AddJobKeyFlags(command, &peek->key)->excludes("--id");
   AddStale(command, &peek->stale);
   command->callback([context, peek] { Peek(context, *peek); });
 
@@ -355,19 +435,7 @@ void AddInspectCommands(CLI::App* app, CliContext* context) {
   AddStale(command, &list->stale);
   command->callback([context, list] { ListJobs(context, *list); });
   AddJobHistoryCommands(jobs, context);
-
-  auto remove = std::make_shared<InspectArguments>();
-  command = jobs->add_subcommand("delete", "Deletes jobs by id, or all that match in a queue");
-  const auto delete_in_bulk = AddBulkOptions(command, context, BulkAction::kDelete);
-  command->add_option("job", remove->jobs, "Ids")->expected(1, 1000)->excludes("--queue");
-  command
-      ->add_flag("--cancel-reserved", remove->cancel_reserved,
-                 "Also delete jobs that a worker has, and end their leases")
-      ->excludes("--queue");
-  command->callback([context, remove, delete_in_bulk] {
-    if (remove->jobs.empty()) return delete_in_bulk();
-    DeleteJobs(context, *remove);
-  });
+  AddJobsDeleteCommand(jobs, context);
 
   command = jobs->add_subcommand("retry", "Makes all matching jobs of a queue ready");
   command->callback(AddBulkOptions(command, context, BulkAction::kRetry));

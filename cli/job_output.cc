@@ -195,9 +195,7 @@ json OptionJson(const v1::Queue& queue, const Row& option) {
     return SortedQueueLabels(queue);
   } else {
     static_assert(std::is_same_v<Value, RateLimit>);
-    const v1::RateLimit rate = QueueRate(queue, option.name);
-    return {
-        {"jobs", rate.jobs()}, {"period", DurationText(rate.period())}, {"burst", rate.burst()}};
+    return RateLimitJson(QueueRate(queue, option.name));
   }
 }
 
@@ -210,10 +208,7 @@ void AppendOption(std::string* out, const v1::Queue& queue, const Row& option) {
     if (queue.retry_policy_is_default()) AppendLine(out, name, "the cluster's default");
   } else if constexpr (std::is_same_v<Value, RateLimit>) {
     if (!HasOption(queue, option)) return;
-    const v1::RateLimit rate = QueueRate(queue, option.name);
-    AppendLine(
-        out, name,
-        absl::StrCat(rate.jobs(), "/", DurationText(rate.period()), ", burst ", rate.burst()));
+    AppendLine(out, name, RateLimitText(QueueRate(queue, option.name)));
   } else if constexpr (std::is_same_v<Value, ExpiryAction>) {
     // The ttl and its action share a line.
     if (FromProto(queue.ttl()) <= absl::ZeroDuration()) return;
@@ -372,6 +367,15 @@ void PrintBody(const std::string& body, std::FILE* out) {
   std::fputc('\n', out);
 }
 
+json RateLimitJson(const v1::RateLimit& rate) {
+  return {{"jobs", rate.jobs()}, {"period", DurationText(rate.period())}, {"burst", rate.burst()}};
+}
+
+std::string RateLimitText(const v1::RateLimit& rate) {
+  if (rate.jobs() == 0) return "none";
+  return absl::StrCat(rate.jobs(), "/", DurationText(rate.period()), ", burst ", rate.burst());
+}
+
 json QueueJson(const v1::Queue& queue) {
   const v1::QueueCounts& counts = queue.counts();
   json out = {{"name", queue.name()},
@@ -396,6 +400,10 @@ json QueueJson(const v1::Queue& queue) {
     out["counts"]["groups"] = counts.groups();
     out["counts"]["waiting_groups"] = counts.waiting_groups();
     out["counts"]["stopped_groups"] = counts.stopped_groups();
+  }
+  if (counts.overridden_groups() > 0) {
+    out["counts"]["overridden_groups"] = counts.overridden_groups();
+    out["counts"]["paused_groups"] = counts.paused_groups();
   }
   if (ShowsFinishedJobs(queue)) {
     out["counts"]["finished"] = counts.finished();
@@ -439,6 +447,8 @@ std::string QueueText(const v1::Queue& queue) {
   AppendLine(&out, "groups", Number(counts.groups()));
   AppendLine(&out, "waiting groups", Number(counts.waiting_groups()));
   AppendLine(&out, "stopped groups", Number(counts.stopped_groups()));
+  AppendLine(&out, "overridden groups", Number(counts.overridden_groups()));
+  AppendLine(&out, "paused groups", Number(counts.paused_groups()));
   AppendLine(&out, "bytes", absl::StrCat(counts.bytes()));
   AppendLine(&out, "finished bytes", Number(counts.finished_bytes()));
   AppendLine(&out, "total enqueued", absl::StrCat(counts.total_enqueued()));

@@ -19,6 +19,9 @@ nlohmann::json BatchJson(const v1::Batch& batch);
 // "open", "closed" or "ended", and ", cancelled" if it was.
 std::string BatchStateText(const v1::Batch& batch);
 std::string BatchText(const v1::Batch& batch);
+nlohmann::json RateLimitJson(const v1::RateLimit& rate);
+// "10/1s, burst 3", or "none".
+std::string RateLimitText(const v1::RateLimit& rate);
 nlohmann::json QueueJson(const v1::Queue& queue);
 // Several lines, each "name: value", without the body.
 std::string JobText(const v1::Job& job);

@@ -107,7 +107,7 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
       CallManage<manage::v1::GroupFailuresResponse>(context, "GroupFailures", request);
   if (!response.has_value()) return;
   nlohmann::json list = nlohmann::json::array();
-  std::vector<TableRow> rows = {{"JOBS", "QUEUE", "STATE", "GROUP", "LAST", "ERROR"}};
+  std::vector<TableRow> rows = {{"JOBS", "QUEUE", "STATE", "GROUP", "LAST", "EXAMPLE", "ERROR"}};
   for (const manage::v1::FailureGroup& group : response->groups()) {
     const v1::JobFilter& filter = group.filter();
     list.push_back(
@@ -122,6 +122,7 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
          {"filter", {{"error_group", filter.error_group()}, {"bound", filter.bound()}}}});
     rows.push_back({absl::StrCat(group.jobs()), Printable(group.queue()), StateText(group.state()),
                     Printable(filter.error_group()), TimeText(group.last_time()),
+                    absl::StrCat(group.example_job_id()),
                     CellOrDash(ErrorText(group.type(), group.pattern()))});
   }
   PrintMonitorList(context, list, rows, "no failed jobs\n");
@@ -159,7 +160,9 @@ void AddMonitorCommands(CLI::App* app, CliContext* context) {
   add("problems", "Shows what is wrong with queues and nodes, and since when", ShowProblems);
   add("workers", "Lists the workers of all nodes", ShowWorkers)
       ->add_option("--search", arguments->search, "Only names or addresses that contain this");
-  add("failures", "Groups failed jobs by their error", ShowFailures)
+  add("failures",
+      "Groups failed jobs by their error. For a stack and a log: holdfast jobs show EXAMPLE",
+      ShowFailures)
       ->add_option("--scan-limit", arguments->scan_limit, "Maximum number of jobs to examine")
       ->capture_default_str()
       ->check(CLI::Range(1u, 100'000u));

@@ -2,130 +2,18 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdio>
-#include <iterator>
-#include <string_view>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "base/input_file.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
-#include "cli/credential_flags.h"
 #include "cli/push_requests.h"
+#include "cli/subscriber_flags.h"
 #include "client/duration.h"
-#include "queue/model/command.h"
-#include "server/config/push_allow.h"
-#include "server/net/http_client/push_url.h"
-#include "server/services/push/http/push_header_rules.h"
 #include "server/services/push/settings/push_secret.h"
 
 namespace holdfast {
 namespace {
-
-using PushHeaderFlag = std::pair<std::string, std::string>;
-
-constexpr std::string_view kQueueTargetPrefix = "queue:";
-
-absl::Status WrongPushFlag(const std::string& flag, const std::string& why) {
-  return absl::InvalidArgumentError(absl::StrCat(flag, ": ", why));
-}
-
-// The lines that are not blank.
-absl::StatusOr<std::vector<std::string>> ReadPushFileLines(const std::string& path) {
-  ASSIGN_OR_RETURN(InputFile file,
-                   path == "-" ? InputFile::StandardInput() : InputFile::Open(path));
-  ASSIGN_OR_RETURN(const std::string text, ReadCredentialText(std::move(file)));
-  return std::vector<std::string>(absl::StrSplit(text, '\n', absl::SkipEmpty()));
-}
-
-absl::StatusOr<push::v1::Subscriber> ParsePushTarget(std::string text, const std::string& queue) {
-  push::v1::Subscriber subscriber;
-  // A URL may have an equals sign too, but only after one of the other signs.
-  if (const size_t end = text.find_first_of("=:/?@");
-      end != std::string::npos && text[end] == '=') {
-    subscriber.set_name(text.substr(0, end));
-    absl::StripAsciiWhitespace(subscriber.mutable_name());
-    if (subscriber.name().empty() || !IsUtf8(subscriber.name())) {
-      return WrongPushFlag("--push", "needs a name in ASCII before the =");
-    }
-    text.erase(0, end + 1);
-  }
-  absl::StripAsciiWhitespace(&text);
-  if (text.empty()) return WrongPushFlag("--push", "is empty. Give a URL, queue:NAME or none");
-  if (text.starts_with("queue://")) return WrongPushFlag("--push", "write queue:NAME, without //");
-  if (text.starts_with(kQueueTargetPrefix)) {
-    subscriber.set_queue(text.substr(kQueueTargetPrefix.size()));
-    absl::StripAsciiWhitespace(subscriber.mutable_queue());
-    if (subscriber.queue() == queue) {
-      return WrongPushFlag("--push", "a queue cannot subscribe to itself");
-    }
-    if (IsValidQueueName(subscriber.queue())) return subscriber;
-    return WrongPushFlag("--push", "queue: must be followed by the name of a queue");
-  }
-  if (!IsUtf8(text)) return WrongPushFlag("--push", "the URL is not UTF-8");
-  // Both would pass for one URL with a long path.
-  for (const char* const second : {" http://", " https://", ",http://", ",https://"}) {
-    if (absl::StrContains(text.substr(0, text.find('?')), second)) {
-      return WrongPushFlag("--push", "takes one URL. Repeat the flag for each subscriber");
-    }
-  }
-  if (const absl::StatusOr<PushUrl> url = ParsePushUrl(text); !url.ok()) {
-    return WrongPushFlag(
-        "--push",
-        absl::StrCat("the URL ", url.status().message(),
-                     absl::StrContains(text, "://") ? "" : ". For a queue, write queue:NAME"));
-  }
-  subscriber.set_url(text);
-  return subscriber;
-}
-
-absl::StatusOr<PushHeaderFlag> ParsePushHeaderFlag(const std::string& text) {
-  const size_t end = text.find_first_of(":=");
-  if (end == std::string::npos) {
-    return WrongPushFlag("--push-header", "write 'NAME: VALUE' in quotes, or @FILE");
-  }
-  PushHeaderFlag header = {text.substr(0, end), text.substr(end + 1)};
-  absl::StripAsciiWhitespace(&header.first);
-  absl::StripAsciiWhitespace(&header.second);
-  if (!IsUtf8(header.second)) return WrongPushFlag("--push-header", "the value is not UTF-8");
-  const absl::Status status = CheckSubscriberHeader(header.first, header.second);
-  if (!status.ok()) return WrongPushFlag("--push-header", std::string(status.message()));
-  return header;
-}
-
-absl::Status AddPushHeaderFlag(const std::string& flag, std::vector<PushHeaderFlag>* headers) {
-  absl::StatusOr<std::vector<std::string>> lines = std::vector<std::string>{flag};
-  if (flag.starts_with('@')) lines = ReadPushFileLines(flag.substr(1));
-  if (!lines.ok()) return WrongPushFlag("--push-header", std::string(lines.status().message()));
-  for (const std::string& line : *lines) {
-    ASSIGN_OR_RETURN(PushHeaderFlag header, ParsePushHeaderFlag(line));
-    headers->push_back(std::move(header));
-  }
-  return absl::OkStatus();
-}
-
-// An empty value removes the header.
-void SetSubscriberHeader(const PushHeaderFlag& header, push::v1::Subscriber* subscriber) {
-  auto& headers = *subscriber->mutable_headers();
-  for (auto each = headers.begin(); each != headers.end();) {
-    each =
-        absl::EqualsIgnoreCase(each->first, header.first) ? headers.erase(each) : std::next(each);
-  }
-  if (!header.second.empty()) headers[header.first] = header.second;
-}
-
-// HOST[:PORT] if it is plain without DNS that a node refuses the URL by default. Otherwise empty.
-std::string PrivateHostOf(const std::string& text) {
-  const absl::StatusOr<PushUrl> url = ParsePushUrl(text);
-  if (!url.ok()) return "";
-  const std::optional<PushAddress> address = PushAddress::Parse(url->host);
-  const bool is_private = address.has_value() ? !PushAllowList().Check(*address, url->port).ok()
-                                              : url->host == "localhost";
-  return is_private ? url->authority : "";
-}
 
 // The subscriber among `stored` that `wanted` continues, or nullptr. It has the same target, and
 // if possible the same name, or else one that is not among the `given` names.
@@ -139,15 +27,6 @@ const push::v1::Subscriber* FindContinuedSubscriber(const push::v1::Subscriber& 
     if (found == nullptr || !given.contains(old.name())) found = &old;
   }
   return found;
-}
-
-// CLI11 would take an empty text, as from an unset shell variable, for a missing value.
-CLI::Option* AddPushListFlag(CLI::App* command, const char* flag, std::vector<std::string>* values,
-                             const char* help) {
-  return command
-      ->add_option_function<std::string>(
-          flag, [values](const std::string& text) { values->push_back(text); }, help)
-      ->trigger_on_parse();
 }
 
 // Adds --NAME and --no-NAME.
@@ -267,9 +146,11 @@ absl::Status PushFlags::ReadFlags() {
   }
   for (const std::string& target : targets_) {
     ASSIGN_OR_RETURN(*request_.mutable_settings()->add_subscribers(),
-                     ParsePushTarget(target, request_.queue()));
+                     ParsePushTarget("--push", target, request_.queue()));
   }
-  for (const std::string& flag : header_flags_) RETURN_IF_ERROR(AddPushHeaderFlag(flag, &headers_));
+  for (const std::string& text : header_flags_) {
+    RETURN_IF_ERROR(AddPushHeaderFlag("--push-header", text, &headers_));
+  }
   RETURN_IF_ERROR(ReadSecretFlags());
   return ReadPlainFlags();
 }
@@ -342,8 +223,8 @@ absl::Status PushFlags::ReadPlainFlags() {
   return absl::OkStatus();
 }
 
-// A subscriber that stays keeps its headers, and its name unless it gets another. A new URL gets
-// none of the old headers, which may be the credentials for another host.
+// A subscriber that stays keeps its headers and its filter, and its name unless it gets another. A
+// name with a new URL keeps only its filter: the headers may be the credentials for another host.
 absl::Status PushFlags::MergeSubscribers(const push::v1::GetPushResponse& current) {
   if (targets_.empty() && headers_.empty()) return absl::OkStatus();
   auto& subscribers = *request_.mutable_settings()->mutable_subscribers();
@@ -358,8 +239,12 @@ absl::Status PushFlags::MergeSubscribers(const push::v1::GetPushResponse& curren
           subscriber.set_name(old->name());
         }
         *subscriber.mutable_headers() = old->headers();
-      } else if (private_host_.empty()) {
-        private_host_ = PrivateHostOf(subscriber.url());
+        *subscriber.mutable_match() = old->match();
+        continue;
+      }
+      if (private_host_.empty()) private_host_ = PrivateHostOf(subscriber.url());
+      for (const push::v1::Subscriber& old : current.settings().subscribers()) {
+        if (old.name() == subscriber.name()) *subscriber.mutable_match() = old.match();
       }
     }
   }
@@ -434,12 +319,7 @@ bool PushFlags::Apply(CliContext* context) {
     const std::string& newest = each.secrets(0).secret();
     if (!known_secrets_.contains(newest)) new_secrets_[each.name()] = newest;
   }
-  if (!private_host_.empty()) {
-    std::fprintf(stderr,
-                 "holdfast: %s is not a public address, so nodes push there only if their "
-                 "--push-allow lists it\n",
-                 private_host_.c_str());
-  }
+  WarnOfPrivateHost(private_host_);
   return true;
 }
 

@@ -2,6 +2,7 @@
 
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -73,6 +74,7 @@ void AppendSubscriberLines(std::string* out, const push::v1::Subscriber& subscri
   if (subscriber.name() != (has_url ? subscriber.url() : subscriber.queue())) {
     AppendPushLine(out, "  name", subscriber.name());
   }
+  *out += PushFilterText(subscriber);
   for (const auto& [name, value] : SortedHeadersOf(subscriber)) {
     AppendPushLine(out, "  header", value.empty() ? name : absl::StrCat(name, ": ", value));
   }
@@ -91,6 +93,7 @@ nlohmann::json PushSettingsJson(const push::v1::PushSettings& settings) {
     if (!subscriber.url().empty()) each["url"] = subscriber.url();
     if (!subscriber.queue().empty()) each["queue"] = subscriber.queue();
     for (const auto& [name, value] : subscriber.headers()) each["headers"][name] = value;
+    if (!subscriber.match().empty()) each["match"] = PushFilterJson(subscriber);
     if (!subscriber.secrets().empty()) each["secrets"] = PushSecretsJson(subscriber.secrets());
     out["subscribers"].push_back(std::move(each));
   }
@@ -102,6 +105,17 @@ nlohmann::json PushSettingsJson(const push::v1::PushSettings& settings) {
   if (settings.send_attributes()) out["send_attributes"] = true;
   for (const auto status : settings.no_retry_statuses()) out["no_retry_statuses"].push_back(status);
   if (settings.secret_per_subscriber()) out["secret_per_subscriber"] = true;
+  return out;
+}
+
+nlohmann::json PushFilterJson(const push::v1::Subscriber& subscriber) {
+  nlohmann::json out = nlohmann::json::array();
+  for (const push::v1::AttributeMatch& match : subscriber.match()) {
+    nlohmann::json each = {{"attribute", match.attribute()}};
+    for (const std::string& value : match.values()) each["values"].push_back(value);
+    for (const std::string& prefix : match.prefixes()) each["prefixes"].push_back(prefix);
+    out.push_back(std::move(each));
+  }
   return out;
 }
 
@@ -170,6 +184,20 @@ std::string PushSettingsText(const std::string& queue, const push::v1::GetPushRe
   return out;
 }
 
+std::string PushFilterText(const push::v1::Subscriber& subscriber) {
+  std::string out;
+  for (const push::v1::AttributeMatch& match : subscriber.match()) {
+    std::vector<std::string> choices;
+    for (const std::string& value : match.values()) choices.push_back("is " + ShellWord(value));
+    for (const std::string& prefix : match.prefixes()) {
+      choices.push_back(prefix.empty() ? "has any value" : "begins with " + ShellWord(prefix));
+    }
+    AppendPushLine(&out, "  match",
+                   ShellWord(match.attribute()) + " " + absl::StrJoin(choices, " or "));
+  }
+  return out;
+}
+
 std::string PushSecretsText(const PushSecretMessages& secrets) {
   std::string out;
   AppendPushSecretLines(&out, "", secrets);
@@ -181,6 +209,10 @@ std::string PushStatusesText(const push::v1::GetPushStatusResponse& response) {
   for (const push::v1::PushStatus& status : response.statuses()) {
     AppendPushLine(&out, "subscriber", status.subscriber());
     AppendPushLine(&out, "  state", PushStateWord(status));
+    if (status.state() == push::v1::PUSH_STATE_SKIPPED) {
+      AppendPushLine(&out, "  message", "the job does not match the subscriber's filter");
+      continue;
+    }
     AppendPushLine(&out, "  tries", absl::StrCat(status.tries()));
     if (status.status_code() != 0) {
       AppendPushLine(&out, "  status", absl::StrCat(status.status_code()));

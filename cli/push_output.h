@@ -13,12 +13,15 @@
 namespace holdfast {
 
 nlohmann::json PushSettingsJson(const push::v1::PushSettings& settings);
+nlohmann::json PushFilterJson(const push::v1::Subscriber& subscriber);
 nlohmann::json PushActivitiesJson(const push::v1::GetPushResponse& response);
 nlohmann::json PushSecretsJson(const PushSecretMessages& secrets);
 nlohmann::json PushStatusesJson(const push::v1::GetPushStatusResponse& response);
 
 // Lines of the form "name: value".
 std::string PushSettingsText(const std::string& queue, const push::v1::GetPushResponse& response);
+// Indented. Empty if the subscriber gets all jobs.
+std::string PushFilterText(const push::v1::Subscriber& subscriber);
 std::string PushSecretsText(const PushSecretMessages& secrets);
 std::string PushStatusesText(const push::v1::GetPushStatusResponse& response);
 

@@ -1,5 +1,6 @@
 #include "cli/push_requests.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -15,24 +16,6 @@
 namespace holdfast {
 namespace {
 
-absl::Status NodeTooOldForPush(const std::string& feature) {
-  return absl::UnimplementedError(
-      absl::StrCat("the node's version is too old for ", feature,
-                   ". Upgrade all nodes, then run holdfast cluster upgrade"));
-}
-
-// The paths of the mask that version 0.2 rejects.
-std::string NewerPushPathsOf(const push::v1::UpdatePushRequest& request) {
-  std::vector<std::string> newer;
-  for (const std::string& path : request.update_mask().paths()) {
-    const auto* const field = push::v1::PushSettings::descriptor()->FindFieldByName(path);
-    if (field != nullptr && field->number() >= push::v1::PushSettings::kErrorQueueFieldNumber) {
-      newer.push_back(path);
-    }
-  }
-  return absl::StrJoin(newer, ", ");
-}
-
 template <class Response, class Request>
 absl::StatusOr<PushSecretMessages> CallPushRotation(const char* method, Request request,
                                                     const PushRotationRequest& rotation,
@@ -47,6 +30,23 @@ absl::StatusOr<PushSecretMessages> CallPushRotation(const char* method, Request 
 
 }  // namespace
 
+absl::Status NodeTooOldForPush(const std::string& feature) {
+  return absl::UnimplementedError(
+      absl::StrCat("the node's version is too old for ", feature,
+                   ". Upgrade all nodes, then run holdfast cluster upgrade"));
+}
+
+std::string NewerPushPathsOf(const push::v1::UpdatePushRequest& request) {
+  std::vector<std::string> newer;
+  for (const std::string& path : request.update_mask().paths()) {
+    const auto* const field = push::v1::PushSettings::descriptor()->FindFieldByName(path);
+    if (field != nullptr && field->number() >= push::v1::PushSettings::kErrorQueueFieldNumber) {
+      newer.push_back(path);
+    }
+  }
+  return absl::StrJoin(newer, ", ");
+}
+
 absl::Status NamingANodeWithoutPush(const absl::Status& status) {
   if (!absl::IsUnimplemented(status)) return status;
   return absl::UnimplementedError(
@@ -60,8 +60,22 @@ absl::Status CheckNodeKnowsNewerPush(const std::string& feature, Client* client)
   return absl::IsUnimplemented(known) ? NodeTooOldForPush(feature) : known;
 }
 
+bool HasPushFilters(const push::v1::PushSettings& settings) {
+  return std::any_of(settings.subscribers().begin(), settings.subscribers().end(),
+                     [](const push::v1::Subscriber& each) { return !each.match().empty(); });
+}
+
+absl::Status CheckNodeKnowsFilters(const push::v1::PushSettings& settings, Client* client) {
+  if (!HasPushFilters(settings)) return absl::OkStatus();
+  const std::string feature = "a subscriber's filter";
+  const absl::Status known =
+      CheckNodeKnowsField("holdfast.push.v1.Subscriber.match", feature, client);
+  return absl::IsUnimplemented(known) ? NodeTooOldForPush(feature) : known;
+}
+
 absl::StatusOr<push::v1::UpdatePushResponse> SendPushUpdate(
     const push::v1::UpdatePushRequest& request, Client* client) {
+  RETURN_IF_ERROR(CheckNodeKnowsFilters(request.settings(), client));
   auto response = client->Call<push::v1::UpdatePushResponse>(PushMethodPath("UpdatePush"), request);
   if (response.ok()) return response;
   if (absl::IsInvalidArgument(response.status()) &&

@@ -16,6 +16,7 @@
 #include "cli/group_command.h"
 #include "cli/job_output.h"
 #include "cli/label_flags.h"
+#include "cli/override_commands.h"
 #include "cli/push_flags.h"
 #include "cli/push_output.h"
 #include "cli/push_requests.h"
@@ -136,7 +137,17 @@ void Resume(CliContext* context, const QueueArguments& arguments) {
   v1::ResumeQueueRequest request;
   request.set_queue(arguments.queue);
   const auto response = context->Call(&v1::Holdfast::Stub::ResumeQueue, request);
-  if (response.has_value()) PrintDone(context, arguments.queue, "resumed");
+  if (!response.has_value()) return;
+  PrintDone(context, arguments.queue, "resumed");
+  const absl::StatusOr<v1::Queue> queue = context->client().GetQueue(arguments.queue);
+  const uint64_t paused = queue.ok() ? queue->counts().paused_groups() : 0;
+  if (paused == 0) return;
+  std::fflush(stdout);
+  std::fputs(absl::StrCat("holdfast: ", paused, paused == 1 ? " group stays" : " groups stay",
+                          " paused. See holdfast queue groups ", ShellWord(arguments.queue),
+                          " --overridden\n")
+                 .c_str(),
+             stderr);
 }
 
 enum class ShownPushParts : uint8_t { kSettings, kWithActivity };
@@ -635,6 +646,7 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   command->alias("show");
   AddStale(command, &get->stale);
   AddGroupsCommand(queue, context);
+  AddOverrideCommands(queue, context);
   AddQueueDemand(queue, context);
   AddQueueSet(queue, context);
   auto defaults = std::make_shared<RetryChanges>();

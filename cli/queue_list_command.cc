@@ -43,6 +43,9 @@ std::string QueueRemarks(const v1::Queue& queue) {
   if (const uint64_t stopped = queue.counts().stopped_groups(); stopped > 0) {
     absl::StrAppend(&text, "  ", stopped, stopped == 1 ? " group" : " groups", " stopped");
   }
+  if (const uint64_t paused = queue.counts().paused_groups(); paused > 0) {
+    absl::StrAppend(&text, "  ", paused, paused == 1 ? " group" : " groups", " paused");
+  }
   if (const int64_t age = queue.counts().oldest_ready_age().seconds(); age > 0) {
     text += "  oldest " + absl::FormatDuration(absl::Seconds(age));
   }

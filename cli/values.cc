@@ -75,6 +75,11 @@ absl::StatusOr<absl::Duration> ParseRatePeriod(const std::string& text) {
 
 }  // namespace
 
+std::string CheckNameArgument(const std::string& text) {
+  if (text.empty()) return "must not be empty";
+  return IsUtf8(text) ? "" : "must be UTF-8";
+}
+
 absl::StatusOr<v1::Lease> ParseLease(const std::string& text) {
   const size_t colon = text.find(':');
   uint64_t id = 0;

@@ -31,6 +31,8 @@
 
 namespace holdfast {
 
+// A check for CLI11: says why `text` cannot be a name, or returns "".
+std::string CheckNameArgument(const std::string& text);
 absl::StatusOr<v1::Lease> ParseLease(const std::string& text);
 absl::StatusOr<std::pair<std::string, std::string>> ParseAttribute(const std::string& text);
 absl::StatusOr<v1::TypedAttribute> ParseTypedAttribute(const std::string& text);

@@ -17,9 +17,11 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/utf8.h"
 #include "cli/history_output.h"
+#include "cli/job_key.h"
 #include "cli/job_output.h"
 #include "cli/output_pipe.h"
 #include "cli/values.h"
@@ -31,6 +33,7 @@ namespace {
 
 struct JobsWaitArguments {
   uint64_t id = 0;
+  std::optional<v1::JobKey> key = std::nullopt;
   std::optional<absl::Duration> limit = std::nullopt;
 };
 
@@ -59,6 +62,13 @@ absl::StatusOr<v1::Job> WaitAndShowProgress(Client* client, uint64_t id, absl::D
   absl::StatusOr<v1::Job> job = client->WaitForJob(id, {.timeout = limit, .on_progress = draw});
   DrawWaitLine("");
   return job;
+}
+
+// Whether the job may have been replaced by one that the wait could not follow.
+bool MayHaveUnknownSuccessor(const absl::StatusOr<v1::Job>& job) {
+  if (!job.ok()) return absl::IsNotFound(job.status());
+  const v1::JobOutcome outcome = job->end().outcome();
+  return outcome == v1::JOB_OUTCOME_REPLACED || outcome == v1::JOB_OUTCOME_UNKNOWN;
 }
 
 // False: standard output did not take it.
@@ -107,16 +117,30 @@ void ReportJobOutcome(CliContext* context, const v1::Job& job) {
 }
 
 void RunJobsWait(CliContext* context, const JobsWaitArguments& arguments) {
-  // A wait has a long deadline, so a short call finds a wrong endpoint sooner.
-  const absl::StatusOr<v1::NodeInfo> node = context->client().GetNodeInfo();
-  if (!node.ok()) return context->Fail(node.status());
-  AwaitJobResult(context, arguments.id, arguments.limit.value_or(absl::InfiniteDuration()));
+  // The wait goes by id, because the job may finish and free its key during a failover.
+  const std::optional<uint64_t> id = ResolveJobId(context, arguments.id, arguments.key);
+  if (!id.has_value()) return;
+  if (!arguments.key.has_value()) {
+    // A wait has a long deadline, so a short call finds a wrong endpoint sooner.
+    const absl::StatusOr<v1::NodeInfo> node = context->client().GetNodeInfo();
+    if (!node.ok()) return context->Fail(node.status());
+  }
+  AwaitJobResult(context, *id, arguments.limit.value_or(absl::InfiniteDuration()), arguments.key);
 }
 
 }  // namespace
 
-void AwaitJobResult(CliContext* context, uint64_t id, absl::Duration limit) {
-  const absl::StatusOr<v1::Job> job = WaitAndShowProgress(&context->client(), id, limit);
+void AwaitJobResult(CliContext* context, uint64_t id, absl::Duration limit,
+                    const std::optional<v1::JobKey>& key) {
+  const MonotonicTime deadline = MonotonicTime::Now() + limit;
+  absl::StatusOr<v1::Job> job = WaitAndShowProgress(&context->client(), id, limit);
+  while (key.has_value() && MayHaveUnknownSuccessor(job)) {
+    const absl::StatusOr<uint64_t> next = FetchIdOfKey(*key, &context->client());
+    if (!next.ok() && !absl::IsNotFound(next.status())) return context->Fail(next.status());
+    if (next.value_or(id) == id) break;
+    id = *next;
+    job = WaitAndShowProgress(&context->client(), id, deadline - MonotonicTime::Now());
+  }
   if (job.ok()) return ReportJobOutcome(context, *job);
   if (absl::IsNotFound(job.status())) {
     if (!SayIfJobIsInTransit(context, id)) SayJobIsUnknown(context, id);
@@ -162,7 +186,8 @@ void AddJobsWaitCommand(CLI::App* jobs, CliContext* context) {
       "Waits for a job and prints its result. Exit codes: 0 done, 8 buried or dead letter,\n"
       "9 cancelled, expired, moved or purged, 10 not finished in time");
   const auto arguments = std::make_shared<JobsWaitArguments>();
-  command->add_option("id", arguments->id, "The job's id")->required();
+  command->add_option("id", arguments->id, "The job's id");
+  AddJobKeyFlags(command, &arguments->key)->excludes("id");
   AddDuration(command, "--for,--wait", &arguments->limit, "How long to wait; default: no limit");
   command->callback([context, arguments] { RunJobsWait(context, *arguments); });
 }

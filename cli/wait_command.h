@@ -5,6 +5,7 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/time/time.h"
@@ -20,8 +21,9 @@ enum WaitExitCode : int {
 };
 
 // Prints the result of the job, or of the job that replaces it, and sets the exit code. `limit` may
-// be infinite.
-void AwaitJobResult(CliContext* context, uint64_t id, absl::Duration limit);
+// be infinite. The job's `key` lets the wait find a successor that no record names.
+void AwaitJobResult(CliContext* context, uint64_t id, absl::Duration limit,
+                    const std::optional<v1::JobKey>& key = std::nullopt);
 
 // "it is in transit from a to b", and how to go on. Empty: it is not, or the node cannot say. The
 // calls for jobs in queues do not find such a job.

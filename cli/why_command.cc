@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -13,6 +14,7 @@
 #include "base/quantity.h"
 #include "base/utf8.h"
 #include "cli/context.h"
+#include "cli/job_key.h"
 #include "cli/why_output.h"
 #include "proto/holdfast/manage/v1/waits.pb.h"
 
@@ -22,6 +24,7 @@ namespace {
 struct WhyArguments {
   std::string subject;
   std::string queue;
+  std::optional<v1::JobKey> key;
 };
 
 std::string HintAtNumberedQueue(const std::string& number) {
@@ -45,11 +48,18 @@ absl::StatusOr<manage::v1::WhyRequest> WhyRequestOf(const WhyArguments& argument
 }
 
 void RunWhyCommand(CliContext* context, const WhyArguments& arguments) {
-  const absl::StatusOr<manage::v1::WhyRequest> request = WhyRequestOf(arguments);
+  absl::StatusOr<manage::v1::WhyRequest> request = WhyRequestOf(arguments);
   if (!request.ok()) return context->Misuse(request.status());
+  if (arguments.key.has_value()) {
+    const std::optional<uint64_t> id = ResolveJobId(context, 0, arguments.key);
+    if (!id.has_value()) return;
+    request->Clear();
+    request->set_job_id(*id);
+  }
   const auto answer =
       context->client().Call<manage::v1::WhyResponse>("/holdfast.manage.v1.Manage/Why", *request);
   if (absl::IsNotFound(answer.status()) && request->job_id() != 0) {
+    if (arguments.key.has_value()) return FailWithKey(context, *arguments.key, answer.status());
     std::fprintf(
         stderr,
         "holdfast: no job %s. It may have finished, or arrived in another queue with a new "
@@ -78,6 +88,7 @@ void AddWhyCommand(CLI::App* app, CliContext* context) {
       command->add_option("subject", arguments->subject, "A job's id, or a queue's name");
   command->add_option("--queue", arguments->queue, "A queue, even if its name is a number")
       ->excludes(subject);
+  AddJobKeyFlags(command, &arguments->key);
   command->callback([context, arguments] { RunWhyCommand(context, *arguments); });
 }
 

@@ -13,6 +13,8 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "cli/context.h"
+#include "cli/job_key.h"
+#include "cli/push/subscribe_commands.h"
 #include "cli/push_flags.h"
 #include "cli/push_output.h"
 #include "cli/push_requests.h"
@@ -26,6 +28,7 @@ struct PushArguments {
   std::string queue;
   bool show_secrets = false;
   uint64_t job = 0;
+  std::optional<v1::JobKey> key;
   std::optional<std::string> secret_owner;  // a subscriber's name
   std::optional<std::string> secret_file;
   std::optional<absl::Duration> keep_old;
@@ -62,19 +65,20 @@ void RunPushShow(CliContext* context, const PushArguments& arguments) {
 }
 
 void RunPushStatus(CliContext* context, const PushArguments& arguments) {
+  const std::optional<uint64_t> id = ResolveJobId(context, arguments.job, arguments.key);
+  if (!id.has_value()) return;
   push::v1::GetPushStatusRequest request;
-  request.set_job_id(arguments.job);
+  request.set_job_id(*id);
   const auto response =
       context->Call<push::v1::GetPushStatusResponse>(PushMethodPath("GetPushStatus"), request);
   if (!response.has_value()) return;
-  PrintPushResult(*context,
-                  {{"id", arguments.job},
-                   {"queue", response->queue()},
-                   {"statuses", PushStatusesJson(*response)}},
-                  response->statuses().empty()
-                      ? absl::StrCat("job ", arguments.job, " of queue ",
-                                     Printable(response->queue()), " has no subscribers\n")
-                      : PushStatusesText(*response));
+  PrintPushResult(
+      *context,
+      {{"id", *id}, {"queue", response->queue()}, {"statuses", PushStatusesJson(*response)}},
+      response->statuses().empty()
+          ? absl::StrCat("job ", *id, " of queue ", Printable(response->queue()),
+                         " has no subscribers\n")
+          : PushStatusesText(*response));
 }
 
 void RunPushRotate(CliContext* context, const PushArguments& arguments) {
@@ -128,7 +132,7 @@ void RunPushOff(CliContext* context, const PushArguments& arguments) {
 
 void AddPushCommands(CLI::App* app, CliContext* context) {
   CLI::App* const group = app->add_subcommand(
-      "push", "Manages queues that deliver their jobs; start with holdfast queue set --push");
+      "push", "Manages queues that deliver their jobs; start with holdfast push subscribe");
   group->require_subcommand(1);
   const auto arguments = std::make_shared<PushArguments>();
   const auto add = [&](const char* name, const char* help,
@@ -139,10 +143,12 @@ void AddPushCommands(CLI::App* app, CliContext* context) {
   };
   CLI::App* const show = add(
       "show", "Shows a queue's push settings, and each subscriber's pace and hold", RunPushShow);
-  add("status", "Shows how far each subscriber is with a job", RunPushStatus)
-      ->add_option("id", arguments->job, "The job's id")
-      ->required()
+  AddSubscribeCommands(group, context);
+  CLI::App* const status =
+      add("status", "Shows how far each subscriber is with a job", RunPushStatus);
+  status->add_option("id", arguments->job, "The job's id")
       ->check(CLI::Range(uint64_t{1}, UINT64_MAX));
+  AddJobKeyFlags(status, &arguments->key)->excludes("id");
   CLI::App* const rotate =
       add("rotate", "Adds a new signing secret, and sets an end for the others", RunPushRotate);
   CLI::App* const ack = add("ack", "Finishes a job that a receiver accepted with 202", RunPushAck);

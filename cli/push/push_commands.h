@@ -1,4 +1,4 @@
-// `holdfast push show`, `status`, `rotate`, `ack` and `off`.
+// `holdfast push`, with `show`, `status`, `rotate`, `ack` and `off`.
 
 #ifndef HOLDFAST_CLI_PUSH_PUSH_COMMANDS_H_
 #define HOLDFAST_CLI_PUSH_PUSH_COMMANDS_H_

@@ -1,0 +1,86 @@
+#include "cli/job_key.h"
+
+#include <cstdio>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "base/utf8.h"
+#include "cli/values.h"
+
+namespace holdfast {
+namespace {
+
+// Version 0.2 ignores the key, and rejects the request for the field that the key replaces.
+bool IsComplaintAboutMissingId(const absl::Status& status) {
+  const auto names = [&status](const char* field) {
+    return absl::StartsWith(status.message(), field);
+  };
+  return absl::IsInvalidArgument(status) &&
+         (names("job_id: ") || names("job_ids: ") || names("target: "));
+}
+
+}  // namespace
+
+CLI::Option* AddJobKeyFlags(CLI::App* command, std::optional<v1::JobKey>* key) {
+  CLI::Option* queue = command->get_option_no_throw("--queue");
+  const bool adds_queue = queue == nullptr;
+  if (adds_queue) queue = command->add_option("--queue", "The job's queue")->type_name("TEXT");
+  const auto store = [key, queue](const std::string& text) {
+    key->emplace().set_dedup_key(text);
+    (*key)->set_queue(queue->as<std::string>());
+  };
+  const auto check = [queue](const std::string& text) {
+    return IsUtf8(queue->as<std::string>()) ? CheckNameArgument(text) : "its queue must be UTF-8";
+  };
+  CLI::Option* const flag = command->add_option_function<std::string>(
+      "--dedup-key", store, "The job's dedup key, instead of its id");
+  if (adds_queue) queue->needs(flag);
+  return flag->check(check)->needs(queue);
+}
+
+void SayJobIsNotNamed(CliContext* context) {
+  context->Misuse(
+      absl::InvalidArgumentError("a job's id is required, or --queue QUEUE --dedup-key KEY"));
+}
+
+absl::StatusOr<uint64_t> FetchIdOfKey(const v1::JobKey& key, Client* client) {
+  v1::WaitForJobRequest request;
+  *request.mutable_key() = key;
+  ASSIGN_OR_RETURN(const v1::WaitForJobResponse response,
+                   client->Call(&v1::Holdfast::Stub::WaitForJob, request));
+  return response.job().id();
+}
+
+std::optional<uint64_t> ResolveJobId(CliContext* context, uint64_t id,
+                                     const std::optional<v1::JobKey>& key) {
+  if (!key.has_value()) {
+    if (id != 0) return id;
+    SayJobIsNotNamed(context);
+    return std::nullopt;
+  }
+  const absl::StatusOr<uint64_t> found = FetchIdOfKey(*key, &context->client());
+  if (found.ok()) return *found;
+  FailWithKey(context, *key, found.status());
+  return std::nullopt;
+}
+
+std::string UnknownKeyText(const v1::JobKey& key) {
+  return absl::StrCat("queue ", ShellWord(key.queue()), " has no job with the dedup key ",
+                      ShellWord(key.dedup_key()),
+                      ". The job may have finished, and a key works only while the queue remembers "
+                      "it. To keep a key until its job ends, enqueue with --dedup-scope done");
+}
+
+void FailWithKey(CliContext* context, const v1::JobKey& key, const absl::Status& status) {
+  if (IsComplaintAboutMissingId(status)) {
+    return context->Fail(absl::UnimplementedError(
+        "the node's version is too old to find a job by its dedup key. Upgrade all nodes, or use "
+        "the job's id"));
+  }
+  if (!absl::IsNotFound(status)) return context->Fail(status);
+  std::fprintf(stderr, "holdfast: %s\n", UnknownKeyText(key).c_str());
+  context->SetExit(kExitNothing);
+}
+
+}  // namespace holdfast
