@@ -3,7 +3,11 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/api/cli:apply_test"],
+    end_to_end = [
+        "//tests/api/cli:apply_test",
+        "//tests/api/cli:overrides_test",
+        "//tests/api/cli:topics_test",
+    ],
     unit = "cold",
     deps = [
         "//base",

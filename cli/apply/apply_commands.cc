@@ -1,10 +1,15 @@
 #include "cli/apply/apply_commands.h"
 
+#include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
+#include <span>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -28,11 +33,18 @@ struct ApplyArguments {
 };
 
 constexpr const char* kApplyActionWords[] = {"create", "update", "delete"};
-constexpr const char* kApplyKindWords[] = {"queue", "secret", "push", "secret", "schedule"};
+constexpr const char* kApplyKindWords[] = {"queue", "group",  "secret",
+                                           "push",  "secret", "schedule"};
+
+// A queue can have 100,000 steps for groups, and each call waits for a synced write. They run in
+// rounds, so that the output keeps up.
+constexpr size_t kApplyCallsInFlightMax = 32;
+constexpr size_t kApplyRoundStepsMax = 1000;
 
 // Such as "create schedule digest of queue mail".
 std::string ApplyStepTitle(const ApplyStep& step) {
-  return absl::StrCat(kApplyActionWords[static_cast<size_t>(step.action)], " ",
+  return absl::StrCat(kApplyActionWords[static_cast<size_t>(step.action)],
+                      step.kind == ApplyStep::Kind::kGroup ? " overrides of " : " ",
                       kApplyKindWords[static_cast<size_t>(step.kind)], step.name.empty() ? "" : " ",
                       step.name, step.kind == ApplyStep::Kind::kQueue ? " " : " of queue ",
                       step.queue);
@@ -67,21 +79,55 @@ absl::Status RunApplyStep(const ApplyStep& step, Client* client) {
   return AtFilePlace(absl::StrCat(step.place, "could not ", ApplyStepTitle(step), ": "), status);
 }
 
+// The first steps that may run at the same time. REQUIRES: there are steps.
+std::span<const ApplyStep> NextApplyRound(std::span<const ApplyStep> steps) {
+  const auto joins = [&first = steps.front()](const ApplyStep& step) {
+    return first.kind == ApplyStep::Kind::kGroup && step.kind == first.kind &&
+           step.action == first.action;
+  };
+  size_t size = 1;
+  while (size < std::min(steps.size(), kApplyRoundStepsMax) && joins(steps[size])) ++size;
+  return steps.first(size);
+}
+
+// Returns a result for each step. After a failure, no further step starts, and those get nullopt.
+std::vector<std::optional<absl::Status>> RunApplyRound(std::span<const ApplyStep> steps,
+                                                       Client* client) {
+  std::vector<std::optional<absl::Status>> results(steps.size());
+  std::atomic<size_t> next = 0;
+  const auto work = [&] {
+    for (size_t at = next++; at < steps.size(); at = next++) {
+      if (!results[at].emplace(RunApplyStep(steps[at], client)).ok()) next = steps.size();
+    }
+  };
+  std::vector<std::thread> callers(std::min(steps.size(), kApplyCallsInFlightMax) - 1);
+  for (std::thread& caller : callers) caller = std::thread(work);
+  work();
+  for (std::thread& caller : callers) caller.join();
+  return results;
+}
+
 // Stops at the first failure, so nothing is pruned unless its replacement exists.
 void RunApplyPlan(CliContext* context, const ApplyPlan& plan, const ApplyArguments& arguments) {
   nlohmann::json done = nlohmann::json::array();
-  for (const ApplyStep& step : plan.steps) {
-    const absl::Status status =
-        arguments.dry_run ? absl::OkStatus() : RunApplyStep(step, &context->client());
-    if (!status.ok()) {
-      context->Fail(status);
-      std::fprintf(stderr,
-                   "holdfast: stopped after %zu of %zu changes. Apply the file again to finish\n",
-                   done.size(), plan.steps.size());
-      break;
+  absl::Status status;
+  while (status.ok() && done.size() < plan.steps.size()) {
+    const auto round = NextApplyRound(std::span(plan.steps).subspan(done.size()));
+    std::vector<std::optional<absl::Status>> results(round.size(), absl::OkStatus());
+    if (!arguments.dry_run) results = RunApplyRound(round, &context->client());
+    for (size_t at = 0; at < round.size(); ++at) {
+      if (!results[at].has_value()) continue;
+      status.Update(*results[at]);
+      if (!results[at]->ok()) continue;
+      done.push_back(ApplyStepJson(round[at]));
+      if (!context->json()) PrintApplyStep(round[at]);
     }
-    done.push_back(ApplyStepJson(step));
-    if (!context->json()) PrintApplyStep(step);
+  }
+  if (!status.ok()) {
+    context->Fail(status);
+    std::fprintf(stderr,
+                 "holdfast: stopped after %zu of %zu changes. Apply the file again to finish\n",
+                 done.size(), plan.steps.size());
   }
   for (const std::string& note : plan.notes)
     std::fprintf(stderr, "holdfast: %s\n", Printable(note).c_str());
@@ -152,17 +198,18 @@ void RunExportCommand(CliContext* context, const std::string& prefix) {
 
 void AddApplyCommands(CLI::App* app, CliContext* context) {
   const auto arguments = std::make_shared<ApplyArguments>();
-  CLI::App* command =
-      app->add_subcommand("apply", "Makes queues, schedules and subscribers match a YAML file");
+  CLI::App* command = app->add_subcommand(
+      "apply", "Makes queues, groups, schedules and subscribers match a YAML file");
   command
       ->add_option("-f,--file", arguments->files,
                    "YAML or JSON, or - for standard input; may be repeated")
       ->type_name("FILE")
       ->required();
   command->add_flag("--dry-run", arguments->dry_run, "Show the changes without making them");
-  CLI::Option* const prune = command->add_flag("--prune", arguments->pruning.prune,
-                                               "Delete the undeclared schedules and push settings "
-                                               "of the file's queues. Queues and jobs stay");
+  CLI::Option* const prune =
+      command->add_flag("--prune", arguments->pruning.prune,
+                        "Delete the undeclared schedules, push settings "
+                        "and limits of groups in the file's queues. Queues, jobs and pauses stay");
   command
       ->add_option_function<std::string>(
           "--prefix", [arguments](const std::string& text) { arguments->pruning.prefix = text; },

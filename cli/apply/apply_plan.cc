@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/status_macros.h"
 #include "cli/apply/apply_checks.h"
+#include "cli/apply/group_section.h"
 #include "cli/apply/push_section.h"
 #include "cli/apply/queue_section.h"
 #include "cli/apply/schedule_section.h"
@@ -15,6 +18,7 @@
 #include "cli/apply/stored_setup.h"
 #include "cli/group_command.h"
 #include "cli/push_requests.h"
+#include "queue/model/group_record.h"
 #include "queue/model/option_table.h"
 #include "server/api/message_options.h"
 
@@ -24,6 +28,16 @@ namespace {
 template <class Response, class Request>
 std::function<absl::Status(Client*)> ApplyCallOf(const std::string& path, const Request& request) {
   return [path, request](Client* client) { return client->Call<Response>(path, request).status(); };
+}
+
+// The names of the stored subscribers that `wanted` lacks.
+std::string DroppedSubscriberNames(const push::v1::GetPushResponse& stored,
+                                   const push::v1::PushSettings& wanted) {
+  std::set<std::string> names;
+  for (const push::v1::Subscriber& each : stored.settings().subscribers())
+    names.insert(each.name());
+  for (const push::v1::Subscriber& each : wanted.subscribers()) names.erase(each.name());
+  return absl::StrJoin(names, ", ");
 }
 
 class ApplyPlanner {
@@ -44,17 +58,14 @@ class ApplyPlanner {
           absl::StrCat("kept the schedules of queues that are not in the file, such as ",
                        undeclared_.begin()->first, ". To prune them too, add --prefix or --all"));
     }
-    if (pruned_ > declared_ && !options_.force) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("--prune would delete more schedules and push settings (", pruned_,
-                       ") than the file declares (", declared_,
-                       "), so nothing was changed. If the file is complete, add --force"));
-    }
+    RETURN_IF_ERROR(CheckPruning("schedules and push settings", settings_));
+    RETURN_IF_ERROR(CheckPruning("overrides of groups", groups_));
+    const auto rank = [this](const ApplyStep& step) {
+      const bool makes_room = step.kind == Kind::kGroup && crowded_.contains(step.queue);
+      return std::pair(step.action == Action::kDelete && !makes_room, step.kind);
+    };
     std::stable_sort(plan_.steps.begin(), plan_.steps.end(),
-                     [](const ApplyStep& a, const ApplyStep& b) {
-                       return std::pair(a.action == Action::kDelete, a.kind) <
-                              std::pair(b.action == Action::kDelete, b.kind);
-                     });
+                     [&rank](const ApplyStep& a, const ApplyStep& b) { return rank(a) < rank(b); });
     return std::move(plan_);
   }
 
@@ -62,12 +73,25 @@ class ApplyPlanner {
   using Action = ApplyStep::Action;
   using Kind = ApplyStep::Kind;
 
+  struct Tally {
+    size_t declared = 0;
+    size_t pruned = 0;
+  };
+
+  // A file that was cut off can still be valid.
+  absl::Status CheckPruning(const char* what, const Tally& tally) const {
+    if (tally.pruned <= tally.declared || options_.force) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(
+        "--prune would delete more ", what, " (", tally.pruned, ") than the file declares (",
+        tally.declared, "), so nothing was changed. If the file is complete, add --force"));
+  }
+
   // Adds the step unless it changes nothing. A section is null where the thing does not exist.
   void Add(const YamlNode& before, ApplyStep step, const YamlNode& after) {
     if (before.kind == YamlNode::Kind::kNull) step.action = Action::kCreate;
     if (after.kind == YamlNode::Kind::kNull) step.action = Action::kDelete;
     step.differences = DiffSections(before, after);
-    if (step.action == Action::kDelete) ++pruned_;
+    if (step.action == Action::kDelete) ++settings_.pruned;
     if (step.action != Action::kUpdate || !step.differences.empty())
       plan_.steps.push_back(std::move(step));
   }
@@ -78,6 +102,9 @@ class ApplyPlanner {
       RETURN_IF_ERROR(AtFilePlace(section.Place(), found.status()));
     const v1::Queue stored = found.value_or(v1::Queue());
     RETURN_IF_ERROR(PlanOptions(section, stored));
+    const YamlNode none;
+    const YamlNode* const groups = section.Find("groups");
+    RETURN_IF_ERROR(PlanGroups(groups == nullptr ? none : *groups, section.key, stored));
     if (const YamlNode* const schedules = section.Find("schedules")) {
       RETURN_IF_ERROR(schedules->Expect(YamlNode::Kind::kMap));
       for (const YamlNode& each : schedules->children)
@@ -140,8 +167,42 @@ class ApplyPlanner {
     return absl::OkStatus();
   }
 
+  absl::Status PlanGroups(const YamlNode& groups, const std::string& queue,
+                          const v1::Queue& found) {
+    ASSIGN_OR_RETURN(OverridesByGroup stored, FetchStoredOverrides(found, client_));
+    const size_t before = stored.size();
+    ASSIGN_OR_RETURN(GroupChanges changes, CompareGroups(groups, queue, std::move(stored)));
+    if (!options_.prune && !changes.removals.empty()) {
+      const size_t more = changes.removals.size() - 1;
+      plan_.notes.push_back(absl::StrCat("the limits of group ", changes.removals.front().name,
+                                         more == 0 ? "" : absl::StrCat(" and ", more, " more"),
+                                         " of queue ", queue,
+                                         " are not in the file. To delete them, add --prune"));
+      changes.removals.clear();
+      changes.freed = 0;
+    }
+    if (changes.overridden - changes.freed > kOverriddenGroupsMax) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(groups.Place(), changes.overridden - changes.freed, " groups of queue ",
+                       queue, " would have overrides, but the limit is ", kOverriddenGroupsMax,
+                       ". Put the most common limits into the queue's options, or add --prune"));
+    }
+    if (before + changes.updates.size() > kOverriddenGroupsMax) crowded_.insert(queue);
+    if (!changes.updates.empty() && !knows_overrides_) {
+      RETURN_IF_ERROR(AtFilePlace(
+          groups.Place(),
+          CheckNodeKnowsField("holdfast.v1.JobGroup.overrides", "overrides of groups", client_)));
+      knows_overrides_ = true;
+    }
+    groups_.declared += groups.children.size();
+    groups_.pruned += changes.removals.size();
+    std::ranges::move(changes.removals, std::back_inserter(plan_.steps));
+    std::ranges::move(changes.updates, std::back_inserter(plan_.steps));
+    return absl::OkStatus();
+  }
+
   absl::Status PlanSchedule(const YamlNode& section, const std::string& queue) {
-    ++declared_;
+    ++settings_.declared;
     ASSIGN_OR_RETURN(const DeclaredSchedule wanted,
                      ReadScheduleSection(section, queue, node_.body_bytes_max()));
     YamlNode before;
@@ -173,16 +234,25 @@ class ApplyPlanner {
   }
 
   absl::Status PlanPush(const YamlNode& section, const std::string& queue, const v1::Queue& found) {
-    ++declared_;
-    const absl::StatusOr<push::v1::GetPushResponse> stored = FetchStoredPush(found, client_);
+    ++settings_.declared;
+    absl::StatusOr<push::v1::GetPushResponse> stored = FetchStoredPush(found, client_);
     RETURN_IF_ERROR(AtFilePlace(section.Place(), stored.status()));
     ASSIGN_OR_RETURN(const DeclaredPush declared, ReadPushSection(section, queue, *stored));
     const push::v1::UpdatePushRequest& request = declared.request;
+    // The request leaves these subscribers, so the comparison must not see them.
+    if (!declared.has_subscribers && stored->has_settings()) {
+      stored->mutable_settings()->clear_subscribers();
+    }
+    const std::string dropped = DroppedSubscriberNames(*stored, request.settings());
     if (!options_.prune &&
         request.settings().subscribers_size() < stored->settings().subscribers_size()) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(section.Place(), "queue ", queue,
-                       " has more subscribers than the file. To delete them, add --prune"));
+      return absl::FailedPreconditionError(absl::StrCat(
+          section.Place(), "queue ", queue, " has more subscribers than the file: ", dropped,
+          ". To delete them, add --prune. To keep all, leave out the key subscribers"));
+    }
+    if (!dropped.empty()) {
+      plan_.notes.push_back(absl::StrCat(section.Place(), "the list of subscribers of queue ",
+                                         queue, " removes ", dropped));
     }
     ApplyStep step = {
         .kind = Kind::kPush, .queue = queue, .place = section.Place(), .level = kLevelOfPush};
@@ -206,22 +276,23 @@ class ApplyPlanner {
     return absl::OkStatus();
   }
 
-  // For the settings that the request names besides "*".
+  // For the settings that version 0.2 lacks.
   absl::Status AddNeedsOfNewerPush(const push::v1::UpdatePushRequest& request, ApplyStep* step) {
     const push::v1::PushSettings& settings = request.settings();
     if (settings.send_attributes() || settings.secret_per_subscriber() ||
         !settings.no_retry_statuses().empty()) {
       step->level = kLevelOfPushOptions;
     }
+    if (HasPushFilters(settings)) step->level = kLevelOfPushFilters;
+    RETURN_IF_ERROR(CheckNodeKnowsFilters(settings, client_));
     for (const std::string& path : request.update_mask().paths()) {
-      if (path == "*") continue;
       if (path == "error_queue" && !settings.error_queue().empty()) {
         step->permissions.emplace_back(auth::Permission::kEnqueue, settings.error_queue());
       }
-      if (!knows_newer_push_) RETURN_IF_ERROR(CheckNodeKnowsNewerPush("setting " + path, client_));
-      knows_newer_push_ = true;
     }
-    return absl::OkStatus();
+    const std::string newer = NewerPushPathsOf(request);
+    if (newer.empty() || std::exchange(knows_newer_push_, true)) return absl::OkStatus();
+    return CheckNodeKnowsNewerPush("setting " + newer, client_);
   }
 
   absl::Status PruneSchedules(const std::string& queue) {
@@ -266,6 +337,7 @@ class ApplyPlanner {
     ASSIGN_OR_RETURN(const std::vector<v1::Queue> queues, FetchStoredQueues(prefix, client_));
     for (const v1::Queue& queue : queues) {
       if (names.contains(queue.name())) continue;
+      RETURN_IF_ERROR(PlanGroups(YamlNode(), queue.name(), queue));
       RETURN_IF_ERROR(PruneSchedules(queue.name()));
       RETURN_IF_ERROR(PrunePush(queue));
       plan_.notes.push_back(absl::StrCat("queue ", queue.name(),
@@ -284,9 +356,10 @@ class ApplyPlanner {
   std::vector<std::pair<const YamlNode*, std::string>> new_redrives_;  // sources and their targets
   bool knows_newer_push_ = false;    // the node has passed CheckNodeKnowsNewerPush
   ScheduleNamesByQueue undeclared_;  // the stored schedules that the plan has not covered yet
-  // Both count schedules and push settings.
-  size_t declared_ = 0;
-  size_t pruned_ = 0;
+  bool knows_overrides_ = false;
+  std::set<std::string> crowded_;  // queues whose new overrides may need the room of pruned ones
+  Tally settings_;                 // schedules and push settings
+  Tally groups_;
   ApplyPlan plan_;
 };
 

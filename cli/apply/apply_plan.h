@@ -28,12 +28,12 @@ struct ApplyStep {
   enum class Action : uint8_t { kCreate, kUpdate, kDelete };
   // In the order of the calls. A new receiver may know only the queue's new secret, but a
   // subscriber's secret needs its subscriber.
-  enum class Kind : uint8_t { kQueue, kSecret, kPush, kSubscriberSecret, kSchedule };
+  enum class Kind : uint8_t { kQueue, kGroup, kSecret, kPush, kSubscriberSecret, kSchedule };
 
   Action action = Action::kUpdate;
   Kind kind = Kind::kQueue;
   std::string queue = {};
-  std::string name = {};   // of a schedule or a subscriber
+  std::string name = {};   // of a group, a schedule or a subscriber
   std::string place = {};  // YamlNode::Place()
   std::vector<KeyDifference> differences = {};
   FeatureLevel level = kFirstLevel;
@@ -44,7 +44,7 @@ struct ApplyStep {
 
 struct ApplyPlan {
   // Options come first, so that they apply to the first pushed or scheduled job. Deletions are
-  // last.
+  // last, except those of overrides in a queue that may need their room.
   std::vector<ApplyStep> steps;
   // Updates without a difference, for declared queues that have only default options. If an enqueue
   // created such a queue, it would disappear when idle, and the API does not show that.

@@ -102,6 +102,11 @@ void ExportNotes::AddQueue(const v1::Queue& queue) {
   }
 }
 
+void ExportNotes::AddGroup(const std::string& name, const v1::GroupOverrides& overrides) {
+  if (overrides.paused()) paused_groups_.push_back(name);
+  if (HasFieldsOfANewerNode(overrides)) with_unknown_fields_.push_back(name);
+}
+
 void ExportNotes::AddSchedule(const schedule::v1::Schedule& stored) {
   if (stored.paused()) paused_schedules_.push_back(stored.queue() + ":" + stored.name());
   if (HasFieldsOfANewerNode(stored) || HasFieldsOfANewerNode(stored.job())) {
@@ -136,6 +141,8 @@ std::vector<std::string> ExportNotes::Lines(Client* client) const {
                   &lines);
   }
   AddExportLine("the pauses of", paused_, "In another cluster, they hand out their jobs", &lines);
+  AddExportLine("the pauses of the groups", paused_groups_,
+                "To declare one, add 'paused: true' to the group", &lines);
   AddExportLine("the pauses of the schedules", paused_schedules_, "In another cluster, they run",
                 &lines);
   AddExportLine("the cluster's default retry policy, which applies to", with_default_retry_,

@@ -1,7 +1,7 @@
 // Names what a cluster stores about its queues that holdfast.yaml cannot carry to another cluster.
 // Jobs and counters are not settings, and get no note.
 //
-// Bounds: a line names at most ten queues or schedules, and counts the others.
+// Bounds: a line names at most ten queues, groups or schedules, and counts the others.
 // Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_CLI_APPLY_EXPORT_NOTES_H_
@@ -21,6 +21,7 @@ class ExportNotes {
  public:
   // Call these for everything that the file gets. `section` is what it has for `settings`.
   void AddQueue(const v1::Queue& queue);
+  void AddGroup(const std::string& name, const v1::GroupOverrides& overrides);  // QUEUE:GROUP
   void AddSchedule(const schedule::v1::Schedule& stored);
   void AddPush(const std::string& queue, const push::v1::PushSettings& settings,
                const YamlNode& section);
@@ -30,8 +31,9 @@ class ExportNotes {
   std::vector<std::string> Lines(Client* client) const;
 
  private:
-  // Names of queues, except for the schedules.
+  // Names of queues, except for the groups and the schedules.
   std::vector<std::string> paused_;
+  std::vector<std::string> paused_groups_;
   std::vector<std::string> paused_schedules_;
   std::vector<std::string> signing_;
   std::vector<std::string> with_kept_values_;

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status_macros.h"
 #include "cli/apply/file_keys.h"
+#include "cli/apply/match_key.h"
 #include "cli/apply/secret_value.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "server/net/http_client/push_url.h"
@@ -84,7 +85,8 @@ absl::Status ReadSubscriberItem(const YamlNode& item, const push::v1::PushSettin
                                 std::set<std::string>* taken, FileSubscriber* out) {
   if (item.kind != YamlNode::Kind::kMap) return item.Error("expected 'url: URL' or 'queue: NAME'");
   RETURN_IF_ERROR(ReadFileKeys(item, FileKeys{FileKey{"name", "name"}, FileKey{"queue", "queue"}},
-                               {"url", "headers", "secret"}, out));
+                               {"url", "headers", "secret", "match"}, out));
+  if (const YamlNode* const match = item.Find("match")) RETURN_IF_ERROR(ReadMatchKey(*match, out));
   const YamlNode* const url = item.Find("url");
   const YamlNode* const keep = url == nullptr ? nullptr : url->Find("keep");
   if (url != nullptr) {
@@ -174,11 +176,15 @@ absl::Status ReadIronKeys(const YamlNode& section, const push::v1::PushSettings&
   return node->Error("expected {project: ID, name: NAME}, or false");
 }
 
-// Names only the fields that change, so an older node accepts whatever it has already.
-void NameChangedPushFields(const push::v1::PushSettings& stored,
-                           push::v1::UpdatePushRequest* request) {
+// Of the newer fields, it names only those that change, so an older node accepts whatever it has
+// already.
+void NameChangedPushFields(const push::v1::PushSettings& stored, DeclaredPush* declared) {
+  push::v1::UpdatePushRequest* const request = &declared->request;
   request->mutable_update_mask()->clear_paths();
-  request->mutable_update_mask()->add_paths("*");
+  for (const char* const path : {"mode", "ack_later", "ack_time", "timeout", "concurrency"}) {
+    request->mutable_update_mask()->add_paths(path);
+  }
+  if (declared->has_subscribers) request->mutable_update_mask()->add_paths("subscribers");
   for (const char* const path : kSeparatelyNamedPushFields) {
     const std::vector<const google::protobuf::FieldDescriptor*> field = {
         push::v1::PushSettings::descriptor()->FindFieldByName(path)};
@@ -186,6 +192,11 @@ void NameChangedPushFields(const push::v1::PushSettings& stored,
                                                                         field, field)) {
       request->mutable_update_mask()->add_paths(path);
     }
+  }
+  // After a failover, the request may reach a node that would ignore the filters. Such a node
+  // rejects this path.
+  if (HasPushFilters(request->settings())) {
+    request->mutable_update_mask()->add_paths("send_attributes");
   }
 }
 
@@ -265,6 +276,7 @@ YamlNode WriteSubscriberItem(const FileSubscriber& subscriber,
   for (const auto& [name, value] : sorted)
     headers.Add(name, WriteSecretValue(YamlNode::Scalar("true"), value));
   if (!sorted.empty()) item.Add("headers", std::move(headers));
+  if (!subscriber.match().empty()) item.Add("match", WriteMatchKey(subscriber));
   return item;
 }
 
@@ -279,12 +291,13 @@ absl::StatusOr<DeclaredPush> ReadPushSection(const YamlNode& section, const std:
   for (const char* path : kSeparatelyNamedPushFields)
     request.mutable_update_mask()->add_paths(path);
   const YamlNode* const list = section.Find("subscribers");
-  if (list == nullptr)
-    return section.Error("needs the key subscribers, with a list of 'url: URL' or 'queue: NAME'");
+  declared.has_subscribers = list != nullptr;
   RETURN_IF_ERROR(ReadFileKeys(section, PushFileKeys(),
                                {"subscribers", "secret", "no-retry-statuses", "ironmq"},
                                request.mutable_settings()));
-  RETURN_IF_ERROR(ReadSubscribersKey(*list, stored.settings(), request.mutable_settings()));
+  if (list != nullptr) {
+    RETURN_IF_ERROR(ReadSubscribersKey(*list, stored.settings(), request.mutable_settings()));
+  }
   RETURN_IF_ERROR(ReadNoRetryKey(section, request.mutable_settings()));
   RETURN_IF_ERROR(ReadIronKeys(section, stored.settings(), request.mutable_settings()));
   PushSettings settings;
@@ -292,8 +305,9 @@ absl::StatusOr<DeclaredPush> ReadPushSection(const YamlNode& section, const std:
     return PushSectionError(*violation, section);
   request.clear_settings();
   FillPushSettings(settings, LogTime(), LogDuration(), request.mutable_settings());
-  NameChangedPushFields(stored.settings(), &request);
+  NameChangedPushFields(stored.settings(), &declared);
   RETURN_IF_ERROR(ReadQueueSecretKey(section, stored, &declared));
+  if (list == nullptr) return declared;
   // The queue's rotation comes first, and changes the version.
   if (declared.rotations.empty()) request.set_expected_version(stored.version());
   RETURN_IF_ERROR(ReadSubscriberSecretKeys(*list, stored.settings(), &declared));

@@ -21,6 +21,8 @@ struct DeclaredPush {
   // because UpdatePush would end the old one at once, before the receivers have the new one.
   push::v1::UpdatePushRequest request;
   std::vector<PushRotationRequest> rotations;
+  // False: the section has no list, so the request leaves the subscribers as they are.
+  bool has_subscribers = false;
 };
 
 // REQUIRES: `stored` includes its secrets.

@@ -123,7 +123,8 @@ absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
   const bool is_sqs = section.Find("sqs") != nullptr;
   if (is_sqs) RETURN_IF_ERROR(ReadSqsKey(section, level, queue));
   RETURN_IF_ERROR(ReadFileKeys(section, QueueFileKeys(),
-                               {"schedules", "push", "group-ordered", "labels", "sqs"}, queue));
+                               {"schedules", "push", "groups", "group-ordered", "labels", "sqs"},
+                               queue));
   RETURN_IF_ERROR(ReadLabelsKey(section, queue));
   RETURN_IF_ERROR(ReadGroupOrderedKey(section, queue));
   RETURN_IF_ERROR(CheckBurstKeys(section, *queue));

@@ -13,8 +13,8 @@
 namespace holdfast {
 
 // Returns the queue as the server would store it. A partial retry policy is completed from
-// `default_retry`. The keys `schedules` and `push` are left to the caller. `level` matters only
-// with the key `sqs`, whose options the other keys override.
+// `default_retry`. The keys `schedules`, `push` and `groups` are left to the caller. `level`
+// matters only with the key `sqs`, whose options the other keys override.
 absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
                                            const v1::RetryPolicy& default_retry,
                                            FeatureLevel level);

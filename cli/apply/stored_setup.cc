@@ -8,6 +8,7 @@
 #include "cli/apply/queue_section.h"
 #include "cli/apply/schedule_section.h"
 #include "cli/push_requests.h"
+#include "server/api/validation.h"
 
 namespace holdfast {
 namespace {
@@ -31,6 +32,11 @@ absl::StatusOr<YamlNode> ExportStoredQueue(const v1::Queue& queue,
                                            ExportNotes* notes) {
   notes->AddQueue(queue);
   YamlNode section = WriteQueueSection(queue);
+  ASSIGN_OR_RETURN(const OverridesByGroup overrides, FetchStoredOverrides(queue, client));
+  for (const auto& [group, each] : overrides) notes->AddGroup(queue.name() + ":" + group, each);
+  YamlNode groups = WriteGroupsKey(overrides);
+  if (!groups.children.empty()) section.Add("groups", std::move(groups));
+
   YamlNode schedules = YamlNode::Map();
   for (const std::string& name : names) {
     ASSIGN_OR_RETURN(const auto found, FetchStoredSchedule(queue.name(), client, name));
@@ -67,6 +73,21 @@ absl::StatusOr<std::vector<v1::Queue>> FetchStoredQueues(const std::string& pref
     request.set_page_token(page.next_page_token());
   } while (!request.page_token().empty());
   return queues;
+}
+
+absl::StatusOr<OverridesByGroup> FetchStoredOverrides(const v1::Queue& queue, Client* client) {
+  OverridesByGroup overrides;
+  if (queue.counts().overridden_groups() == 0) return overrides;
+  v1::ListGroupsRequest request;
+  request.set_queue(queue.name());
+  request.set_only_overridden(true);
+  request.set_page_size(kPageSizeMax);
+  do {
+    ASSIGN_OR_RETURN(const auto page, client->Call(&v1::Holdfast::Stub::ListGroups, request));
+    for (const v1::JobGroup& group : page.groups()) overrides[group.name()] = group.overrides();
+    request.set_page_token(page.next_page_token());
+  } while (!request.page_token().empty());
+  return overrides;
 }
 
 absl::StatusOr<ScheduleNamesByQueue> FetchScheduleNames(Client* client) {

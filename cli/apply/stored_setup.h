@@ -1,5 +1,5 @@
-// Reads the queues, schedules and push settings that a cluster has. Errors are those of the calls.
-// Lists include only what the caller may inspect.
+// Reads the queues, overrides, schedules and push settings that a cluster has. Errors are those of
+// the calls. Lists include only what the caller may inspect.
 //
 // Thread-safety: functions without state.
 
@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "cli/apply/export_notes.h"
+#include "cli/apply/group_section.h"
 #include "cli/apply/yaml/yaml_node.h"
 #include "client/client.h"
 #include "proto/holdfast/push/v1/push.pb.h"
@@ -27,6 +28,7 @@ inline std::string SchedulesMethodPath(const char* method) {
 using ScheduleNamesByQueue = std::map<std::string, std::set<std::string>>;
 
 absl::StatusOr<std::vector<v1::Queue>> FetchStoredQueues(const std::string& prefix, Client* client);
+absl::StatusOr<OverridesByGroup> FetchStoredOverrides(const v1::Queue& queue, Client* client);
 absl::StatusOr<ScheduleNamesByQueue> FetchScheduleNames(Client* client);
 // The schedule's section of the file. Null if there is no such schedule.
 absl::StatusOr<YamlNode> FetchScheduleSection(const std::string& queue, Client* client,

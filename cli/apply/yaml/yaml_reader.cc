@@ -237,6 +237,7 @@ class YamlTreeReader {
       const bool is_plain = IsAtPlainScalar();
       ASSIGN_OR_RETURN(const YamlNode key, ReadNode(depth));
       if (key.kind == Kind::kList || key.kind == Kind::kMap) return key.Error("a key must be text");
+      bytes_left_ += sizeof(key);  // The tree keeps only its text.
       RETURN_IF_ERROR(Advance());
       ASSIGN_OR_RETURN(YamlNode value, ReadNode(depth));
       value.key = key.text;
