@@ -10,6 +10,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     tags = ["no-tsan"],
 ) for name in [
     "groups_test",
+    "keys_test",
     "workflows_test",
 ]]
 
@@ -36,8 +37,10 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "apply_test",
     "export_test",
     "labels_test",
+    "overrides_test",
     "push_options_test",
     "shards_test",
+    "topics_test",
 ]]
 
 cc_binary(

@@ -33,7 +33,7 @@ def scheduled(*names: str, **keys: Any) -> Any:
 class ApplyTest(ApplyCase):
     def test_the_manuals_example(self) -> None:
         self.start()
-        text, sqs = re.findall(r"```yaml\n(.*?)```", MANUAL + REFERENCE, re.DOTALL)
+        text, *others = re.findall(r"```yaml\n(.*?)```", MANUAL + REFERENCE, re.DOTALL)
         script = "".join(re.findall(r"```sh\n(.*?)```", MANUAL, re.DOTALL))
         text = text.replace("billing.example.com", "localhost")
         self.node.client_env["BILLING_AUTHORIZATION"] = "Bearer x"
@@ -46,7 +46,8 @@ class ApplyTest(ApplyCase):
         self.assertIn(f"```diff\n{diff}```", MANUAL)
         self.assert_matches(text)
         self.assert_matches((self.node.folder / "exported.yaml").read_text())
-        self.assertIn("2 changes made", self.apply(sqs).stdout)
+        for other, changes in zip(others, (3, 4, 2), strict=True):
+            self.assertIn(f"{changes} changes made", self.apply(other).stdout)
 
     def test_keys_mean_the_same_as_the_flags_of_queue_set(self) -> None:
         def options(queue: str) -> Any:
@@ -64,7 +65,7 @@ class ApplyTest(ApplyCase):
         flags = re.findall(r"(?m)^  --(?!push-|no-|default-retry|label|remove-|expected-)([\w-]+)",
                            self.cli("queue", "set", "--help").stdout)
         keys = self.apply({"q": {"x": 1}}, code=2).stderr.split("are: ")[1].strip().split(", ")
-        self.assertCountEqual(keys, [*flags, "schedules", "labels", "sqs"])
+        self.assertCountEqual(keys, [*flags, "schedules", "groups", "labels", "sqs"])
 
     def test_stop_with_a_dead_letter_queue_gets_a_warning_when_it_is_set(self) -> None:
         self.start()

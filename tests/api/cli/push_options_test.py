@@ -212,6 +212,12 @@ class OldNodeTest(unittest.TestCase):
         self.assertIn("too old for a subscriber's secret", errors("push rotate q --subscriber a"))
         file = json.dumps({"queues": pushing({"url": B}, ironmq=NEWER["ironmq"])})
         self.assertIn("too old for setting ironmq", errors("apply -f -", stdin=file))
+        file = json.dumps({"queues": pushing({"queue": "copies", "match": {"type": "paid"}})})
+        self.assertIn("too old for a subscriber's filter", errors("apply -f -", stdin=file))
+        for line in "subscribe q queue:copies --match type=paid", "unsubscribe q copies":
+            self.assertIn("too old for changing one subscriber", errors(f"push {line}"))
+        file = json.dumps({"queues": {"q": {"groups": {"a": {"max-reserved": 1}}}}})
+        self.assertIn("does not support overrides", errors("apply -f -", stdin=file))
         self.assertIn("left out: whether IronMQ's API made shop.q. ", errors("export", 0))
         self.assertNotIn("UpdateQueue", node.calls)
 
