@@ -63,6 +63,15 @@ export class RetryRules {
     }
   }
 
+  /** Reads the queue's policy as it is now. True also if that fails. */
+  async firstFailureMayBury(queue: string): Promise<boolean> {
+    if (this.options.maxAttempts === 1 && !(await this.serverDecides(queue))) return true;
+    return this.service.call('getQueue', { name: queue }).then(
+      ({ retryPolicy }) => retryPolicy?.maxAttempts === 1,
+      () => true,
+    );
+  }
+
   private serverDecides(queue: string): Promise<boolean> {
     const now = performance.now();
     const known = this.policies.get(queue);

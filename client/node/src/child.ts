@@ -19,7 +19,6 @@ import type { WorkResult } from './generated/holdfast/v1/job';
 import type { Job } from './job';
 import { checkNewJob } from './job_rules';
 import { toAttributes } from './job_spec';
-import { deliver } from './progress';
 import { Unfinished } from './verdicts';
 
 /** A child has so long to stop after its job's signal. */
@@ -173,7 +172,7 @@ export class Child {
     if (message?.holdfast === 'returned') this.encoded = message.encoded;
     if (message?.holdfast === 'ready') this.take()?.resolve(undefined);
     else if (message?.holdfast === 'followUps') this.followUps = message;
-    else if (message?.holdfast === 'progress') deliver(message.relayed, this.job?.reporter);
+    else if (message?.holdfast === 'report') this.job?.note(message.relayed);
     else if (message?.holdfast === 'returned') this.take()?.resolve(message.result);
     else if (message?.holdfast === 'threw') this.take()?.reject(unpackError(message.error));
     else if (message?.holdfast === 'crashing') this.crash = unpackError(message.error);

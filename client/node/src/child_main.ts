@@ -3,12 +3,14 @@
 // The build embeds it as text with all that it imports, so that bundlers need not know it.
 
 import { Worker as Thread } from 'node:worker_threads';
+import { Cancellation } from './cancellation';
 import { type FromChild, IN_CHILD, LIFELINE_FD, type ToChild, packError } from './child_messages';
 import { type Codec, PLAIN_JSON, TypedJson } from './codec';
+import { type Report, logEvent } from './events';
 import { serializeExactly } from './exact_copy';
 import type { WorkResult } from './generated/holdfast/v1/job';
 import { type Handler, callHandler, inNewContext, toHandler } from './handler';
-import { Cancellation, Job } from './job';
+import { Job } from './job';
 import { Relay } from './progress';
 import { encodeResult, unencodable } from './results';
 import { verdictIn } from './verdicts';
@@ -55,7 +57,11 @@ function encode({ needsResult, encoder }: Job, result: unknown): WorkResult | un
 async function run(handler: Handler, job: Job): Promise<void> {
   const end = (): void => {
     job.ended = true;
-    const { followUps, encoder } = job;
+    const { followUps, encoder, notes } = job;
+    // The Relay may still hold back the last progress, which a failure record shows with the log.
+    if (notes?.progress && notes.log !== undefined) {
+      send({ holdfast: 'report', relayed: { progress: notes.progress } });
+    }
     const serialized = encoder.codec.encode === serializeExactly;
     if (followUps.length > 0) send({ holdfast: 'followUps', followUps, serialized });
   };
@@ -79,15 +85,23 @@ async function run(handler: Handler, job: Job): Promise<void> {
   }
 }
 
+/** The worker logs a job's lines only while the job runs. */
+const report: Report = (event) => {
+  if (event.job?.ended) logEvent(event);
+};
+
 function serve(handler: Handler, codec: Codec | undefined): void {
   let cancellation = new Cancellation();
   process.on('message', (message: ToChild) => {
     if (message.holdfast === 'stop') process.exit(0);
     if (message.holdfast === 'job') {
       cancellation = new Cancellation();
-      const job = new Job(message.job, cancellation, { codec: codec ?? standInCodec(message) });
+      const job = new Job(message.job, cancellation, {
+        codec: codec ?? standInCodec(message),
+        report,
+      });
       job.reporter = new Relay((relayed) => {
-        if (!job.ended) send({ holdfast: 'progress', relayed });
+        if (!job.ended) send({ holdfast: 'report', relayed });
       });
       void run(handler, Object.assign(job, message.facts));
     } else {

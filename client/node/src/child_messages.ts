@@ -51,7 +51,7 @@ export type FromChild =
       /** Each body is the data as V8 serializes it, for the worker's codec. */
       serialized: boolean;
     }
-  | { holdfast: 'progress'; relayed: Relayed }
+  | { holdfast: 'report'; relayed: Relayed }
   | {
       holdfast: 'returned';
       /** A copy for middleware, which lacks classes and their `toJSON`. */

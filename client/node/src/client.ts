@@ -44,12 +44,12 @@ interface Prepared {
  *
  * **Options** of all calls are checked like this:
  *
- * - Null and undefined mean "not set", but `updateQueue` rejects null. `false` in place of the
- *   options, as from `urgent && { priority: 0 }`, sets none.
+ * - Null and undefined mean "not set", but `updateQueue` and `updateGroup` reject null. `false` in
+ *   place of the options, as from `urgent && { priority: 0 }`, sets none.
  * - A number as a name, a group, a dedup key or an attribute becomes its digits. Any other value of
  *   the wrong type is a TypeError.
  * - A misspelled option, or one of BullMQ or pg-boss that Holdfast lacks, is a TypeError that says
- *   what to use. Any other unknown option logs one warning, but `updateQueue` rejects it.
+ *   what to use. Any other unknown option logs one warning, but those two updates reject it.
  *
  * **TLS.** An endpoint with `https://` is a TypeError. So is an unknown option that asks for TLS,
  * such as `useTls`, `ca`, `credentials`, `insecure: false` or `protocol: 'https'`, unless you also

@@ -44,7 +44,8 @@ export class Completions {
 
   /** How many credits these jobs and those that wait in runs take, and the queues to skip. */
   load(runs: Runs, { canSkip }: { canSkip: boolean }): { jobs: number; skipped: string[] } {
-    const { concurrency, prefetch } = this.options;
+    const { prefetch, calls } = this.options;
+    const running = this.options.concurrency * (calls.maxJobs ?? 1);
     let [inRuns, completing] = [runs.waiting.size, this.jobs.size];
     let skipped: string[] = [];
     if (canSkip && this.blocked.size > 0) {
@@ -52,8 +53,8 @@ export class Completions {
       const behind = runs.behind(this.blocked);
       for (const jobs of behind.values()) inRuns -= jobs;
       completing -= Math.min(this.blocked.size, BLOCKED_MAX);
-      skipped = this.blocked.queuesWith(2 * concurrency + prefetch, behind);
+      skipped = this.blocked.queuesWith(2 * running + prefetch, behind);
     }
-    return { jobs: inRuns + Math.max(0, completing - concurrency), skipped };
+    return { jobs: inRuns + Math.max(0, completing - running), skipped };
   }
 }

@@ -22,6 +22,7 @@ export interface HoldfastEvent {
    * - `stuck`: the handler of `job` did not stop after its timeout or the end of its lease
    * - `no_child`: no child process could be started for `job`, which is given back
    * - `exit`: the process exits while handlers run
+   * - `log`: the handler of `job` has called `job.log`; this is information, not a problem
    * - `refused`: the worker ends because of `error`, which a retry cannot cure
    */
   kind:
@@ -41,7 +42,8 @@ export interface HoldfastEvent {
     | 'refused'
     | 'cancelled'
     | 'queue_blocked'
-    | 'queue_unblocked';
+    | 'queue_unblocked'
+    | 'log';
   /** A line for a log. */
   message: string;
   node?: string;
@@ -76,6 +78,7 @@ export function textOf(error: unknown): string {
 
 /** @internal */
 export function logEvent({ kind, message, error }: HoldfastEvent): void {
+  if (kind === 'log') console.info(`holdfast: ${message}`);
   if (!LOGGED.has(kind)) return;
   const ofHandler = kind === 'failed' || kind === 'buried';
   console.warn(`holdfast: ${message}${ofHandler ? `: ${textOf(error)}` : ''}`);

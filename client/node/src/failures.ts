@@ -1,5 +1,6 @@
 // Why jobs failed: errors as reports for the server, and its records for programs.
 
+import { type AttemptNotes, cut } from './attempt_notes';
 import { fromTimestamp } from './duration';
 import { describeError } from './error_text';
 import {
@@ -42,22 +43,20 @@ export function toFailureRecord(record: RecordMessage): FailureRecord {
   return { number, cause, time: fromTimestamp(record.time), attempt, type, message, stack, worker };
 }
 
-/** The whole characters that fit into so many bytes of UTF-8. */
-function cut(text: string, bytesMax: number): string {
-  const bytes = Buffer.allocUnsafe(bytesMax);
-  return bytes.toString('utf8', 0, bytes.write(text));
-}
-
 /**
  * Describes anything that can be thrown, within the server's limits. Never throws.
  * @internal
  */
-export function toReport(error: unknown, worker = defaultName()): FailureReport {
+export function toReport(
+  error: unknown,
+  notes: AttemptNotes | undefined,
+  worker = defaultName(),
+): FailureReport {
   const { type, message, stack } = describeError(error);
   return {
     type: cut(type, FAILURE_NAME_BYTES_MAX),
     message: cut(message, FAILURE_MESSAGE_BYTES_MAX),
-    stack: cut(stack, FAILURE_STACK_BYTES_MAX),
+    stack: cut(notes?.appendTo(stack) ?? stack, FAILURE_STACK_BYTES_MAX),
     worker: cut(worker, FAILURE_NAME_BYTES_MAX),
   };
 }

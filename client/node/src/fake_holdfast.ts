@@ -1,5 +1,6 @@
 // A Holdfast in memory, for the tests of programs that use this library.
 
+import { Cancellation } from './cancellation';
 import { Client } from './client';
 import type { ClientOptions } from './client_options';
 import { sendFollowUps } from './completion';
@@ -7,13 +8,14 @@ import { type Span, toDuration, toMs } from './duration';
 import { attributeFields } from './fake_attributes';
 import { LeaseLost } from './errors';
 import { toJobMessage } from './fake_messages';
-import { checkModelled } from './fake_modelled';
+import { checkModelled, notModelled } from './fake_modelled';
 import { checkRequest } from './fake_rules';
 import { FakeWatch } from './fake_watch';
 import { JobState } from './generated/holdfast/v1/job';
 import { runHandler } from './handler';
-import { Cancellation, Job } from './job';
+import { Job } from './job';
 import { type JobInfo, toJobInfo } from './job_info';
+import type { JobKey } from './job_key';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, toJobSpec } from './job_spec';
 import type { Service } from './nodes';
 import { OptionNames } from './options';
@@ -83,17 +85,18 @@ export class FakeHoldfast extends Client {
       set.maxJobs === Infinity
         ? Infinity
         : wholeNumber(set.maxJobs ?? 10_000, 'maxJobs', 0, Number.MAX_SAFE_INTEGER);
-    const { queues, handler, rules, name, leaseMs } = worker.setup;
+    const { queues, calls, host, rules, name, leaseMs } = worker.setup;
+    if (calls.maxJobs !== undefined) throw notModelled('Worker.jobs');
     checkRequest('reserve', { queues, lease: toDuration(leaseMs) });
     for (let ran = 0; ; ++ran) {
       const [stored] = this.state.reserve(queues);
       if (stored === undefined) return ran;
       if (ran === maxJobs) throw new Error(`more than ${maxJobs} jobs: do handlers add more?`);
       const cancellation = new Cancellation();
-      const job = new Job(toJobMessage(this.state, stored), cancellation, this);
+      const job = new Job(toJobMessage(this.state, stored), cancellation, host);
       job.reporter = this.reporterOf(job);
       this.running.set(job.id, cancellation);
-      let verdict = await runHandler(handler, job);
+      let verdict = await runHandler(calls.handler, job);
       job.ended = true;
       this.running.delete(job.id);
       if (verdict.kind === 'done' && job.followUps.length > 0) {
@@ -105,6 +108,7 @@ export class FakeHoldfast extends Client {
         lease: { jobId: BigInt(job.id), token: job.token },
         verdict: await rules.apply(job, verdict),
         worker: name,
+        notes: job.notes,
         settled: () => undefined,
       });
       if (verdict.kind === 'fail' && !retry) throw verdict.error;
@@ -192,7 +196,7 @@ export class FakeHoldfast extends Client {
     return info;
   }
 
-  override async cancelJob(id: number): Promise<boolean> {
+  override async cancelJob(id: number | JobKey): Promise<boolean> {
     const cancelled = await super.cancelJob(id);
     this.loseDeleted();
     return cancelled;
@@ -209,6 +213,7 @@ export class FakeHoldfast extends Client {
 
   /** @internal */
   override work(worker: Worker<never>): undefined {
+    if (worker.setup.calls.maxJobs !== undefined) throw notModelled('Worker.jobs');
     this.made.unshift(worker);
     return undefined;
   }

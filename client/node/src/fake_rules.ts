@@ -216,7 +216,9 @@ const RULES: { [M in UnaryMethod]?: (request: RequestOf<M>) => void } = {
   },
   kick: ({ queue }) => name('queue', queue),
   kickJobs: ({ jobIds }) => ids('job_ids', jobIds),
-  deleteJobs: ({ jobIds }) => ids('job_ids', jobIds),
+  deleteJobs({ jobIds, key }) {
+    if (key === undefined) ids('job_ids', jobIds);
+  },
   getQueue: (request) => name('name', request.name),
   deleteQueue: (request) => name('name', request.name),
   updateQueue: ({ queue }) => queueOptions(queue),

@@ -3,6 +3,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toJobMessage } from './fake_messages';
+import { notModelled } from './fake_modelled';
 import type { StoredJob } from './fake_records';
 import type { FakeService } from './fake_service';
 import type { FakeState } from './fake_state';
@@ -43,6 +44,7 @@ export class FakeWatch implements Watch {
 
   async next(question: Question): Promise<JobMessage> {
     this.service.refuseIfDisconnected('waitForJob');
+    if (question.key !== undefined) throw notModelled('waitForJob.key');
     if (this.job?.id !== question.id) this.job = this.service.findJob(question.id);
     const { job } = this;
     for (;;) {

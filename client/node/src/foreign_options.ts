@@ -42,7 +42,7 @@ export const TIMING_HINTS: Hints = {
 export const WORKER_HINTS: Hints = {
   'connection prefix': 'the first argument, a Client, is the connection',
   'teamSize teamConcurrency localConcurrency': "use 'concurrency'",
-  batchSize: "a handler gets one job at a time: use 'concurrency'",
+  'batchSize batch maxJobs maxWait': "call Worker.jobs, with 'maxJobs' and 'maxWait'",
   limiter: 'call updateQueue with maxRate',
   'lockDuration lockRenewTime stalledInterval': "use 'lease'",
   'attempts maxStalledCount maxStartedAttempts retryLimit': "use 'maxAttempts'",

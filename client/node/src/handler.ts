@@ -114,6 +114,14 @@ function afterError(error: unknown, { cancellation: { by, reason } }: Job): Verd
 }
 
 /**
+ * For anything that a handler has thrown.
+ * @internal
+ */
+export function verdictAfter(error: unknown, job: Job): Verdict {
+  return verdictIn(error) ?? afterError(error, job);
+}
+
+/**
  * Never rejects. REQUIRES: `handler` comes from `withMiddleware`.
  * @internal
  */
@@ -124,7 +132,7 @@ export async function runHandler(handler: Handler, job: Job): Promise<Verdict> {
     value = unlessCancelled(await inNewContext(() => handler(job)), job);
     verdict = verdictIn(value);
   } catch (error) {
-    verdict = verdictIn(error) ?? afterError(error, job);
+    verdict = verdictAfter(error, job);
   }
   if (verdict !== undefined && verdict.kind !== 'done') return verdict;
   return { kind: 'done', result: job.toResult(verdict === undefined ? value : undefined) };

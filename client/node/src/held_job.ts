@@ -5,10 +5,10 @@
 // Its lease is renewed all the time: also while the worker closes, and until the cluster has the
 // verdict.
 
+import { Cancellation, type CancelledBy } from './cancellation';
 import type { Job as JobMessage, Lease } from './generated/holdfast/v1/job';
 import { CancelReason, type CancelledLease } from './generated/holdfast/v1/work';
-import type { Encoder } from './item';
-import { Cancellation, type CancelledBy, Job } from './job';
+import { Job, type JobHost } from './job';
 import type { HeldLease } from './lease_table';
 import type { Leases } from './leases';
 import { Relay } from './progress';
@@ -25,13 +25,13 @@ const CANCEL_REASONS: Readonly<Record<CancelReason, string>> = {
 export interface Holder {
   readonly leases: Leases;
   readonly owner: number;
-  readonly encoder: Encoder;
+  readonly host: JobHost;
   readonly onLost: (held: HeldJob, why: string) => void;
   readonly onCancel: (held: HeldJob) => void;
 }
 
 export class HeldJob {
-  readonly job: Job;
+  job: Job;
   readonly lease: Lease;
   /** The lease seems to be over. */
   isLost = false;
@@ -47,17 +47,21 @@ export class HeldJob {
   startedAt = Infinity;
   /** It has its verdict, though its handler may still run. */
   decided = false;
-  private readonly cancellation = new Cancellation();
+  /** Set only for a handler of many jobs. */
+  arrivedAt = 0;
+  /** It may be the job that fails a call, so a handler of many jobs gets it alone. */
+  runsAlone: boolean;
   private readonly renewed: HeldLease;
 
   constructor(
-    message: JobMessage,
+    private readonly message: JobMessage,
     remainingMs: number,
     private readonly holder: Holder,
   ) {
-    const { leases, owner, encoder } = holder;
+    const { leases, owner, host } = holder;
     this.lease = message.lease ?? {};
-    this.job = new Job(message, this.cancellation, encoder);
+    this.job = new Job(message, new Cancellation(), host);
+    this.runsAlone = Boolean(message.failures || message.losses);
     this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, owner, (news) => {
       if (news === 'cancelled') this.requestCancel();
       else if (news === 'ended') this.lost('its lease has ended', true);
@@ -76,6 +80,19 @@ export class HeldJob {
     return this.cancelledAt < Infinity;
   }
 
+  /** It was deleted or purged, so it will not run again. */
+  get wasCancelled(): boolean {
+    const { cancelReason: reason } = this;
+    return (
+      this.cancelRequested || reason === CancelReason.DELETED || reason === CancelReason.PURGED
+    );
+  }
+
+  /** When a node said that its handler should stop. Infinity: none has. */
+  get endedAt(): number {
+    return Math.min(this.leaseEndedAt, this.cancelledAt);
+  }
+
   /** The renewal thread has failed or returned the job while the event loop was blocked. */
   get wasTaken(): boolean {
     return this.holder.leases.table.wasTaken(this.renewed);
@@ -92,8 +109,20 @@ export class HeldJob {
     this.holder.leases.table.setRunning(this.renewed, false);
   }
 
+  /** Forgets all but the log of a shared call, whose handler may still be using the old Job. */
+  restartAlone(): void {
+    const { reporter, notes } = this.job;
+    const job = new Job(this.message, new Cancellation(), this.holder.host);
+    this.job = Object.assign(job, { reporter, notes });
+    [this.runsAlone, this.decided, this.startedAt] = [true, false, Infinity];
+  }
+
   cancel(by: CancelledBy, reason: Error): void {
-    this.cancellation.cancel(reason, by);
+    this.job.cancellation.cancel(reason, by);
+  }
+
+  describe(): string {
+    return this.job.describe();
   }
 
   /** Lets the lease go: the cluster has the verdict, or nobody will give one. */

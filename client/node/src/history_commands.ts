@@ -6,6 +6,7 @@ import { toDuration } from './duration';
 import { type JobFilter, JobView } from './generated/holdfast/v1/job';
 import { GroupCommands } from './group_commands';
 import { type JobInfo, type JobOutcome, OUTCOMES, type Progress, toJobInfo } from './job_info';
+import { type JobKey, asKey, ifKeyIgnored } from './job_key';
 import { toAttributes } from './job_spec';
 import { OptionNames } from './options';
 import { type JobState, toState } from './queue_commands';
@@ -52,7 +53,7 @@ const PROGRESS_OPTIONS = new OptionNames<WaitForProgressOptions>('waitForProgres
   'after',
 ]);
 
-function toId(id: number): number {
+function toId(id: unknown): number {
   return wholeNumber(id, 'id', 1, Number.MAX_SAFE_INTEGER);
 }
 
@@ -82,17 +83,21 @@ export abstract class HistoryCommands extends GroupCommands {
   /** @internal */
   protected abstract readonly waits: Waits;
 
-  /** A finished job is not found, unless you ask for its record with `withFinished`. */
-  async getJob(id: number, options?: { withFinished?: boolean }): Promise<JobInfo> {
+  /**
+   * Finds a job by its id, or by `{ queue, dedupKey }`. A finished job is not found, unless you ask
+   * for its record with `withFinished`.
+   */
+  async getJob(id: number | JobKey, options?: { withFinished?: boolean }): Promise<JobInfo> {
     // As a callback of `map`, it gets an index.
     const { withFinished } = GET_OPTIONS.read(typeof options === 'object' ? options : undefined);
+    const key = asKey(id);
     const request = {
-      jobId: toUint64(id, 'id'),
+      ...(key ? { key } : { jobId: toUint64(id, 'id') }),
       view: JobView.FULL,
       withFinished: optional(toFlag, withFinished, 'withFinished'),
     };
     const { job = {} } = await this.service.call('peek', request).catch((error: unknown) => {
-      throw withHistoryHint(error, request.withFinished ?? false);
+      throw withHistoryHint(ifKeyIgnored(error, key), request.withFinished ?? false);
     });
     return toJobInfo(job, this.codec);
   }
@@ -119,33 +124,44 @@ export abstract class HistoryCommands extends GroupCommands {
    * finished without one before the wait began, the reason is `JOB_NOT_FOUND`. Closing the client
    * ends the wait, but not the job.
    *
+   * With `{ queue, dedupKey }`, it waits for the job that has the key now, even if that job frees
+   * the key meanwhile.
+   *
    * If no node answers, the wait ends up to 2 s after its timeout, or after 5 minutes if it has
    * none. A client can have 100,000 waits, which use separate connections.
    */
-  async waitForJob<R = unknown>(id: number, options?: WaitOptions): Promise<R> {
-    return resultOf(await this.waits.run({ ...WAIT_OPTIONS.read(options), job: toId(id) })) as R;
+  async waitForJob<R = unknown>(id: number | JobKey, options?: WaitOptions): Promise<R> {
+    const set = WAIT_OPTIONS.read(options);
+    return resultOf(await this.waits.run({ ...set, job: asKey(id) ?? toId(id) })) as R;
   }
 
   /** Resolves with the job's progress when it is new. Undefined: the job is finished or buried. */
   async waitForProgress(
-    id: number,
+    id: number | JobKey,
     options?: WaitForProgressOptions,
   ): Promise<Progress | undefined> {
     const { after, ...set } = PROGRESS_OPTIONS.read(options);
     const untilProgress =
       after === undefined ? 0 : Number(toUint64(after.version, 'after.version'));
-    const job = await this.waits.run({ ...set, job: toId(id), untilProgress });
+    const job = await this.waits.run({ ...set, job: asKey(id) ?? toId(id), untilProgress });
     return job.state === 'buried' ? undefined : job.progress;
   }
 
   /**
    * Removes a job in any state, and keeps its record for at least 5 minutes. A handler that runs it
    * gets its signal. False: there is no such job, or it has finished.
+   *
+   * With `{ queue, dedupKey }`, the permission `enqueue` is enough. A retry of the call never
+   * removes a later job with that key.
    */
-  async cancelJob(id: number): Promise<boolean> {
-    const jobIds = [BigInt(toId(id))];
-    const request = { jobIds, cancelReserved: true, keepFinished: toDuration(KEEP_MS) };
-    const status = (await this.service.call('deleteJobs', request)).results?.[0]?.error;
+  async cancelJob(id: number | JobKey): Promise<boolean> {
+    const key = asKey(id);
+    const jobIds = key ? [] : [BigInt(toId(id))];
+    const request = { jobIds, key, cancelReserved: true, keepFinished: toDuration(KEEP_MS) };
+    const { results } = await this.service.call('deleteJobs', request).catch((error: unknown) => {
+      throw ifKeyIgnored(error, key);
+    });
+    const status = results?.[0]?.error;
     const error = status && fromStatus(status);
     if (error !== undefined && error.reason !== 'JOB_NOT_FOUND') throw error;
     return error === undefined;

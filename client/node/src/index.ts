@@ -19,14 +19,17 @@ export type { HoldfastEvent } from './events';
 export type { FailureRecord } from './failures';
 export { FakeHoldfast, type DrainOptions } from './fake_holdfast';
 export type { FollowUp, FollowUpOptions } from './follow_ups';
-export type { GroupInfo, ListGroupsOptions } from './group_commands';
+export type { GroupInfo, ListGroupsOptions, UpdateGroupOptions } from './group_commands';
 export type { Handler } from './handler';
 export type { ListJobsOptions } from './history_commands';
 export { Item } from './item';
 export type { Job } from './job';
-export type { CompleteOptions, Lease, ReleaseOptions, ReserveOptions } from './job_commands';
+export type { CompleteOptions, ReleaseOptions, ReserveOptions } from './job_commands';
 export type { JobInfo, JobOutcome, Progress } from './job_info';
+export type { JobKey } from './job_key';
 export type { EnqueueOptions } from './job_spec';
+export type { JobsHandler, JobsWorkerOptions } from './jobs_handler';
+export type { Lease } from './lease_argument';
 export type { RequestOf, ResponseOf, UnaryMethod } from './methods';
 export type { Middleware } from './middleware';
 export { Outbox, type OutboxJobOptions, type OutboxOptions, type PgClient } from './outbox';
@@ -37,8 +40,8 @@ export type {
   PushInfo,
   PushSecret,
   PushStatus,
-  Subscriber,
   SubscriberActivity,
+  Subscription,
 } from './push_info';
 export type {
   JobState,
@@ -51,6 +54,7 @@ export type {
 } from './queue_commands';
 export type { RetryPolicy } from './retry_policy';
 export type { ScheduleInfo, ScheduleOptions, Timing } from './schedule_commands';
+export type { Match, MatchValue, Subscriber, SubscriberInfo } from './subscribers';
 export {
   type TemporaryNode,
   type TemporaryNodeOptions,
@@ -62,6 +66,7 @@ export type { JobEnvelope, TypedAttribute } from './typed_attributes';
 export { Bury, Retry, type RetryOptions, Return, Skip } from './verdicts';
 export { JobFailed, ResultLost, WaitTimeout } from './wait_errors';
 export type { EnqueueAndWaitOptions, WaitForProgressOptions, WaitOptions } from './waits';
-export { Worker, type WorkerOptions, type WorkerStatus } from './worker';
+export { Worker, type WorkerStatus } from './worker';
+export type { WorkerOptions } from './worker_options';
 export type { BatchInfo, JobOrigin } from './workflow_info';
 export type { Backoff } from './backoff';

@@ -1,12 +1,16 @@
 // A job in the hands of a handler.
 
+import { format } from 'node:util';
+import { AttemptNotes } from './attempt_notes';
+import type { Cancellation } from './cancellation';
 import { PLAIN_JSON } from './codec';
 import { fromDuration, fromTimestamp, toDuration, toTimestamp } from './duration';
+import type { Report } from './events';
 import { type FollowUpOptions, append, encodeFollowUp } from './follow_ups';
 import type { FollowUp, Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
 import type { Encoder } from './item';
 import { checkNewJob } from './job_rules';
-import { type Reporter, toReported } from './progress';
+import { type Relayed, type Reporter, deliver, toReported } from './progress';
 import { encodeResult } from './results';
 import {
   type JobEnvelope,
@@ -18,31 +22,10 @@ import {
 import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from './workflow_info';
 
 /**
- * Why the worker has given the signal of a job.
+ * What a job needs of its client or worker.
  * @internal
  */
-export type CancelledBy = 'lease' | 'timeout' | 'close';
-
-/**
- * The cancel signal of a job, with the reason why it was given.
- * @internal
- */
-export class Cancellation {
-  /** Of the first `cancel`, like `by`. */
-  reason: Error | undefined;
-  by: CancelledBy | undefined;
-  private readonly controller = new AbortController();
-
-  get signal(): AbortSignal {
-    return this.controller.signal;
-  }
-
-  cancel(reason: Error, by?: CancelledBy): void {
-    if (this.reason !== undefined) return;
-    [this.reason, this.by] = [reason, by];
-    this.controller.abort(reason);
-  }
-}
+export type JobHost = Encoder & { readonly report?: Report };
 
 export class Job<T = unknown> {
   /** Below 2^53. */
@@ -103,10 +86,20 @@ export class Job<T = unknown> {
   readonly encoder: Encoder;
   /** @internal */
   readonly cancellation: Cancellation;
+  /** @internal */
+  notes: AttemptNotes | undefined;
+  /**
+   * Its handler gets many jobs.
+   * @internal
+   */
+  canFail = false;
+  /** @internal */
+  failure: { error: unknown } | undefined;
+  private readonly report: Report | undefined;
   private parsed: { data: T } | undefined;
 
   /** @internal */
-  constructor(message: JobMessage, cancellation: Cancellation, { codec, inject }: Encoder) {
+  constructor(message: JobMessage, cancellation: Cancellation, { codec, inject, report }: JobHost) {
     this.id = Number(message.id);
     this.queue = message.queue ?? '';
     this.attempt = message.attempts ?? 1;
@@ -126,6 +119,7 @@ export class Job<T = unknown> {
     this.needsResult = Boolean(message.keepsRecord || message.dedupKey);
     this.cancellation = cancellation;
     this.encoder = { codec, inject };
+    this.report = report;
   }
 
   /**
@@ -144,8 +138,7 @@ export class Job<T = unknown> {
    * rounding, call `JSON.parse(job.body)`.
    */
   get data(): T {
-    this.parsed ??= { data: this.encoder.codec.decode(this.body) as T };
-    return this.parsed.data;
+    return this.decode();
   }
 
   /**
@@ -157,11 +150,7 @@ export class Job<T = unknown> {
    * body between that limit and 64 MiB fails the job after the handler has ended.
    */
   followUp(queue: string, data?: unknown, options?: FollowUpOptions): void {
-    if (this.ended) {
-      throw new Error(
-        `the handler of ${this.describe()} has ended: it is too late for a follow-up`,
-      );
-    }
+    this.refuseIfEnded('a follow-up');
     const next = encodeFollowUp(queue, data, options, this.encoder);
     if (next.joinBatch && this.batch !== undefined && next.queue !== this.queue) {
       throw new TypeError(`joinBatch: the batch is in ${this.queue}, not in ${queue}`);
@@ -178,8 +167,54 @@ export class Job<T = unknown> {
    * longer one that `touch` has set.
    */
   progress(fraction: number | null | undefined, text?: string): void {
-    const reported = toReported(fraction, text);
-    if (!this.ended) this.reporter?.report(reported);
+    this.note({ progress: toReported(fraction, text) });
+  }
+
+  /**
+   * Writes a line, formatted as by `console.log`, with the job's id and queue. The line goes to
+   * `onEvent` as the event `log`, or else to standard output.
+   *
+   * If this attempt fails, the stack in its failure record ends with the last progress and the last
+   * 4 KiB of these lines. They are lost if the worker's process dies.
+   */
+  log(text: unknown, ...more: unknown[]): void {
+    this.note({ log: format(text, ...more) });
+  }
+
+  /**
+   * In a handler of `Worker.jobs`, fails only this job when the call ends. Takes anything that a
+   * handler of one job can throw, including Retry, Return, Bury and Skip. The first error counts.
+   *
+   * Elsewhere it throws a TypeError.
+   */
+  fail(error: unknown = new Error('the handler gave no reason')): void {
+    if (!this.canFail) {
+      const instead = 'throw the error, or pass it to release';
+      throw new TypeError(`job.fail is only for handlers of Worker.jobs; ${instead}`, {
+        cause: error,
+      });
+    }
+    this.refuseIfEnded('a failure');
+    this.failure ??= { error };
+  }
+
+  /**
+   * Takes a report from the handler, here or in a child process.
+   * @internal
+   */
+  note(message: Relayed): void {
+    if ('log' in message) {
+      this.report?.({ kind: 'log', message: `${this.describe()}: ${message.log}`, job: this });
+    }
+    if (this.ended) return;
+    (this.notes ??= new AttemptNotes()).add(message);
+    deliver(message, this.reporter);
+  }
+
+  /** @internal */
+  decode(): T {
+    this.parsed ??= { data: this.encoder.codec.decode(this.body) as T };
+    return this.parsed.data;
   }
 
   /**
@@ -236,5 +271,10 @@ export class Job<T = unknown> {
   /** For logs: `job 17 of mail`. */
   describe(): string {
     return `job ${this.id} of ${this.queue}`;
+  }
+
+  private refuseIfEnded(what: string): void {
+    if (!this.ended) return;
+    throw new Error(`the handler of ${this.describe()} has ended: it is too late for ${what}`);
   }
 }

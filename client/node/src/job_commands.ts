@@ -1,36 +1,21 @@
 // The calls for single jobs: to kick and delete them, and to work on them without a Worker.
 
+import { Cancellation } from './cancellation';
 import { type Span, optionalDuration, toMs } from './duration';
 import { type HoldfastError, fromStatus } from './errors';
-import { toReport } from './failures';
 import { type FollowUp, append, resultBeside, toFollowUp } from './follow_ups';
 import type { Status } from './generated/google/rpc/status';
 import { CompleteMode, ReleaseMode } from './generated/holdfast/v1/settle';
 import { HistoryCommands } from './history_commands';
-import { defaultName, identity } from './identity';
+import { identity } from './identity';
 import type { Inject } from './item';
-import { Cancellation, Job } from './job';
+import { Job } from './job';
+import { type Lease, failureOf, leasesOf, nameFor } from './lease_argument';
 import { LEASE_MS_MAX } from './limits';
 import { OptionNames } from './options';
 import { Pacer, type Reporter } from './progress';
 import { encodeResult } from './results';
-import {
-  numeric,
-  oneOf,
-  optional,
-  show,
-  toFlag,
-  toList,
-  toText,
-  toUint32,
-  toUint64,
-} from './values';
-
-/** The right to work on a job: a Job is one. */
-export interface Lease {
-  id: number;
-  token: bigint;
-}
+import { numeric, oneOf, optional, toFlag, toList, toText, toUint32, toUint64 } from './values';
 
 export interface ReserveOptions {
   /** 1 to 1000; by default 1. */
@@ -96,29 +81,6 @@ const DELETE_OPTIONS = new OptionNames<{ cancelReserved?: boolean }>('deleteJobs
  */
 export function toQueues(queues: unknown): string[] {
   return Array.isArray(queues) ? toList(queues, 'queues', toText) : [toText(queues, 'queues')];
-}
-
-/** A token that was stored elsewhere may come back as a number or as its digits. */
-function toToken(token: unknown): bigint {
-  const exact =
-    typeof token === 'bigint' || typeof token === 'string' || Number.isSafeInteger(token);
-  const digits = exact ? String(token) : '';
-  if (/^\d{1,20}$/.test(digits) && BigInt(digits) < 2n ** 64n) return BigInt(digits);
-  throw new TypeError(`token: ${show(token)} is not the token of a lease`);
-}
-
-function leasesOf(lease: unknown): { leases: { jobId: bigint; token: bigint }[] } {
-  if (typeof lease !== 'object' || lease === null) {
-    throw new TypeError(`lease: ${show(lease)} is not a job, or an object with id and token`);
-  }
-  const { id, token } = lease as Partial<Lease>;
-  return { leases: [{ jobId: toUint64(id, 'id'), token: toToken(token) }] };
-}
-
-/** The server needs the worker's name only for a record. */
-function nameFor(lease: Lease, result: unknown): string | undefined {
-  const isUnused = result === undefined && (lease as Partial<Job>).needsResult === false;
-  return isUnused ? undefined : defaultName();
 }
 
 function throwFirst(results: { error?: Status | undefined }[] | undefined): void {
@@ -228,7 +190,7 @@ export abstract class JobCommands extends HistoryCommands {
     }
     const all = ending === 'delete' ? [...((lease as Partial<Job>).followUps ?? [])] : [];
     toList(followUps, 'followUps', (one, name) => append(all, toFollowUp(one, name, this)));
-    const failure = error === undefined ? undefined : toReport(error);
+    const failure = failureOf(lease, error);
     const request = {
       lease: held,
       mode: oneOf(ending, 'mode', MODES),
@@ -244,7 +206,7 @@ export abstract class JobCommands extends HistoryCommands {
   /** Gives the job back. */
   async release(lease: Lease, options: ReleaseOptions = {}): Promise<void> {
     const { error, failed = false, delay, priority, ...holds } = RELEASE_OPTIONS.read(options);
-    const failure = error === undefined ? undefined : toReport(error);
+    const failure = failureOf(lease, error);
     const request = {
       ...leasesOf(lease),
       mode: toFlag(failed, 'failed') || failure ? ReleaseMode.FAIL : ReleaseMode.RETURN,
@@ -276,7 +238,7 @@ export abstract class JobCommands extends HistoryCommands {
   /** Sets the job aside until someone kicks or deletes it. `error` is kept with the job. */
   async bury(lease: Lease, options: { error?: unknown } = {}): Promise<void> {
     const { error } = BURY_OPTIONS.read(options);
-    const failure = error === undefined ? undefined : toReport(error);
+    const failure = failureOf(lease, error);
     throwFirst((await this.service.call('bury', { ...leasesOf(lease), failure })).results);
   }
 

@@ -4,14 +4,29 @@ import type { RetryRules } from './backoff';
 import type { ChildPool } from './child_pool';
 import type { Report } from './events';
 import type { Handler } from './handler';
-import type { Encoder } from './item';
+import type { JobHost } from './job';
+import type { JobsHandler } from './jobs_handler';
 import type { Limits } from './running_jobs';
+import type { Tracing } from './tracing';
+
+export interface OneJob {
+  handler: Handler;
+  maxJobs?: undefined;
+}
+
+export interface ManyJobs {
+  handler: JobsHandler;
+  around: Tracing['aroundJobs'];
+  maxJobs: number;
+  maxWaitMs: number;
+  raw: boolean;
+}
 
 export interface LoopSetup extends Limits {
-  handler: Handler;
+  calls: OneJob | ManyJobs;
   /** Runs the handler, with the option `processes`. */
   pool: ChildPool | undefined;
-  encoder: Encoder;
+  host: JobHost;
   rules: RetryRules;
   report: Report;
   onOver: () => void;

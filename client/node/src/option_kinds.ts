@@ -47,7 +47,8 @@ export type Field =
   | RateMessage
   | Record<string, string>;
 
-function toRate(rate: RateLimit, name: string): RateMessage {
+/** @internal */
+export function toRate(rate: RateLimit, name: string): RateMessage {
   const names = new OptionNames<RateLimit>(name, ['jobs', 'period', 'burst'], RATE_HINTS);
   const { jobs, burst = 0, period } = names.read(rate);
   return {
@@ -57,7 +58,8 @@ function toRate(rate: RateLimit, name: string): RateMessage {
   };
 }
 
-function fromRate({ jobs, period, burst }: RateMessage = {}): RateLimit | undefined {
+/** @internal */
+export function fromRate({ jobs, period, burst }: RateMessage = {}): RateLimit | undefined {
   return jobs ? { jobs, period: fromDuration(period) || 1_000, burst: burst || 1 } : undefined;
 }
 

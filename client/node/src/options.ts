@@ -2,7 +2,7 @@
 // error: a misspelling, or an option of another library. Any other name only gets a warning,
 // because programs pass objects that also hold their own settings.
 
-import { toObject } from './values';
+import { tagOf, toObject } from './values';
 
 /**
  * By option of another library, what to do instead. Keys hold several names.
@@ -83,6 +83,16 @@ export class OptionNames<T extends object> {
       if (value !== undefined && value !== null) set[name] = value;
     }
     return set;
+  }
+
+  /** For updates, where an ignored name or a null would look like a change that was made. */
+  readStrictly(given: T | null | undefined): Partial<T> {
+    const [unknown] = tagOf(given) === 'Object' ? this.unknown(given ?? {}) : [];
+    const options = this.read(given);
+    if (unknown !== undefined) throw new TypeError(`${this.owner} has no option '${unknown}'`);
+    const empty = this.known.find((name) => given?.[name] === null);
+    if (empty === undefined) return options;
+    throw new TypeError(`${empty}: null is not a value; leave the option out to keep it`);
   }
 
   /** The names that are set and are not options. */

@@ -9,6 +9,7 @@ import { HoldfastError, REPEATED, Unavailable, moreTelling } from './errors';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
 import type { Nodes } from './nodes';
 import { Turns } from './turns';
+import { show } from './values';
 import type { Question, Watch } from './waits';
 
 /** How much later than its timeout a wait may end, if no node answers. */
@@ -67,11 +68,12 @@ export class Polls {
   }
 
   private async next(
-    { id, seen, knownProgress, deadline, signal }: Question,
+    question: Question,
     connection: number,
     answered: boolean,
   ): Promise<JobMessage | undefined> {
     const { nodes } = this;
+    const { id, key, seen, knownProgress, deadline, signal } = question;
     let giveUpAt = seen ? deadline : performance.now() + this.timeoutMs;
     let cause: HoldfastError | undefined;
     for (let tries = 1; ; ++tries) {
@@ -83,9 +85,10 @@ export class Polls {
       const trustedMs = answered && tries === 1 ? Infinity : FIRST_POLL_MS + this.size * CROWD_MS;
       const longestMs = Math.min(trustedMs, POLL_MS * (1 - Math.random() / 4));
       // The first answer comes at once, and tells an unknown id from a job that ends meanwhile.
-      const waitMs = seen ? Math.max(0, Math.min(longestMs, leftMs)) : 0;
+      const waitMs = seen && !key ? Math.max(0, Math.min(longestMs, leftMs)) : 0;
       const request = {
-        jobId: BigInt(id),
+        jobId: BigInt(key ? 0 : id),
+        key,
         wait: toDuration(waitMs),
         untilProgress: knownProgress !== undefined,
         knownProgress: BigInt(knownProgress ?? 0),
@@ -109,7 +112,7 @@ export class Polls {
         if (seen && now >= deadline) return undefined;
         if (giveUpAt === Infinity) giveUpAt = now + OUTAGE_MS;
         if (now >= Math.min(giveUpAt + this.size * CROWD_MS, deadline))
-          throw unanswered(id, seen, error, cause);
+          throw unanswered(question, error, cause);
         if (!stay && tries % nodes.size !== 0) continue;
         const pauseMs = Math.max(error.retryAfterMs, this.backoffMs(rounds));
         await pause(Math.min(pauseMs, deadline - now), undefined, { signal });
@@ -125,13 +128,13 @@ export class Polls {
 }
 
 function unanswered(
-  id: number,
-  seen: boolean,
+  { id, key, seen }: Question,
   last: HoldfastError,
   cause: HoldfastError,
 ): HoldfastError {
   const span = seen ? ` for ${describe(OUTAGE_MS)}` : '';
-  const message = `no node has answered the wait for job ${id}${span}: ${cause.message}`;
+  const job = key ? `the job ${show(key.dedupKey)} of ${key.queue}` : `job ${id}`;
+  const message = `no node has answered the wait for ${job}${span}: ${cause.message}`;
   const { reason, code } = last;
   return new Unavailable(message, { reason, code, retryable: true, outcomeKnown: false, cause });
 }

@@ -23,10 +23,12 @@ export interface Reporter {
    * not cut it short.
    */
   extend(leaseMs: number): Promise<unknown> | undefined;
+  /** For another thread or process that may have to report the job's failure. */
+  log?(line: string): void;
 }
 
 /** A call of a Reporter, as a message. */
-export type Relayed = { progress: Reported } | { leaseMs: number };
+export type Relayed = { progress: Reported } | { leaseMs: number } | { log: string };
 
 /** Sums such as ten times 0.1 miss their goal by less. */
 const ROUNDING = 1e-6;
@@ -54,6 +56,7 @@ export function toReported(fraction: unknown, text: unknown): Reported {
 
 export function deliver(message: Relayed, to: Reporter | undefined): void {
   if ('progress' in message) to?.report(message.progress);
+  else if ('log' in message) to?.log?.(message.log);
   else void to?.extend(message.leaseMs);
 }
 
@@ -124,5 +127,9 @@ export class Relay implements Reporter {
 
   extend(leaseMs: number): undefined {
     this.post({ leaseMs });
+  }
+
+  log(line: string): void {
+    this.post({ log: line });
   }
 }

@@ -3,18 +3,20 @@
 import { randomBytes } from 'node:crypto';
 import { type Span, optionalDuration } from './duration';
 import { HoldfastError, tooOld, withHistoryHint } from './errors';
-import { PushMode, type Subscriber as SubscriberMessage } from './generated/holdfast/push/v1/push';
+import { PushMode } from './generated/holdfast/push/v1/push';
 import type { RequestOf, ResponseOf, UnaryMethod } from './node';
 import { OptionNames } from './options';
 import {
   type IronMqQueue,
   type PushInfo,
   type PushStatus,
-  type Subscriber,
+  type Subscription,
   toInfo,
   toStatus,
+  toSubscription,
 } from './push_info';
 import { ScheduleCommands } from './schedule_commands';
+import { type Subscriber, toSubscriber } from './subscribers';
 import { oneOf, optional, toFlag, toList, toObject, toText, toUint32, wholeNumber } from './values';
 
 /** 0 means the default. On version 0.2, the options after `expectedVersion` are `SERVER_TOO_OLD`. */
@@ -79,7 +81,7 @@ const SETTINGS = [
 const UPDATE_OPTIONS = new OptionNames<PushOptions>(
   'updatePush',
   [...SETTINGS, 'secret', 'subscriberSecrets', 'expectedVersion'],
-  { 'url urls queue headers': "use 'subscribers'" },
+  { 'url urls queue headers match': "use 'subscribers'" },
 );
 const GET_OPTIONS = new OptionNames<{ showSecrets?: boolean; showActivity?: boolean }>('getPush', [
   'showSecrets',
@@ -94,30 +96,12 @@ const ROTATE_OPTIONS = new OptionNames<RotatePushSecretOptions>('rotatePushSecre
   'secret',
   'keepOld',
 ]);
-const SUBSCRIBER_OPTIONS = new OptionNames<Subscriber>('a subscriber', [
-  'url',
-  'queue',
-  'name',
-  'headers',
-  'redacted',
-]);
-
-function toSubscriber(given: Subscriber | string | URL, name: string): SubscriberMessage {
-  if (typeof given === 'string' || given instanceof URL) return { url: toText(given, name) };
-  const set = SUBSCRIBER_OPTIONS.read(toObject(given, name));
-  if (set.redacted) {
-    throw new TypeError(`${name} would lose its hidden values; read it with showSecrets: true`);
-  }
-  const headers = Object.entries(toObject(set.headers ?? {}, `${name}.headers`)).map(
-    ([key, value]) => [key, toText(value, `${name}.headers.${key}`)] as const,
-  );
-  return {
-    url: optional(toText, set.url, `${name}.url`),
-    queue: optional(toText, set.queue, `${name}.queue`),
-    name: optional(toText, set.name, `${name}.name`),
-    headers: Object.fromEntries(headers),
-  };
-}
+/** What a server lacks that does not know a call. By default push. */
+const FEATURES: Partial<Record<UnaryMethod, string>> = {
+  rotateSubscriberSecret: "a subscriber's secret",
+  putSubscriber: 'subscribe',
+  deleteSubscriber: 'unsubscribe',
+};
 
 /** An empty one, as from an unset variable, would silently stand for a random one. */
 function toSecret(secret: string, name: string): string {
@@ -204,6 +188,22 @@ export abstract class PushCommands extends ScheduleCommands {
   }
 
   /**
+   * Adds one subscriber, or replaces the one with the same name, and leaves the others. Turns
+   * pushing on if necessary. A repeat changes nothing, so call it at every start.
+   */
+  async subscribe(topic: string, subscriber: Subscriber | string | URL): Promise<Subscription> {
+    const queue = toText(topic, 'topic');
+    const request = { queue, subscriber: toSubscriber(subscriber, 'subscriber') };
+    return toSubscription(await this.callPush('putSubscriber', request));
+  }
+
+  /** Removes one subscriber. False: there is none, perhaps because an earlier try has succeeded. */
+  async unsubscribe(topic: string, name: string): Promise<boolean> {
+    const request = { queue: toText(topic, 'topic'), name: toText(name, 'name') };
+    return (await this.callPush('deleteSubscriber', request)).deleted ?? false;
+  }
+
+  /**
    * Undefined: the queue does not push. `showSecrets` needs the permission `manage`.
    * `showActivity` adds each subscriber's pace and hold, which can take a second.
    */
@@ -278,7 +278,7 @@ export abstract class PushCommands extends ScheduleCommands {
       return await this.service.call(method, request);
     } catch (error) {
       throw error instanceof HoldfastError && error.code === 'UNIMPLEMENTED'
-        ? tooOld(method === 'rotateSubscriberSecret' ? "a subscriber's secret" : 'push')
+        ? tooOld(FEATURES[method] ?? 'push')
         : error;
     }
   }

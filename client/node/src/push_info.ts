@@ -7,19 +7,10 @@ import {
   type PushSecret as SecretMessage,
   PushState,
   type PushStatus as StatusMessage,
+  type PutSubscriberResponse,
   type SubscriberActivity as ActivityMessage,
 } from './generated/holdfast/push/v1/push';
-
-/** A receiver of a queue's jobs. Set either `url` or `queue`. */
-export interface Subscriber {
-  url?: string | URL;
-  queue?: string;
-  /** Unique in its queue. By default the queue, or the URL without its credentials and query. */
-  name?: string;
-  headers?: Record<string, string>;
-  /** `getPush` has left out its header values, and the credentials and query of its URL. */
-  redacted?: boolean;
-}
+import { type SubscriberInfo, fromSubscriber } from './subscribers';
 
 /** A queue's project id and name, as IronMQ's clients spell them. */
 export interface IronMqQueue {
@@ -48,7 +39,7 @@ export interface SubscriberActivity {
 
 /** How a queue pushes. Spans are in milliseconds. */
 export interface PushInfo {
-  subscribers: (Required<Subscriber> & { url: string })[];
+  subscribers: SubscriberInfo[];
   mode: 'multicast' | 'unicast';
   ackLater: boolean;
   ackTime: number;
@@ -69,11 +60,26 @@ export interface PushInfo {
   activities?: SubscriberActivity[];
 }
 
+/** What `subscribe` has done. */
+export interface Subscription {
+  /** Its `name` is the one for `unsubscribe`. */
+  subscriber: SubscriberInfo;
+  /** False: the topic had a subscriber with that name. */
+  created: boolean;
+  /** The subscriber's own secrets, if the topic has `secretPerSubscriber`. The newest first. */
+  secrets: PushSecret[];
+  /** Of the topic's push settings. */
+  version: bigint;
+}
+
 /** One subscriber's progress with one job. */
 export interface PushStatus {
   subscriber: string;
-  /** `'accepted'`: it has answered 202, and has not acknowledged yet. */
-  state: 'pending' | 'accepted' | 'done' | 'failed';
+  /**
+   * `'accepted'`: it has answered 202, and has not acknowledged yet. `'skipped'`: the job does not
+   * match its filter.
+   */
+  state: 'pending' | 'accepted' | 'done' | 'failed' | 'skipped';
   tries: number;
   /** Of the last answer. 0: there was none. */
   statusCode: number;
@@ -90,6 +96,7 @@ const STATES: Readonly<Partial<Record<PushState, PushStatus['state']>>> = {
   [PushState.ACCEPTED]: 'accepted',
   [PushState.DONE]: 'done',
   [PushState.FAILED]: 'failed',
+  [PushState.SKIPPED]: 'skipped',
 };
 
 function toSecrets(secrets: readonly SecretMessage[] = []): PushSecret[] {
@@ -115,15 +122,7 @@ export function toInfo(answer: GetPushResponse, redacted: boolean): PushInfo {
   const { settings = {}, version = 0n, activities = [] } = answer;
   const { ironmq } = settings;
   return {
-    subscribers: (settings.subscribers ?? []).map(
-      ({ url = '', queue = '', name = '', headers = {} }) => ({
-        url,
-        queue,
-        name,
-        headers,
-        redacted: redacted && url !== '',
-      }),
-    ),
+    subscribers: (settings.subscribers ?? []).map((one) => fromSubscriber(one, redacted)),
     mode: settings.mode === PushMode.UNICAST ? 'unicast' : 'multicast',
     ackLater: settings.ackLater ?? false,
     ackTime: fromDuration(settings.ackTime),
@@ -143,6 +142,13 @@ export function toInfo(answer: GetPushResponse, redacted: boolean): PushInfo {
     ),
     activities: activities.map(toActivity),
   };
+}
+
+/** @internal */
+export function toSubscription(answer: PutSubscriberResponse): Subscription {
+  const { subscriber = {}, created = false, version = 0n } = answer;
+  const secrets = toSecrets(subscriber.secrets);
+  return { subscriber: fromSubscriber(subscriber, false), created, secrets, version };
 }
 
 /** @internal */

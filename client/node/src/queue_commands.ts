@@ -9,7 +9,7 @@ import { fromField, toField } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';
 import { OptionNames } from './options';
 import { completePolicy, queueBeforeUpdate } from './retry_policy';
-import { oneOf, optional, tagOf, toFlag, toList, toText, wholeNumber } from './values';
+import { oneOf, optional, toFlag, toList, toText, wholeNumber } from './values';
 
 export type { RateLimit } from './option_kinds';
 export type { QueueOptions } from './option_table';
@@ -37,6 +37,9 @@ export interface QueueCounts {
   totalExpired?: number;
   /** Buried jobs that wait for room in the outbox. */
   waitingDeadLetters?: number;
+  /** Groups that have their own limits or are paused, with or without jobs. */
+  overriddenGroups?: number;
+  pausedGroups?: number;
 }
 
 export interface UpdateQueueOptions extends QueueOptions {
@@ -112,6 +115,8 @@ function fromCounts(counts: CountsMessage = {}): QueueCounts {
     finishedBytes: Number(counts.finishedBytes ?? 0),
     totalExpired: Number(counts.totalExpired ?? 0),
     waitingDeadLetters: Number(counts.waitingDeadLetters ?? 0),
+    overriddenGroups: Number(counts.overriddenGroups ?? 0),
+    pausedGroups: Number(counts.pausedGroups ?? 0),
   };
 }
 
@@ -127,16 +132,6 @@ function toInfo(queue: Queue): QueueInfo {
     revision: Number(queue.revision ?? 0),
     counts: fromCounts(queue.counts),
   };
-}
-
-/** Stricter than other calls: an ignored name or a null would look like a change that was made. */
-function readOptions(given: UpdateQueueOptions | null | undefined): UpdateQueueOptions {
-  const [unknown] = tagOf(given) === 'Object' ? OPTIONS.unknown(given ?? {}) : [];
-  const options = OPTIONS.read(given);
-  if (unknown !== undefined) throw new TypeError(`updateQueue has no option '${unknown}'`);
-  const empty = OPTIONS.known.find((name) => (given?.[name] as unknown) === null);
-  if (empty === undefined) return options;
-  throw new TypeError(`${empty}: null is not a value; leave the option out to keep it`);
 }
 
 /** Replaces `groupOrdered` by the two options that it stands for. */
@@ -173,7 +168,7 @@ export abstract class QueueCommands {
 
   /** Sets the given options and leaves the others. Creates the queue if necessary. */
   async updateQueue(name: string, options: UpdateQueueOptions): Promise<QueueInfo> {
-    const { expectedRevision, ...given } = readOptions(options);
+    const { expectedRevision, ...given } = OPTIONS.readStrictly(options);
     const revision = optional(wholeNumber, expectedRevision, 'expectedRevision', 1, 2 ** 53 - 1);
     const set = withOrder(given);
     if (set.groupFailure === 'wait' && given.groupFailure === undefined) {

@@ -5,7 +5,6 @@
 // The build embeds this file as text, so that bundlers need not know it. Renewals have a connection
 // of their own, and any node takes them.
 
-import { writeSync } from 'node:fs';
 import {
   type ClientHttp2Session,
   type ClientHttp2Stream,
@@ -14,6 +13,7 @@ import {
   connect,
 } from 'node:http2';
 import { parentPort, workerData } from 'node:worker_threads';
+import { AttemptNotes } from './attempt_notes';
 import {
   FIRST_SLOT,
   HEARTBEAT,
@@ -25,7 +25,7 @@ import {
   WORDS_PER_SLOT,
   nowMicros as now,
 } from './lease_table';
-import { Pacer, type Reported, deliver } from './progress';
+import { Pacer, type Relayed, type Reported, deliver } from './progress';
 import type { LeaseNews, LeaseNotice, ThreadData, ThreadUpdate } from './renewal_messages';
 import {
   CANCEL_REQUESTED,
@@ -34,7 +34,7 @@ import {
   releaseRequest,
   touchRequest,
 } from './renewal_wire';
-import { StuckReport } from './stuck_report';
+import { StuckReport, log } from './stuck_report';
 
 interface Known {
   slot: number;
@@ -47,6 +47,7 @@ interface Known {
   told: boolean;
   owner: number;
   pacer?: Pacer;
+  notes?: AttemptNotes;
 }
 
 const TICK_MS = 100;
@@ -186,11 +187,12 @@ function sendProgress(lease: Known, progress: Reported, leaseMs?: number): Promi
   });
 }
 
-function pacerOf({ slot, stamp }: HeldLease): Pacer | undefined {
+function relay({ slot, stamp }: HeldLease, relayed: Relayed): void {
   const lease = look(slot);
-  if (lease?.stamp !== stamp) return undefined;
+  if (lease?.stamp !== stamp) return;
+  (lease.notes ??= new AttemptNotes()).add(relayed);
   lease.pacer ??= new Pacer(Number(lease.length / 1_000n), sendProgress.bind(null, lease));
-  return lease.pacer;
+  deliver(relayed, lease.pacer);
 }
 
 /** Tries each node once. If none answers, the lease expires by itself. */
@@ -198,15 +200,6 @@ function release(request: Buffer, tries = 0): void {
   call(at + tries, 'Release', request, (response) => {
     if (response === undefined && tries + 1 < data.origins.length) release(request, tries + 1);
   });
-}
-
-/** The console of a thread writes through the main thread, which is blocked. */
-function log(line: string): void {
-  try {
-    writeSync(2, `holdfast: ${line}\n`);
-  } catch {
-    // Standard error is closed or full.
-  }
 }
 
 /** Ends the lease if its worker's timeout is over. REQUIRES: the main thread is silent. */
@@ -223,7 +216,8 @@ function takeOver(lease: Known, time: bigint, heartbeat: bigint): boolean {
     return true;
   }
   const message = `${owner.timedOut}, and the event loop is blocked`;
-  release(releaseRequest([lease], { message, worker: owner.name }));
+  const stack = lease.notes?.appendTo('') ?? '';
+  release(releaseRequest([lease], { message, stack, worker: owner.name }));
   log(`the worker is stuck: job ${lease.jobId} ${message}; the job has failed`);
   const first = at;
   const report =
@@ -292,7 +286,7 @@ function tick(): void {
 
 parentPort?.on('message', (update: ThreadUpdate) => {
   if ('authorization' in update) authorization = update.authorization;
-  else if ('relayed' in update) deliver(update.relayed, pacerOf(update.lease));
+  else if ('relayed' in update) relay(update.lease, update.relayed);
   else if (update.owner === undefined) data.owners.delete(update.id);
   else data.owners.set(update.id, update.owner);
 });

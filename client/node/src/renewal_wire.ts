@@ -58,12 +58,13 @@ export function progressRequest(
 /** Without a failure, the jobs are given back unharmed. */
 export function releaseRequest(
   leases: readonly WireLease[],
-  failure?: { message: string; worker: string },
+  failure?: { message: string; stack: string; worker: string },
 ): Buffer {
   if (failure === undefined) return grpcMessage(leaseFields(leases));
   const report = [
     ...nested(1, 'Error'),
     ...nested(2, failure.message),
+    ...nested(3, failure.stack),
     ...nested(4, failure.worker),
   ];
   return grpcMessage([...leaseFields(leases), 16, RELEASE_MODE_FAIL, ...nested(7, report)]);

@@ -5,9 +5,10 @@
 // An abandoned handler cannot be stopped. Its job fails and its slot is free again.
 
 import { setTimeout as pause } from 'node:timers/promises';
+import type { CancelledBy } from './cancellation';
 import { TIMER_MS_MAX, describe } from './duration';
 import type { Report } from './events';
-import type { HeldJob } from './held_job';
+import type { Job } from './job';
 
 /** @internal */
 export interface Limits {
@@ -16,6 +17,19 @@ export interface Limits {
   timeoutMs: number;
   /** How long a handler has to react to its signal. */
   graceMs: number;
+}
+
+/** One call of a handler: a HeldJob, or a SharedCall with several. */
+export interface Running {
+  /** Its first job. */
+  readonly job: Job;
+  readonly decided: boolean;
+  readonly startedAt: number;
+  /** Since when all its jobs are cancelled or without a lease. Infinity: they are not. */
+  readonly endedAt: number;
+  describe(): string;
+  cancel(by: CancelledBy, reason: Error): void;
+  letGo(): void;
 }
 
 /** Each abandoned handler may hold memory and sockets. */
@@ -30,16 +44,16 @@ function reportExit(code: number): void {
   for (const jobs of watched) jobs.exiting(code);
 }
 
-function names(jobs: Iterable<HeldJob>): string {
-  return Array.from(jobs, ({ job }) => job.describe()).join(', ');
+function names(jobs: Iterable<Running>): string {
+  return Array.from(jobs, (held) => held.describe()).join(', ');
 }
 
-export class RunningJobs {
+export class RunningJobs<Call extends Running = Running> {
   /** Those that take a slot. */
-  readonly active = new Set<HeldJob>();
-  readonly abandoned = new Set<HeldJob>();
+  readonly active = new Set<Call>();
+  readonly abandoned = new Set<Call>();
   /** Jobs whose handlers ran since the last tick: one of them may have blocked the event loop. */
-  private ran = new Set<HeldJob>();
+  private ran = new Set<Call>();
 
   constructor(
     private readonly limits: Limits,
@@ -54,30 +68,30 @@ export class RunningJobs {
     return this.abandoned.size >= this.limits.concurrency;
   }
 
-  add(held: HeldJob): void {
+  add(held: Call): void {
     this.active.add(held);
     this.ran.add(held);
   }
 
-  delete(held: HeldJob): void {
+  delete(held: Call): void {
     this.active.delete(held);
     this.abandoned.delete(held);
   }
 
   /** Gives the signals that are due. Returns the jobs whose handlers it has abandoned. */
-  tick(blockedMs: number): HeldJob[] {
+  tick(blockedMs: number): Call[] {
     if (blockedMs > BLOCKED_MS) {
       const message = `a handler blocked the event loop for ${describe(blockedMs)}: ${names(this.ran)}`;
       this.report({ kind: 'blocked', message, job: [...this.ran][0]?.job });
     }
     this.ran = new Set(this.active);
     const now = performance.now();
-    const hung: HeldJob[] = [];
+    const hung: Call[] = [];
     for (const held of this.active) {
       if (held.decided) continue;
       const deadline = held.startedAt + (this.limits.timeoutMs || Infinity);
       if (now > deadline) held.cancel('timeout', this.timeoutError());
-      const signalledAt = Math.min(deadline, held.leaseEndedAt, held.cancelledAt);
+      const signalledAt = Math.min(deadline, held.endedAt);
       if (now > signalledAt + this.limits.graceMs) hung.push(held);
     }
     for (const held of hung) {
@@ -92,9 +106,9 @@ export class RunningJobs {
     return new Error(`timed out after ${describe(this.limits.timeoutMs)}`);
   }
 
-  reportStuck({ job }: HeldJob, consequence: string): void {
-    const message = `the handler of ${job.describe()} is stuck and ignores its signal; ${consequence}`;
-    this.report({ kind: 'stuck', message, job });
+  reportStuck(held: Call, consequence: string): void {
+    const message = `the handler of ${held.describe()} is stuck and ignores its signal; ${consequence}`;
+    this.report({ kind: 'stuck', message, job: held.job });
   }
 
   /** The process ends, for example because a handler has called `process.exit`. */
@@ -111,7 +125,7 @@ export class RunningJobs {
   async close(): Promise<void> {
     watched.delete(this);
     if (watched.size === 0) process.off('exit', reportExit);
-    const letGoLater = async (held: HeldJob): Promise<void> => {
+    const letGoLater = async (held: Call): Promise<void> => {
       const leftMs = held.startedAt + (this.limits.timeoutMs || DAY_MS) - performance.now();
       await pause(Math.min(Math.max(0, leftMs), TIMER_MS_MAX), undefined, { ref: false });
       held.letGo();

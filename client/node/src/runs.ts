@@ -3,6 +3,9 @@
 // The jobs of a group stand in a line. The first one may start, and the next one follows when the
 // server has deleted it. If a job ends in any other way, the rest of its run goes back unrun.
 //
+// A handler for many jobs takes the front of a line into one call. Those jobs keep their places,
+// so their verdicts are sent in order.
+//
 // Queues without `groupRuns` need no lines. The worker reads that option only when a second job
 // joins a line, and keeps the order until it knows.
 
@@ -44,6 +47,7 @@ export class Runs {
     private readonly service: Service,
     private readonly start: (held: HeldJob) => void,
     private readonly giveBack: (held: HeldJob) => void,
+    private readonly onHasRuns?: () => void,
   ) {}
 
   /** Starts a job that has arrived, puts it in a line, or gives it back. */
@@ -83,9 +87,30 @@ export class Runs {
   drop(held: HeldJob): void {
     const line = this.lines.get(groupKey(held.job)) ?? [];
     const place = line.findIndex((one) => one.held === held);
-    if (place < 1) return;
+    if (place < 1 || !this.waiting.has(held)) return;
     line.splice(place, 1);
     this.leave(held, this.giveBack);
+  }
+
+  /** The jobs behind this one. None while the worker asks whether the queue has runs. */
+  following(first: HeldJob): HeldJob[] {
+    const line = this.lines.get(groupKey(first.job));
+    const isAsking = this.queues.get(first.job.queue)?.knownUntil === Infinity;
+    return isAsking || line?.[0]?.held !== first ? [] : line.slice(1).map(({ held }) => held);
+  }
+
+  /**
+   * Returns the jobs of a shared call that can go on now. The others wait in their lines again. At
+   * the front of a line, jobs for which `justLeaves` holds go on together.
+   */
+  afterCall(jobs: readonly HeldJob[], justLeaves: (held: HeldJob) => boolean): HeldJob[] {
+    return jobs.filter((held) => {
+      const line = this.lines.get(groupKey(held.job)) ?? [];
+      const place = line.findIndex((one) => one.held === held);
+      if (place > 0) this.waiting.add(held);
+      if (place === 0 && line[1] && justLeaves(held) && justLeaves(line[1].held)) line.shift();
+      return place <= 0;
+    });
   }
 
   /** By queue: how many jobs stand behind one of these. */
@@ -99,10 +124,9 @@ export class Runs {
     return counts;
   }
 
-  /** Ends all lines, and gives back the jobs that waited in them. */
+  /** Gives back the jobs that wait in lines, unless they have run in a shared call. */
   stop(): void {
-    this.lines.clear();
-    for (const held of this.waiting) this.leave(held, this.giveBack);
+    for (const held of this.waiting) if (!held.decided) this.drop(held);
   }
 
   private leave(held: HeldJob, then: (held: HeldJob) => void): void {
@@ -140,7 +164,7 @@ export class Runs {
       );
     }
     this.queues.set(queue, { hasRuns, knownUntil: performance.now() + knownMs });
-    if (hasRuns) return;
+    if (hasRuns) return this.onHasRuns?.();
     for (const key of this.lines.keys()) if (key.startsWith(`${queue} `)) this.lines.delete(key);
     for (const held of this.waiting) if (held.job.queue === queue) this.leave(held, this.start);
   }

@@ -5,6 +5,7 @@
 //             ▲               │
 //             └── stream left, or node cannot do it now
 
+import type { AttemptNotes } from './attempt_notes';
 import { toDuration } from './duration';
 import { type HoldfastError, fromStatus } from './errors';
 import { toReport } from './failures';
@@ -24,6 +25,8 @@ export interface Unsettled {
   readonly verdict: Verdict;
   /** The worker's name, for the records of the job. */
   readonly worker: string;
+  /** For the record of a failure. */
+  readonly notes: AttemptNotes | undefined;
   /** `lost`: the lease had ended before. */
   settled(outcome: 'done' | 'lost'): void;
 }
@@ -63,12 +66,15 @@ export class Settlements {
   }
 
   add(unsettled: Unsettled): void {
-    const { lease, verdict, worker } = unsettled;
+    const { lease, verdict, worker, notes } = unsettled;
     const settled = unsettled.settled.bind(unsettled);
-    this.unsent.push({ lease, verdict, worker, settled, notBefore: 0, perhapsDone: false });
+    this.unsent.push({ lease, verdict, worker, notes, settled, notBefore: 0, perhapsDone: false });
   }
 
-  /** Takes what can be sent now: all deletions in one settlement, the others one by one. */
+  /**
+   * Takes what can be sent now: all deletions in one settlement, the others one by one. Failures
+   * that shared a settlement would also share its room for stacks and logs.
+   */
   take(stream: WorkStream): Settlement[] {
     if (this.unsent.length === 0) return [];
     const now = performance.now();
@@ -172,7 +178,7 @@ function itemError(results: LeaseResult[] | undefined, i: number): Status | unde
   return results?.[i]?.error;
 }
 
-function actionOf({ lease, verdict, worker }: Unsettled): Omit<Settlement, 'sequence'> {
+function actionOf({ lease, verdict, worker, notes }: Unsettled): Omit<Settlement, 'sequence'> {
   const leases = [lease];
   switch (verdict.kind) {
     case 'done':
@@ -180,12 +186,12 @@ function actionOf({ lease, verdict, worker }: Unsettled): Omit<Settlement, 'sequ
         deleteJobs: { leases, ...(verdict.result && { results: [verdict.result], worker }) },
       };
     case 'bury':
-      return { buryJobs: { leases, failure: toReport(verdict.error, worker) } };
+      return { buryJobs: { leases, failure: toReport(verdict.error, notes, worker) } };
     case 'fail':
     case 'return': {
       const mode = verdict.kind === 'fail' ? ReleaseMode.FAIL : ReleaseMode.RETURN;
       const delay = verdict.delayMs === undefined ? undefined : toDuration(verdict.delayMs);
-      const failure = verdict.kind === 'fail' ? toReport(verdict.error, worker) : undefined;
+      const failure = verdict.kind === 'fail' ? toReport(verdict.error, notes, worker) : undefined;
       const holdQueue = verdict.holdMs ? toDuration(verdict.holdMs) : undefined;
       const holdGroup = verdict.groupHoldMs ? toDuration(verdict.groupHoldMs) : undefined;
       return { releaseJobs: { leases, mode, delay, failure, holdQueue, holdGroup } };

@@ -1,6 +1,7 @@
 // Tells the cluster that a worker's event loop is blocked. The worker's own stream belongs to that
 // loop, so the renewal thread opens a second one, which takes no jobs.
 
+import { writeSync } from 'node:fs';
 import type { ClientHttp2Stream } from 'node:http2';
 import { hasDrain, stuckRequest } from './renewal_wire';
 
@@ -9,6 +10,15 @@ const REOPEN_MS = 1_000;
 const REPEAT_MS = 10_000;
 /** A stream without credits gets only a few small responses. */
 const RESPONSE_BYTES_MAX = 4_096;
+
+/** The console of a thread writes through the main thread, which is blocked. */
+export function log(line: string): void {
+  try {
+    writeSync(2, `holdfast: ${line}\n`);
+  } catch {
+    // Standard error is closed or full.
+  }
+}
 
 export class StuckReport {
   private handlers = 0;

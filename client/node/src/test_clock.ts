@@ -43,6 +43,8 @@ export class DrainError extends Error {
   }
 }
 
+/** During a drain, a handler for many jobs waits only for those that are already on their way. */
+const COLLECT_MS_MAX = 100;
 const OPTIONS = new OptionNames<NodeDrainOptions>('drain', ['advance', 'timeout', 'maxFailures']);
 
 /**
@@ -77,7 +79,8 @@ export class TestClock {
     const waits = toFlag(set.advance ?? true, 'advance') ? 'skip' : 'keep';
     const timeoutMs = toMs(set.timeout ?? '30s', 'timeout');
     const maxFailures = wholeNumber(set.maxFailures ?? 1_000, 'maxFailures', 0, 2 ** 32 - 1);
-    const { queues } = worker.setup;
+    const { queues, calls } = worker.setup;
+    if (calls.maxJobs !== undefined) calls.maxWaitMs = Math.min(calls.maxWaitMs, COLLECT_MS_MAX);
     const deadline = performance.now() + timeoutMs;
     let [why, left, buried] = ['', 0, 0];
     const result = (): DrainResult => {

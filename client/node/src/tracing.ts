@@ -41,6 +41,8 @@ export interface OpenTelemetryApi {
 export interface Tracing {
   inject: Inject | undefined;
   middleware: Middleware[];
+  /** Runs one call of a handler for many jobs. */
+  aroundJobs?: (jobs: readonly Job[], next: () => Promise<unknown>) => Promise<unknown>;
 }
 
 function toApi(given: OpenTelemetryApi, name: string): OpenTelemetryApi {
@@ -74,19 +76,50 @@ function recordEnding(span: TraceSpan, ending: unknown, usual: 'done' | 'fail'):
   span.setStatus({ code: ERROR, message });
 }
 
+/** Ends the span when `next` has ended. */
+async function runIn(
+  { context, trace }: OpenTelemetryApi,
+  span: TraceSpan,
+  parent: unknown,
+  next: () => Promise<unknown>,
+): Promise<unknown> {
+  try {
+    const result = await context.with(trace.setSpan(parent, span), next);
+    recordEnding(span, result, 'done');
+    return result;
+  } catch (error) {
+    recordEnding(span, error, 'fail');
+    throw error;
+  } finally {
+    span.end();
+  }
+}
+
 function traceJobs(api: OpenTelemetryApi): Middleware {
   return async (job, next) => {
     // The active context is that of the code that created the worker.
     const parent = api.propagation.extract(api.ROOT_CONTEXT, job.attributes);
-    const span = startSpan(api, job, parent);
-    try {
-      recordEnding(span, await api.context.with(api.trace.setSpan(parent, span), next), 'done');
-    } catch (error) {
-      recordEnding(span, error, 'fail');
-      throw error;
-    } finally {
-      span.end();
-    }
+    await runIn(api, startSpan(api, job, parent), parent, next);
+  };
+}
+
+/** A span has only one parent, so that of a call starts a new trace with links to the producers. */
+function traceCalls(api: OpenTelemetryApi): Tracing['aroundJobs'] {
+  const { trace, propagation, ROOT_CONTEXT } = api;
+  return (jobs, next) => {
+    const queue = jobs[0]?.queue ?? '';
+    const attributes = {
+      'messaging.system': 'holdfast',
+      'messaging.destination.name': queue,
+      'messaging.batch.message_count': jobs.length,
+    };
+    const links = jobs.flatMap((job) => {
+      const context = trace.getSpanContext(propagation.extract(ROOT_CONTEXT, job.attributes));
+      return context === undefined ? [] : [{ context }];
+    });
+    const options = { kind: CONSUMER, attributes, links };
+    const span = trace.getTracer('holdfast').startSpan(`process ${queue}`, options, ROOT_CONTEXT);
+    return runIn(api, span, ROOT_CONTEXT, next);
   };
 }
 
@@ -102,5 +135,5 @@ export function toTracing(options: {
     api.propagation.inject(api.context.active(), attributes);
     own?.(attributes);
   };
-  return { inject, middleware: [traceJobs(api)] };
+  return { inject, middleware: [traceJobs(api)], aroundJobs: traceCalls(api) };
 }

@@ -10,6 +10,7 @@ import {
   JobState,
 } from './generated/holdfast/v1/job';
 import { type JobInfo, type Progress, toJobInfo } from './job_info';
+import { type JobKey, ifKeyIgnored } from './job_key';
 import { ENQUEUE_OPTIONS, type EnqueueOptions } from './job_spec';
 import { OptionNames } from './options';
 import { optional, show, toFunction } from './values';
@@ -44,8 +45,10 @@ export interface WaitForProgressOptions extends Omit<WaitOptions, 'onProgress'> 
  * @internal
  */
 export interface Question {
-  /** 0 until the job is enqueued. */
+  /** 0 until the job is enqueued, or found by its key. */
   id: number;
+  /** If set, asks without a wait for the job that has this key, in place of `id`. */
+  key?: JobKey | undefined;
   /** The job is known to have existed. */
   seen: boolean;
   /** The version of the last progress; 0: none. Undefined: progress is of no interest. */
@@ -69,8 +72,8 @@ export interface Watch {
 
 /** @internal */
 export interface Wait extends WaitOptions {
-  /** A job's id, or a function that enqueues the job. */
-  job: number | (() => Promise<number>);
+  /** A job's id or key, or a function that enqueues the job. */
+  job: number | JobKey | (() => Promise<number>);
   /** Ends at the first progress whose version is not this. */
   untilProgress?: number;
 }
@@ -117,7 +120,7 @@ export class Waits {
     this.open.add(stop);
     const question: Question = {
       id: 0,
-      seen: Boolean(wait.untilProgress),
+      seen: typeof wait.job === 'number' && Boolean(wait.untilProgress),
       knownProgress: wait.untilProgress ?? (wantsProgress ? 0 : undefined),
       deadline: watch.now() + timeoutMs,
       signal,
@@ -157,8 +160,11 @@ export class Waits {
     question: Question,
     timeoutMs: number,
   ): Promise<JobInfo> {
-    const enqueues = typeof wait.job !== 'number';
-    question.id = typeof wait.job === 'number' ? wait.job : await wait.job();
+    const enqueues = typeof wait.job === 'function';
+    const key = typeof wait.job === 'object' ? wait.job : undefined;
+    if (typeof wait.job === 'number') question.id = wait.job;
+    if (typeof wait.job === 'function') question.id = await wait.job();
+    question.key = key;
     question.seen ||= enqueues;
     for (;;) {
       question.signal.throwIfAborted();
@@ -168,10 +174,12 @@ export class Waits {
       if (message === undefined) throw new WaitTimeout(question.id, timeoutMs);
       question.seen = true;
       const job = toJobInfo(message, this.codec);
-      if (job.successorId !== undefined) {
-        question.id = job.successorId;
-        continue;
-      }
+      // The wait goes on by id, because a job that ends during a failover may free its key. Only
+      // the key leads to the successor of a job that has left no record.
+      const lostTrack = !job.successorId && ['replaced', 'unknown'].includes(job.outcome ?? '');
+      question.key = lostTrack && question.key === undefined ? key : undefined;
+      question.id = job.successorId ?? job.id;
+      if (job.successorId !== undefined || question.key !== undefined) continue;
       if (job.state === 'finished' || job.state === 'buried') return job;
       const { knownProgress } = question;
       if (job.progress && knownProgress !== undefined && job.progress.version !== knownProgress) {
@@ -185,11 +193,13 @@ export class Waits {
 }
 
 /** A job that was there and is gone has finished without a record. Rethrows other errors. */
-function afterRefusal(error: unknown, { id, seen }: Question, enqueued: boolean): JobMessage {
+function afterRefusal(error: unknown, question: Question, enqueued: boolean): JobMessage {
+  const { id, key, seen, knownProgress } = question;
   if (!(error instanceof HoldfastError)) throw error;
   if (error.code === 'UNIMPLEMENTED') {
     throw tooOld('waits', enqueued ? `job ${id} was added, but nothing waits for it` : undefined);
   }
-  if (error.reason !== 'JOB_NOT_FOUND' || !seen) throw withHistoryHint(error);
+  if (error.reason !== 'JOB_NOT_FOUND') throw ifKeyIgnored(error, key);
+  if (!seen && !knownProgress) throw withHistoryHint(error);
   return { id: BigInt(id), state: JobState.FINISHED, end: { outcome: OutcomeMessage.UNKNOWN } };
 }

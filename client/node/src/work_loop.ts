@@ -1,6 +1,5 @@
 // The inside of a worker: takes jobs, runs handlers, settles verdicts, and ends in order.
 
-import { AsyncResource } from 'node:async_hooks';
 import { Arrivals, TICK_MS } from './arrivals';
 import { Completions } from './completions';
 import { Connection, type Conversation } from './connection';
@@ -9,25 +8,20 @@ import type { Report } from './events';
 import { followerOf } from './follower';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
-import { isNoChild, runHandler } from './handler';
 import { HeldJob, type Holder, notify } from './held_job';
 import type { Leases } from './leases';
 import type { LoopSetup } from './loop_setup';
 import type { Nodes } from './nodes';
-import { ABANDONED_MAX, RunningJobs } from './running_jobs';
+import { ABANDONED_MAX, type RunningJobs } from './running_jobs';
 import { Runs } from './runs';
 import { Settlements, settleAlone } from './settlements';
+import { SharedSlots, sharedJobsMax } from './shared_slots';
+import { SingleSlots } from './single_slots';
+import type { Loop, Slots } from './slots';
 import { healthNews, ownerOf, skipNews, subscribeMessage } from './subscription';
 import type { Verdict } from './verdicts';
 import type { WorkStream } from './work_stream';
-import {
-  COUNTS,
-  failed,
-  leaseLost,
-  reportFailure,
-  reportLost,
-  reportSettled,
-} from './work_reports';
+import { COUNTS, failed, leaseLost, reportFailure, reportSettled } from './work_reports';
 
 /** A handler has so long to react to its signal. */
 const AFTER_STOP_MS = 3_000;
@@ -37,21 +31,19 @@ const STREAM_ENDS_MS = 1_000;
 /** Verdicts without an answer, beyond which no more jobs are taken. */
 const UNSETTLED_MAX = 2_000;
 
-export class WorkLoop implements Conversation {
+export class WorkLoop implements Conversation, Loop {
   readonly running: RunningJobs;
   readonly completions: Completions;
   readonly counts = { done: 0, failed: 0, returned: 0, buried: 0, lost: 0 };
   /** Why the worker ended by itself. */
   failure: HoldfastError | undefined;
   readonly connection: Connection;
-  private waiting: HeldJob[] = [];
-  private readonly runs: Runs;
+  readonly runs: Runs;
+  private readonly slots: Slots;
   private readonly settlements = new Settlements();
   private readonly ticker: NodeJS.Timeout;
   private readonly arrivals: Arrivals;
   private readonly holder: Holder;
-  /** Each job starts from the context that created the worker, whichever event starts the job. */
-  private readonly context = new AsyncResource('holdfast.worker');
   private stoppingSince: number | undefined;
   private over = false;
   private readonly report: Report;
@@ -63,15 +55,23 @@ export class WorkLoop implements Conversation {
     readonly options: LoopSetup,
   ) {
     this.report = options.report;
-    this.giveRoom = leases.reserve(options.concurrency + options.prefetch + UNSETTLED_MAX);
-    this.running = new RunningJobs(options, options.report);
+    const { calls, concurrency, prefetch } = options;
+    const isSingle = calls.maxJobs === undefined;
+    const jobsMax = isSingle ? concurrency + prefetch : sharedJobsMax(options, calls);
+    this.giveRoom = leases.reserve(jobsMax + UNSETTLED_MAX);
+    this.runs = new Runs(
+      nodes,
+      (held) => this.slots.add(held),
+      (held) => this.giveBack(held),
+      () => this.slots.pump(),
+    );
+    this.slots = isSingle ? new SingleSlots(this, calls) : new SharedSlots(this, calls);
+    this.running = this.slots.running;
     const mayWait = (): boolean => !this.over && !this.isStopOverdue;
     this.completions = new Completions(nodes, options, mayWait, () => this.connection.flush());
-    const giveBack = (held: HeldJob): void => this.settle(held, { kind: 'return' });
-    this.runs = new Runs(nodes, (held) => this.admit(held), giveBack);
     const onLost = (held: HeldJob, why: string): void => this.lost(held, why);
     const onCancel = (held: HeldJob): void => this.cancelled(held);
-    this.holder = { leases, owner: leases.newOwner(), encoder: options.encoder, onLost, onCancel };
+    this.holder = { leases, owner: leases.newOwner(), host: options.host, onLost, onCancel };
     this.watchForBlocks('keep');
     this.connection = new Connection(nodes, this, options.report, followerOf(nodes, options));
     this.arrivals = new Arrivals(nodes, (job, remainingMs) => this.accept(job, remainingMs));
@@ -94,18 +94,39 @@ export class WorkLoop implements Conversation {
     if (this.stoppingSince !== undefined) return;
     this.stoppingSince = performance.now();
     this.runs.stop();
-    for (const held of this.waiting.splice(0)) this.settle(held, { kind: 'return' });
+    this.slots.stop();
+    this.changed();
+  }
+
+  giveBack(held: HeldJob): void {
+    this.settle(held, { kind: 'return' });
+  }
+
+  async conclude(held: HeldJob, verdict: Verdict): Promise<void> {
+    held.decide();
+    let complete = verdict;
+    if (held.cancelRequested) {
+      complete = { kind: 'return' };
+    } else if (held.wasTaken) {
+      complete = { kind: 'fail', error: this.running.timeoutError() };
+    } else if (verdict.kind === 'fail' && !held.leaseEnded) {
+      complete = await this.options.rules.apply(held.job, verdict);
+    }
+    reportFailure(this.report, held, complete);
+    this.settle(held, complete);
+  }
+
+  changed(): void {
     this.connection.flush();
     this.endIfReady();
   }
 
   compose(stream: WorkStream): WorkRequest | undefined {
     const stopping = this.stoppingSince !== undefined;
-    const { concurrency, prefetch } = this.options;
     const { jobs, skipped } = this.completions.load(this.runs, stream);
-    const held = this.running.active.size + this.waiting.length + this.arrivals.checking + jobs;
-    const room = Math.min(concurrency + prefetch, UNSETTLED_MAX - this.settlements.size + 1);
-    const credits = stopping ? 0 : Math.max(0, room - held - stream.credits);
+    const most = UNSETTLED_MAX - this.settlements.size + 1;
+    const room = this.slots.room(this.arrivals.checking + jobs, most);
+    const credits = stopping ? 0 : Math.max(0, room - stream.credits);
     stream.credits += credits;
     const health = healthNews(stream, this.running);
     if (!stream.subscribed) {
@@ -123,12 +144,14 @@ export class WorkLoop implements Conversation {
   received(_stream: WorkStream, response: WorkResponse): void {
     this.arrivals.receive(response.jobs ?? []);
     for (const result of response.results ?? []) this.settlements.answered(result);
+    const jobs = response.cancelled?.length ? [...this.slots.jobs, ...this.runs.waiting] : [];
     for (const notice of response.cancelled ?? []) {
-      const jobs = [...this.running.active, ...this.waiting, ...this.runs.waiting];
       notify(notice.leaseContinues ? [...jobs, ...this.completions.jobs] : jobs, notice);
     }
     // The end of a run may have left jobs to give back, and the window may allow a skip.
-    if (this.settlements.hasUnsent || response.window !== undefined) this.connection.flush();
+    // Shared calls have so many verdicts in flight that each result may free credits.
+    const isShared = this.options.calls.maxJobs !== undefined;
+    if (this.settlements.hasUnsent || response.window || isShared) this.connection.flush();
     this.endIfReady();
   }
 
@@ -149,60 +172,10 @@ export class WorkLoop implements Conversation {
 
   private accept(message: JobMessage, remainingMs: number): void {
     const held = new HeldJob(message, remainingMs, this.holder);
-    if (this.stoppingSince !== undefined) return this.settle(held, { kind: 'return' });
+    if (this.stoppingSince !== undefined) return this.giveBack(held);
+    this.slots.arrived?.(held);
     this.runs.add(held, message);
     if (message.cancelRequested) held.requestCancel();
-  }
-
-  private admit(held: HeldJob): void {
-    this.waiting.push(held);
-    // All jobs of a message are known before a handler can block the event loop.
-    queueMicrotask(() => this.pump());
-  }
-
-  private pump(): void {
-    while (this.running.active.size < this.options.concurrency) {
-      const held = this.waiting.shift();
-      if (held === undefined) return;
-      if (held.isLost || held.wasTaken) this.settle(held, { kind: 'return' });
-      else void this.run(held);
-    }
-  }
-
-  private async run(held: HeldJob): Promise<void> {
-    const { pool, handler } = this.options;
-    this.running.add(held);
-    // The start of a child does not count toward the timeout. If it fails, the pool tries again.
-    if (pool !== undefined) await pool.grow(this.running.active.size).catch(() => undefined);
-    held.start();
-    let verdict = await this.context.runInAsyncScope(() => runHandler(handler, held.job));
-    if (verdict.kind === 'fail' && isNoChild(verdict.error)) {
-      const message = `${held.job.describe()} is given back: ${verdict.error.message}`;
-      this.report({ kind: 'no_child', message, job: held.job });
-      verdict = { kind: 'return' };
-    }
-    if (!held.decided) {
-      if (held.wasTaken) this.running.reportStuck(held, 'it has returned, but too late');
-      await this.conclude(held, verdict);
-    }
-    this.running.delete(held);
-    this.pump();
-    this.connection.flush();
-    this.endIfReady();
-  }
-
-  private async conclude(held: HeldJob, verdict: Verdict): Promise<void> {
-    held.decide();
-    let complete = verdict;
-    if (held.cancelRequested) {
-      complete = { kind: 'return' };
-    } else if (held.wasTaken) {
-      complete = { kind: 'fail', error: this.running.timeoutError() };
-    } else if (verdict.kind === 'fail' && !held.leaseEnded) {
-      complete = await this.options.rules.apply(held.job, verdict);
-    }
-    reportFailure(this.report, held, complete);
-    this.settle(held, complete);
   }
 
   private settle(held: HeldJob, verdict: Verdict): void {
@@ -212,7 +185,8 @@ export class WorkLoop implements Conversation {
     if (verdict.kind === 'done' && held.job.followUps.length > 0)
       return void this.complete(held, verdict.result);
     const settled = (outcome: 'done' | 'lost'): void => this.settled(held, verdict, outcome);
-    const unsettled = { lease: held.lease, verdict, worker: this.options.name, settled };
+    const { notes } = held.job;
+    const unsettled = { lease: held.lease, verdict, worker: this.options.name, notes, settled };
     if (this.over) void settleAlone(this.nodes, unsettled);
     else this.settlements.add(unsettled);
   }
@@ -222,8 +196,7 @@ export class WorkLoop implements Conversation {
     if (typeof end === 'string') this.settled(held, { kind: 'done' }, end);
     else await this.conclude(held, end);
     this.completions.jobs.delete(held);
-    this.connection.flush();
-    this.endIfReady();
+    this.changed();
   }
 
   private get isStopOverdue(): boolean {
@@ -234,31 +207,28 @@ export class WorkLoop implements Conversation {
     held.letGo();
     this.counts[outcome === 'lost' || held.cancelRequested ? 'lost' : COUNTS[verdict.kind]] += 1;
     reportSettled(this.report, held, verdict, outcome);
-    this.runs.end(held, verdict.kind === 'done' && outcome === 'done');
+    // In a shared call, the jobs behind a cancelled one have run already.
+    const isPassed = held.wasCancelled && this.options.calls.maxJobs !== undefined;
+    this.runs.end(held, isPassed || (verdict.kind === 'done' && outcome === 'done'));
   }
 
   /** The cluster keeps the job's place in its group and its batch until the job is settled. */
   private cancelled(held: HeldJob): void {
     held.cancel('lease', leaseLost(held, 'it was deleted'));
-    const place = this.waiting.indexOf(held);
-    if (place < 0) this.runs.drop(held);
-    else for (const one of this.waiting.splice(place, 1)) this.settle(one, { kind: 'return' });
+    this.slots.cancelled(held);
     this.connection.flush();
   }
 
   private lost(held: HeldJob, why: string): void {
     held.cancel('lease', leaseLost(held, why));
-    if (this.running.active.has(held)) reportLost(this.report, held, why);
-    this.runs.end(held, false);
+    this.slots.lost(held, why);
   }
 
   private tick(): void {
     this.leases.table.beat();
-    for (const held of this.running.tick(this.arrivals.tick())) {
-      void this.conclude(held, { kind: 'fail', error: held.job.signal.reason });
-    }
+    this.slots.tick(this.arrivals.tick());
     if (this.stoppingSince === undefined) {
-      if (this.running.abandoned.size < ABANDONED_MAX) this.pump();
+      if (this.running.abandoned.size < ABANDONED_MAX) this.slots.pump();
       else this.refused(failed(`${ABANDONED_MAX} handlers are stuck`, 'WORKER_STUCK'));
     } else if (this.isStopOverdue) {
       for (const held of this.running.active)
@@ -274,7 +244,7 @@ export class WorkLoop implements Conversation {
     const { stream } = this.connection;
     const quiet = stream === undefined || stream.pushingStopped || ms > PUSHING_STOPS_MS;
     const unsettled = this.settlements.size + this.completions.jobs.size;
-    const idle = this.running.active.size === 0 && (unsettled === 0 || this.failure !== undefined);
+    const idle = this.slots.isIdle && (unsettled === 0 || this.failure !== undefined);
     const outOfTime = ms > this.options.stopTimeoutMs + AFTER_STOP_MS;
     if (!(idle && quiet) && !outOfTime) return;
     this.watchForBlocks('keep');

@@ -115,6 +115,15 @@ test('results.mjs gets its total, and finds the record', async () => {
   assert.match((await run('results.mjs', () => false)).join(), /^total 6,\d+ was done by \S+ at /);
 });
 
+test('many_jobs.mjs indexes two pages in one call, and buries the third', async () => {
+  const buried = async () => (await all(client.listQueues('pages')))[0]?.counts.buried === 1;
+  assert.deepEqual(await run('many_jobs.mjs', buried), ['indexed 2']);
+});
+
+test('controls.mjs cancels its job, and keeps the limit of one tenant', async () => {
+  assert.deepEqual(await run('controls.mjs', () => false), ['delayed true', 'tenant-42 20']);
+});
+
 test('sign_up_test.mjs passes', async () => {
   const lines = await run('sign_up_test.mjs', () => false, ['--test-reporter=tap']);
   assert.ok(lines.includes('# pass 2'));

@@ -220,7 +220,7 @@ test('a cancelled job that has not started ends at once', async (t) => {
   const prefetched = await client.enqueue('unstarted', 0, { lease: '1h', priority: 2_000 });
   const options = { concurrency: 1, prefetch: 2 };
   const { worker, started, kinds } = await workStubbornly(t, 'unstarted', options);
-  await until(() => worker.loop.waiting.length === 1 && started.length === 1);
+  await until(() => worker.loop.slots.waiting.length === 1 && started.length === 1);
   for (const id of [inRun, prefetched]) {
     await client.cancelJob(id);
     await until(async () => (await outcomeOf(id)) === 'cancelled');

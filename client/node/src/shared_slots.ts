@@ -1,0 +1,177 @@
+// The slots of a worker whose handler gets many jobs.
+//
+//   collected ──full, or maxWait──▶ in a call ──▶ has its verdict ──its turn in the run──▶ settled
+//       ▲                               │
+//       └────────── to run alone ───────┘ the shared verdict would end the job for good
+
+import { AsyncResource } from 'node:async_hooks';
+import { COLLECTED_MAX, Collector, decodeFailure } from './collector';
+import { TIMER_MS_MAX } from './duration';
+import { verdictAfter } from './handler';
+import type { HeldJob } from './held_job';
+import type { LoopSetup, ManyJobs } from './loop_setup';
+import { RunningJobs } from './running_jobs';
+import { type Ending, SharedCall } from './shared_call';
+import type { Loop, Slots } from './slots';
+import type { Verdict } from './verdicts';
+import { reportLost } from './work_reports';
+
+/** Unused credits cannot be taken back, and each job that they bring may need a whole slot. */
+function creditsMax({ concurrency, prefetch }: LoopSetup, { maxJobs }: ManyJobs): number {
+  return Math.max(2 * maxJobs, concurrency) + prefetch;
+}
+
+/** The most jobs that such a worker holds in calls, in collections, and for their follow-ups. */
+export function sharedJobsMax(options: LoopSetup, calls: ManyJobs): number {
+  const collected = Math.min(options.queues.length * calls.maxJobs, COLLECTED_MAX);
+  return 2 * options.concurrency * calls.maxJobs + collected + creditsMax(options, calls);
+}
+
+export class SharedSlots implements Slots {
+  readonly running: RunningJobs<SharedCall>;
+  private readonly collector: Collector;
+  /** A job keeps its verdict here while earlier jobs of its run are settled. */
+  private readonly verdicts = new WeakMap<HeldJob, Verdict>();
+  /** Jobs whose verdicts wait for the queue's retry policy. */
+  private concluding = 0;
+  /** Each call starts from the context that created the worker. */
+  private readonly context = new AsyncResource('holdfast.worker');
+  private timer: NodeJS.Timeout | undefined;
+  private pumpDue = false;
+  private stopped = false;
+
+  constructor(
+    private readonly loop: Loop,
+    private readonly calls: ManyJobs,
+  ) {
+    this.running = new RunningJobs(loop.options, loop.options.report);
+    this.collector = new Collector(calls, loop.runs);
+  }
+
+  get jobs(): HeldJob[] {
+    return [...[...this.running.active].flatMap((call) => call.jobs), ...this.collector.jobs];
+  }
+
+  get isIdle(): boolean {
+    return this.running.active.size + this.concluding === 0;
+  }
+
+  arrived(held: HeldJob): void {
+    held.arrivedAt = performance.now();
+    this.pumpSoon();
+  }
+
+  add(held: HeldJob): void {
+    const verdict = this.verdicts.get(held);
+    if (verdict !== undefined) void this.conclude(held, verdict);
+    else if (this.stopped || held.isLost || held.cancelRequested) this.loop.giveBack(held);
+    else this.collector.add(held);
+    this.pumpSoon();
+  }
+
+  cancelled(held: HeldJob): void {
+    if (this.collector.delete(held)) this.loop.giveBack(held);
+    else if (held.wasCancelled) this.loop.runs.drop(held);
+    for (const call of this.running.active) call.cancelIfEmpty();
+    this.pumpSoon();
+  }
+
+  /** A job in a call keeps its place in its run until it is settled. */
+  lost(held: HeldJob, why: string): void {
+    if (held.startedAt < Infinity && !held.decided) reportLost(this.loop.options.report, held, why);
+    this.cancelled(held);
+  }
+
+  /** A call takes the credits of `maxJobs` jobs, however few it has. */
+  room(others: number, most: number): number {
+    const { options } = this.loop;
+    const free = (options.concurrency - this.running.active.size) * this.calls.maxJobs;
+    const room = free + options.prefetch - this.collector.load - this.concluding - others;
+    return Math.min(room, creditsMax(options, this.calls), most);
+  }
+
+  pump(): void {
+    clearTimeout(this.timer);
+    while (this.running.active.size < this.loop.options.concurrency) {
+      const jobs = this.collector.take();
+      if (jobs === undefined) {
+        const leftMs = Math.ceil(this.collector.dueAt - performance.now());
+        if (leftMs < TIMER_MS_MAX) this.timer = setTimeout(() => this.pump(), Math.max(1, leftMs));
+        break;
+      }
+      // Only a job that is alone can be unfit to run.
+      const [first] = jobs;
+      const unreadable = decodeFailure(first, this.calls);
+      if (first.wasTaken) this.loop.giveBack(first);
+      else if (unreadable) void this.conclude(first, verdictAfter(unreadable.error, first.job));
+      else void this.run(new SharedCall(jobs));
+    }
+    this.loop.changed();
+  }
+
+  tick(blockedMs: number): void {
+    for (const call of this.running.tick(blockedMs)) {
+      void this.end(call, { error: call.cancellation.reason });
+    }
+  }
+
+  stop(): void {
+    this.stopped = true;
+    clearTimeout(this.timer);
+    for (const held of this.collector.jobs) {
+      if (this.collector.delete(held)) this.loop.giveBack(held);
+    }
+  }
+
+  /** All jobs of a message are known before a call starts. */
+  private pumpSoon(): void {
+    if (this.pumpDue) return;
+    this.pumpDue = true;
+    queueMicrotask(() => {
+      this.pumpDue = false;
+      this.pump();
+    });
+  }
+
+  private async run(call: SharedCall): Promise<void> {
+    this.running.add(call);
+    const ending = await this.context.runInAsyncScope(() => call.run(this.calls));
+    if (!call.decided) {
+      if (call.jobs[0].wasTaken) this.running.reportStuck(call, 'it has returned, but too late');
+      await this.end(call, ending);
+    }
+    this.running.delete(call);
+    this.pump();
+  }
+
+  private async end(call: SharedCall, ending: Ending): Promise<void> {
+    const { options, runs } = this.loop;
+    const verdicts = call.decide(ending);
+    const isShared = call.jobs.length > 1 && 'error' in ending;
+    const fails = isShared && [...verdicts.values()].some(({ kind }) => kind === 'fail');
+    this.concluding += call.jobs.length;
+    const isLast = fails && (await options.rules.firstFailureMayBury(call.job.queue));
+    this.concluding -= call.jobs.length;
+    for (const [held, verdict] of verdicts) {
+      // Bury and Skip end a job too, and the handler may have meant only one.
+      const isFinal = verdict.kind === 'fail' ? isLast : verdict.kind !== 'return';
+      if (isShared && isFinal && !held.job.failure && !held.wasTaken) held.restartAlone();
+      else this.verdicts.set(held, verdict);
+    }
+    for (const held of runs.afterCall(call.jobs, (one) => this.justLeaves(one))) this.add(held);
+  }
+
+  /** The job is over and adds nothing, so the next one of its run need not wait for the server. */
+  private justLeaves(held: HeldJob): boolean {
+    const kind = this.verdicts.get(held)?.kind;
+    if (kind === undefined || held.wasCancelled) return kind !== undefined;
+    return kind === 'done' && held.job.followUps.length === 0 && !held.isLost && !held.wasTaken;
+  }
+
+  private async conclude(held: HeldJob, verdict: Verdict): Promise<void> {
+    this.concluding += 1;
+    await this.loop.conclude(held, verdict);
+    this.concluding -= 1;
+    this.pumpSoon();
+  }
+}

@@ -1,0 +1,159 @@
+// The options of a Worker, and their checks.
+
+import { type Backoff, DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, RetryRules } from './backoff';
+import { ChildPool } from './child_pool';
+import type { Client } from './client';
+import { type Span, toMs } from './duration';
+import { type HoldfastEvent, guarded } from './events';
+import { WORKER_HINTS } from './foreign_options';
+import { type Handler, toHandler } from './handler';
+import { defaultName } from './identity';
+import { toQueues } from './job_commands';
+import { ForManyJobs, type JobsWorkerOptions } from './jobs_handler';
+import type { LoopSetup, OneJob } from './loop_setup';
+import { type Middleware, withMiddleware } from './middleware';
+import { OptionNames } from './options';
+import { oneOf, optional, show, toFlag, toFunction, toList, toText, wholeNumber } from './values';
+
+export interface WorkerOptions {
+  /** Identifies the worker in `holdfast workers`, the console and failure records. By default HOST:PID. */
+  name?: string;
+  /** How many handlers run at once. By default 10. */
+  concurrency?: number;
+  /** How many more jobs to hold. By default none, so that other workers get them. */
+  prefetch?: number;
+  /** How long a job stays leased if this process dies. By default the job's own, 60 s. */
+  lease?: Span;
+  /** When a handler gets its signal; 30 s later its job fails. By default 1 h; 0: never. */
+  timeout?: Span;
+  /**
+   * Replaces the 30 s after the timeout, for this package's tests.
+   * @internal
+   */
+  timeoutGrace?: Span;
+  /**
+   * Runs each job in a child process, which is killed after the timeout. The handler is then the
+   * path or URL of a module whose default export handles the job.
+   *
+   * - The worker reuses up to `concurrency` children. They end with it, even if it is killed.
+   * - A handler has 1 s to stop after its signal. Then its process is killed, with the programs
+   *   that it started.
+   * - A crash or `process.exit()` fails only the job that the child is running, and the record has
+   *   the signal or the exit code. Await all work, or its errors may hit the next job.
+   * - If the module does not load, `run` rejects with `WORKER_NOT_STARTED`. If a child fails to
+   *   start later, its job goes back without a failure, with the event `no_child`.
+   * - The module must not start the worker, or import a module that does.
+   * - Middleware and `onEvent` run in the worker. They get copies of results and errors, without
+   *   your classes.
+   * - The worker decodes the data and copies it to the child. If your codec creates instances of
+   *   classes, also export it from the module as `codec`. Otherwise, with a codec other than
+   *   `TypedJson`, `followUp` rejects instances of your classes, and such a result is lost.
+   * - Children inherit Node's flags, such as a TypeScript loader.
+   */
+  processes?: boolean;
+  /**
+   * For queues without a retry policy: failures after which a job is buried. Without this and
+   * `backoff`, the cluster's default policy applies. If it has none, they are 25 and 2 s.
+   *
+   * The cluster's limit, 25 by default, always applies too, so 0 removes only the worker's own.
+   */
+  maxAttempts?: number;
+  /**
+   * For queues without a retry policy: the first wait, which doubles up to a day, ±25 %. It can
+   * also be a function of the number of failures.
+   */
+  backoff?: Backoff;
+  /** How long `close` lets handlers finish before it gives them their signal. By default 25 s. */
+  stopTimeout?: Span;
+  /** `release`: running jobs go to other workers as soon as the connection breaks. */
+  onDisconnect?: 'expire' | 'release';
+  /** Functions around each handler, the first one outermost. */
+  middleware?: Middleware[];
+  /** By default problems are written to standard error, and `job.log` to standard output. */
+  onEvent?: (event: HoldfastEvent) => void;
+}
+
+const CONCURRENCY_MAX = 1_000;
+const PREFETCH_MAX = 8_000;
+const ON_DISCONNECT = { expire: 'expire', release: 'release' } as const;
+const OPTIONS = new OptionNames<WorkerOptions>(
+  'Worker',
+  [
+    'name',
+    'concurrency',
+    'prefetch',
+    'lease',
+    'timeout',
+    'timeoutGrace',
+    'processes',
+    'maxAttempts',
+    'backoff',
+    'stopTimeout',
+    'onDisconnect',
+    'middleware',
+    'onEvent',
+  ],
+  WORKER_HINTS,
+);
+
+const JOBS_OPTIONS = new OptionNames<WorkerOptions & JobsWorkerOptions>(
+  'Worker.jobs',
+  [...OPTIONS.known, 'maxJobs', 'maxWait', 'raw'],
+  WORKER_HINTS,
+);
+
+function toRules(client: Client, { maxAttempts, backoff }: WorkerOptions): RetryRules {
+  if (typeof backoff !== 'function') optional(toMs, backoff, 'backoff');
+  return new RetryRules(client.service, {
+    maxAttempts: wholeNumber(maxAttempts ?? DEFAULT_MAX_ATTEMPTS, 'maxAttempts', 0, 2 ** 32 - 1),
+    backoff: backoff ?? DEFAULT_BACKOFF,
+    chosen: maxAttempts !== undefined || backoff !== undefined,
+  });
+}
+
+function toInnermost(handler: unknown, pool: ChildPool | undefined): Handler {
+  if (pool !== undefined) return (job) => pool.run(job);
+  if (typeof handler === 'string' || handler instanceof URL) {
+    throw new TypeError(`handler: ${show(String(handler))} is a module, so set processes: true`);
+  }
+  return toHandler(handler as Handler);
+}
+
+function forOneJob(client: Client, innermost: Handler, options: WorkerOptions): OneJob {
+  const middleware = toList(options.middleware ?? [], 'middleware', toFunction<Middleware>);
+  return { handler: withMiddleware(innermost, [...client.tracing.middleware, ...middleware]) };
+}
+
+/** @internal */
+export function toSetup(
+  client: Client,
+  queues: unknown,
+  handler: unknown,
+  given: WorkerOptions,
+): Omit<LoopSetup, 'onOver'> {
+  const isMany = handler instanceof ForManyJobs;
+  const options = (isMany ? JOBS_OPTIONS : OPTIONS).read(given);
+  const concurrency = wholeNumber(options.concurrency ?? 10, 'concurrency', 1, CONCURRENCY_MAX);
+  const inChildren = !isMany && toFlag(options.processes ?? false, 'processes');
+  const pool = inChildren ? new ChildPool(handler, concurrency) : undefined;
+  const onEvent = optional(toFunction, options.onEvent, 'onEvent');
+  const report = onEvent === undefined ? client.report : guarded(onEvent);
+  return {
+    calls: isMany
+      ? handler.toCalls(options, concurrency, client.tracing)
+      : forOneJob(client, toInnermost(handler, pool), options),
+    pool,
+    host: { codec: client.codec, inject: client.inject, report },
+    rules: toRules(client, options),
+    report,
+    name: optional(toText, options.name, 'name') || defaultName(),
+    queues: toQueues(queues),
+    concurrency,
+    prefetch: wholeNumber(options.prefetch ?? 0, 'prefetch', 0, PREFETCH_MAX),
+    leaseMs: toMs(options.lease ?? 0, 'lease'),
+    timeoutMs: toMs(options.timeout ?? '1h', 'timeout'),
+    graceMs: toMs(options.timeoutGrace ?? '30s', 'timeoutGrace'),
+    stopTimeoutMs: toMs(options.stopTimeout ?? '25s', 'stopTimeout'),
+    onDisconnect: oneOf(options.onDisconnect ?? 'expire', 'onDisconnect', ON_DISCONNECT),
+  };
+}
