@@ -138,7 +138,7 @@ final class Calls {
               nodes.routes.learn(key, reply.headers());
               result.complete(reply.message());
             } else {
-              retry(node, blameBody(HoldfastException.of(thrown)));
+              retry(node, OldServers.explain(node, sent, blameBody(HoldfastException.of(thrown))));
             }
           });
     }

@@ -2,6 +2,10 @@ package io.holdfast;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
+import holdfast.push.v1.DeleteSubscriberRequest;
+import holdfast.push.v1.PushGrpc;
+import holdfast.push.v1.PutSubscriberRequest;
+import holdfast.push.v1.Subscriber;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.holdfast.v1.DeleteJobsRequest;
@@ -9,10 +13,14 @@ import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.GetQueueDefaultsRequest;
 import io.holdfast.v1.GetQueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.JobGroup;
+import io.holdfast.v1.JobKey;
 import io.holdfast.v1.JobProgress;
 import io.holdfast.v1.JobResult;
 import io.holdfast.v1.JobState;
 import io.holdfast.v1.JobView;
+import io.holdfast.v1.ListGroupsRequest;
+import io.holdfast.v1.ListGroupsResponse;
 import io.holdfast.v1.ListJobsRequest;
 import io.holdfast.v1.ListJobsResponse;
 import io.holdfast.v1.PeekRequest;
@@ -135,6 +143,22 @@ public final class Client implements AutoCloseable {
         id, Checks.present(type, "type"), Checks.timeout(timeout, "timeout"), onProgress);
   }
 
+  /**
+   * Waits as {@link #result} does, for the job that has this dedup key now, or for its replacement.
+   * The wait goes on if the job frees its key. It fails with JOB_NOT_FOUND if no job has the key.
+   */
+  public <T> CompletableFuture<T> resultByKey(
+      String queue, String dedupKey, Class<T> type, Duration timeout) {
+    return resultByKey(queue, dedupKey, type, timeout, null);
+  }
+
+  /** Waits for a result by dedup key, and reports new progress. */
+  public <T> CompletableFuture<T> resultByKey(String queue, String dedupKey, Class<T> type,
+      Duration timeout, Consumer<JobProgress> onProgress) {
+    return waits.start(key(queue, dedupKey), Checks.present(type, "type"),
+        Checks.timeout(timeout, "timeout"), onProgress);
+  }
+
   /** Names a batch of a queue. Its first add opens it. */
   public Batch batch(String queue, String name) {
     return new Batch(calls, payloads, queue, name);
@@ -149,6 +173,15 @@ public final class Client implements AutoCloseable {
   public <T> Job<T> getJob(long id, Class<T> type) {
     var request = PeekRequest.newBuilder().setJobId(id).setWithFinished(true).build();
     return view(call(HoldfastGrpc.getPeekMethod(), request).getJob(), type);
+  }
+
+  /**
+   * Returns the job that has this dedup key, or its record. Fails with JOB_NOT_FOUND once the queue
+   * has forgotten the key; see {@link NewJob#dedupScope}.
+   */
+  public <T> Job<T> getJobByKey(String queue, String dedupKey, Class<T> type) {
+    var request = PeekRequest.newBuilder().setKey(key(queue, dedupKey)).setWithFinished(true);
+    return view(call(HoldfastGrpc.getPeekMethod(), request.build()).getJob(), type);
   }
 
   /** Returns a queue's jobs in one state. The stream reads further pages as it needs them. */
@@ -171,15 +204,15 @@ public final class Client implements AutoCloseable {
    * queue with CANCEL_MODE_WAIT, a reserved job stays until its handler has stopped.
    */
   public boolean cancelJob(long id) {
-    var request = DeleteJobsRequest.newBuilder()
-        .addJobIds(id)
-        .setCancelReserved(true)
-        .setKeepFinished(Times.toProto(KEEP_MIN));
-    JobResult result = call(HoldfastGrpc.getDeleteJobsMethod(), request.build()).getResults(0);
-    if (result.hasError() && result.getError().getCode() != Status.Code.NOT_FOUND.value()) {
-      throw HoldfastException.from(result.getError());
-    }
-    return !result.hasError();
+    return cancel(DeleteJobsRequest.newBuilder().addJobIds(id));
+  }
+
+  /**
+   * Cancels the job that has this dedup key, as {@link #cancelJob} does. The permission enqueue is
+   * enough. A retry after a lost response never cancels a later job with the same key.
+   */
+  public boolean cancelJobByKey(String queue, String dedupKey) {
+    return cancel(DeleteJobsRequest.newBuilder().setKey(key(queue, dedupKey)));
   }
 
   /** Returns a queue's options and counts. Fails with QUEUE_NOT_FOUND. */
@@ -212,6 +245,59 @@ public final class Client implements AutoCloseable {
     return changed.getLabelsMap().equals(before.getLabelsMap())
         ? call(HoldfastGrpc.getUpdateQueueMethod(), request.build())
         : updateWithLabels(request, before, changed.getLabelsMap());
+  }
+
+  /**
+   * Gives one group its own limits, as in {@code group -> group.maxReserved(20)}. The group need
+   * not have jobs. Needs the permission manage and feature level 7. Fails with TOO_MANY_OVERRIDES
+   * if 100,000 groups of the queue have overrides.
+   */
+  public JobGroup updateGroup(String queue, String group, Consumer<GroupChange> change) {
+    var changed = new GroupChange();
+    Checks.present(change, "change").accept(changed);
+    return call(HoldfastGrpc.getUpdateGroupMethod(), changed.request(queue, group));
+  }
+
+  /** Stops handing out a group's jobs. Running jobs go on, and producers can still add jobs. */
+  public JobGroup pauseGroup(String queue, String group) {
+    return updateGroup(queue, group, change -> change.paused(true));
+  }
+
+  /** Ends a group's pause, and keeps its limits. Resuming the queue does not end that pause. */
+  public JobGroup resumeGroup(String queue, String group) {
+    return updateGroup(queue, group, change -> change.paused(false));
+  }
+
+  /** Returns a queue's groups, with their counts, overrides and waits. */
+  public Stream<JobGroup> listGroups(String queue) {
+    return groups(ListGroupsRequest.newBuilder().setQueue(queue));
+  }
+
+  /** Returns only the groups that have their own limits, or are paused. */
+  public Stream<JobGroup> listOverriddenGroups(String queue) {
+    return groups(ListGroupsRequest.newBuilder().setQueue(queue).setOnlyOverridden(true));
+  }
+
+  /**
+   * Adds a subscriber to a topic, or replaces the one with the same name. The other subscribers
+   * stay as they are, and a repeat changes nothing, so a service can call this at every start.
+   *
+   * <p>The topic is a push queue, and is created if it is missing. Needs the permissions manage and
+   * work for it, and enqueue for a subscribing queue. Returns the subscriber with its name.
+   */
+  public Subscriber subscribe(String topic, Subscription subscription) {
+    var request = PutSubscriberRequest.newBuilder()
+        .setQueue(Checks.nonEmpty(topic, "topic"))
+        .setSubscriber(Checks.present(subscription, "subscription").subscriber);
+    return call(PushGrpc.getPutSubscriberMethod(), request.build()).getSubscriber();
+  }
+
+  /** Removes one subscriber of a topic. Returns false if there is none with this name. */
+  public boolean unsubscribe(String topic, String name) {
+    var request = DeleteSubscriberRequest.newBuilder()
+        .setQueue(Checks.nonEmpty(topic, "topic"))
+        .setName(Checks.nonEmpty(name, "name"));
+    return call(PushGrpc.getDeleteSubscriberMethod(), request.build()).getDeleted();
   }
 
   /** Blocks for {@link #callAsync}. */
@@ -263,6 +349,27 @@ public final class Client implements AutoCloseable {
 
   private Producer.Answer submit(String queue, Object data, Producer.Use use) {
     return producer.submit(queue, List.of(payloads.spec(data)), use).get(0);
+  }
+
+  private static JobKey key(String queue, String dedupKey) {
+    return JobKey.newBuilder()
+        .setQueue(Checks.nonEmpty(queue, "queue"))
+        .setDedupKey(Checks.nonEmpty(dedupKey, "dedupKey"))
+        .build();
+  }
+
+  private boolean cancel(DeleteJobsRequest.Builder request) {
+    request.setCancelReserved(true).setKeepFinished(Times.toProto(KEEP_MIN));
+    JobResult result = call(HoldfastGrpc.getDeleteJobsMethod(), request.build()).getResults(0);
+    if (result.hasError() && result.getError().getCode() != Status.Code.NOT_FOUND.value()) {
+      throw HoldfastException.from(result.getError());
+    }
+    return !result.hasError();
+  }
+
+  private Stream<JobGroup> groups(ListGroupsRequest.Builder request) {
+    return list(
+        HoldfastGrpc.getListGroupsMethod(), request.build(), ListGroupsResponse::getGroupsList);
   }
 
   /** The server replaces all labels, so this applies the difference to a known revision. */

@@ -1,12 +1,17 @@
 package io.holdfast;
 
 import com.google.protobuf.Message;
+import holdfast.push.v1.DeleteSubscriberRequest;
+import holdfast.push.v1.PutSubscriberRequest;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.holdfast.v1.AdminGrpc;
+import io.holdfast.v1.DeleteJobsRequest;
 import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.GetNodeInfoRequest;
 import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.PeekRequest;
+import io.holdfast.v1.UpdateGroupRequest;
 import io.holdfast.v1.WaitForJobRequest;
 import java.time.Duration;
 import java.util.Arrays;
@@ -29,12 +34,37 @@ final class OldServers {
     return hasLevel(node, level, limit.get()).exceptionally(OldServers::hasMethod).thenCompose(
         isNew -> {
           if (!isNew) {
-            throw new HoldfastException(Status.Code.UNIMPLEMENTED, "SERVER_TOO_OLD",
-                node.address + " is too old for an option of this request; upgrade it");
+            throw tooOld(node, "an option of this request");
           }
           node.knownLevel = Math.max(node.knownLevel, level);
           return check(node, request, limit);
         });
+  }
+
+  /** Returns a clear error in place of one that only an old node gives, and otherwise the same. */
+  static HoldfastException explain(Node node, Message request, HoldfastException error) {
+    boolean unknownCall = error.code() == Status.Code.UNIMPLEMENTED;
+    if (unknownCall && request instanceof UpdateGroupRequest) {
+      return tooOld(node, "the overrides of a group");
+    } else if (unknownCall && (request instanceof PutSubscriberRequest
+        || request instanceof DeleteSubscriberRequest)) {
+      return tooOld(node, "changing a single subscriber");
+    }
+    return missesId(request, error.field()) ? tooOld(node, "naming a job by its dedup key") : error;
+  }
+
+  /** A node that does not know the field `key` says that the job's id is missing. */
+  private static boolean missesId(Message request, String field) {
+    return request instanceof PeekRequest peek && peek.hasKey() && field.equals("target")
+        || request instanceof WaitForJobRequest wait && wait.hasKey() && wait.getJobId() == 0
+            && field.equals("job_id")
+        || request instanceof DeleteJobsRequest delete && delete.hasKey()
+            && delete.getJobIdsCount() == 0 && field.equals("job_ids");
+  }
+
+  private static HoldfastException tooOld(Node node, String feature) {
+    return new HoldfastException(Status.Code.UNIMPLEMENTED, "SERVER_TOO_OLD",
+        node.address + " is too old for " + feature + "; upgrade it");
   }
 
   /** Needs no permission and no leader. Version 0.1.0 lacks WaitForJob. */

@@ -10,11 +10,15 @@ public final class WaitException extends HoldfastException {
   private final io.holdfast.v1.Job job;
 
   WaitException(io.holdfast.v1.Job job, HoldfastException error) {
-    super("job " + job.getId() + ": ", error);
+    super(job.getId() != 0 || job.getDedupKey().isEmpty() ? "job " + job.getId() + ": "
+        : "the job with the key \"" + job.getDedupKey() + "\" in " + job.getQueue() + ": ", error);
     this.job = job;
   }
 
-  /** Returns the job as last seen, with its outcome and last failure. Its id is always set. */
+  /**
+   * Returns the job as last seen, with its outcome and last failure. Its id is set, unless a wait
+   * by dedup key has found no job.
+   */
   public io.holdfast.v1.Job job() {
     return job;
   }

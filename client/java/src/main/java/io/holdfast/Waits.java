@@ -3,6 +3,7 @@ package io.holdfast;
 import io.grpc.Status;
 import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.JobKey;
 import io.holdfast.v1.JobOutcome;
 import io.holdfast.v1.JobProgress;
 import io.holdfast.v1.JobState;
@@ -33,6 +34,15 @@ final class Waits {
       long id, Class<T> type, Duration timeout, Consumer<JobProgress> progress) {
     var wait = new Wait<>(type, Deadline.after(timeout), progress);
     return begin(wait, CompletableFuture.completedFuture(id));
+  }
+
+  /** Goes on by id after the first answer, because the job may free its key when it finishes. */
+  <T> CompletableFuture<T> start(
+      JobKey key, Class<T> type, Duration timeout, Consumer<JobProgress> progress) {
+    var wait = new Wait<>(type, Deadline.after(timeout), progress);
+    wait.key = key;
+    wait.byKey = true;
+    return begin(wait, CompletableFuture.completedFuture(0L));
   }
 
   /** This job is known to exist, so the wait also outlasts an outage before its first answer. */
@@ -75,6 +85,8 @@ final class Waits {
     private final Deadline deadline;
     private final Consumer<JobProgress> onProgress;
     private io.holdfast.v1.Job job;
+    private JobKey key; // Null in a wait by id.
+    private boolean byKey; // Whether the next poll, or the one in flight, looks up the key.
     private long knownProgress;
     private boolean seen;
     private boolean answered;
@@ -87,20 +99,25 @@ final class Waits {
     }
 
     void begin(long id) {
-      job = io.holdfast.v1.Job.newBuilder().setId(id).build();
+      var known = io.holdfast.v1.Job.newBuilder().setId(id);
+      job = (byKey ? known.setQueue(key.getQueue()).setDedupKey(key.getDedupKey()) : known).build();
       connection = enterConnection(job);
       poll();
     }
 
     private void poll() {
       // The first answer comes at once, and tells an unknown id from a job that ends meanwhile.
-      Duration longest = answered ? Times.jitter(POLL) : Duration.ZERO;
+      Duration longest = answered && !byKey ? Times.jitter(POLL) : Duration.ZERO;
       Duration length = Times.clamp(deadline.left(), Duration.ZERO, longest);
       var request = WaitForJobRequest.newBuilder()
-          .setJobId(job.getId())
           .setWait(Times.toProto(length))
           .setUntilProgress(onProgress != null)
           .setKnownProgress(knownProgress);
+      if (byKey) {
+        request.setKey(key);
+      } else {
+        request.setJobId(job.getId());
+      }
       Duration patience = Times.clamp(deadline.left().minus(length), LATE, calls.timeout);
       calls
           .call(
@@ -136,19 +153,28 @@ final class Waits {
 
     private void onError(HoldfastException error) {
       if (seen && error.is(ErrorReason.JOB_NOT_FOUND)) {
-        throw noRecord();
-      }
-      if (!seen || !error.retryable()) {
+        if (key == null || byKey) {
+          throw noRecord();
+        }
+        byKey = true; // Another job may have replaced it.
+      } else if (!seen || !error.retryable()) {
         throw new WaitException(job, error);
       }
     }
 
     private void onJob(io.holdfast.v1.Job current) {
+      JobOutcome outcome = current.getEnd().getOutcome();
+      boolean mayHaveSuccessor = key != null && !byKey && (
+          outcome == JobOutcome.JOB_OUTCOME_REPLACED || outcome == JobOutcome.JOB_OUTCOME_UNKNOWN);
+      knownProgress = current.getId() == job.getId() ? knownProgress : 0;
       seen = true;
+      byKey = false;
       job = current;
       if (job.getEnd().getSuccessorJobId() != 0) {
         job = io.holdfast.v1.Job.newBuilder().setId(job.getEnd().getSuccessorJobId()).build();
         knownProgress = 0;
+      } else if (mayHaveSuccessor) {
+        byKey = true;
       } else if (job.hasEnd() || job.getState() == JobState.JOB_STATE_BURIED) {
         result.complete(value());
       } else if (onProgress != null
