@@ -1,121 +1,94 @@
 package io.holdfast;
 
-import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.Lease;
 import java.time.Duration;
-import java.util.List;
-import java.util.Map;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeoutException;
-import java.util.stream.Stream;
-import org.slf4j.MDC;
 
-/** One hand-out of a job. A handler's thread calls {@link #run}, and the loop does the rest. */
+/** One hand-out of a job. Bound to the loop, except for its volatile fields. */
 final class Attempt {
-  /** Why a handler was asked to stop. */
-  enum Cancel { TIMEOUT, LEASE_LOST, REQUESTED, STOP }
+  /** Where the job is in the worker. */
+  enum State {
+    /** It has just arrived, or waits for an earlier job of its run. */
+    IN_LINE,
+    /** It belongs to a call that has not started. */
+    READY,
+    RUNNING,
+    /** Its call has ended. It waits for its outcome, or for an earlier job of its run. */
+    RAN,
+    SETTLING,
+    ENDED
+  }
 
-  final Job<?> job;
-  /** The timeout, or after a cancellation the end of the grace. */
-  Future<?> timer = Loop.NO_TIMER;
+  /** Counts the jobs of one stream by their states. */
+  static final class Tally {
+    private final int[] jobs = new int[State.values().length];
+
+    int of(State state) {
+      return jobs[state.ordinal()];
+    }
+
+    int held() {
+      return of(State.IN_LINE) + of(State.READY) + of(State.RUNNING) + of(State.RAN)
+          + of(State.SETTLING);
+    }
+  }
+
+  final Binding binding;
+  final Deadline arrived = Deadline.after(Duration.ZERO);
+  volatile Job<?> job;
+  /** Whether {@link Runs} keeps the job in order with the others of its group. */
+  volatile boolean ordered;
+  /** Whether it must not share a call, because it may be the job that fails. */
+  boolean alone;
   /** Whether the server has reported that the job no longer exists. */
   boolean gone;
+  /** Set while it is READY or RUNNING. */
+  Invocation call;
+  /** Set while it has RAN and waits for an earlier job. */
+  Outcome outcome;
 
-  private final Chain<?> chain;
-  private final Duration timeout;
-  private final Payloads payloads;
-  private Thread thread;
-  private Cancel cancel;
-  private TimeoutException timedOut;
+  private final Tally tally;
+  private State state = State.IN_LINE;
 
-  Attempt(Chain<?> chain, Duration timeout, Payloads payloads) {
-    job = chain.job;
-    this.chain = chain;
-    this.timeout = timeout;
-    this.payloads = payloads;
+  Attempt(io.holdfast.v1.Job message, Binding binding, Tally tally) {
+    this.binding = binding;
+    this.tally = tally;
+    job = binding.newJob(message);
+    alone = message.getFailures() != 0 || message.getLosses() != 0;
+    tally.jobs[state.ordinal()]++;
   }
 
   Lease lease() {
     return job.info().getLease();
   }
 
-  Duration timeout() {
-    return timeout;
+  boolean is(State wanted) {
+    return state == wanted;
   }
 
-  /** Runs the handler, catches whatever it throws, and leaves the thread as it was. */
-  Outcome run() {
-    Map<String, String> logContext = MDC.getCopyOfContextMap();
-    try {
-      return runChain();
-    } finally {
-      MDC.clear();
-      if (logContext != null) {
-        MDC.setContextMap(logContext);
-      }
+  void moveTo(State next) {
+    tally.jobs[state.ordinal()]--;
+    state = next;
+    if (next != State.ENDED) {
+      tally.jobs[next.ordinal()]++;
     }
   }
 
-  private Outcome runChain() {
-    Chain.Returned returned = null;
-    Throwable error = null;
-    try {
-      if (bind(Thread.currentThread()) == null) {
-        returned = chain.run();
-      }
-    } catch (Throwable thrown) {
-      error = thrown;
-    }
-    Cancel reason = bind(null);
-    Thread.interrupted();
-    List<FollowUp> followUps = job.end();
-    // A cancelled handler that returns may have given up, so its job does not count as done.
-    boolean decided = error instanceof Verdict || returned != null && returned.skipped();
-    if (reason != null && !decided) {
-      return reason == Cancel.TIMEOUT ? timedOut() : Outcome.RETURNED;
-    } else if (error != null) {
-      return Outcome.thrown(job, error);
-    }
-    // A later enqueue with the same key may turn the record on.
-    boolean kept = job.info().getKeepsRecord() || !job.info().getDedupKey().isEmpty();
-    return Outcome.done(payloads.encodeResult(kept ? returned.value() : null), followUps);
+  boolean isDeleted() {
+    return gone || job.cancelRequested;
   }
 
-  /** Returns false if the handler has already been cancelled. */
-  synchronized boolean cancel(Cancel reason) {
-    if (cancel != null) {
-      return false;
-    }
-    cancel = reason;
-    if (reason == Cancel.TIMEOUT) {
-      timedOut = new TimeoutException(
-          "job " + job.id() + " timed out after " + timeout.toMillis() / 1000.0 + " s");
-      timedOut.setStackTrace(stack()); // shows where the handler hangs
-    }
-    job.cancelled = true;
-    if (thread != null) {
-      thread.interrupt();
-    }
-    return true;
+  /** Returns whether this job can be collected for the same call as an earlier one. */
+  boolean canJoin(Attempt earlier) {
+    return is(State.IN_LINE) && !alone && earlier.is(State.READY) && earlier.call.open;
   }
 
-  /** Requires a cancellation with TIMEOUT. */
-  Outcome timedOut() {
-    return Outcome.thrown(job, timedOut);
-  }
-
-  /** Returns whether the handler is in System.exit, which waits for the worker's shutdown hook. */
-  boolean isExiting() {
-    return Stream.of(stack()).anyMatch(frame ->
-        frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
-  }
-
-  private synchronized StackTraceElement[] stack() {
-    return thread == null ? new StackTraceElement[0] : thread.getStackTrace();
-  }
-
-  private synchronized Cancel bind(Thread runner) {
-    thread = runner;
-    return cancel;
+  /** Starts over with a new object, because an abandoned handler may still use the old one. */
+  void repeatAlone() {
+    Job<?> fresh = binding.newJob(job.info());
+    fresh.onProgress = job.onProgress;
+    fresh.logTail = job.logTail;
+    job = fresh;
+    alone = true;
+    moveTo(State.IN_LINE);
   }
 }

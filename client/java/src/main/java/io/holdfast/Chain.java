@@ -13,8 +13,7 @@ final class Chain<T> {
     static final Returned SKIPPED = new Returned(null, true);
   }
 
-  final Job<T> job;
-
+  private final Job<T> job;
   private final ResultHandler<T> handler;
   private final List<Middleware> middleware;
   private final Duration grace;

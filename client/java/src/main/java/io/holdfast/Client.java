@@ -53,7 +53,7 @@ public final class Client implements AutoCloseable {
 
   final Calls calls;
   final Payloads payloads;
-  final List<Middleware> middleware;
+  final Instrumentation instrumentation; // May be null.
   final Set<Worker> workers = ConcurrentHashMap.newKeySet();
 
   private final Producer producer;
@@ -62,7 +62,7 @@ public final class Client implements AutoCloseable {
   Client(Calls calls, Codec codec, Instrumentation tracing) {
     this.calls = calls;
     payloads = new Payloads(codec, tracing == null ? Map::of : tracing::attributes);
-    middleware = tracing == null ? List.of() : List.of(tracing);
+    instrumentation = tracing;
     producer = new Producer(calls);
     waits = new Waits(calls, payloads);
   }

@@ -1,16 +1,18 @@
 package io.holdfast;
 
+import io.holdfast.Attempt.State;
+import io.holdfast.Invocation.Cancel;
 import io.holdfast.v1.CancelReason;
 import io.holdfast.v1.CancelledLease;
 import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.Subscribe;
 import io.holdfast.v1.WorkerHealth;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -25,12 +27,12 @@ import org.slf4j.LoggerFactory;
  * Moves jobs through a worker. Bound to the loop, except where a member says otherwise.
  *
  * <pre>
- * Feed - Runs - ready - running - settling - ended
- *                          \ cancelled, and still running after the grace: abandoned
+ * Feed - in line (Runs) - ready (Collector) - running - ran - settling - ended
+ *                                               |        \ after a shared failure: in line again
+ *                                               \ cancelled, and runs on after the grace: abandoned
  * </pre>
  *
- * <p>A job whose follow-ups wait at a limit needs no place, and neither do the jobs in line in its
- * queue. The worker skips a queue that has twice as many of those as it has places.
+ * <p>The calls of all queues get their slots in the order in which they became due.
  */
 final class Dispatcher implements Feed.Receiver {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
@@ -48,16 +50,17 @@ final class Dispatcher implements Feed.Receiver {
 
   private final WorkerBuilder.Settings settings;
   private final Events events;
-  private final Feed feed;
+  private final List<Feed> feeds = new ArrayList<>();
   private final Leases leases;
   private final Settler settler;
   private final ExecutorService threads;
   private final Map<String, Runs> runs = new HashMap<>();
-  private final Deque<Attempt> ready = new ArrayDeque<>();
-  private final Set<Attempt> running = ConcurrentHashMap.newKeySet();
-  private final Set<Attempt> abandoned = ConcurrentHashMap.newKeySet();
-  private final Set<Attempt> settling = new HashSet<>();
-  private int held;
+  private final Places places;
+  private final Map<String, Collector> collectors = new HashMap<>();
+  private final Set<Attempt> held = new LinkedHashSet<>();
+  private final Set<Invocation> due = new LinkedHashSet<>();
+  private final Set<Invocation> running = ConcurrentHashMap.newKeySet();
+  private final Set<Invocation> abandoned = ConcurrentHashMap.newKeySet();
   private boolean topUpPosted;
   private volatile Deadline stoppedAt;
   private Throwable fatal;
@@ -65,57 +68,42 @@ final class Dispatcher implements Feed.Receiver {
   Dispatcher(Calls calls, WorkerBuilder.Settings settings, ThreadFactory factory) {
     this.settings = settings;
     stopTimeout = settings.stopTimeout();
-    Subscribe subscription = settings.subscription();
     events = new Events(settings.listener(), factory);
     blocked = new BlockedQueues(events);
-    feed = new Feed(calls.nodes, loop, this, events, subscription);
     leases = new Leases(calls, loop, this::onLost, this::onCancel);
-    settler = new Settler(calls, settings.retries(), subscription.getWorker().getName());
+    settler = new Settler(calls, settings.retries(), settings.subscription().getWorker().getName());
     threads = Executors.newCachedThreadPool(factory);
-    for (String queue : subscription.getQueuesList()) {
-      runs.put(queue, new Runs(calls, loop, this::makeReady, this::giveBack));
+    places = new Places(settings, blocked, runs);
+    Subscribe.Builder singles = settings.subscription().toBuilder();
+    settings.bindings().forEach((queue, binding) -> {
+      runs.put(queue, new Runs(calls, loop, this::advance, this::giveBack));
+      if (binding.takesMany()) {
+        var collector = new Collector(binding, settings, loop, this::onDue);
+        collectors.put(queue, collector);
+        Subscribe own = settings.subscription().toBuilder().addQueues(queue).build();
+        feeds.add(new Feed(calls.nodes, loop, this, collector, events, own));
+      } else {
+        singles.addQueues(queue);
+      }
+    });
+    if (singles.getQueuesCount() > 0) {
+      feeds.add(new Feed(calls.nodes, loop, this, places, events, singles.build()));
     }
   }
 
   void start() {
-    feed.start();
+    feeds.forEach(Feed::start);
+  }
+
+  /** Makes each call due as soon as it has a job. Any thread may call this before the start. */
+  void collectWithoutWaits() {
+    collectors.values().forEach(collector -> collector.maxWait = Duration.ZERO);
   }
 
   /** Thread-safe. */
   WorkerStatus status() {
-    boolean connected = events.connected && stoppedAt == null;
+    boolean connected = feeds.stream().allMatch(feed -> feed.connected) && stoppedAt == null;
     return new WorkerStatus(connected, running.size(), abandoned.size(), events.counts());
-  }
-
-  @Override
-  public int wanted() {
-    return placesLeft(held, settling.size());
-  }
-
-  @Override
-  public Feed.Demand wantedWithSkips() {
-    int completing = 0;
-    int inLine = 0;
-    var skipped = new ArrayList<String>();
-    for (BlockedQueue queue : blocked.list()) {
-      int waiting = runs.get(queue.queue()).waiting();
-      completing += queue.jobs();
-      inLine += waiting;
-      if (queue.jobs() + waiting >= 2 * places()) {
-        skipped.add(queue.queue());
-      }
-    }
-    int jobs = placesLeft(held - completing - inLine, settling.size() - completing);
-    return new Feed.Demand(jobs, skipped);
-  }
-
-  private int places() {
-    return settings.concurrency() + settings.prefetch();
-  }
-
-  /** A job frees its place when its handler ends, unless the settlements fall behind. */
-  private int placesLeft(int jobs, int settlingJobs) {
-    return places() - jobs + Math.min(settlingJobs, places());
   }
 
   @Override
@@ -162,37 +150,50 @@ final class Dispatcher implements Feed.Receiver {
     }
     stoppedAt = Deadline.after(Duration.ZERO);
     loop.execute(this::continueStop);
-    feed.stop();
-    ready.forEach(this::giveBack);
-    ready.clear();
-    runs.values().forEach(queue -> queue.clear().forEach(this::giveBack));
+    feeds.forEach(Feed::stop);
+    held.stream().filter(one -> one.is(State.IN_LINE) || one.is(State.READY)).toList()
+        .forEach(this::giveBack);
   }
 
   private Attempt hold(io.holdfast.v1.Job job) {
-    Attempt attempt = settings.attempts().apply(job);
-    held++;
+    Collector collector = collectors.get(job.getQueue());
+    var attempt = new Attempt(job, settings.bindings().get(job.getQueue()),
+        collector == null ? places.tally : collector.tally);
+    held.add(attempt);
     leases.add(attempt);
     return attempt;
   }
 
-  private void makeReady(Attempt attempt) {
-    if (!settling.contains(attempt)) { // It was cancelled while it stood in line.
-      ready.add(attempt);
+  /** Takes the next step with a job whose turn in its run has come, unless it needs none. */
+  private void advance(Attempt attempt) {
+    if (attempt.is(State.RAN) && attempt.outcome != null) {
+      settle(attempt, attempt.outcome);
+    } else if (attempt.is(State.IN_LINE) && attempt.binding.takesMany()) {
+      collectors.get(attempt.job.queue()).add(attempt);
+    } else if (attempt.is(State.IN_LINE)) {
+      onDue(new Invocation(attempt.binding).add(attempt));
     }
+  }
+
+  private void onDue(Invocation call) {
+    call.timer.cancel(false);
+    due.add(call);
     fillSlots();
   }
 
   private void fillSlots() {
-    while (running.size() < settings.concurrency() && !ready.isEmpty()) {
-      Attempt attempt = ready.poll();
-      running.add(attempt);
-      if (!attempt.timeout().isZero()) {
-        attempt.timer =
-            loop.after(attempt.timeout(), () -> cancel(attempt, Attempt.Cancel.TIMEOUT));
+    while (running.size() < settings.concurrency() && !due.isEmpty()) {
+      Invocation call = due.iterator().next();
+      due.remove(call);
+      running.add(call);
+      call.start();
+      countRunning(call, 1);
+      if (!call.binding.timeout().isZero()) {
+        call.timer = loop.after(call.binding.timeout(), () -> cancel(call, Cancel.TIMEOUT));
       }
-      loop.when(CompletableFuture.supplyAsync(attempt::run, threads), (outcome, error) -> {
-        abandoned.remove(attempt);
-        freeSlot(attempt, error == null ? outcome : Outcome.thrown(attempt.job, error));
+      loop.when(CompletableFuture.supplyAsync(call::run, threads), (result, error) -> {
+        abandoned.remove(call);
+        freeSlot(call, error == null ? result : call.failed(error));
       });
     }
     // Handlers that end together share one message of credits.
@@ -200,55 +201,103 @@ final class Dispatcher implements Feed.Receiver {
       topUpPosted = true;
       loop.execute(() -> {
         topUpPosted = false;
-        feed.topUp();
+        feeds.forEach(Feed::topUp);
       });
     }
   }
 
-  private void freeSlot(Attempt attempt, Outcome outcome) {
-    attempt.timer.cancel(false);
-    if (running.remove(attempt)) {
-      if (leases.holds(attempt)) {
-        settle(attempt, attempt.job.cancelRequested ? Outcome.RETURNED : outcome);
+  private void countRunning(Invocation call, int change) {
+    if (call.binding.takesMany()) {
+      collectors.get(call.whole.queue()).running += change;
+    }
+  }
+
+  private void freeSlot(Invocation call, Invocation.Result result) {
+    call.timer.cancel(false);
+    if (running.remove(call)) {
+      countRunning(call, -1);
+      call.attempts.forEach(attempt -> leaveCall(attempt, State.RAN));
+      Outcome shared = result.shared();
+      if (shared != null && shared.ending() == Ending.FAILED) {
+        loop.when(settings.retries().mayBuryAtFirstFailure(call.whole.queue()),
+            (buries, unknown) -> conclude(call, result, unknown != null || buries));
       } else {
-        end(attempt, Outcome.plain(Ending.LOST, null));
+        conclude(call, result, shared != null && shared.ending() != Ending.RETURNED);
       }
     }
     fillSlots();
   }
 
-  private void cancel(Attempt attempt, Attempt.Cancel reason) {
-    if (attempt.cancel(reason)) {
-      attempt.timer.cancel(false);
-      attempt.timer = loop.after(settings.grace(), () -> abandon(attempt));
+  /**
+   * Settles the jobs of a call. If the shared outcome would end them for good, they run again.
+   *
+   * <p>The deletes of a run are sent together. After any other outcome, the later jobs wait until
+   * the server has accepted it, and {@link Runs} then advances them or gives them back.
+   */
+  private void conclude(Invocation call, Invocation.Result result, boolean sharedIsFinal) {
+    var waitingGroups = new HashSet<String>();
+    for (int i = 0; i < call.jobs.length; i++) {
+      Attempt attempt = call.attempts.get(i);
+      Outcome outcome = result.outcomes().get(i);
+      boolean shared = outcome == result.shared();
+      if (!attempt.is(State.RAN)) {
+        continue;
+      } else if (!leases.holds(attempt)) {
+        end(attempt, Outcome.plain(Ending.LOST, null));
+        continue;
+      } else if (attempt.job.cancelRequested || shared && sharedIsFinal && stoppedAt != null) {
+        giveBack(attempt);
+      } else if (shared && sharedIsFinal) {
+        attempt.repeatAlone();
+        runs.get(attempt.job.queue()).advanceIfFirst(attempt);
+      } else if (!shared && waitingGroups.contains(attempt.job.group())) {
+        attempt.outcome = outcome;
+      } else {
+        settle(attempt, outcome);
+      }
+      if (attempt.ordered && !attempt.isDeleted() && (shared || !outcome.isPlainDelete())) {
+        waitingGroups.add(attempt.job.group());
+      }
     }
   }
 
-  private void abandon(Attempt attempt) {
-    abandoned.add(attempt);
-    events.stuck(attempt.job);
+  private void cancel(Invocation call, Cancel reason) {
+    if (call.cancel(reason)) {
+      call.timer.cancel(false);
+      call.timer = loop.after(settings.grace(), () -> abandon(call));
+    }
+  }
+
+  /** Marks a running job. Its handler is interrupted only if it has no other job to work on. */
+  private void cancelJob(Attempt attempt, Cancel reason) {
+    attempt.job.cancelled = true;
+    if (attempt.call.attempts.stream().allMatch(other -> other.job.cancelled)) {
+      cancel(attempt.call, reason);
+    }
+  }
+
+  private void abandon(Invocation call) {
+    abandoned.add(call);
+    events.stuck(call);
     if (abandoned.size() > Math.max(ABANDONED_TOLERATED, settings.concurrency())) {
       fail(new IllegalStateException(
           abandoned.size() + " handlers are stuck, and only a restart can end their threads"));
     }
-    boolean timedOut = leases.holds(attempt) && !attempt.job.cancelRequested;
-    freeSlot(attempt, timedOut ? attempt.timedOut() : Outcome.RETURNED);
+    freeSlot(call, call.cutShort());
   }
 
   private void onLost(Attempt attempt) {
-    if (running.contains(attempt)) {
-      cancel(attempt, Attempt.Cancel.LEASE_LOST);
-    } else if (!settling.contains(attempt)) { // Otherwise the settlement's answer decides.
-      ready.remove(attempt);
+    if (attempt.is(State.RUNNING)) {
+      cancelJob(attempt, Cancel.LEASE_LOST);
+    } else if (!attempt.is(State.SETTLING)) { // Otherwise the settlement's answer decides.
       end(attempt, Outcome.plain(Ending.LOST, null));
     }
   }
 
   private void onCancel(Attempt attempt) {
-    if (running.contains(attempt)) {
-      cancel(attempt, Attempt.Cancel.REQUESTED);
+    if (attempt.is(State.RUNNING)) {
+      cancelJob(attempt, Cancel.REQUESTED);
     } else {
-      ready.remove(attempt);
       giveBack(attempt);
     }
   }
@@ -257,10 +306,23 @@ final class Dispatcher implements Feed.Receiver {
     settle(attempt, Outcome.RETURNED);
   }
 
+  /** Moves a job to a later state. A call that has not started goes on without the job. */
+  private void leaveCall(Attempt attempt, State next) {
+    Invocation call = attempt.call;
+    if (attempt.is(State.READY) && call.attempts.remove(attempt) && call.attempts.isEmpty()) {
+      call.open = false;
+      call.timer.cancel(false);
+      due.remove(call);
+    }
+    attempt.call = null;
+    attempt.moveTo(next);
+  }
+
   private void settle(Attempt attempt, Outcome outcome) {
-    if (!settling.add(attempt)) {
+    if (attempt.is(State.SETTLING)) {
       return;
     }
+    leaveCall(attempt, State.SETTLING);
     var settled =
         settler.settle(attempt.job, outcome, limit -> loop.execute(() -> onLimit(attempt, limit)));
     loop.when(settled, (accepted, error) -> {
@@ -272,15 +334,15 @@ final class Dispatcher implements Feed.Receiver {
   }
 
   private void onLimit(Attempt attempt, HoldfastException limit) {
-    if (settling.contains(attempt)) {
+    if (attempt.is(State.SETTLING)) {
       blocked.reject(attempt, limit);
       fillSlots();
     }
   }
 
   private void end(Attempt attempt, Outcome outcome) {
-    held--;
-    settling.remove(attempt);
+    held.remove(attempt);
+    leaveCall(attempt, State.ENDED);
     blocked.remove(attempt);
     leases.remove(attempt);
     events.ended(attempt, outcome);
@@ -290,32 +352,32 @@ final class Dispatcher implements Feed.Receiver {
 
   private void continueStop() {
     Deadline cancelAt = stoppedAt.plus(stopTimeout);
-    boolean dry = feed.isDry() || stoppedAt.plus(STOP_CONFIRMATION).passed();
-    if (held == 0 && dry || cancelAt.plus(STOP_GRACE).passed()) {
+    boolean dry =
+        feeds.stream().allMatch(Feed::isDry) || stoppedAt.plus(STOP_CONFIRMATION).passed();
+    if (held.isEmpty() && dry || cancelAt.plus(STOP_GRACE).passed()) {
       close();
       return;
     }
     // Reading a stack pauses the JVM, so many handlers are checked less often.
     loop.after(STOP_CHECK.plusMillis(Math.min(running.size() * 5, 500)), this::continueStop);
     settler.hurried = cancelAt.passed();
-    for (Attempt attempt : running) {
-      if (attempt.isExiting()) {
-        var exit = new IllegalStateException("the handler called System.exit");
-        freeSlot(attempt, Outcome.thrown(attempt.job, exit));
+    for (Invocation call : running) {
+      if (call.isExiting()) {
+        freeSlot(call, call.failed(new IllegalStateException("the handler called System.exit")));
       } else if (cancelAt.passed()) {
-        attempt.cancel(Attempt.Cancel.STOP);
+        call.cancel(Cancel.STOP);
       }
     }
   }
 
   private void close() {
-    if (held > 0) {
-      LOG.warn("the worker closes with {} unfinished jobs, whose leases will expire", held);
+    if (!held.isEmpty()) {
+      LOG.warn("the worker closes with {} unfinished jobs, whose leases will expire", held.size());
     }
     try {
       loop.close();
       threads.shutdown();
-      feed.close();
+      feeds.forEach(Feed::close);
       events.close();
     } finally {
       if (fatal == null) {

@@ -15,8 +15,6 @@ final class Events {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final int BACKLOG_MAX = 10_000;
 
-  volatile boolean connected;
-
   private final Map<Ending, Long> counts = new ConcurrentHashMap<>();
   private final WorkerListener listener;
   private final ThreadPoolExecutor thread;
@@ -34,20 +32,18 @@ final class Events {
   }
 
   void connected(String node) {
-    connected = true;
     LOG.info("{} sends jobs", node);
     tell(() -> listener.onConnected(node));
   }
 
   void disconnected(String node, HoldfastException error) {
-    connected = false;
     LOG.warn("{} sends no jobs, so the worker reconnects: {}", node, error.getMessage());
     tell(() -> listener.onDisconnected(node, error));
   }
 
-  void stuck(Job<?> job) {
-    LOG.warn("the handler of {} has ignored its cancellation and is abandoned", job);
-    tell(() -> listener.onStuck(job));
+  void stuck(Invocation call) {
+    LOG.warn("the handler of {} has ignored its cancellation and is abandoned", call);
+    tell(() -> listener.onStuck(call.jobs[0]));
   }
 
   void blocked(BlockedQueue queue) {
@@ -61,7 +57,7 @@ final class Events {
   void ended(Attempt attempt, Outcome outcome) {
     Job<?> job = attempt.job;
     counts.merge(outcome.ending(), 1L, Long::sum);
-    if (outcome.ending() == Ending.LOST && (attempt.gone || job.cancelRequested)) {
+    if (outcome.ending() == Ending.LOST && attempt.isDeleted()) {
       LOG.info("{} was cancelled, or has left its queue in another way", job);
     } else if (outcome.ending() == Ending.LOST) {
       LOG.warn(job + " has lost its lease and may run again", outcome.error());

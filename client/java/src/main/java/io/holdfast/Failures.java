@@ -47,14 +47,14 @@ final class Failures {
     }
   }
 
-  static void log(Job<?> job, Throwable error) {
+  static void log(Object subject, Throwable error) {
     String message = message(error);
     // The logger would print a huge message in full.
     boolean withStack = message.length() < MESSAGE_MAX && !(error instanceof Verdict);
     try {
-      LOG.warn(job + " failed: " + message, withStack ? error : null);
+      LOG.warn(subject + " failed: " + message, withStack ? error : null);
     } catch (RuntimeException | Error unprintable) {
-      LOG.warn("{} failed with a {}", job, error.getClass().getName());
+      LOG.warn("{} failed with a {}", subject, error.getClass().getName());
     }
   }
 

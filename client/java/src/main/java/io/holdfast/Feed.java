@@ -35,13 +35,14 @@ final class Feed {
   /** How many more jobs fit, and the queues from which none must come. */
   record Demand(int jobs, List<String> skipped) {}
 
+  /** The worker's room for the jobs of this feed's queues. */
+  interface Room {
+    /** An old node cannot skip queues. */
+    Demand wanted(boolean canSkip);
+  }
+
   /** The worker, as its streams see it. */
   interface Receiver {
-    /** Returns how many more jobs fit, from a node that cannot skip queues. */
-    int wanted();
-
-    Demand wantedWithSkips();
-
     WorkerHealth health();
 
     void take(io.holdfast.v1.Job job);
@@ -55,9 +56,13 @@ final class Feed {
     void fail(Throwable error);
   }
 
+  /** Any thread may read it. */
+  volatile boolean connected;
+
   private final Nodes nodes;
   private final Loop loop;
   private final Receiver receiver;
+  private final Room room;
   private final Events events;
   private final Subscribe subscription;
   private final boolean endReleasesJobs;
@@ -68,10 +73,12 @@ final class Feed {
   private boolean outageReported;
   private boolean stopping;
 
-  Feed(Nodes nodes, Loop loop, Receiver receiver, Events events, Subscribe subscription) {
+  Feed(Nodes nodes, Loop loop, Receiver receiver, Room room, Events events,
+      Subscribe subscription) {
     this.nodes = nodes;
     this.loop = loop;
     this.receiver = receiver;
+    this.room = room;
     this.events = events;
     this.subscription = subscription;
     endReleasesJobs = subscription.getOnDisconnect() == OnDisconnect.ON_DISCONNECT_RELEASE;
@@ -89,8 +96,7 @@ final class Feed {
     if (current == null || !current.answered || current.stopAsked) {
       return;
     }
-    Demand demand =
-        current.canSkip ? receiver.wantedWithSkips() : new Demand(receiver.wanted(), List.of());
+    Demand demand = room.wanted(current.canSkip);
     int more = Math.max(demand.jobs - current.credits, 0);
     WorkerHealth health = receiver.health();
     var request = WorkRequest.newBuilder().setAddCredits(more);
@@ -144,6 +150,7 @@ final class Feed {
       link.canSkip = response.getWindow().getSkipsQueues();
       failures = 0;
       outageReported = false;
+      connected = true;
       events.connected(link.node.address);
     }
     link.busy |= response.getJobsCount() > 0;
@@ -184,6 +191,7 @@ final class Feed {
     failures++;
     if (!outageReported && !nodes.isAbsentGuess(link.node, error)) {
       outageReported = true;
+      connected = false;
       events.disconnected(link.node.address, error);
     }
     nodes.leave(link.node);

@@ -8,15 +8,25 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A job whose data has the type T. Thread-safe. */
 public final class Job<T> {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final int FOLLOW_UP_BYTES_MAX = 15 << 20; // Every server takes 16 MiB.
 
   /** The newest progress that has not been sent. */
   final AtomicReference<JobProgress> unsentProgress = new AtomicReference<>();
   /** Runs when unsentProgress is no longer null. */
   volatile Runnable onProgress = () -> {};
+  volatile JobProgress lastProgress = JobProgress.getDefaultInstance();
+  volatile LogTail logTail = LogTail.UNUSED;
+  /** Whether its handler takes many jobs. Only then are the next two fields used. */
+  boolean amongMany;
+  volatile Object result;
+  /** Takes precedence over the outcome of the whole call. */
+  volatile Outcome ownOutcome;
   volatile boolean cancelled;
   volatile boolean cancelRequested;
 
@@ -95,7 +105,10 @@ public final class Job<T> {
     return message;
   }
 
-  /** Returns whether the work should stop. The handler's thread is also interrupted then. */
+  /**
+   * Returns whether the work should stop. The handler's thread is also interrupted then, unless it
+   * has other jobs that go on.
+   */
   public boolean isCancelled() {
     return cancelled;
   }
@@ -120,6 +133,17 @@ public final class Job<T> {
   }
 
   /**
+   * Writes a line to the worker's logger at the level INFO, with the job's id and queue. If this
+   * attempt fails, its failure record shows the last 4 KiB of these lines and the last progress.
+   */
+  public void log(String text) {
+    LOG.info("{}: {}", this, text);
+    synchronized (this) {
+      logTail = logTail.plus(String.valueOf(text));
+    }
+  }
+
+  /**
    * Adds a job exactly once if this one succeeds, and not otherwise. It does not block. More than
    * 100 follow-ups require feature level 7.
    *
@@ -136,6 +160,32 @@ public final class Job<T> {
     add(payloads.followUp(queue(), next).setJoinBatch(true).build());
   }
 
+  /**
+   * In a handler for many jobs, ends only this job as if its handler had thrown the error, which
+   * may be a {@link Verdict}. That takes effect when the call ends. Only the first error counts,
+   * and after a cancellation only a verdict does.
+   *
+   * @throws IllegalStateException in a handler for one job, or if the handler has ended
+   */
+  public synchronized void fail(Throwable error) {
+    checkAmongMany("fail", "throw the error");
+    Throwable decisive = Verdicts.decisive(Checks.present(error, "error"));
+    if (ownOutcome == null && (!cancelled || decisive instanceof Verdict)) {
+      ownOutcome = Outcome.thrown(this, decisive);
+    }
+  }
+
+  /**
+   * In a handler for many jobs, sets what a {@link ResultHandler} would return for this job. The
+   * call waits for the futures in the value. If one of them fails, only this job fails.
+   *
+   * @throws IllegalStateException in a handler for one job, or if the handler has ended
+   */
+  public synchronized void setResult(Object value) {
+    checkAmongMany("setResult", "return the result");
+    result = value;
+  }
+
   @Override
   public String toString() {
     return "job " + id() + " of " + queue();
@@ -150,10 +200,22 @@ public final class Job<T> {
     followUpBytes = followUps.stream().mapToLong(FollowUp::getSerializedSize).sum();
   }
 
-  /** Returns the follow-ups, and refuses further ones. */
-  synchronized List<FollowUp> end() {
-    ended = true;
+  synchronized List<FollowUp> followUps() {
     return List.copyOf(followUps);
+  }
+
+  /** Rejects further follow-ups, results and failures. */
+  synchronized void end() {
+    ended = true;
+  }
+
+  private void checkAmongMany(String method, String instead) {
+    if (ended) {
+      throw new IllegalStateException(method + " works only while the handler runs, for " + this);
+    } else if (!amongMany) {
+      throw new IllegalStateException(
+          method + " is for the handlers of onJobs; in a handler for one job, " + instead);
+    }
   }
 
   private synchronized void add(FollowUp followUp) {
@@ -169,7 +231,8 @@ public final class Job<T> {
   }
 
   private void report(JobProgress.Builder progress, String text) {
-    if (unsentProgress.getAndSet(progress.setText(Failures.cut(text)).build()) == null) {
+    lastProgress = progress.setText(Failures.cut(text)).build();
+    if (unsentProgress.getAndSet(lastProgress) == null) {
       onProgress.run();
     }
   }

@@ -27,15 +27,19 @@ record Outcome(
     return new Outcome(Ending.DONE, ReleaseRequest.getDefaultInstance(), result, followUps, null);
   }
 
-  /** Takes any exception but a skip, and logs it if it is a failure. */
-  static Outcome thrown(Job<?> job, Throwable error) {
+  /** Logs a failure of the subject, which is a job or a call. A skip gets no result. */
+  static Outcome thrown(Object subject, Throwable error) {
     Verdict verdict = error instanceof Verdict chosen ? chosen : Verdict.retry("");
     ReleaseRequest.Builder release = verdict.release.toBuilder();
     if (verdict.ending.isFailure()) {
-      Failures.log(job, error);
+      Failures.log(subject, error);
       release.setMode(ReleaseMode.RELEASE_MODE_FAIL).setFailure(Failures.report(error));
     }
     return new Outcome(verdict.ending, release.build(), null, List.of(), error);
+  }
+
+  boolean isPlainDelete() {
+    return ending == Ending.DONE && followUps.isEmpty();
   }
 
   Outcome buried() {

@@ -51,6 +51,16 @@ final class Retries {
     }, Futures.CALLBACKS);
   }
 
+  /** Reads the policy each time, because an outdated one could bury jobs that are not to blame. */
+  CompletableFuture<Boolean> mayBuryAtFirstFailure(String queue) {
+    if (maxAttempts == 1) {
+      return CompletableFuture.completedFuture(true);
+    }
+    var request = GetQueueRequest.newBuilder().setName(queue).build();
+    return calls.call(HoldfastGrpc.getGetQueueMethod(), request)
+        .thenApply(options -> options.getRetryPolicy().getMaxAttempts() == 1);
+  }
+
   private Duration delay(int failures) {
     try {
       return Checks.timeout(backoff.apply(failures), "the result of backoff");

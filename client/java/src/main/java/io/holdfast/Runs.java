@@ -21,6 +21,9 @@ import org.slf4j.LoggerFactory;
  * <p>The jobs of a group stand in a line. The next one starts when the server has deleted the one
  * before it. After any other ending, the rest of the run goes back. The queue's option is read when
  * a second job joins a line, and the order is kept until it is known.
+ *
+ * <p>A handler for many jobs gets as much of a line's front as fits into one call. Those jobs stay
+ * in the line until they have ended, and a cancelled one does not break the run.
  */
 final class Runs {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
@@ -41,6 +44,7 @@ final class Runs {
   private boolean asked;
   private boolean warned;
 
+  /** start may receive a job that has already started, or that is being settled. */
   Runs(Calls calls, Loop loop, Consumer<Attempt> start, Consumer<Attempt> giveBack) {
     this.calls = calls;
     this.loop = loop;
@@ -54,11 +58,22 @@ final class Runs {
       start.accept(attempt);
     } else if (isInBrokenRun(attempt)) {
       giveBack.accept(attempt);
-    } else if (lines.containsKey(group)) {
-      lines.get(group).add(attempt);
-      ask(attempt.job.queue());
     } else {
-      lines.put(group, new ArrayList<>(List.of(attempt)));
+      List<Attempt> line = lines.computeIfAbsent(group, unused -> new ArrayList<>());
+      line.add(attempt);
+      attempt.ordered = true;
+      if (line.size() == 1 || attempt.canJoin(line.get(line.size() - 2))) {
+        start.accept(attempt);
+      }
+      if (line.size() > 1) {
+        ask(attempt.job.queue());
+      }
+    }
+  }
+
+  /** Starts a job that has to run again, unless it has to wait for an earlier one. */
+  void advanceIfFirst(Attempt attempt) {
+    if (!attempt.ordered || lines.get(attempt.job.group()).get(0) == attempt) {
       start.accept(attempt);
     }
   }
@@ -72,7 +87,7 @@ final class Runs {
       return;
     }
     line.remove(place);
-    if (ending != Ending.DONE) {
+    if (ending != Ending.DONE && !(attempt.binding.takesMany() && attempt.isDeleted())) {
       broken.remove(group);
       broken.put(group, handedOut(attempt));
       if (broken.size() > BROKEN_MAX) {
@@ -86,6 +101,9 @@ final class Runs {
       lines.remove(group);
     } else if (place == 0) {
       start.accept(line.get(0));
+      for (int i = 1; i < line.size() && line.get(i).canJoin(line.get(i - 1)); i++) {
+        start.accept(line.get(i));
+      }
     }
   }
 
@@ -94,11 +112,11 @@ final class Runs {
     return lines.values().stream().mapToInt(line -> line.size() - 1).sum();
   }
 
-  /** Ends all lines, and returns the jobs that waited in them. */
-  List<Attempt> clear() {
-    List<Attempt> waiting = lines.values().stream().flatMap(line -> line.stream().skip(1)).toList();
+  private void dissolveLines() {
+    List<Attempt> all = lines.values().stream().flatMap(List::stream).toList();
     lines.clear();
-    return waiting;
+    all.forEach(attempt -> attempt.ordered = false);
+    all.forEach(start);
   }
 
   private boolean isInBrokenRun(Attempt attempt) {
@@ -126,7 +144,7 @@ final class Runs {
       }
       unordered = error == null && !queue.getGroupRuns();
       if (unordered) {
-        clear().forEach(start);
+        dissolveLines();
       }
       loop.after(refused ? REMEMBER_REFUSAL : REMEMBER, () -> {
         asked = false;

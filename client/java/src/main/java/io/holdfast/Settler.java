@@ -92,7 +92,8 @@ final class Settler {
     Lease lease = job.info().getLease();
     ReleaseRequest.Builder release = outcome.release().toBuilder().addLeases(lease);
     if (release.hasFailure()) {
-      release.getFailureBuilder().setWorker(worker);
+      String stack = job.logTail.appendTo(release.getFailure().getStack(), job.lastProgress);
+      release.getFailureBuilder().setWorker(worker).setStack(stack);
     }
     CompletableFuture<List<LeaseResult>> results;
     if (outcome.ending() == Ending.BURIED) {

@@ -126,7 +126,8 @@ public final class TemporaryNode implements AutoCloseable {
 
   /**
    * Starts a new worker, runs it until its queues have no work left, and then closes it. Whenever
-   * their jobs only wait for time to pass, it advances the clock.
+   * their jobs only wait for time to pass, it advances the clock. A handler for many jobs gets
+   * those that are ready, without its maxWait.
    *
    * @throws DrainException at the timeout or the limit of failures
    */

@@ -47,6 +47,7 @@ final class TestClock {
     long[] response;
     boolean drained = false;
     try {
+      worker.collectWithoutWaits();
       var closed = worker.start().closed();
       do {
         response = send(step.toString());

@@ -25,7 +25,7 @@ public final class Worker implements AutoCloseable {
 
   Worker(Client client, WorkerBuilder.Settings settings, ThreadFactory threads) {
     this.client = client;
-    queues = settings.subscription().getQueuesList();
+    queues = List.copyOf(settings.bindings().keySet());
     dispatcher = new Dispatcher(client.calls, settings, task -> threads.newThread(() -> {
       ownThread.set(true);
       task.run();
@@ -109,6 +109,11 @@ public final class Worker implements AutoCloseable {
     if (!ownsThread()) {
       closed.exceptionally(alreadyLogged -> null).join();
     }
+  }
+
+  /** For a drain, which must not wait for more jobs in real time. Call it before the start. */
+  void collectWithoutWaits() {
+    dispatcher.collectWithoutWaits();
   }
 
   /** Shortens the stop timeout to at most 1 s. */

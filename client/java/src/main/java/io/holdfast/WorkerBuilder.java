@@ -15,17 +15,21 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadFactory;
-import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** The handlers and settings of a {@link Worker}. Wrong ones cause an IllegalArgumentException. */
 public final class WorkerBuilder {
   static final Duration DEFAULT_GRACE = Duration.ofSeconds(30);
+  private static final int DEFAULT_MAX_JOBS = 100;
+  private static final Duration DEFAULT_MAX_WAIT = Duration.ofSeconds(1);
+  private static final int JOBS_HANDLERS_MAX = 100; // Each has a stream.
 
-  /** The settings, fixed when the worker is built. */
+  /** The settings, fixed when the worker is built. The subscription names no queues. */
   record Settings(
       Subscribe subscription,
-      Function<io.holdfast.v1.Job, Attempt> attempts,
+      Map<String, Binding> bindings,
       int concurrency,
       int prefetch,
       Duration grace,
@@ -33,17 +37,15 @@ public final class WorkerBuilder {
       Retries retries,
       WorkerListener listener) {}
 
-  private record Binding<T>(Class<T> type, ResultHandler<T> handler) {
-    Chain<T> chain(
-        io.holdfast.v1.Job job, Payloads payloads, List<Middleware> middleware, Duration grace) {
-      return new Chain<>(new Job<>(job, type, payloads), handler, middleware, grace);
-    }
-  }
+  /** The body is made for each worker, because later settings apply to it. */
+  private record Registration(Class<?> type, boolean takesMany, Supplier<Binding.Body> body) {}
 
   private final Client client;
-  private final Map<String, Binding<?>> bindings = new LinkedHashMap<>();
+  private final Map<String, Registration> handlers = new LinkedHashMap<>();
   private final Map<String, Duration> timeouts = new HashMap<>();
-  private final List<Middleware> middleware;
+  private final Map<String, Integer> maxJobs = new HashMap<>();
+  private final Map<String, Duration> maxWaits = new HashMap<>();
+  private final List<Middleware> middleware = new ArrayList<>();
   private final Subscribe.Builder subscription = Subscribe.newBuilder();
   private int concurrency = 10;
   private int prefetch;
@@ -58,7 +60,6 @@ public final class WorkerBuilder {
 
   WorkerBuilder(Client client) {
     this.client = client;
-    middleware = new ArrayList<>(client.middleware);
   }
 
   /**
@@ -99,26 +100,73 @@ public final class WorkerBuilder {
 
   /** Does the same as {@link #on(String, Class, ReturningHandler)}. */
   public <T> WorkerBuilder handleWithResult(String queue, Class<T> type, ResultHandler<T> handler) {
-    Checks.that(!bindings.containsKey(queue), "the queue " + queue + " already has a handler");
-    bindings.put(Checks.nonEmpty(queue, "queue"),
-        new Binding<>(Checks.present(type, "type"), Checks.present(handler, "handler")));
+    Checks.present(handler, "handler");
+    return register(queue, new Registration(type, false, () -> singleBody(handler)));
+  }
+
+  /**
+   * Handles many jobs of a queue in each call, as for a bulk insert. The worker collects jobs until
+   * it has {@link #maxJobs} or {@link #maxWait} has passed, and renews their leases meanwhile. A
+   * call takes one slot of {@link #concurrency}, and the timeout covers the whole call.
+   *
+   * <p>Returning completes all jobs, and throwing fails them all. {@link Job#fail} fails only one.
+   * A job that has failed or was lost before runs alone, in a list of one. If an exception would
+   * bury or skip several jobs, the worker runs each of them again alone, at once. It also does so
+   * if its token may not inspect the queue's retry policy. A job that cannot be decoded fails, and
+   * does not reach the handler.
+   *
+   * <p>With group_runs, the list has each group's jobs in order. If one of them fails, the later
+   * ones of its group go back to the queue without a failure.
+   *
+   * <p>A worker can have 100 such handlers. It cannot also have middleware.
+   */
+  public <T> WorkerBuilder onJobs(String queue, Class<T> type, ReturningJobsHandler<T> handler) {
+    Checks.present(handler, "handler");
+    return register(queue,
+        new Registration(type, true, () -> new JobsBody<>(handler, client.instrumentation, grace)));
+  }
+
+  /** Handles many jobs in each call with a void method, or with a block that returns nothing. */
+  public <T> WorkerBuilder onJobs(String queue, Class<T> type, JobsHandler<T> handler) {
+    if (Checks.present(handler, "handler") instanceof ReturningJobsHandler<T> returning) {
+      return onJobs(queue, type, returning);
+    }
+    return onJobs(queue, type, jobs -> {
+      handler.handle(jobs);
+      return null;
+    });
+  }
+
+  /** For a queue of onJobs, sets the most jobs of one call: 1 to 1,000. The default is 100. */
+  public WorkerBuilder maxJobs(String queue, int jobs) {
+    Checks.range(jobs, 1, ServerLimits.ITEMS_MAX, "maxJobs");
+    maxJobs.put(queue, jobs);
     return this;
   }
 
-  /** Adds middleware around all handlers. The first one is the outermost. */
+  /** For a queue of onJobs, sets how long a call's first job waits for more. The default is 1 s. */
+  public WorkerBuilder maxWait(String queue, Duration limit) {
+    maxWaits.put(queue, Checks.timeout(limit, "maxWait"));
+    return this;
+  }
+
+  /** Adds middleware around all handlers. The first one is the outermost. Not with onJobs. */
   public WorkerBuilder use(Middleware around) {
     middleware.add(Checks.present(around, "middleware"));
     return this;
   }
 
-  /** Sets how many jobs run at once, each on a thread. The default is 10. */
+  /** Sets how many handlers run at once, each on a thread. The default is 10. */
   public WorkerBuilder concurrency(int jobs) {
     Checks.range(jobs, 1, ServerLimits.CREDITS_MAX, "concurrency");
     concurrency = jobs;
     return this;
   }
 
-  /** Sets how many more jobs to hold. The default is 0. Raise it for jobs under 5 ms. */
+  /**
+   * Sets how many more jobs to hold. The default is 0. Raise it for jobs under 5 ms. Each queue of
+   * onJobs holds that many more, rounded up to whole calls.
+   */
   public WorkerBuilder prefetch(int jobs) {
     Checks.range(jobs, 0, ServerLimits.CREDITS_MAX, "prefetch");
     prefetch = jobs;
@@ -202,26 +250,47 @@ public final class WorkerBuilder {
 
   /** Returns a worker that has not started. It needs at least one handler. */
   public Worker build() {
-    Checks.range(bindings.size(), 1, 1000, "the number of handlers");
+    Checks.range(handlers.size(), 1, 1000, "the number of handlers");
     Checks.range(concurrency + prefetch, 1, ServerLimits.CREDITS_MAX, "concurrency plus prefetch");
     for (String queue : timeouts.keySet()) {
-      Checks.that(bindings.containsKey(queue), "the queue " + queue + " has only a timeout");
+      Checks.that(handlers.containsKey(queue), "the queue " + queue + " has only a timeout");
     }
-    var subscribe = subscription.clone().addAllQueues(bindings.keySet()).setWorker(identity());
-    var settings = new Settings(subscribe.build(), attempts(), concurrency, prefetch, grace,
-        stopTimeout, new Retries(client.calls, maxAttempts, backoff), listener);
+    checkJobsHandlers();
+    var bindings = new LinkedHashMap<String, Binding>();
+    handlers.forEach((queue, handler) -> bindings.put(queue, new Binding(
+        handler.type, client.payloads, handler.body.get(),
+        handler.takesMany ? maxJobs.getOrDefault(queue, DEFAULT_MAX_JOBS) : 0,
+        maxWaits.getOrDefault(queue, DEFAULT_MAX_WAIT), timeouts.getOrDefault(queue, timeout))));
+    var settings = new Settings(subscription.clone().setWorker(identity()).build(), bindings,
+        concurrency, prefetch, grace, stopTimeout, new Retries(client.calls, maxAttempts, backoff),
+        listener);
     return new Worker(client, settings, threads);
   }
 
-  private Function<io.holdfast.v1.Job, Attempt> attempts() {
-    Map<String, Binding<?>> handlers = Map.copyOf(bindings);
-    List<Middleware> around = List.copyOf(middleware);
-    var limits = new HashMap<>(timeouts);
-    handlers.keySet().forEach(queue -> limits.putIfAbsent(queue, timeout));
+  private WorkerBuilder register(String queue, Registration handler) {
+    Checks.present(handler.type, "type");
+    Checks.that(!handlers.containsKey(queue), "the queue " + queue + " already has a handler");
+    handlers.put(Checks.nonEmpty(queue, "queue"), handler);
+    return this;
+  }
+
+  private void checkJobsHandlers() {
+    List<String> queues =
+        handlers.keySet().stream().filter(queue -> handlers.get(queue).takesMany).toList();
+    Checks.range(queues.size(), 0, JOBS_HANDLERS_MAX, "the number of handlers for many jobs");
+    Checks.that(queues.isEmpty() || middleware.isEmpty(), "middleware wraps one job, so it cannot "
+        + "run around the onJobs handlers of " + queues + "; give those a separate worker");
+    Stream.concat(maxJobs.keySet().stream(), maxWaits.keySet().stream()).forEach(queue ->
+        Checks.that(queues.contains(queue),
+            "the queue " + queue + " has maxJobs or maxWait, but no handler from onJobs"));
+  }
+
+  @SuppressWarnings("unchecked") // The binding has the handler's type.
+  private <T> Binding.Body singleBody(ResultHandler<T> handler) {
+    List<Middleware> around =
+        Stream.concat(Stream.ofNullable(client.instrumentation), middleware.stream()).toList();
     Duration fixedGrace = grace;
-    return job -> new Attempt(
-        handlers.get(job.getQueue()).chain(job, client.payloads, around, fixedGrace),
-        limits.get(job.getQueue()), client.payloads);
+    return call -> new Chain<>((Job<T>) call.whole, handler, around, fixedGrace).run();
   }
 
   private WorkerIdentity identity() {

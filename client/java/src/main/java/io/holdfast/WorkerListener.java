@@ -8,7 +8,7 @@ public interface WorkerListener {
   /** A job has left the worker. The error is null if there was none. */
   default void onEnded(Job<?> job, Ending ending, Throwable error) {}
 
-  /** A handler has ignored its cancellation, and the worker has abandoned it. */
+  /** A handler has ignored its cancellation, and is abandoned. This is its first job. */
   default void onStuck(Job<?> job) {}
 
   /** The first job of a queue has begun to wait for room for its follow-ups. */
@@ -17,7 +17,10 @@ public interface WorkerListener {
   /** The last such job of this queue has stopped waiting. */
   default void onUnblocked(String queue) {}
 
-  /** The node with this address sends jobs from now on. */
+  /**
+   * The node with this address sends jobs from now on. Each handler for many jobs has its own
+   * stream, which reports this and the next event separately.
+   */
   default void onConnected(String node) {}
 
   /** A node has failed. The worker tries all nodes until one answers. */

@@ -5,7 +5,8 @@ import java.util.Map;
 /**
  * A snapshot of a worker, for health checks.
  *
- * @param connected whether a node sends jobs. False before the start and from the stop on
+ * @param connected whether nodes send jobs for all queues. False before the start and from the
+ *     stop on
  * @param running the handlers that run, without the abandoned ones
  * @param abandoned the handlers that have ignored their cancellation and still run
  * @param ended how many jobs have had each ending

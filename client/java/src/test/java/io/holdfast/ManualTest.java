@@ -2,6 +2,7 @@ package io.holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.holdfast.v1.HoldfastGrpc;
@@ -13,9 +14,11 @@ import io.opentelemetry.context.Scope;
 import io.opentelemetry.sdk.testing.junit5.OpenTelemetryExtension;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -28,6 +31,10 @@ class ManualTest extends WithNode {
   record Mail(String to) {}
 
   record Report(String kind, int pages) {}
+
+  record Page(String url, String text) {}
+
+  private final List<Page> inserted = new CopyOnWriteArrayList<>();
 
   @Test
   void addingJobs() {
@@ -76,6 +83,71 @@ class ManualTest extends WithNode {
 
   private CompletableFuture<String> sendAsync(String to) {
     return CompletableFuture.supplyAsync(() -> "sent to " + to);
+  }
+
+  @Test
+  void handlerForManyJobs() {
+    hf.enqueueAll("index", List.of(new Page("/a", ""), new Page("/b", "text")));
+    Worker.builder(hf)
+        .onJobs("index", Page.class, jobs -> {
+          var pages = new ArrayList<Page>();
+          for (Job<Page> job : jobs) {
+            if (job.data().text().isEmpty()) {
+              job.log("no text at " + job.data().url());
+              job.fail(Verdict.bury("the page is empty")); // only this job
+            } else {
+              pages.add(job.data());
+            }
+          }
+          insertAll(pages);
+        })
+        .maxJobs("index", 500)
+        .maxWait("index", Duration.ofMillis(200))
+        .build()
+        .start();
+
+    await(() -> hf.getQueue("index").getCounts().getBuried() == 1 && !inserted.isEmpty());
+    assertEquals(List.of(new Page("/b", "text")), inserted);
+  }
+
+  private void insertAll(List<Page> pages) {
+    inserted.addAll(pages);
+  }
+
+  @Test
+  void callWithManyJobsHasOneSpanThatLinksToTheirProducers() {
+    OpenTelemetry telemetry = TELEMETRY.getOpenTelemetry();
+    Span producer = telemetry.getTracer("test").spanBuilder("request").startSpan();
+    try (Client traced = Client.builder(node.endpoint()).instrument(new Tracing(telemetry)).build();
+        Scope scope = producer.makeCurrent()) {
+      traced.enqueueAll(queue, List.of("a", "b"));
+      Worker.builder(traced).onJobs(queue, String.class, jobs -> {}).maxJobs(queue, 2)
+          .build().start();
+      await(() -> counts().getTotalDeleted() == 2);
+    }
+    assertEquals(1, TELEMETRY.getSpans().size());
+    assertEquals(List.of(producer.getSpanContext().getSpanId()), TELEMETRY.getSpans().get(0)
+        .getLinks().stream().map(link -> link.getSpanContext().getSpanId()).distinct().toList());
+  }
+
+  @Test
+  void keysGroupsAndTopics() {
+    hf.enqueue("invoices", NewJob.of(new Mail("anna")).dedupKey("invoice-17"));
+    Job<Mail> job = hf.getJobByKey("invoices", "invoice-17", Mail.class);
+    var sent = hf.resultByKey("invoices", "invoice-17", String.class, Duration.ofMinutes(1));
+    boolean cancelled = hf.cancelJobByKey("invoices", "invoice-17");
+
+    hf.updateGroup("sync", "tenant-42", g -> g.maxReserved(20).maxRate(50, Duration.ofSeconds(1)));
+    hf.pauseGroup("sync", "tenant-7");
+
+    hf.subscribe("orders",
+        Subscription.queue("billing").match("type", "paid").matchPrefix("type", "refund."));
+    hf.unsubscribe("orders", "billing");
+
+    assertEquals(new Mail("anna"), job.data());
+    assertTrue(cancelled);
+    assertThrows(WaitException.class, () -> Futures.await(sent));
+    assertEquals(2, hf.getQueue("sync").getCounts().getOverriddenGroups());
   }
 
   @Test

@@ -1,0 +1,179 @@
+package io.holdfast;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
+import org.slf4j.MDC;
+
+/**
+ * One call of a handler, with one job or many. It takes one slot. A handler's thread calls
+ * {@link #run}, and the loop does the rest.
+ */
+final class Invocation {
+  /** Why a handler was asked to stop. */
+  enum Cancel { TIMEOUT, LEASE_LOST, REQUESTED, STOP }
+
+  /**
+   * How a call has ended.
+   *
+   * @param outcomes one for each attempt
+   * @param shared the same object as those outcomes for which another job may be to blame, or null
+   */
+  record Result(List<Outcome> outcomes, Outcome shared) {}
+
+  final Binding binding;
+  /** In the order of arrival. It does not change once the call has started. */
+  final List<Attempt> attempts = new ArrayList<>(1);
+  /** Whether more jobs may join. */
+  boolean open;
+  /** The end of the collection, then the timeout, and after a cancellation the end of the grace. */
+  Future<?> timer = Loop.NO_TIMER;
+  /** The attempts' jobs at the start. */
+  Job<?>[] jobs;
+  /** Is cancelled with the whole call. For a handler of many jobs, it is none of those jobs. */
+  Job<?> whole;
+  /** How many jobs the handler has received. */
+  volatile int received;
+
+  private Thread thread;
+  private Cancel cancel;
+  private TimeoutException timedOut;
+
+  Invocation(Binding binding) {
+    this.binding = binding;
+  }
+
+  Invocation add(Attempt attempt) {
+    attempts.add(attempt);
+    attempt.call = this;
+    attempt.moveTo(Attempt.State.READY);
+    return this;
+  }
+
+  /** Must precede all the methods below. */
+  void start() {
+    open = false;
+    timer.cancel(false);
+    jobs = new Job<?>[attempts.size()];
+    for (int i = 0; i < jobs.length; i++) {
+      attempts.get(i).moveTo(Attempt.State.RUNNING);
+      jobs[i] = attempts.get(i).job;
+    }
+    received = jobs.length;
+    whole = binding.takesMany() ? binding.newJob(jobs[0].info()) : jobs[0];
+  }
+
+  /** Runs the handler, catches whatever it throws, and leaves the thread as it was. */
+  Result run() {
+    Map<String, String> logContext = MDC.getCopyOfContextMap();
+    try {
+      return runBody();
+    } finally {
+      MDC.clear();
+      if (logContext != null) {
+        MDC.setContextMap(logContext);
+      }
+    }
+  }
+
+  /** Returns false if the handler has already been cancelled. */
+  synchronized boolean cancel(Cancel reason) {
+    if (cancel != null) {
+      return false;
+    }
+    cancel = reason;
+    if (reason == Cancel.TIMEOUT) {
+      timedOut = new TimeoutException((jobs.length == 1 ? "job " + whole.id() : this)
+          + " timed out after " + binding.timeout().toMillis() / 1000.0 + " s");
+      timedOut.setStackTrace(stack()); // shows where the handler hangs
+    }
+    whole.cancelled = true;
+    for (Job<?> job : jobs) {
+      job.cancelled = true;
+    }
+    if (thread != null) {
+      thread.interrupt();
+    }
+    return true;
+  }
+
+  /** Returns the result of a cancelled call whose handler has decided nothing. */
+  Result cutShort() {
+    return cancel == Cancel.TIMEOUT ? failed(timedOut) : result(Outcome.RETURNED, null);
+  }
+
+  Result failed(Throwable error) {
+    return result(Outcome.thrown(this, error), null);
+  }
+
+  /** Returns whether the handler is in System.exit, which waits for the worker's shutdown hook. */
+  boolean isExiting() {
+    return Stream.of(stack()).anyMatch(frame ->
+        frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
+  }
+
+  @Override
+  public String toString() {
+    return jobs.length == 1
+        ? whole.toString() : "a call with " + jobs.length + " jobs of " + whole.queue();
+  }
+
+  private Result runBody() {
+    Chain.Returned returned = null;
+    Throwable error = null;
+    try {
+      if (bind(Thread.currentThread()) == null) {
+        returned = binding.body().run(this);
+      }
+    } catch (Throwable thrown) {
+      error = thrown;
+    }
+    Cancel reason = bind(null);
+    Thread.interrupted();
+    for (Job<?> job : jobs) {
+      job.end();
+    }
+    boolean skipped = returned != null && returned.skipped();
+    // A cancelled handler that returns may have given up, so its jobs do not count as done.
+    if (reason != null && !skipped && !(error instanceof Verdict)) {
+      return cutShort();
+    } else if (error != null) {
+      return failed(error);
+    }
+    return result(skipped && received > 1 ? Outcome.plain(Ending.DONE, null) : null, returned);
+  }
+
+  /** A job's own outcome comes first, and then the common one. Without either, the job is done. */
+  private Result result(Outcome common, Chain.Returned returned) {
+    var outcomes = new ArrayList<Outcome>(jobs.length);
+    for (Job<?> job : jobs) {
+      Outcome own = job.ownOutcome;
+      if (own != null) {
+        outcomes.add(own.ending() == Ending.DONE ? done(job, null) : own);
+      } else if (common != null) {
+        outcomes.add(common);
+      } else {
+        outcomes.add(done(job, binding.takesMany() ? job.result : returned.value()));
+      }
+    }
+    return new Result(outcomes, received > 1 && common != Outcome.RETURNED ? common : null);
+  }
+
+  private Outcome done(Job<?> job, Object value) {
+    // A later enqueue with the same key may turn the record on.
+    boolean kept = job.info().getKeepsRecord() || !job.info().getDedupKey().isEmpty();
+    return Outcome.done(binding.payloads().encodeResult(kept ? value : null), job.followUps());
+  }
+
+  private synchronized StackTraceElement[] stack() {
+    return thread == null ? new StackTraceElement[0] : thread.getStackTrace();
+  }
+
+  private synchronized Cancel bind(Thread runner) {
+    thread = runner;
+    return cancel;
+  }
+}

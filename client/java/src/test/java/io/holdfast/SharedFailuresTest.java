@@ -1,0 +1,228 @@
+package io.holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.holdfast.v1.GroupFailure;
+import io.holdfast.v1.JobState;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** The outcomes of a call with many jobs. One bad job must not bury the others. */
+class SharedFailuresTest extends WithJobsHandler {
+  @Test
+  void eachJobHasItsOwnOutcome() {
+    allowAttempts(1);
+    List<Long> ids = add(Stream.of("a", "b", "c", "d", "e", "f", Map.of("no", "text")));
+    Worker worker = many(7, jobs -> {
+      jobs.forEach(job -> job.followUp(queue + ".next", job.data()));
+      jobs.get(0).setResult(CompletableFuture.supplyAsync(() -> "A"));
+      jobs.get(1).setResult(CompletableFuture.failedFuture(new IOException("late")));
+      jobs.get(2).fail(new IOException("mine"));
+      jobs.get(3).fail(Verdict.snooze(Duration.ofHours(1)));
+      jobs.get(4).fail(Verdict.skip());
+      jobs.clear();
+    }).build().start();
+    awaitEnded(worker, Ending.BURIED, 3);
+    awaitEnded(worker, Ending.DONE, 3);
+    awaitEnded(worker, Ending.RETURNED, 1);
+    assertEquals(List.of("abcdef"), calls);
+    assertEquals("A", result(ids.get(0)));
+    assertNull(result(ids.get(5)));
+    Map.of(1, "late", 2, "mine", 6, "could not decode")
+        .forEach((index, text) -> expectBuried(ids.get(index), text));
+    assertEquals(List.of("a", "e", "f"), followUps(3).stream().sorted().toList());
+  }
+
+  @Test
+  void errorFailsAllAndEachThenRunsAlone() {
+    allowAttempts(2);
+    List<Long> ids = add("abc");
+    try (var log = new Log()) {
+      Worker worker = many(3, jobs -> failIf(has(jobs, "b"))).build().start();
+      awaitEnded(worker, Ending.DONE, 2);
+      awaitEnded(worker, Ending.BURIED, 1);
+      assertEquals(1, log.with("a call with 3 jobs of " + queue + " failed").size());
+    }
+    assertEquals(List.of("a", "abc", "b", "c"), calls.stream().sorted().toList());
+    assertEquals(List.of(1, 2, 1), ids.stream().map(this::failures).toList());
+  }
+
+  @Test
+  void errorInTheLastAttemptBuriesOnlyTheBadJob() {
+    allowAttempts(1);
+    expectOnlyTheBadJobIsBuried(many(3, jobs -> {
+      jobs.forEach(job -> job.followUp(queue + ".next", job.data()));
+      failIf(has(jobs, "b"));
+    }));
+    assertEquals(List.of("a", "c"), followUps(2).stream().sorted().toList());
+  }
+
+  @Test
+  void workersOwnLimitBuriesOnlyTheBadJob() {
+    expectOnlyTheBadJobIsBuried(many(3, jobs -> failIf(has(jobs, "b"))).maxAttempts(1));
+  }
+
+  @Test
+  void buryingVerdictHitsOnlyTheBadJob() {
+    expectOnlyTheBadJobIsBuried(many(3, throwing(Verdict.bury("bad"))));
+  }
+
+  @Test
+  void skipDiscardsOnlyTheBadJob() {
+    add("abc");
+    awaitEnded(many(3, throwing(Verdict.skip())).build().start(), Ending.DONE, 3);
+    assertEquals(List.of("abc", "a", "b", "c"), calls);
+  }
+
+  @Test
+  void snoozeReturnsAllJobs() {
+    add("abc");
+    Verdict snooze = Verdict.snooze(Duration.ofHours(1));
+    awaitEnded(many(3, throwing(snooze)).build().start(), Ending.RETURNED, 3);
+    assertEquals(3, counts().getDelayed());
+    assertEquals(List.of("abc"), calls);
+  }
+
+  @Test
+  void abandonedCallCostsOnlyTheJobThatHangs() {
+    allowAttempts(1);
+    List<Long> ids = expectOnlyTheBadJobIsBuried(many(3, jobs -> {
+      if (has(jobs, "b")) {
+        gate.acquireUninterruptibly();
+      }
+    }).timeout(Duration.ofSeconds(1)).grace(Duration.ZERO));
+    gate.release(2);
+    expectBuried(ids.get(1), "timed out after 1.0 s");
+  }
+
+  @Test
+  void failureInRunReturnsOnlyTheLaterJobsOfItsGroup() {
+    useRuns();
+    List<Long> ids = add(Stream.of("a", "b", "c", "d", "X", "Y")
+        .map(data -> NewJob.of(data).group(data.compareTo("a") < 0 ? "upper" : "lower")));
+    Worker worker = many(6, jobs -> {
+      jobs.stream().filter(job -> job.data().equals("b") && job.attempt() == 1)
+          .forEach(job -> job.fail(new IOException("once")));
+    }).maxWait(queue, Duration.ZERO).build().start();
+    awaitEnded(worker, Ending.DONE, 6);
+    assertEquals(List.of("abcdXY", "b"), calls.subList(0, 2));
+    assertEquals("cd", String.join("", calls.subList(2, calls.size())));
+    assertEquals(List.of(0, 1, 0, 0, 0, 0), ids.stream().map(this::failures).toList());
+  }
+
+  @Test
+  void runKeepsItsOrderWhenItsJobsRunAgainAlone() {
+    useRuns();
+    add(Stream.of("a", "b", "c").map(data -> NewJob.of(data).group("g")));
+    Worker worker = many(3, throwing(Verdict.bury("bad"))).concurrency(3)
+        .maxWait(queue, Duration.ZERO).build().start();
+    awaitEnded(worker, Ending.DONE, 2);
+    assertEquals(List.of("abc", "a", "b", "c"), calls);
+    assertEquals(1, worker.status().ended().get(Ending.RETURNED));
+  }
+
+  @Test
+  void runThatSpansCallsKeepsItsOrderAndThatOfItsFollowUps() {
+    useRuns();
+    add(Stream.of("abcdef".split("")).map(data -> NewJob.of(data).group("g")));
+    Worker worker = many(2, jobs -> jobs.forEach(job -> job.followUp(queue + ".next", job.data())))
+        .concurrency(3).prefetch(4).build().start();
+    awaitEnded(worker, Ending.DONE, 6);
+    assertEquals(List.of("ab", "cd", "ef"), calls);
+    assertEquals("abcdef", String.join("", followUps(6)));
+  }
+
+  @Test
+  void undecodableJobKeepsTheRestOfItsRunFromTheHandler() {
+    useRuns();
+    allowAttempts(1);
+    add(Stream.of("a", Map.of("no", "text"), "c").map(data -> NewJob.of(data).group("g")));
+    Worker worker = many(3, jobs -> {}).maxWait(queue, Duration.ZERO).build().start();
+    awaitEnded(worker, Ending.DONE, 2);
+    assertEquals(List.of("a", "c"), calls);
+  }
+
+  @Test
+  void cancelDoesNotBreakTheRun() {
+    useRuns();
+    List<Long> ids = add(Stream.of("a", "b", "c").map(data -> NewJob.of(data).group("g")));
+    Worker worker = many(3, jobs -> await(jobs.get(1)::isCancelled)).build().start();
+    await(() -> calls.size() == 1);
+    hf.cancelJob(ids.get(1));
+    awaitEnded(worker, Ending.DONE, 2);
+    assertEquals(List.of("abc"), calls);
+  }
+
+  @Test
+  void groupWithoutRunsCompletesTheJobsAfterFailure() {
+    allowAttempts(1);
+    add(Stream.of("a", "b", "c").map(data -> NewJob.of(data).group("g")));
+    Worker worker = many(3, jobs -> jobs.get(0).fail(new IOException("mine"))).build().start();
+    awaitEnded(worker, Ending.DONE, 2);
+    assertEquals(List.of("abc"), calls);
+  }
+
+  @Test
+  void failAndSetResultNeedRunningHandlerForManyJobs() {
+    Worker.builder(hf).on(queue, String.class, job -> {
+      job.fail(Verdict.skip());
+    }).maxAttempts(1).build().start();
+    expectFailure("x", "in a handler for one job, throw the error");
+    Job<String> read = hf.getJob(hf.enqueue(queue + ".idle", "x").id(), String.class);
+    assertThrows(IllegalStateException.class, () -> read.setResult(1));
+  }
+
+  private List<Long> expectOnlyTheBadJobIsBuried(WorkerBuilder builder) {
+    List<Long> ids = add("abc");
+    Worker worker = builder.build().start();
+    awaitEnded(worker, Ending.DONE, 2);
+    awaitEnded(worker, Ending.BURIED, 1);
+    assertEquals(List.of("abc", "a", "b", "c"), calls);
+    assertEquals(1, hf.getJob(ids.get(1), String.class).attempt());
+    return ids;
+  }
+
+  private void expectBuried(long id, String text) {
+    String message = expectReason("JOB_FAILED", () -> result(id)).getMessage();
+    assertTrue(message.contains(text), message);
+  }
+
+  private Object result(long id) {
+    return Futures.await(hf.result(id, Object.class, PATIENCE));
+  }
+
+  private List<String> followUps(int count) {
+    String next = queue + ".next";
+    hf.updateQueue(next, q -> {});
+    await(() -> hf.getQueue(next).getCounts().getReady() >= count);
+    return hf.listJobs(next, JobState.JOB_STATE_READY, String.class).map(Job::data).toList();
+  }
+
+  private void useRuns() {
+    allowAttempts(5);
+    hf.updateQueue(queue,
+        q -> q.setGroupRuns(true).setGroupFailure(GroupFailure.GROUP_FAILURE_WAIT));
+  }
+
+  private static JobsHandler<String> throwing(Verdict verdict) {
+    return jobs -> {
+      if (has(jobs, "b")) {
+        throw verdict;
+      }
+    };
+  }
+
+  private static void failIf(boolean bad) throws IOException {
+    if (bad) {
+      throw new IOException("bad");
+    }
+  }
+}
