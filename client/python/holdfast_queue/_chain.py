@@ -69,6 +69,7 @@ class Chain:
         """Without find_loop and on_thread, it stays on the caller's thread wherever it can."""
         self._steps = steps
         self._job = job
+        self._argument: Any = job  # what the steps get
         self._find_loop = find_loop
         self._on_thread = on_thread
         self._pid = os.getpid()
@@ -143,10 +144,10 @@ class Chain:
 
     def _invoke(self, index: int) -> Any:
         step, is_handler = self._steps[index], self._is_handler(index)
-        _dropped.watch(step.hidden, self._job if is_handler else None, self._dropped)
+        _dropped.watch(step.hidden, self._argument if is_handler else None, self._dropped)
         run = () if is_handler else (self._inner(index + 1),)
         try:
-            result = step.function(self._job, *run)
+            result = step.function(self._argument, *run)
         except BaseException as error:
             self._end_if_forked(error)
             raise

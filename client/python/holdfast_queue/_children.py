@@ -5,7 +5,7 @@
 The nursery has one Python thread, so no child inherits a lock that a thread of the worker holds.
 gRPC is stopped for the first fork. If it hangs in a later one, the worker replaces the nursery.
 Each child has two connections to the worker. `jobs` carries jobs one way, and a greeting and
-then progress and outcomes the other.
+then progress, log lines and outcomes the other. Its messages name a job by its place in the call.
 `life` ends in the nursery: a message on it kills the child, and the answer is the exit code.
 """
 
@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import functools
 import gc
 import os
 import pickle
@@ -32,7 +33,8 @@ from ._codecs import Codec
 from ._failures import describe_error
 from ._handlers import Handlers
 from ._job import Job
-from ._outcomes import Bury, Retry, Return
+from ._job_list import JobList, jobs_of
+from ._outcomes import Bury, Retry, Return, Skip
 from ._progress import Pacer, Reported
 from ._runner import Runner
 
@@ -179,32 +181,52 @@ class Nursery:
 
 
 def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
-    """Runs one job at a time on the main thread, until the worker closes the connection."""
+    """Runs one call at a time on the main thread, until the worker closes the connection."""
     jobs = Connection(descriptor)
     runner = Runner(handlers, None, None)
     waiting: queue.SimpleQueue[tuple[Job, Chain] | None] = queue.SimpleQueue()
 
-    sending = threading.Lock()
+    sending, pid = threading.RLock(), os.getpid()
+    places: dict[Job, int] = {}
 
-    def send_progress(job: Job, progress: Reported) -> bool:
+    def send(kind: str, job: Job, *parts: Any) -> None:
+        if os.getpid() != pid:  # A handler's fork would garble the messages.
+            return
         with sending, contextlib.suppress(OSError):
             if not job._ended:  # Nothing may follow the outcome.
-                jobs.send(("progress", progress, job._extended_until))
+                jobs.send((kind, places[job], *parts))
+
+    def send_progress(job: Job, progress: Reported) -> bool:
+        send("progress", job, progress, job._extended_until)
         return True
 
     pacer = Pacer(send_progress, _PROGRESS_S)
+
+    def unpack(described: list[tuple[dict[str, Any], bool, bool, bool]]) -> Job:
+        with sending:
+            places.clear()
+            for arguments, needs_result, follows, is_cancelled in described:
+                job = Job(**arguments, codec=codec)
+                job._needs_result, job._follows, job._report = needs_result, follows, pacer.report
+                # The worker keeps the lines, because this process may crash or be killed.
+                job._forward_log = functools.partial(send, "log")
+                places[job] = len(places)
+                if is_cancelled:
+                    job.cancelled.set()
+        rules = handlers.collected.get(job.queue)
+        return job if rules is None else JobList(list(places), rules.decode)
 
     def read() -> None:
         with contextlib.suppress(EOFError, OSError):
             job = chain = None
             while True:
                 message = jobs.recv()
-                if message != CANCEL:
-                    arguments, needs_result = message
-                    job = Job(**arguments, codec=codec)
-                    job._needs_result, job._report = needs_result, pacer.report
+                if isinstance(message, list):
+                    job = unpack(message)
                     chain = runner.chain(job)
                     waiting.put((job, chain))
+                elif job is not None and message != CANCEL:  # It cancels one job of a list.
+                    jobs_of(job)[message].cancelled.set()
                 elif job is not None and chain is not None:
                     job.cancelled.set()
                     chain.cancel()
@@ -221,14 +243,19 @@ def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
 
 
 def _run(job: Job, chain: Chain) -> tuple[Any, ...]:
-    """Returns the job's follow-ups and its encoded result, or what the handler has raised."""
+    """Returns what the handler has raised, or None, and what it has done to each job."""
+    raised = None
     try:
         chain.run()
     except BaseException as error:
-        return "raised", _pack(error)
-    finally:
-        job._ended = True
-    return "done", [one.SerializeToString() for one in job._follow_ups.messages], job._result
+        raised = _pack(error)
+    ends = []
+    for one in jobs_of(job):
+        one._ended = True
+        noted = [] if raised else [each.SerializeToString() for each in one._follow_ups.messages]
+        failure = None if one._failure is None else _pack(one._failure)
+        ends.append((noted, one._result, failure, one._progress))
+    return "end", raised, ends
 
 
 def _pack(error: BaseException) -> dict[str, Any]:
@@ -237,7 +264,7 @@ def _pack(error: BaseException) -> dict[str, Any]:
         pickled = pickle.dumps(error)
     except Exception:
         pickled = b""
-    kind = next((one for one in (Retry, Return, Bury) if isinstance(error, one)), None)
+    kind = next((one for one in (Retry, Return, Bury, Skip) if isinstance(error, one)), None)
     names = ("delay", "hold_queue", "hold_group")
     facts = {name: getattr(error, name) for name in names if hasattr(kind, name)}
     return {"pickled": pickled, "report": describe_error(error), "outcome": kind, "facts": facts}

@@ -14,8 +14,8 @@ from types import CodeType
 from typing import Any, Callable
 
 _HOOK = "_warn_unawaited_coroutine"
-# The job is there as its id(), so that an idle thread does not keep the body.
-_watched: contextvars.ContextVar[tuple[CodeType | None, int, list[str]]]
+# The jobs are there as their id(), so that an idle thread does not keep the bodies.
+_watched: contextvars.ContextVar[tuple[CodeType | None, tuple[int, ...], list[str]]]
 _watched = contextvars.ContextVar("holdfast")
 
 
@@ -28,9 +28,13 @@ def hidden_code(function: Callable[..., Any]) -> CodeType | None:
 
 
 def watch(code: CodeType | None, job: object, dropped: list[str]) -> None:
-    """Notes in `dropped` if this context drops a coroutine of `code`, or one that got `job`."""
+    """Notes in `dropped` if this context drops a coroutine of `code`, or one that got `job`.
+
+    For a list of jobs, each of them counts too.
+    """
     _install()
-    _watched.set((code, 0 if job is None else id(job), dropped))
+    ids = () if job is None else (id(job), *map(id, job)) if type(job) is list else (id(job),)
+    _watched.set((code, ids, dropped))
 
 
 def _arguments(coroutine: Any) -> list[int]:
@@ -46,8 +50,8 @@ def _install() -> None:
         return
 
     def warn(coroutine: Any) -> None:
-        code, job, dropped = _watched.get((None, 0, []))
-        if code is coroutine.cr_code or (job and job in _arguments(coroutine)):
+        code, ids, dropped = _watched.get((None, (), []))
+        if code is coroutine.cr_code or (ids and set(ids).intersection(_arguments(coroutine))):
             dropped[:] = [coroutine.__qualname__]
         original(coroutine)
 

@@ -23,7 +23,7 @@ from ._durations import describe, to_proto
 from ._errors import HoldfastError
 from ._events import Event, tell
 from ._failures import message_of
-from ._feed import Feed
+from ._feed import Feed, Feeds
 from ._handlers import Handlers
 from ._identity import identity
 from ._job import Job, from_message
@@ -47,7 +47,7 @@ _WARNINGS = ("disconnected", "blocked", "stuck", "queue_blocked", "queue_unblock
 
 
 @dataclass
-class _Run:
+class Run:
     job: Job
     why: str = ""  # it was interrupted: "stop", "timeout", "cancel" or "lost"
     keeps_slot: bool = False  # although it is abandoned
@@ -74,22 +74,16 @@ class Engine:
         self._changed = threading.Condition()
         self._waiting: deque[Job] = deque()
         self._runs = Runs(client._calls, self._changed, self._waiting.extend, self._start_waiting)
-        self._running: dict[tuple[int, int], _Run] = {}
-        self._abandoned: dict[tuple[int, int], _Run] = {}  # their jobs are no longer ours
+        self._running: dict[tuple[int, int], Run] = {}
+        self._abandoned: dict[tuple[int, int], Run] = {}  # their jobs are no longer ours
         self._closed: threading.Event | None = None  # set when close() has returned
         self._finished = False
         self._counts: Counter[str] = Counter()
         self.failure: HoldfastError | None = None
         self._leases = Leases(client._calls, self._on_lost, self._on_cancel)
         self._blocked = Blocked(self.tell)
-        self._settler = Settler(
-            client._calls,
-            options,
-            self._on_settled,
-            self._on_progress,
-            self._leases,
-            blocked=self._blocked,
-        )
+        self._settlers: list[Settler] = []
+        self._settler = self._add_settler(client)
         # Unsettled jobs beyond this cost credits, so that a slow server is not swamped.
         self._slack = 100 + 4 * options.concurrency
         subscribe: dict[str, Any] = {"queues": handlers.queues, "worker": identity(options.name)}
@@ -97,10 +91,28 @@ class Engine:
             subscribe["lease"] = to_proto(options.lease)
         if options.release_on_disconnect:
             subscribe["on_disconnect"] = DISCONNECT_RELEASE
-        self._feed = Feed(client._nodes, self, subscribe, not options.release_on_disconnect)
+        self._feed = self._open_feed(client, subscribe)
+
+    def _add_settler(self, client: Client) -> Settler:
+        settler = Settler(
+            client._calls,
+            self._options,
+            self._on_settled,
+            self._on_progress,
+            self._leases,
+            blocked=self._blocked,
+        )
+        self._settlers.append(settler)
+        return settler
+
+    def _open_feed(self, client: Client, subscribe: dict[str, Any]) -> Feed | Feeds:
+        return Feed(client._nodes, self, subscribe, not self._options.release_on_disconnect)
 
     def start(self) -> None:
         self._feed.start()
+
+    def hurry(self) -> None:
+        """From now on, no job waits long for others to join its call."""
 
     def status(self) -> WorkerStatus:
         node, blocked = self._feed.node, self._blocked.limits()
@@ -194,12 +206,18 @@ class Engine:
 
     # --- Handlers.
 
+    def _next(self) -> Job | None:
+        """Takes the job that gets a free slot. The caller holds the lock."""
+        if self._waiting and len(self._running) < self.slots:
+            return self._waiting.popleft()
+        return None
+
     def _start_waiting(self) -> None:
         while True:
             with self._changed:
-                if not self._waiting or len(self._running) >= self.slots:
+                if (job := self._next()) is None:
                     return
-                run = _Run(self._waiting.popleft())
+                run = Run(job)
                 if run.job.cancelled.is_set():  # Its renewal was overdue, so it cannot succeed.
                     self._settle(run.job, Verdict("returned", 0.0))
                     continue
@@ -211,26 +229,26 @@ class Engine:
             else:
                 self._launch(run)
 
-    def _judge(self, run: _Run) -> None:
+    def _judge(self, run: Run) -> None:
         if self._settler.policies.decide(run.job.queue):
             self._launch(run)
         else:
             self._on_end(run.job, Bury(f"its {run.job.failures} attempts did not end"))
 
-    def _launch(self, run: _Run) -> None:
+    def _launch(self, run: Run) -> None:
         if isinstance(self._runner, Processes):
             self._runner.start(run.job, self._on_end, lambda: self._start_clock(run))
         else:
             self._start_clock(run)
             self._runner.start(run.job, self._on_end)
 
-    def _start_clock(self, run: _Run) -> None:
+    def _start_clock(self, run: Run) -> None:
         limit = self._handlers.of(run.job).timeout
         with self._changed:
             if limit and not run.why:
                 run.timer = self._leases.call_later(limit, lambda: self._interrupt(run, "timeout"))
 
-    def _interrupt(self, run: _Run, why: str) -> None:
+    def _interrupt(self, run: Run, why: str) -> None:
         with self._changed:
             if run.job.key not in self._running or (run.why and why != "lost"):
                 return
@@ -240,7 +258,7 @@ class Engine:
             run.why = why
         self._runner.interrupt(run.job)
 
-    def _abandon(self, run: _Run) -> None:
+    def _abandon(self, run: Run) -> None:
         """Nothing can end a thread, so the worker goes on without it."""
         job = run.job
         run.keeps_slot = not self._runner.abandon(job)
@@ -319,7 +337,7 @@ class Engine:
         if last:
             threading.Thread(target=self._finish, daemon=True).start()
 
-    def _verdict(self, run: _Run, error: BaseException | None) -> Verdict:
+    def _verdict(self, run: Run, error: BaseException | None) -> Verdict:
         job = run.job
         if error is None or isinstance(error, Outcome):
             return verdict_of(error, stopping=False)
@@ -333,7 +351,12 @@ class Engine:
     def _settle(self, job: Job, verdict: Verdict) -> None:
         job._ended = True
         self._leases.settling(job)
-        self._settler.settle(job, Verdict("returned", 0.0) if job._cancel_requested else verdict)
+        if job._cancel_requested:
+            verdict = Verdict("returned", 0.0)
+        self._settler_of(job).settle(job, verdict)
+
+    def _settler_of(self, job: Job) -> Settler:
+        return self._settler
 
     def _on_settled(self, job: Job, verdict: Verdict, error: HoldfastError | None) -> None:
         self._leases.remove(job)
@@ -384,13 +407,15 @@ class Engine:
             self._closed.wait(limit + 2 * _SETTLE_S)
             return not self._running and not self._abandoned
         self._give_back_waiting()
-        deadline = self._settler.completer.give_up_at = time.monotonic() + limit
+        deadline = time.monotonic() + limit
+        for settler in self._settlers:
+            settler.completer.give_up_at = deadline
         self._feed.stop()
         if not self._wait_for_handlers(deadline - time.monotonic()):
             for run in list(self._running.values()):
                 self._interrupt(run, "stop")
             self._wait_for_handlers(self._options.stop_grace)
-        self._settler.wait(max(deadline - time.monotonic(), _SETTLE_S))
+        self._wait_for_settlers(max(deadline - time.monotonic(), _SETTLE_S))
         self._feed.close()
         with self._changed:
             self._closed.set()
@@ -405,13 +430,18 @@ class Engine:
         with self._changed:
             return self._changed.wait_for(lambda: not self._running, max(timeout, 0))
 
+    def _wait_for_settlers(self, timeout: float) -> None:
+        deadline = time.monotonic() + timeout
+        for settler in self._settlers:
+            settler.wait(max(deadline - time.monotonic(), 0))
+
     def _finish(self) -> None:
         """Nothing runs any more, perhaps long after close()."""
         with self._changed:
             again, self._finished = self._finished, True
         if again:
             return
-        self._settler.wait(_SETTLE_S)
+        self._wait_for_settlers(_SETTLE_S)
         self._leases.close()
         self._runner.close()
         self._release_client()

@@ -109,11 +109,18 @@ def recorded_name(worker: str) -> str:
     return _cut(worker_name(worker), _NAME)
 
 
-def to_report(error: object, worker: str = "") -> dict[str, str] | None:
-    """The fields of a FailureReport. worker: its name; default: HOST:PID. Never raises."""
+def to_report(error: object, worker: str = "", job: Any = None) -> dict[str, str] | None:
+    """The fields of a FailureReport. Never raises.
+
+    worker: its name; default: HOST:PID. job: adds its log to the stack.
+    """
     if error is None:
         return None
-    report = {"worker": recorded_name(worker)}
+    report = {"worker": recorded_name(worker), "stack": ""}
     if isinstance(error, BaseException):
-        return {**report, **describe_error(error)}
-    return {**report, "message": _cut(message_of(error), _MESSAGE)}
+        report.update(describe_error(error))
+    else:
+        report["message"] = _cut(message_of(error), _MESSAGE)
+    if (tail := getattr(job, "_log", None)) is not None:
+        report["stack"] = tail.after(report["stack"], job._progress)
+    return report

@@ -34,6 +34,7 @@ _STAY_S = 2.0
 _QUIET_S = 3.0
 _PROBE_S = 3.0
 _STOP_S = 2.0  # for the server to confirm that no more jobs follow
+_CLOSE_S = 0.5
 _FOLLOW_S = 0.25
 _ASK_LEADER_S = 1.0  # at most so often, and only while jobs come
 
@@ -58,16 +59,22 @@ class Receiver(Protocol):
 
 
 class Feed:
-    """Thread-safe. Calls its receiver while it holds its lock, so the receiver must not call it."""
+    """Thread-safe. Calls its receiver while it holds its lock. Only `take` may call back."""
 
     def __init__(
-        self, nodes: Nodes, receiver: Receiver, subscribe: dict[str, Any], close_on_drain: bool
+        self,
+        nodes: Nodes,
+        receiver: Receiver,
+        subscribe: dict[str, Any],
+        close_on_drain: bool,
+        lock: threading.RLock | None = None,
     ) -> None:
+        """lock: for feeds that share one."""
         self._nodes = nodes
         self._receiver = receiver
         self._subscribe = subscribe
         self._close_on_drain = close_on_drain
-        self._lock = threading.RLock()
+        self._lock = lock or threading.RLock()
         self._link: Link | None = None  # the one in use
         self._links: set[Link] = set()  # those that have not ended
         self._stopping = threading.Event()
@@ -113,8 +120,8 @@ class Feed:
                 self._link.credits += more
                 self._link.add_credits(more)
 
-    def stop(self) -> None:
-        """Wants no more jobs. Returns when none can follow, or after 2 s."""
+    def stop(self, timeout: float = _STOP_S) -> None:
+        """Wants no more jobs. Returns when none can follow, or after the timeout."""
         with self._lock:
             self._stopping.set()
             link = self._link
@@ -124,9 +131,9 @@ class Feed:
                 link.cancel()
                 return
             link.stop_pushing()
-        self._quiet.wait(_STOP_S)
+        self._quiet.wait(timeout)
 
-    def close(self) -> None:
+    def close(self, timeout: float = _CLOSE_S) -> None:
         """Ends the streams. A server that does not answer does not hold it up."""
         self._stopping.set()
         self._nodes.forget(self._leave_silent)
@@ -135,7 +142,7 @@ class Feed:
         for link in links:
             link.close()
         for link in links:
-            if not link.ended.wait(0.5):
+            if not link.ended.wait(timeout):
                 link.cancel()
 
     def _run(self) -> None:
@@ -281,3 +288,33 @@ class Feed:
             self._receiver.tell(Event("disconnected", message, node=node.endpoint))
             # Jobs that it has sent by now would come too late to be run.
             link.cancel()
+
+
+class Feeds:
+    """Several feeds as one. Together, they take no longer to end than one does."""
+
+    def __init__(self, feeds: list[Feed]) -> None:
+        self._feeds = feeds
+
+    @property
+    def node(self) -> str:
+        nodes = [feed.node for feed in self._feeds]
+        return nodes[0] if all(nodes) else ""
+
+    def start(self) -> None:
+        for feed in self._feeds:
+            feed.start()
+
+    def top_up(self) -> None:
+        for feed in self._feeds:
+            feed.top_up()
+
+    def stop(self) -> None:
+        deadline = time.monotonic() + _STOP_S
+        for feed in self._feeds:
+            feed.stop(max(deadline - time.monotonic(), 0))
+
+    def close(self) -> None:
+        deadline = time.monotonic() + _CLOSE_S
+        for feed in self._feeds:
+            feed.close(max(deadline - time.monotonic(), 0))

@@ -17,6 +17,17 @@ from ._tracing import trace_jobs, trace_jobs_async
 
 Function = Callable[[Job], Any]
 Middleware = Callable[[Job, Callable[[], Any]], Any]
+ListFunction = Callable[[list[Job]], Any]
+ListMiddleware = Callable[[list[Job], Callable[[], Any]], Any]
+
+
+@dataclass(frozen=True)
+class Collecting:
+    """Worker.jobs describes them. max_wait: in seconds."""
+
+    max_jobs: int
+    max_wait: float
+    decode: bool
 
 
 @dataclass(frozen=True)
@@ -43,14 +54,17 @@ def _step(function: Any, name: str) -> Step:
     return Step(function, is_async, hidden_code(inner))
 
 
+def _middleware(functions: Iterable[Any]) -> list[Step]:
+    return [_step(one, "middleware") for one in _checks.several(functions, "middleware")]
+
+
 class Handlers:
-    """The handlers of a worker, by queue."""
+    """The handlers of a worker, by queue. collected: the queues whose handlers take many jobs."""
 
     def __init__(self, timeout: float, middleware: Iterable[Middleware]) -> None:
         self._timeout = timeout
-        self._middleware = [
-            _step(one, "middleware") for one in _checks.several(middleware, "middleware")
-        ]
+        self._middleware = _middleware(middleware)
+        self.collected: dict[str, Collecting] = {}
         self._by_queue: dict[str, Handler] = {}
 
     @property
@@ -58,11 +72,34 @@ class Handlers:
         return list(self._by_queue)
 
     def add(self, queue: str, function: Function, timeout: Duration | None) -> None:
+        self._add(queue, function, timeout, self._middleware)
+
+    def add_for_lists(
+        self,
+        queue: str,
+        function: ListFunction,
+        timeout: Duration | None,
+        rules: Collecting,
+        middleware: Iterable[ListMiddleware] | None,
+    ) -> None:
+        steps = self._middleware if middleware is None else _middleware(middleware)
+        unfit = [step.name for step in self._middleware if step.function is not trace_jobs]
+        if middleware is None and unfit:
+            raise TypeError(
+                f"the worker's middleware {unfit[0]!r} takes one job, so it cannot surround the "
+                f"handler of {queue!r}; pass worker.jobs middleware=[], or functions of (jobs, run)"
+            )
+        self._add(queue, function, timeout, steps)
+        self.collected[queue] = rules
+
+    def _add(
+        self, queue: str, function: object, timeout: Duration | None, middleware: list[Step]
+    ) -> None:
         if queue in self._by_queue:
             raise ValueError(f"the queue {queue!r} already has a handler")
         limit = self._timeout if timeout is None else seconds(timeout, "timeout")
         steps = [_step(function, "the handler")]
-        for step in reversed(self._middleware):
+        for step in reversed(middleware):
             # The async form needs no thread for each job.
             traces_async = step.function is trace_jobs and steps[0].is_async
             steps.insert(0, Step(trace_jobs_async, True) if traces_async else step)

@@ -2,22 +2,34 @@
 
 from __future__ import annotations
 
+import copy
+import logging
 import threading
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Callable
 
 from ._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
+from ._checks import wrong_type
 from ._codecs import PLAIN_JSON, Codec
 from ._durations import from_proto
+from ._failures import message_of
 from ._follow_ups import FollowUp, FollowUps, to_message
 from ._job_fields import JobOptions
 from ._job_rules import check_job, check_queue
+from ._log_tail import LOG_BYTES_MAX, LogTail
+from ._outcomes import as_outcome, decisive
 from ._progress import Reported, to_reported
 from ._results import NO_RESULT
 from ._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
+
+_logger = logging.getLogger("holdfast_queue")
+
+
+class JobError(Exception):
+    """Recorded as the failure of a job whose handler has passed a text to job.fail."""
 
 
 class Job:
@@ -41,6 +53,14 @@ class Job:
     the lease in time, it goes back without a failure after a return, and fails after an exception.
     If the lease has ended or the job was deleted, nothing that the handler does counts.
     """
+
+    # Most jobs never set these, so they cost a new job nothing.
+    _log: LogTail | None = None
+    _forward_log: Callable[[Job, bytes], None] | None = None  # from a child process
+    _progress: Reported | None = None
+    _in_list = False
+    _follows = False  # In its list, an earlier job belongs to its run.
+    _failure: BaseException | None = None
 
     def __init__(
         self,
@@ -133,8 +153,54 @@ class Job:
         It also renews the lease, but keeps a longer one that Client.touch has set.
         """
         reported = to_reported(fraction, text)
-        if self._report is not None and not self._ended:
+        if self._ended:
+            return
+        self._progress = reported
+        if self._report is not None:
             self._report(self, reported)
+
+    def log(self, text: object) -> None:
+        """Writes a line to the logger `holdfast_queue` at the level INFO. Thread-safe.
+
+        The record has the attributes job_id and queue. If this attempt fails, its last 4 KiB of
+        lines and its last progress follow the traceback in the job's failure record. Otherwise the
+        server never gets them.
+        """
+        plain = text.decode(errors="backslashreplace") if isinstance(text, bytes) else text
+        line = message_of(plain).encode(errors="backslashreplace")
+        if not self._ended:
+            # One more byte shows that the line was too long.
+            (self._forward_log or Job._keep_line)(self, line[-LOG_BYTES_MAX - 1 :])
+        facts = {"job_id": self.id, "queue": self.queue}
+        _logger.info("%r: %s", self, line.decode(), extra=facts, stacklevel=2)
+
+    def _keep_line(self, line: bytes) -> None:
+        if not self._ended:
+            (self._log or vars(self).setdefault("_log", LogTail())).add(line)
+
+    def fail(self, error: BaseException | str) -> None:
+        """In a handler for many jobs: fails this job when the call ends, and leaves the others.
+
+        error: a text, or whatever a single handler could raise, such as Retry(delay=60), Return(),
+        Bury("no such user") or Skip(). Only the first call counts.
+        """
+        if not self._in_list:
+            raise RuntimeError("job.fail is for handlers of Worker.jobs; raise the error instead")
+        if self._ended:
+            raise RuntimeError(f"the handler of {self!r} has ended: it is too late to fail it")
+        failure = JobError(error) if isinstance(error, str) else as_outcome(error) or error
+        if not isinstance(failure, BaseException):
+            raise wrong_type("error", error, "an exception or a text")
+        vars(self).setdefault("_failure", decisive([failure]))
+
+    def _again(self) -> Job:
+        """The same attempt, without what a handler has done to it. That handler may still run."""
+        job = copy.copy(self)
+        for name in ("_data", "_log", "_progress", "_failure"):
+            vars(job).pop(name, None)
+        job.cancelled, job._follow_ups = threading.Event(), FollowUps()
+        job._ended, job._result = False, NO_RESULT
+        return job
 
     def __repr__(self) -> str:
         return f"<Job {self.id} of {self.queue}, attempt {self.attempt}>"

@@ -151,7 +151,7 @@ class JobCommands(HistoryCommands):
             lease=_lease(job)[0],
             mode=one_of(mode, "mode", _MODES),
             follow_ups=jobs.messages,
-            failure=to_report(error),
+            failure=to_report(error, job=job),
             delay=None if delay is None else span(delay, "delay"),
             result=jobs.result_beside(encode_result(self.codec, result)),
             worker=_name_for(job, result),
@@ -187,7 +187,7 @@ class JobCommands(HistoryCommands):
             fields["hold_group"] = span(hold_group, "hold_group")
         if priority is not None:
             fields["priority"] = whole(priority, "priority")
-        self._settle("Release", job, failure=to_report(error), **fields)
+        self._settle("Release", job, failure=to_report(error, job=job), **fields)
 
     def touch(self, job: Job, lease: Duration | None = None) -> None:
         """Renews the lease, with the same length or another.
@@ -206,7 +206,7 @@ class JobCommands(HistoryCommands):
 
     def bury(self, job: Job, *, error: BaseException | str | None = None) -> None:
         """Sets the job aside until someone kicks or deletes it. error: is kept with the job."""
-        self._settle("Bury", job, failure=to_report(error))
+        self._settle("Bury", job, failure=to_report(error, job=job))
 
     def _settle(self, method: str, job: Job, **fields: Any) -> Any:
         (result,) = self.call(method, leases=_lease(job), **fields).results

@@ -70,6 +70,14 @@ class Leases:
         with self._changed:
             self._held.pop(job.key, None)
 
+    def replace(self, job: Job) -> bool:
+        """Hands a lease to a new Job with the same key. False: the lease has ended."""
+        with self._changed:
+            held = self._held.get(job.key)
+            if held is not None:
+                held.job = job
+            return held is not None
+
     def holds(self, job: Job) -> bool:
         with self._changed:
             return job.key in self._held

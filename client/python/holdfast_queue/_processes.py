@@ -20,6 +20,7 @@ from ._failures import attach_report
 from ._grpc_use import grpc_stopped, restart_grpc
 from ._handlers import Handlers
 from ._job import Job
+from ._job_list import is_cancelled_alone, jobs_of
 from ._protocol import messages
 from ._runner import OnEnd
 from ._threads import Threads
@@ -67,6 +68,22 @@ def _unpack(outcome: dict[str, Any]) -> BaseException:
     return error  # type: ignore[no-any-return]
 
 
+def _describe(job: Job, call: Job) -> tuple[dict[str, Any], bool, bool, bool]:
+    arguments = {name: getattr(job, name) for name in _JOB_FIELDS + _OPTIONAL_FIELDS}
+    return arguments, job._needs_result, job._follows, is_cancelled_alone(job, call)
+
+
+def _apply(jobs: list[Job], raised: Any, ends: list[Any]) -> BaseException | None:
+    """Does to the jobs what the handler has done to their copies. Returns what it has raised."""
+    for job, (follow_ups, result, failure, progress) in zip(jobs, ends):
+        job._result, job._progress = result, progress
+        for one in follow_ups:
+            job._follow_ups.append(messages.FollowUp.FromString(one))
+        if failure is not None:
+            job._failure = _unpack(failure)
+    return None if raised is None else _unpack(raised)
+
+
 class _Child:
     """One thread at a time uses it, except for request_kill."""
 
@@ -89,25 +106,29 @@ class _Child:
 
     def run(self, job: Job) -> BaseException | None:
         """Returns what the handler raised. Kills a handler that ignores job.cancelled."""
-        kill_at = None
+        kill_at, jobs = None, jobs_of(job)
+        uncancelled, check_at = set(range(len(jobs))), time.monotonic() + _CANCEL_CHECK_S
         with contextlib.suppress(EOFError, OSError):
-            arguments = {name: getattr(job, name) for name in _JOB_FIELDS + _OPTIONAL_FIELDS}
-            self._jobs.send((arguments, job._needs_result))
+            self._jobs.send([_describe(one, job) for one in jobs])
             while True:
                 ready = wait([self._jobs, self._life], _CANCEL_CHECK_S)
                 if self._jobs in ready:
                     kind, *parts = self._jobs.recv()
-                    if kind == "raised":
-                        return _unpack(*parts)
-                    if kind == "done":
-                        follow_ups, job._result = parts
-                        for one in follow_ups:
-                            job._follow_ups.append(messages.FollowUp.FromString(one))
-                        return None
-                    progress, job._extended_until = parts
-                    job.progress(*progress)
+                    if kind == "end":
+                        return _apply(jobs, *parts)
+                    one = jobs[parts[0]]
+                    if kind == "log":
+                        one._keep_line(parts[1])
+                    else:
+                        one._extended_until = parts[2]
+                        one.progress(*parts[1])
                 elif ready:
                     break
+                if time.monotonic() >= check_at:
+                    check_at = time.monotonic() + _CANCEL_CHECK_S
+                    for place in [i for i in uncancelled if is_cancelled_alone(jobs[i], job)]:
+                        uncancelled.remove(place)
+                        self._jobs.send(place)
                 if kill_at is None and job.cancelled.is_set():
                     kill_at = time.monotonic() + KILL_GRACE_S
                     self._jobs.send(CANCEL)

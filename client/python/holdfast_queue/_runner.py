@@ -11,6 +11,7 @@ from ._chain import Chain
 from ._events import Event
 from ._handlers import Handlers
 from ._job import Job
+from ._job_list import JobList, ListChain
 from ._loop import Loop
 from ._threads import Threads
 
@@ -35,7 +36,10 @@ class Runner:
         self._chains: dict[Job, Chain] = {}
 
     def chain(self, job: Job) -> Chain:
-        return Chain(self._handlers.of(job).steps, job, self._find_loop, self._threads.start)
+        steps = self._handlers.of(job).steps
+        if isinstance(job, JobList):
+            return ListChain(steps, job, self._find_loop, self._threads.start)
+        return Chain(steps, job, self._find_loop, self._threads.start)
 
     def start(self, job: Job, on_end: OnEnd) -> None:
         def ended(error: BaseException | None) -> None:

@@ -104,6 +104,19 @@ class Runs:
             del self._lines[key]
         return line[0].job if line and place == 0 else None, [one.job for one in rest]
 
+    def ahead(self) -> dict[Job, Job]:
+        """For each job that stands behind another one, the job directly ahead of it."""
+        lines = self._lines.values() if self.waiting else ()
+        return {one.job: before.job for line in lines for before, one in zip(line, line[1:])}
+
+    def are_certain(self, queue: str) -> bool:
+        """Whether the queue's lines stay. Otherwise, they may only wait for the question."""
+        return self._has_runs.get(queue, False)
+
+    def replace(self, old: Job, new: Job) -> None:
+        line = self._lines.get((old.queue, old.group or ""), [])
+        line[:] = [one._replace(job=new) if one.job is old else one for one in line]
+
     def behind(self, matches: Callable[[Job], bool]) -> Counter[str]:
         """By queue: how many jobs stand behind one that matches."""
         counts: Counter[str] = Counter()
@@ -135,9 +148,8 @@ class Runs:
         with self._lock:
             self._has_runs[queue] = has_runs
             self._known_until[queue] = time.monotonic() + known_s
-            if has_runs:
-                return
-            self._on_free(self.clear(queue))
+            if not has_runs:
+                self._on_free(self.clear(queue))
         self._go_on()
 
     def _ask_again(self, queue: str) -> None:

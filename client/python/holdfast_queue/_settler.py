@@ -25,6 +25,7 @@ from ._outcomes import Backoff, JobTimeout, Retry, Verdict, apply_backoff
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
 
 _RESULT_BYTES_MAX = 800 << 10  # of a request; proxies commonly allow 1 MiB
+_STACK_BYTES_MAX = 256 << 10  # The server keeps no more for all jobs of a request.
 _SENDERS_MAX = 4
 _CALL_S = 15.0
 _IDLE_S = 10.0
@@ -48,6 +49,7 @@ class Policies:
         """backoff: the worker's."""
         self._calls = calls
         self._gives_way = not backoff.chosen
+        self._max_attempts = backoff.max_attempts
         self._known: dict[str, tuple[float, bool]] = {}
 
     def decide(self, queue: str) -> bool:
@@ -68,6 +70,16 @@ class Policies:
             found = self._gives_way
         self._known[queue] = (now + _POLICY_S, found)
         return found
+
+    def may_allow_one_attempt(self, queue: str) -> bool:
+        """Whether a job's first failure may be its last. Always asks, because a change counts."""
+        if self._max_attempts == 1:
+            return True
+        try:
+            answer = self._calls.call("GetQueue", messages.GetQueueRequest(name=queue), 2.0)
+        except HoldfastError:
+            return True
+        return bool(answer.retry_policy.max_attempts == 1)
 
 
 class Settler:
@@ -144,7 +156,7 @@ class Settler:
                     self._waiting[key] = batch[ITEMS_MAX:]
                     del batch[ITEMS_MAX:]
             if key[0] == "failed":
-                batch = [self._after_failure(one) for one in batch]
+                batch = list(map(self._after_failure, batch, [None, *batch]))
             for alike in _by_request(batch):
                 self._send(alike)
             with self._changed:
@@ -170,10 +182,12 @@ class Settler:
     def _next_key(self) -> tuple[str, float | None] | None:
         return next((key for key in self._waiting if key not in self._sending), None)
 
-    def _after_failure(self, one: _Finished) -> _Finished:
+    def _after_failure(self, one: _Finished, previous: _Finished | None) -> _Finished:
         verdict = one.verdict
         if verdict.error is not None:
-            log_failure(one.job, verdict.error, not isinstance(verdict.error, (Retry, JobTimeout)))
+            is_shared = previous is not None and previous.verdict is verdict  # by one call's jobs
+            is_plain = isinstance(verdict.error, (Retry, JobTimeout))
+            log_failure(one.job, verdict.error, with_stack=not (is_shared or is_plain))
         if not self.policies.decide(one.job.queue):
             verdict = apply_backoff(verdict, one.job.failures, self._backoff)
         return _Finished(one.job, verdict)
@@ -244,17 +258,23 @@ def _by_request(batch: list[_Finished]) -> list[list[_Finished]]:
     """Splits a batch, because a request carries one delay, one of each hold and one report."""
     if batch[0].verdict.kind == "done":
         return _by_size(batch)
-    requests: dict[object, list[_Finished]] = {}
+    requests: dict[object, list[list[_Finished]]] = {}
     for one in batch:
         verdict = one.verdict
-        report = "" if verdict.kind == "returned" else repr(to_report(verdict.error))
-        key = (verdict.kind, verdict.delay, verdict.hold, verdict.hold_group, report)
-        requests.setdefault(key, []).append(one)
-    return list(requests.values())
+        report = None if verdict.kind == "returned" else to_report(verdict.error, job=one.job)
+        key = (verdict.kind, verdict.delay, verdict.hold, verdict.hold_group, repr(report))
+        alike = requests.setdefault(key, [[]])
+        if report and (len(alike[-1]) + 1) * len(report["stack"].encode()) > _STACK_BYTES_MAX:
+            alike.append([])
+        alike[-1].append(one)
+    return [request for alike in requests.values() for request in alike]
 
 
 def settlement(verdict: Verdict, jobs: list[Job], worker: str) -> tuple[str, Any]:
-    """The call that tells the server of a verdict on some jobs, and its request."""
+    """The call that tells the server of a verdict on some jobs, and its request.
+
+    The jobs must have the same report.
+    """
     kind, delay = verdict.kind, verdict.delay
     leases = [{"job_id": job.key[0], "token": job.key[1]} for job in jobs]
     if kind == "done" and any(job._needs_result for job in jobs):
@@ -263,12 +283,13 @@ def settlement(verdict: Verdict, jobs: list[Job], worker: str) -> tuple[str, Any
     if kind == "done":
         return "Delete", messages.DeleteRequest(leases=leases)
     if kind == "buried":
-        return "Bury", messages.BuryRequest(leases=leases, failure=to_report(verdict.error, worker))
+        report = to_report(verdict.error, worker, jobs[0])
+        return "Bury", messages.BuryRequest(leases=leases, failure=report)
     mode = RELEASE_FAIL if kind == "failed" else RELEASE_RETURN
     fields = {} if delay is None else {"delay": to_proto(delay)}
     if verdict.hold:
         fields["hold_queue"] = to_proto(verdict.hold)
     if verdict.hold_group:
         fields["hold_group"] = to_proto(verdict.hold_group)
-    failure = to_report(verdict.error, worker) if kind == "failed" else None
+    failure = to_report(verdict.error, worker, jobs[0]) if kind == "failed" else None
     return "Release", messages.ReleaseRequest(leases=leases, mode=mode, failure=failure, **fields)

@@ -79,6 +79,8 @@ class NodeClock:
             return DrainResult(counts["done"], counts["failed"] + counts["buried"], buried, left)
 
         try:
+            if worker._engine:
+                worker._engine.hurry()
             step = f"step {'skip' if advance else 'keep'} {' '.join(worker.handlers.queues)}"
             while not why and not stop.is_set():
                 _, has_work, left, buried, *_ = self.send(step)

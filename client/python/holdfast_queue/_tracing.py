@@ -35,6 +35,8 @@ def trace_jobs(job: Any, run: Callable[[], Any]) -> Any:
 
     A retry is linked to the producer's span, so each attempt is a trace of its own.
 
+    A call for many jobs has one span, which is linked to the span of each producer.
+
     Any exception but Return and Skip marks the span as an error.
     """
     with _span(job):
@@ -50,22 +52,23 @@ async def trace_jobs_async(job: Any, run: Callable[[], Any]) -> Any:
 def _span(job: Any) -> Iterator[None]:
     if _trace is None:
         raise RuntimeError("trace_jobs needs the package opentelemetry-api")
-    parent = _propagate.extract(dict(job.attributes))
-    tracer = _trace.get_tracer("holdfast_queue")
-    attributes = {
-        "messaging.system": "holdfast",
-        "messaging.destination.name": job.queue,
-        "messaging.message.id": str(job.id),
-        "holdfast.attempt": job.attempt,
-    }
-    first = job.attempt == 1
-    origin = _trace.get_current_span(parent).get_span_context()
-    span = tracer.start_span(
+    jobs = job if isinstance(job, list) else [job]
+    contexts = [_propagate.extract(dict(one.attributes)) for one in jobs]
+    origins = [_trace.get_current_span(one).get_span_context() for one in contexts]
+    job, is_single = jobs[0], len(jobs) == 1
+    attributes = {"messaging.system": "holdfast", "messaging.destination.name": job.queue}
+    if is_single:
+        attributes.update({"messaging.message.id": str(job.id), "holdfast.attempt": job.attempt})
+    else:
+        attributes["messaging.batch.message_count"] = len(jobs)
+    parent = contexts[0] if is_single else _context.Context()
+    first = is_single and job.attempt == 1
+    span = _trace.get_tracer("holdfast_queue").start_span(
         f"process {job.queue}",
         context=parent if first else _trace.set_span_in_context(_trace.INVALID_SPAN, parent),
         kind=_trace.SpanKind.CONSUMER,
         attributes=attributes,
-        links=[] if first or not origin.is_valid else [_trace.Link(origin)],
+        links=[] if first else [_trace.Link(one) for one in origins if one.is_valid],
     )
     harmless = None
     token = _context.attach(parent)  # for the producer's baggage

@@ -18,13 +18,16 @@ from ._durations import Duration, seconds, span
 from ._engine import Engine
 from ._events import Listener
 from ._fake import FakeHoldfast
-from ._handlers import Function, Handlers, Middleware
+from ._handlers import Collecting, Function, Handlers, ListFunction, ListMiddleware, Middleware
+from ._limits import ITEMS_MAX
+from ._list_engine import ListEngine
 from ._options import Options, WorkerStatus
 from ._outcomes import Backoff
 
 # A signal handler can safely do no more than set a flag, so run() looks at it this often.
 _CHECK_S = 0.1
 F = TypeVar("F", bound=Function)
+L = TypeVar("L", bound=ListFunction)
 
 
 def _backoff(
@@ -69,7 +72,7 @@ class Worker:
     the value is its result. Any exception is a failure, except Return, Bury and Skip. Once
     job.cancelled is set, a plain return no longer finishes the job.
 
-    - `concurrency`: how many jobs run at once.
+    - `concurrency`: how many jobs run at once. A call for many jobs counts as one; see jobs().
     - `prefetch`: how many more jobs to hold; useful for jobs that take less than 5 ms.
     - `lease`: how long a job stays with this worker if it dies; default: the job's own lease. The
       worker renews leases while a handler runs.
@@ -211,12 +214,72 @@ class Worker:
         queue = _checks.text(queue, "queue")
 
         def add(function: F) -> F:
-            if self._engine is not None:
-                raise RuntimeError("add handlers before the worker starts")
+            self._check_not_started()
             self.handlers.add(queue, function, timeout)
             return function
 
         return add
+
+    def jobs(
+        self,
+        queue: str,
+        *,
+        max_jobs: int = 100,
+        max_wait: Duration = 1,
+        timeout: Duration | None = None,
+        decode: bool = True,
+        middleware: Iterable[ListMiddleware] | None = None,
+    ) -> Callable[[L], L]:
+        """Decorates a handler that gets a list of the queue's jobs, as for one bulk insert.
+
+            @worker.jobs("index", max_jobs=100, max_wait="1s")
+            def index(jobs):
+                search.add_all([job.data for job in jobs])
+
+        The worker collects jobs until it has `max_jobs`, 1 to 1000, or until the first one has
+        waited for `max_wait`. It renews all their leases. A call takes one slot of `concurrency`,
+        and `timeout` covers the whole call. The worker holds about `concurrency` times `max_jobs`
+        jobs of the queue, and as many again whose ends the server has not confirmed yet.
+
+        - `decode`: a job whose body the codec cannot read fails, and the handler does not get it.
+          Pass False if the handler reads job.body.
+        - `middleware`: functions of (jobs, run), in place of the worker's. Required if the worker
+          has any middleware but trace_jobs, which also takes lists.
+
+        **Returning** completes all jobs. To give them results, return a list with one for each job
+        in the order of `jobs`, or a dict by job or by id. With any other value, the jobs are done,
+        and their records say that the result is lost. Progress, follow-ups and logs are per job.
+
+        **Raising** applies to all jobs, and job.fail(error) to one. A job that has failed before,
+        or was lost with its worker, runs alone in a list of one. If a call with several jobs raises
+        Bury or Skip, or fails on their last attempt, each job runs again alone at once, in the same
+        attempt. That also follows each failure if the token lacks the permission inspect.
+
+        **A cancelled job** has job.cancelled set, and the call goes on. The call is cancelled with
+        its last job. close() gives back the jobs that are only collected.
+
+        With group_runs, a call has a group's jobs in order. If one is not done, the group's later
+        jobs go back without a failure, so the handler should leave them out.
+
+        The worker opens one more stream for each such queue, and `holdfast workers` lists each.
+        """
+        queue = _checks.text(queue, "queue")
+        rules = Collecting(
+            max_jobs=_checks.whole(max_jobs, "max_jobs", 1, ITEMS_MAX),
+            max_wait=seconds(max_wait, "max_wait"),
+            decode=_checks.flag(decode, "decode"),
+        )
+
+        def add(function: L) -> L:
+            self._check_not_started()
+            self.handlers.add_for_lists(queue, function, timeout, rules, middleware)
+            return function
+
+        return add
+
+    def _check_not_started(self) -> None:
+        if self._engine is not None:
+            raise RuntimeError("add handlers before the worker starts")
 
     def start(self) -> None:
         """Starts working on background threads, until close()."""
@@ -231,7 +294,8 @@ class Worker:
             raise RuntimeError("the worker has already been started")
         _check_platform(self.options.processes)
         self._pid = os.getpid()
-        self._engine = Engine(self._client, self.handlers, self.options, loop)
+        kind = ListEngine if self.handlers.collected else Engine
+        self._engine = kind(self._client, self.handlers, self.options, loop)
         self._client._workers.add(self)
         self._engine.start()
         return self._engine

@@ -1,0 +1,138 @@
+"""One call of a handler for many jobs: its jobs, and their way through middleware and handler."""
+
+from __future__ import annotations
+
+import itertools
+import threading
+from collections.abc import Collection, Mapping, Sequence, Set
+from typing import Any, NoReturn
+
+from ._chain import Chain, Step
+from ._job import Job
+from ._outcomes import Bury, Return
+from ._results import encode_result, lost_result
+
+_numbers = itertools.count(1)
+
+
+class _CancelAll(threading.Event):
+    def __init__(self, jobs: list[Job]) -> None:
+        super().__init__()
+        self._jobs = jobs
+
+    def set(self) -> None:
+        super().set()
+        for job in self._jobs:
+            job.cancelled.set()
+
+
+class JobList(Job):
+    """Stands for its jobs wherever the worker runs, times or interrupts one job. It has no lease.
+
+    decodes: jobs whose bodies the codec cannot read stay away from the handler.
+    is_last_attempt: a failure may end these jobs for good. True until the worker knows better.
+    """
+
+    def __init__(self, jobs: list[Job], decodes: bool) -> None:
+        first = jobs[0]
+        super().__init__(first.id, first.queue, b"", attempt=first.attempt, failures=first.failures)
+        self.jobs = jobs
+        self.decodes = decodes
+        self.is_last_attempt = True
+        self.cancelled = _CancelAll(jobs)
+        self._key = (0, next(_numbers))
+        for job in jobs:
+            job._in_list = True
+
+    def __repr__(self) -> str:
+        if len(self.jobs) == 1:
+            return repr(self.jobs[0])
+        return f"<{len(self.jobs)} jobs of {self.queue}, the first is {self.id}>"
+
+
+def jobs_of(job: Job) -> list[Job]:
+    return job.jobs if isinstance(job, JobList) else [job]
+
+
+def is_cancelled_alone(job: Job, call: Job) -> bool:
+    """A cancelled call sets its own event first, and then those of its jobs."""
+    return job.cancelled.is_set() and not call.cancelled.is_set()
+
+
+def _results(value: Any, jobs: list[Job]) -> list[Any] | None:
+    """A value for each job. None: the handler has returned something else."""
+    if isinstance(value, Mapping):
+        names = {name for job in jobs for name in (job, job.id)}
+        if all(name in names for name in value):
+            return [value.get(job, value.get(job.id)) for job in jobs]
+    elif isinstance(value, Collection) and not isinstance(value, (str, bytes, bytearray, Set)):
+        return list(value) if len(value) == len(jobs) else None
+    return None
+
+
+class ListChain(Chain):
+    """A Chain whose steps get a list of jobs."""
+
+    def __init__(self, steps: Sequence[Step], call: JobList, *means: Any) -> None:
+        super().__init__(steps, call, *means)
+        self._list = call
+        self._follow_ups_before: dict[int, list[int]] = {}  # by step, for each job
+
+    def run(self) -> None:
+        if self._prepare():
+            super().run()
+
+    async def run_async(self) -> None:
+        if self._prepare():
+            await super().run_async()
+
+    def _prepare(self) -> bool:
+        """Decodes here, where the timeout covers the codec. Returns whether any job is left."""
+        jobs: list[Job] = []
+        broken: set[str | None] = set()
+        for job in self._list.jobs:
+            try:
+                if is_cancelled_alone(job, self._list) or (job._follows and job.group in broken):
+                    raise Return()
+                if self._list.decodes:
+                    _ = job.data
+            except Exception as error:
+                job._failure = error
+                broken.add(job.group)
+            else:
+                jobs.append(job)
+        self._argument = jobs
+        return bool(jobs)
+
+    def _begin(self, index: int) -> int:
+        self._follow_ups_before[index] = [len(job._follow_ups) for job in self._list.jobs]
+        return super()._begin(index)
+
+    def _raise(self, index: int, error: BaseException, follow_ups_before: int) -> NoReturn:
+        try:
+            super()._raise(index, error, follow_ups_before)
+        finally:
+            if not self._skipped:
+                for job, count in zip(self._list.jobs, self._follow_ups_before[index]):
+                    job._follow_ups.keep_first(count)
+
+    def _keep_result(self) -> None:
+        value, self._result = self._result, None
+        if self._skipped and len(self._list.jobs) > 1:
+            # It may be meant for one job. After a Bury, the worker runs each job alone.
+            raise Bury("Skip was raised for several jobs; to skip one, call job.fail(Skip())")
+        if value is None or not any(job._needs_result for job in self._list.jobs):
+            return
+        jobs = self._argument  # as it is now, because the handler may have sorted it
+        try:
+            values = _results(value, jobs)
+        except Exception:  # from the value's own methods
+            values = None
+        if values is None:
+            why = f"the handler returned a {type(value).__name__} without one result for each job"
+            for job in self._list.jobs:
+                job._result = lost_result(why)
+            return
+        for job, one in zip(jobs, values):
+            if isinstance(job, Job) and job._needs_result:
+                job._result = encode_result(job._codec, one)
