@@ -29,7 +29,8 @@ WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "survival",
              "values", "refusals", "commands", "groups", "workflows", "history", "push", "tracing",
-             "spread", "attributes", "endings", "clock")
+             "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
+             "topics")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3

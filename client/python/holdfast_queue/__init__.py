@@ -13,6 +13,7 @@ from ._follow_ups import FollowUp
 from ._group_commands import GroupInfo
 from ._job import Job
 from ._job_info import JobInfo
+from ._matches import Prefix
 from ._options import WorkerStatus
 from ._outcomes import Bury, Retry, Return, Skip
 from ._progress import Progress
@@ -23,6 +24,7 @@ from ._push_commands import (
     PushStatus,
     Subscriber,
     SubscriberActivity,
+    Subscription,
 )
 from ._queue_commands import QueueCounts, QueueInfo, RateLimit
 from ._retry_policy import RetryPolicy
@@ -60,6 +62,7 @@ __all__ = [
     "JobInfo",
     "JobOrigin",
     "LeaseLost",
+    "Prefix",
     "Progress",
     "PushInfo",
     "PushSecret",
@@ -76,6 +79,7 @@ __all__ = [
     "Skip",
     "Subscriber",
     "SubscriberActivity",
+    "Subscription",
     "TemporaryNode",
     "TooLarge",
     "TypedAttribute",

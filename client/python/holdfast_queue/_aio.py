@@ -18,6 +18,7 @@ from ._client import Client
 from ._durations import Duration
 from ._follow_ups import FollowUp
 from ._job_fields import JobOptions
+from ._job_names import name_job
 from ._progress import Progress
 from ._specs import EnqueueResult
 from ._wait import OnProgress, Wait
@@ -184,23 +185,37 @@ class AsyncClient(AsyncCalls):
         return self._add_and_wait(wait, queue, *self.sync._awaited_spec(wait, data, options))
 
     async def wait_for_job(
-        self, id: int, *, timeout: Duration | None = None, on_progress: OnProgress | None = None
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        timeout: Duration | None = None,
+        on_progress: OnProgress | None = None,
     ) -> Any:
         """See Client.wait_for_job. It holds no thread, and on_progress may be an `async def`.
 
         If the task is cancelled, the job goes on.
         """
-        return await _steps.run_async(self.sync._wait(timeout, on_progress).for_result(id))
+        name = name_job(id, queue, dedup_key)
+        return await _steps.run_async(self.sync._wait(timeout, on_progress).for_result(name))
 
     async def wait_for_progress(
-        self, id: int, *, after: Progress | None = None, timeout: Duration | None = None
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        after: Progress | None = None,
+        timeout: Duration | None = None,
     ) -> Progress | None:
         """See Client.wait_for_progress."""
-        return await _steps.run_async(self.sync._wait(timeout).for_progress(id, after))
+        name = name_job(id, queue, dedup_key)
+        return await _steps.run_async(self.sync._wait(timeout).for_progress(name, after))
 
     async def _add_and_wait(self, wait: Wait, queue: str, spec: Any, limit: float) -> Any:
         job_id = await self._id(queue, spec, limit)
-        return await _steps.run_async(wait.for_result(job_id, enqueued=True))
+        return await _steps.run_async(wait.for_result({"job_id": job_id}, enqueued=True))
 
     async def _id(self, queue: str, spec: Any, limit: float) -> int:
         return (await self._result(queue, spec, limit)).id

@@ -22,6 +22,9 @@ class AsyncCalls(HasClient):
     close = on_thread(Client.close)
     get_batch = on_thread(Client.get_batch)
     cancel_batch = on_thread(Client.cancel_batch)
+    update_group = on_thread(Client.update_group)
+    pause_group = on_thread(Client.pause_group)
+    resume_group = on_thread(Client.resume_group)
     get_job = on_thread(Client.get_job)
     cancel_job = on_thread(Client.cancel_job)
     rerun_job = on_thread(Client.rerun_job)
@@ -35,6 +38,8 @@ class AsyncCalls(HasClient):
     touch = on_thread(Client.touch)
     bury = on_thread(Client.bury)
     update_push = on_thread(Client.update_push)
+    subscribe = on_thread(Client.subscribe)
+    unsubscribe = on_thread(Client.unsubscribe)
     get_push = on_thread(Client.get_push)
     delete_push = on_thread(Client.delete_push)
     rotate_push_secret = on_thread(Client.rotate_push_secret)
@@ -75,6 +80,7 @@ class AsyncCalls(HasClient):
         name: Group | None = None,
         prefix: str = "",
         only_waiting: bool = False,
+        only_overridden: bool = False,
     ) -> AsyncIterator[GroupInfo]:
         """See Client.list_groups. Use it with `async for`."""
         items = self.sync.list_groups(
@@ -82,6 +88,7 @@ class AsyncCalls(HasClient):
             name=name,
             prefix=prefix,
             only_waiting=only_waiting,
+            only_overridden=only_overridden,
         )
         return iterate(items)
 

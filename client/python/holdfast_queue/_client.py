@@ -225,7 +225,7 @@ class Client(BatchCommands):
         _checks.plain_function(on_progress, "on_progress")
         wait = self._wait(timeout, on_progress)
         added = self._add(queue, *self._awaited_spec(wait, data, options))
-        return _steps.run(wait.for_result(added.id, enqueued=True))
+        return _steps.run(wait.for_result({"job_id": added.id}, enqueued=True))
 
     def _wait(self, timeout: Duration | None, on_progress: OnProgress | None = None) -> Wait:
         self._follow_gevent()

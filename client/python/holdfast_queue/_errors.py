@@ -28,7 +28,8 @@ class HoldfastError(Exception):
     retry_after: how many seconds to wait before a retry; 0 if the server does not say.
     field: with INVALID_FIELD, the path of the field.
     results: from enqueue_many, an id or an error for each item.
-    job_id: from a wait, the job that it was for. None: the enqueue has failed.
+    job_id: from a wait, the job that it was for. None: the enqueue, or the lookup of its key, has
+    failed.
     """
 
     job_id: int | None = None

@@ -15,7 +15,7 @@ from ._completer import after_refusal, complete_request
 from ._durations import Duration, seconds, to_proto
 from ._errors import HoldfastError, from_status
 from ._fake_history import FINISHED
-from ._fake_rules import BODY_BYTES_DEFAULT
+from ._fake_rules import BODY_BYTES_DEFAULT, not_modelled
 from ._fake_server import FakeServer
 from ._fake_state import ENDLESS, RESERVED, FakeState, Stored
 from ._fake_watcher import FakeWatcher
@@ -135,8 +135,10 @@ class FakeHoldfast(Client):
         self._tell_deleted()
         return info
 
-    def cancel_job(self, id: int) -> bool:
-        cancelled = super().cancel_job(id)
+    def cancel_job(
+        self, id: int | None = None, *, queue: str | None = None, dedup_key: str | None = None
+    ) -> bool:
+        cancelled = super().cancel_job(id, queue=queue, dedup_key=dedup_key)
         self._tell_deleted()
         return cancelled
 
@@ -189,6 +191,8 @@ class FakeHoldfast(Client):
             taken = self._server.call("Reserve", request, 1).jobs if self._server.connected else ()
             if not taken:
                 return
+            if taken[0].queue in worker.handlers.collected:
+                raise not_modelled("a handler for many jobs")
             job = from_message(taken[0], self.codec, self._report_progress)
             self._in_hand[job.id] = job
             self._state.jobs[job.id].lease_ends = ENDLESS  # renewed while the handler runs

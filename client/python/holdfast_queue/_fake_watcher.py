@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from ._errors import closed
 from ._fake_history import FINISHED
+from ._fake_rules import not_modelled
 from ._fake_state import BURIED, DELAYED, ENDLESS, RESERVED, Stored
 from ._protocol import messages
 from ._queue_commands import STATES
@@ -49,6 +50,8 @@ class FakeWatcher:
 
     def next(self, wait: Wait) -> Steps[Any]:
         fake = self._fake
+        if wait.key is not None:
+            raise not_modelled("a wait by dedup key")
         fake._server.refuse_if_disconnected()
         if wait.memo is None or wait.memo.job.id != wait.job_id:
             version = wait.memo.first_version if wait.memo else self._state.history.version

@@ -14,6 +14,7 @@ from ._durations import Duration, to_proto
 from ._errors import HoldfastError, add_history_hint, from_status, too_old
 from ._group_commands import GroupCommands
 from ._job_info import RECORDED_OUTCOMES, JobInfo, to_info
+from ._job_names import check_knows_keys, name_job
 from ._progress import Progress
 from ._protocol import VIEW_FULL
 from ._queue_commands import state_number
@@ -31,12 +32,25 @@ class HistoryCommands(GroupCommands):
     def _wait(self, timeout: Duration | None, on_progress: OnProgress | None = None) -> Wait:
         """Begins a wait."""
 
-    def get_job(self, id: int, *, with_finished: bool = False) -> JobInfo:
-        """A finished job is not found, unless you ask for its record with with_finished."""
-        job_id, finished = whole(id, "id", 0, UINT64_MAX), flag(with_finished, "with_finished")
+    def get_job(
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        with_finished: bool = False,
+    ) -> JobInfo:
+        """A finished job is not found, unless you ask for its record with with_finished.
+
+        queue, dedup_key: name the job in place of its id, for as long as the queue remembers the
+        key. With dedup_scope="done", that is until the job has finished or is buried. Version 0.2
+        fails with the reason SERVER_TOO_OLD.
+        """
+        name, finished = name_job(id, queue, dedup_key, 0), flag(with_finished, "with_finished")
         try:
-            answer = self.call("Peek", job_id=job_id, view=VIEW_FULL, with_finished=finished)
+            answer = self.call("Peek", view=VIEW_FULL, with_finished=finished, **name)
         except HoldfastError as error:
+            check_knows_keys(name, error)
             add_history_hint(error, finished)
             raise
         return to_info(answer.job, self.codec)
@@ -80,12 +94,19 @@ class HistoryCommands(GroupCommands):
                 return
 
     def wait_for_job(
-        self, id: int, *, timeout: Duration | None = None, on_progress: OnProgress | None = None
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        timeout: Duration | None = None,
+        on_progress: OnProgress | None = None,
     ) -> Any:
         """Returns the result of a job when it is done. Follows a job that is replaced.
 
         The job needs a record: see keep_finished. timeout: by default, none.
         on_progress: gets each new Progress, on the caller's thread. What it raises ends the wait.
+        queue, dedup_key: as for get_job. The wait stays with the job after the key is free again.
 
         Raises JobFailed, ResultLost, WaitTimeout and other HoldfastErrors. If the job finished
         without a record before the wait began, the reason is JOB_NOT_FOUND. Closing the client
@@ -95,29 +116,47 @@ class HistoryCommands(GroupCommands):
         none. A client can have 100,000 waits, which use separate connections.
         """
         plain_function(on_progress, "on_progress")
-        return _steps.run(self._wait(timeout, on_progress).for_result(id))
+        name = name_job(id, queue, dedup_key)
+        return _steps.run(self._wait(timeout, on_progress).for_result(name))
 
     def wait_for_progress(
-        self, id: int, *, after: Progress | None = None, timeout: Duration | None = None
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        after: Progress | None = None,
+        timeout: Duration | None = None,
     ) -> Progress | None:
         """Returns the job's progress when it differs from `after`, or raises WaitTimeout.
 
-        None: the job is finished or buried.
+        None: the job is finished or buried. queue, dedup_key: as for get_job.
         """
-        return _steps.run(self._wait(timeout).for_progress(id, after))
+        return _steps.run(self._wait(timeout).for_progress(name_job(id, queue, dedup_key), after))
 
-    def cancel_job(self, id: int) -> bool:
+    def cancel_job(
+        self, id: int | None = None, *, queue: str | None = None, dedup_key: str | None = None
+    ) -> bool:
         """Removes a job in any state, and keeps its record for at least 5 minutes.
 
         A handler that runs it sees job.cancelled. False: there is no such job, or it has finished.
+
+        queue, dedup_key: as for get_job. The permission enqueue is then enough. The client's
+        retries never remove a later job with the same key.
         """
-        ids, keep = [whole(id, "id", 1, UINT64_MAX)], to_proto(KEEP_S)
-        answer = self.call("DeleteJobs", job_ids=ids, cancel_reserved=True, keep_finished=keep)
-        (result,) = answer.results
-        error = from_status(result.error) if result.HasField("error") else None
-        if error is not None and error.reason != "JOB_NOT_FOUND":
-            raise error
-        return error is None
+        name, keep = name_job(id, queue, dedup_key), to_proto(KEEP_S)
+        jobs = name if "key" in name else {"job_ids": [name["job_id"]]}
+        try:
+            answer = self.call("DeleteJobs", cancel_reserved=True, keep_finished=keep, **jobs)
+            (result,) = answer.results
+            if result.HasField("error"):
+                raise from_status(result.error)
+        except HoldfastError as error:
+            check_knows_keys(name, error)
+            if error.reason != "JOB_NOT_FOUND":
+                raise
+            return False
+        return True
 
     def rerun_job(self, id: int) -> int:
         """Enqueues a copy of a finished job from its record, and returns the copy's id."""

@@ -100,7 +100,7 @@ class Polls:
                     give_up = now + _OUTAGE_S
                 if now >= min(give_up + self._crowd(), wait.deadline):
                     why = cause.beside(error.args[0])
-                    message = f"no node answers the wait for job {wait.job_id}{why}"
+                    message = f"no node answers the wait for {wait.subject}{why}"
                     raise Unavailable(message, reason=error.reason, code=error.code, retryable=True)
                 if stay or tries % len(self._nodes) == 0:
                     pause = max(error.retry_after, self._backoff(rounds))
@@ -129,9 +129,10 @@ class Polls:
         if not wait.memo:
             longest = min(longest, _FIRST_POLL_S + self._crowd())
         # The first answer comes at once, and tells an unknown id from a job that ends meanwhile.
-        length = min(longest, left) if wait.seen else 0
+        length = min(longest, left) if wait.seen and wait.key is None else 0
         request = messages.WaitForJobRequest(
-            job_id=wait.job_id,
+            job_id=wait.job_id if wait.key is None else 0,
+            key=wait.key,
             wait=to_proto(length),
             until_progress=wait.known_progress is not None,
             known_progress=wait.known_progress,

@@ -12,10 +12,11 @@ from typing import Any, Literal
 from ._checks import UINT64_MAX, flag, one_of, optional_text, several, text, whole, wrong_type
 from ._durations import Duration, from_proto, span, time_of
 from ._errors import HoldfastError, add_history_hint, too_old
+from ._matches import Match, match_from_proto, match_to_proto
 from ._schedule_commands import ScheduleCommands
 
 _MODES = ("multicast", "unicast")
-_STATES = ("pending", "accepted", "done", "failed")
+_STATES = ("pending", "accepted", "done", "failed", "skipped")
 _SECRET_BYTES = 32
 # Version 0.2 rejects a mask that names one of these.
 _NEWER_SETTINGS = (
@@ -25,6 +26,12 @@ _NEWER_SETTINGS = (
     "error_queue",
     "ironmq",
 )
+# For the error of a server that lacks the call.
+_FEATURES = {
+    "RotateSubscriberSecret": "a subscriber's secret",
+    "PutSubscriber": "subscribe",
+    "DeleteSubscriber": "unsubscribe",
+}
 
 
 @dataclass(frozen=True)
@@ -33,6 +40,7 @@ class Subscriber:
 
     name: unique in its queue. Default: the queue, or the URL without its credentials and query.
     redacted: get_push has left out its header values and the credentials and query of its URL.
+    match: its filter; see Client.subscribe. In a response, each attribute has a list.
     """
 
     url: str = field(default="", repr=False)
@@ -40,6 +48,7 @@ class Subscriber:
     name: str = ""
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
     redacted: bool = False
+    match: Match = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -48,6 +57,20 @@ class PushSecret:
 
     secret: str = field(repr=False)
     expires_at: datetime | None
+
+
+@dataclass(frozen=True)
+class Subscription:
+    """The result of Client.subscribe.
+
+    name: the subscriber's, for unsubscribe. created: the topic had no subscriber with this name.
+    version: of the topic's push settings. secrets: its own, with secret_per_subscriber.
+    """
+
+    name: str
+    created: bool
+    version: int
+    secrets: list[PushSecret]
 
 
 @dataclass(frozen=True)
@@ -104,7 +127,8 @@ class PushInfo:
 class PushStatus:
     """One subscriber's progress with one job.
 
-    state: "pending", "accepted" (it has answered 202), "done" or "failed".
+    state: "pending", "accepted" (it has answered 202), "done", "failed", or "skipped" (the job
+    does not match its filter).
     status_code: of the last answer; 0: there was none. message: why the last try failed.
     due_at: the earliest time of the next try, or the deadline of an acknowledgement.
     activity: the subscriber's pace and hold. None unless the state is "pending".
@@ -138,6 +162,7 @@ def _subscriber(given: object, name: str) -> dict[str, Any]:
             text(key, f"{name}.headers"): text(value, f"{name}.headers[{key!r}]")
             for key, value in given.headers.items()
         },
+        "match": match_to_proto(given.match, f"{name}.match"),
     }
 
 
@@ -197,14 +222,16 @@ def _to_activity(activity: Any) -> SubscriberActivity:
     )
 
 
+def _to_subscriber(one: Any, redacted: bool) -> Subscriber:
+    hidden, match = redacted and bool(one.url), match_from_proto(one.match)
+    return Subscriber(one.url, one.queue, one.name, dict(one.headers), hidden, match)
+
+
 def _to_info(answer: Any, *, redacted: bool) -> PushInfo:
     settings = answer.settings
     iron = settings.ironmq
     return PushInfo(
-        subscribers=[
-            Subscriber(one.url, one.queue, one.name, dict(one.headers), redacted and bool(one.url))
-            for one in settings.subscribers
-        ],
+        subscribers=[_to_subscriber(one, redacted) for one in settings.subscribers],
         mode=dict(enumerate(_MODES, 1)).get(settings.mode, "multicast"),
         ack_later=settings.ack_later,
         ack_time=from_proto(settings.ack_time),
@@ -263,7 +290,7 @@ class PushCommands(ScheduleCommands):
 
         A repeat changes nothing, so call it at every start. The result has the secrets.
         Like `holdfast queue set`, it creates a missing queue, so a mistyped name is no error.
-        subscribers: replaces all of them. A string is a URL.
+        subscribers: replaces all of them. A string is a URL. To change only one, use subscribe.
         timeout, concurrency: of the requests to one subscriber. secret: replaces all secrets.
         expected_version: fails with the code ABORTED unless the settings have this version.
 
@@ -303,6 +330,47 @@ class PushCommands(ScheduleCommands):
             expected_version=whole(expected_version, "expected_version", 0, UINT64_MAX),
         )
         return _to_info(answer, redacted=False)
+
+    def subscribe(
+        self,
+        topic: str,
+        queue: str | None = None,
+        *,
+        url: str | None = None,
+        name: str | None = None,
+        match: Match | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> Subscription:
+        """Adds a queue or a URL to the subscribers of `topic`, and leaves the others as they are.
+
+            hf.subscribe("orders", queue="billing", match={"type": ["paid", Prefix("refund.")]})
+
+        A topic is a queue that pushes. The call creates it and turns pushing on if necessary. A
+        repeat changes nothing, so call it at every start.
+
+        name: replaces the subscriber with this name as a whole; default: see Subscriber.
+        match: up to 8 attributes, each with a value, a Prefix, or a list of up to 64 of them. The
+        subscriber gets a job only if each attribute matches. Default: it gets all jobs.
+        headers: for each request to the URL.
+        """
+        if bool(queue) == bool(url):
+            raise ValueError("a subscriber needs either queue or url")
+        if isinstance(queue, str) and "://" in queue:
+            raise ValueError("queue is a URL; pass it as url=")
+        given = Subscriber(url or "", queue or "", name or "", headers or {}, match=match or {})
+        fields = {"queue": text(topic, "topic"), "subscriber": _subscriber(given, "subscriber")}
+        answer = self._call_push("PutSubscriber", **fields)
+        now = answer.subscriber
+        return Subscription(now.name, answer.created, answer.version, _to_secrets(now.secrets))
+
+    def unsubscribe(self, topic: str, name: str) -> bool:
+        """Removes one subscriber. After the last one, the topic's jobs wait.
+
+        name: as in Subscription. For a queue, the default is the queue's name.
+        False: there is no such subscriber, perhaps because an earlier try of this call removed it.
+        """
+        fields = {"queue": text(topic, "topic"), "name": text(name, "name")}
+        return bool(self._call_push("DeleteSubscriber", **fields).deleted)
 
     def get_push(
         self, queue: str, *, show_secrets: bool = False, show_activity: bool = False
@@ -377,8 +445,7 @@ class PushCommands(ScheduleCommands):
             return self.call(method, **fields)
         except HoldfastError as error:
             if error.code == "UNIMPLEMENTED":
-                is_newer = method == "RotateSubscriberSecret"
-                raise too_old("a subscriber's secret" if is_newer else "push") from None
+                raise too_old(_FEATURES.get(method, "push")) from None
             if (error.field or "").startswith("update_mask.paths["):
                 newer = [name for name in _NEWER_SETTINGS if name in fields["settings"]]
                 raise too_old(", ".join(newer)) from None

@@ -26,6 +26,8 @@ class QueueCounts:
     finished_bytes: int = 0
     total_expired: int = 0
     waiting_dead_letters: int = 0  # buried jobs that wait for room in the outbox
+    overridden_groups: int = 0  # they have their own limits or are paused, with or without jobs
+    paused_groups: int = 0
 
 
 def counts_from_proto(counts: Any) -> QueueCounts:

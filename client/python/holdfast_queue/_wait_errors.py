@@ -70,6 +70,6 @@ def result_lost(job: JobInfo) -> ResultLost:
     return error
 
 
-def wait_timeout(job_id: int, timeout: float) -> WaitTimeout:
-    message = f"the wait for job {job_id} timed out after {describe(timeout)}; the job goes on"
+def wait_timeout(subject: str, timeout: float) -> WaitTimeout:
+    message = f"the wait for {subject} timed out after {describe(timeout)}; the job goes on"
     return WaitTimeout(message, reason="WAIT_TIMEOUT", code="DEADLINE_EXCEEDED")

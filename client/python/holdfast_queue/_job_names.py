@@ -1,0 +1,29 @@
+"""The two ways to name a job in a call: by its id, or by its queue and its dedup key."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ._checks import UINT64_MAX, text, whole
+from ._errors import HoldfastError, too_old
+
+# An older node ignores the key, and reports one of these fields as missing.
+_ID_FIELDS = ("job_id", "job_ids", "target")
+
+
+def name_job(id: object, queue: object, dedup_key: object, least: int = 1) -> dict[str, Any]:
+    """Returns the field `job_id` or `key` of a request. least: the smallest id."""
+    if queue is None and dedup_key is None:
+        return {"job_id": whole(id, "id", least, UINT64_MAX)}
+    if id is not None or queue is None or dedup_key is None:
+        raise TypeError("name the job either by its id, or by both queue and dedup_key")
+    key = {"queue": text(queue, "queue"), "dedup_key": text(dedup_key, "dedup_key")}
+    if not key["dedup_key"]:
+        raise ValueError("dedup_key is empty; pass the key that the job was enqueued with")
+    return {"key": key}
+
+
+def check_knows_keys(name: dict[str, Any], error: HoldfastError) -> None:
+    """Raises SERVER_TOO_OLD if the error shows that the node has ignored a key."""
+    if "key" in name and error.reason == "INVALID_FIELD" and error.field in _ID_FIELDS:
+        raise too_old("naming a job by its dedup key") from None

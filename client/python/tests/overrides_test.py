@@ -1,0 +1,72 @@
+"""The limits and the pause of one group, on a real node: overrides_test.py HOLDFAST"""
+
+import asyncio
+from collections import Counter
+from unittest import mock
+
+from node_case import NodeTest, main
+
+from holdfast_queue import AsyncClient, FakeHoldfast, HoldfastError, RateLimit
+
+
+class OverridesTest(NodeTest):
+    def test_an_update_changes_only_what_it_names(self) -> None:
+        rate = RateLimit(50, 60, 5)
+        steps = [
+            ({"max_reserved": 20}, 20, None),
+            ({"max_rate": rate}, 20, rate),
+            ({"max_reserved": 0}, 0, rate),
+            ({"max_rate": 0}, 0, RateLimit(0)),
+            ({"max_reserved": "queue"}, None, RateLimit(0)),
+            ({"max_reserved": 1, "max_rate": "queue"}, 1, None),
+        ]
+        self.hf.pause_group(self.queue, 42)
+        for change, *expected in steps:
+            group = self.hf.update_group(self.queue, 42, **change)
+            self.assertEqual([group.max_reserved, group.max_rate, group.paused], [*expected, True])
+            self.assertEqual(list(self.hf.list_groups(self.queue)), [group])
+        self.assertEqual(self.hf.resume_group(self.queue, "42").max_reserved, 1)
+        self.hf.update_group(self.queue, 42, max_reserved="queue")
+        self.assertEqual(list(self.hf.list_groups(self.queue, only_overridden=True)), [])
+
+    def test_each_group_gets_its_own_limit(self) -> None:
+        self.hf.update_queue(self.queue, group_max_reserved=2)
+        self.hf.update_group(self.queue, "paying", max_reserved=4)
+        self.hf.update_group(self.queue, "own", max_reserved=0)
+        self.hf.pause_group(self.queue, "abusive")
+        for group in ("free", "paying", "own", "abusive"):
+            self.hf.enqueue_many(self.queue, range(6), group=group)
+        taken = Counter(job.group for job in self.hf.reserve(self.queue, max_jobs=100))
+        self.assertEqual(taken, {"free": 2, "paying": 4, "own": 6})
+        counts = self.hf.get_queue(self.queue).counts
+        self.assertEqual((counts.overridden_groups, counts.paused_groups), (3, 1))
+        groups = list(self.hf.list_groups(self.queue, only_overridden=True))
+        waits = [(one.name, one.wait, one.paused_at is not None) for one in groups]
+        expected = [("abusive", "paused", True), ("own", None, False), ("paying", "limit", False)]
+        self.assertEqual(waits, expected)
+        resumed = asyncio.run(AsyncClient(self.hf).resume_group(self.queue, "abusive"))
+        self.assertEqual((resumed.paused, resumed.paused_at), (False, None))
+        self.assertEqual(len(self.hf.reserve(self.queue, max_jobs=100)), 2)
+
+
+class RejectionTest(NodeTest):
+    def test_wrong_arguments_name_their_cause(self) -> None:
+        update = self.hf.update_group
+        self.assertRaisesRegex(ValueError, '"queue" to follow', update, "q", "a", max_rate=None)
+        self.assertRaisesRegex(ValueError, "RateLimit", update, "q", "a", max_rate="50/s")
+        self.assertRaisesRegex(TypeError, "RateLimit", update, "q", "a", max_rate=50)
+        self.assertRaisesRegex(ValueError, "max_reserved must", update, "q", "a", max_reserved=-1)
+        self.assertRaisesRegex(ValueError, "group is empty", self.hf.pause_group, "q", "")
+
+    def test_an_old_node_and_the_fake_say_so(self) -> None:
+        unknown = HoldfastError("", code="UNIMPLEMENTED")
+        with mock.patch.object(self.hf._calls, "_attempt", return_value=unknown):
+            self.assertRaisesRegex(HoldfastError, "SERVER_TOO_OLD", self.hf.pause_group, "q", "a")
+        fake = FakeHoldfast()
+        self.assertRaisesRegex(ValueError, "does not model", fake.pause_group, "q", "a")
+        groups = fake.list_groups("q", only_overridden=True)
+        self.assertRaisesRegex(ValueError, "does not model", list, groups)
+
+
+if __name__ == "__main__":
+    main()
