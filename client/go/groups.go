@@ -16,13 +16,13 @@ import (
 const (
 	// NoLimit exempts the group from its queue's limit.
 	NoLimit = 0
-	// FollowQueue removes the group's override, so that its queue's limit applies again.
-	FollowQueue = math.MinInt32
+	// Inherit removes the group's override, so that its queue's limit applies again.
+	Inherit = math.MinInt32
 )
 
 // Rate limits hand-outs, including retries.
 type Rate struct {
-	Jobs   int           // Per period. Up to 1,000,000, or NoLimit or FollowQueue.
+	Jobs   int           // Per period. Up to 1,000,000, or NoLimit or Inherit.
 	Period time.Duration // From 1 s to 1 day. 0: 1 s.
 	Burst  int           // How many jobs may start at once after a quiet time. 0: 1.
 }
@@ -36,26 +36,26 @@ type groupChange struct {
 }
 
 // GroupMaxReserved sets how many of the group's jobs may be reserved at once, in place of the
-// queue's group_max_reserved. It also takes [NoLimit] or [FollowQueue].
+// queue's group_max_reserved. It also takes [NoLimit] or [Inherit].
 func GroupMaxReserved(jobs int) GroupOption {
 	return func(g *groupChange) error {
 		g.overrides.MaxReserved, g.mask.Paths = nil, append(g.mask.Paths, "max_reserved")
 		if jobs >= 0 {
 			g.overrides.MaxReserved = proto.Uint64(uint64(jobs))
-		} else if jobs != FollowQueue {
-			return invalid("max_reserved", "is %d, but must be positive, NoLimit or FollowQueue", jobs)
+		} else if jobs != Inherit {
+			return invalid("max_reserved", "is %d, but must be positive, NoLimit or Inherit", jobs)
 		}
 		return nil
 	}
 }
 
 // GroupMaxRate sets the group's rate, in place of the queue's group_max_rate. Its Jobs may also be
-// [NoLimit] or [FollowQueue].
+// [NoLimit] or [Inherit].
 func GroupMaxRate(rate Rate) GroupOption {
 	return func(g *groupChange) error {
 		g.overrides.MaxRate, g.mask.Paths = nil, append(g.mask.Paths, "max_rate")
 		switch {
-		case rate.Jobs == FollowQueue:
+		case rate.Jobs == Inherit:
 		case min(rate.Jobs, rate.Burst) < 0 || max(rate.Jobs, rate.Burst) > math.MaxInt32:
 			return invalid("max_rate", "has a number that is negative or too large: %+v", rate)
 		default:

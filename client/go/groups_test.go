@@ -45,8 +45,8 @@ func TestGroupOverridesChangeOneAtATime(t *testing.T) {
 	equal(t, got.MaxReserved, proto.Uint64(0))
 	equal(t, got.MaxRate != nil && got.MaxRate.Jobs == 0, true)
 	equal(t, reserve(), 2)
-	equal(t, update(holdfast.GroupMaxReserved(holdfast.FollowQueue),
-		holdfast.GroupMaxRate(holdfast.Rate{Jobs: holdfast.FollowQueue})), nil)
+	equal(t, update(holdfast.GroupMaxReserved(holdfast.Inherit),
+		holdfast.GroupMaxRate(holdfast.Rate{Jobs: holdfast.Inherit})), nil)
 
 	for field, option := range map[string]holdfast.GroupOption{
 		"options":      nil,

@@ -71,10 +71,10 @@ def _to_info(group: Any) -> GroupInfo:
 def _override(value: object, name: str) -> Any:
     """The field of a GroupOverrides. None removes the override."""
     if isinstance(value, str):
-        if value == "queue":
+        if value == "inherit":
             return None
         limit = "a RateLimit such as RateLimit(50)" if name == "max_rate" else "a whole number"
-        raise ValueError(f'{name} must be {limit}, 0 for no limit, or "queue", not {value!r}')
+        raise ValueError(f'{name} must be {limit}, 0 for no limit, or "inherit", not {value!r}')
     if name == "max_reserved":
         return whole(value, name, 0, _RESERVED_MAX)
     is_zero = value == 0 and not isinstance(value, bool)
@@ -117,14 +117,14 @@ class GroupCommands(QueueCommands):
         queue: str,
         group: Group,
         *,
-        max_reserved: int | Literal["queue"] | None = None,
-        max_rate: RateLimit | Literal[0, "queue"] | None = None,
+        max_reserved: int | Literal["inherit"] | None = None,
+        max_rate: RateLimit | Literal[0, "inherit"] | None = None,
     ) -> GroupInfo:
         """Gives one group its own limits, in place of group_max_reserved and group_max_rate.
 
             hf.update_group("mail", "tenant-42", max_reserved=20, max_rate=RateLimit(50))
 
-        For each limit, 0 means no limit, "queue" means that the queue's option applies again, and
+        For each limit, 0 means no limit, "inherit" means that the queue's option applies again, and
         None leaves it as it is. The group need not have jobs, and a missing queue is created.
 
         100,000 groups of a queue can have limits or a pause. Beyond that, the call fails with the
@@ -134,8 +134,8 @@ class GroupCommands(QueueCommands):
         given = {name: _override(one, name) for name, one in limits.items() if one is not None}
         if not given:
             raise ValueError(
-                'pass max_reserved or max_rate: a limit, 0 for no limit, or "queue" to follow the '
-                "queue's option again"
+                'pass max_reserved or max_rate: a limit, 0 for no limit, or "inherit" to follow '
+                "the queue's option again"
             )
         return self._update_group(queue, group, **given)
 

@@ -17,8 +17,8 @@ class OverridesTest(NodeTest):
             ({"max_rate": rate}, 20, rate),
             ({"max_reserved": 0}, 0, rate),
             ({"max_rate": 0}, 0, RateLimit(0)),
-            ({"max_reserved": "queue"}, None, RateLimit(0)),
-            ({"max_reserved": 1, "max_rate": "queue"}, 1, None),
+            ({"max_reserved": "inherit"}, None, RateLimit(0)),
+            ({"max_reserved": 1, "max_rate": "inherit"}, 1, None),
         ]
         self.hf.pause_group(self.queue, 42)
         for change, *expected in steps:
@@ -26,7 +26,7 @@ class OverridesTest(NodeTest):
             self.assertEqual([group.max_reserved, group.max_rate, group.paused], [*expected, True])
             self.assertEqual(list(self.hf.list_groups(self.queue)), [group])
         self.assertEqual(self.hf.resume_group(self.queue, "42").max_reserved, 1)
-        self.hf.update_group(self.queue, 42, max_reserved="queue")
+        self.hf.update_group(self.queue, 42, max_reserved="inherit")
         self.assertEqual(list(self.hf.list_groups(self.queue, only_overridden=True)), [])
 
     def test_each_group_gets_its_own_limit(self) -> None:
@@ -52,7 +52,7 @@ class OverridesTest(NodeTest):
 class RejectionTest(NodeTest):
     def test_wrong_arguments_name_their_cause(self) -> None:
         update = self.hf.update_group
-        self.assertRaisesRegex(ValueError, '"queue" to follow', update, "q", "a", max_rate=None)
+        self.assertRaisesRegex(ValueError, '"inherit" to follow', update, "q", "a", max_rate=None)
         self.assertRaisesRegex(ValueError, "RateLimit", update, "q", "a", max_rate="50/s")
         self.assertRaisesRegex(TypeError, "RateLimit", update, "q", "a", max_rate=50)
         self.assertRaisesRegex(ValueError, "max_reserved must", update, "q", "a", max_reserved=-1)
