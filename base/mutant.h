@@ -111,6 +111,14 @@ enum class Mutant : uint8_t {
   kNoWakeForGroup,           // a group sleeps through its next token or the end of its hold
   kEmptyGroupForgetsLimits,  // the hold and the bucket end with the last job
   kGroupsNotReviewed,        // a raised limit does not reach the groups that wait
+  // --- overrides of one group
+  kPausedGroupRuns,            // a paused group keeps its turns
+  kOwnLimitIgnored,            // the queue's group_max_reserved applies despite an override
+  kOwnRateIgnored,             // so does its group_max_rate
+  kOverridesEndWithJobs,       // the overrides end with the group's last job
+  kColdGroupForgetsOverrides,  // a group that is loaded has no overrides
+  kReviewEndsGroupPause,       // a purge, a resume or new options end a group's pause
+  kResumedGroupSleeps,         // the end of a group's pause wakes no waiting reserve
   // --- the outbox, Complete, dead letters and batches
   kOutboxEntryGoesUnanswered,  // an outbox entry goes before its outcome is logged
   kTransferNumberedAnew,       // a new leader sends its transfer under the next number

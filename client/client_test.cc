@@ -204,6 +204,9 @@ TEST(Methods, HaveARequestIdOrMayBeRepeated) {
                                           "PauseQueue",
                                           "ResumeQueue",
                                           "UpdateQueue",
+                                          "UpdateGroup",
+                                          "PutSubscriber",
+                                          "DeleteSubscriber",
                                           "CancelBatch",
                                           "UpdateQueueDefaults",  // as they document
                                           "WaitForJob",

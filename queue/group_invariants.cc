@@ -67,12 +67,12 @@ void CheckPlacesOfGroup(const GroupRecord& group, const QueueState& queue, LogTi
   } else if (has_ready) {
     CHECK(group.wait == WaitOf(group.state, queue.record.options, now));
   } else {
-    CHECK_EQ(has_wake, group.state.counts == GroupState().counts);
+    CHECK_EQ(has_wake, group.state.counts == GroupState().counts && group.state.overrides.empty());
   }
 }
 
 // (5) The totals are those of the sets, and the sums over the groups where all are in memory.
-// (6) A review that is not finished is due.
+// (6) A review that is not finished is due. (7) Only groups with overrides have memory for them.
 void CheckGroupsOf(const QueueState& queue, const MachineParts& machine) {
   CHECK_EQ(queue.groups == nullptr, queue.record.groups.empty());
   if (queue.groups == nullptr) return;
@@ -90,6 +90,8 @@ void CheckGroupsOf(const QueueState& queue, const MachineParts& machine) {
     CHECK(name == group.name && node->listed == group.places && node->hash == HashOf(group));
     CheckJobsOfGroup(*node, state, queue, machine.tables);
     CheckPlacesOfGroup(group, queue, machine.now());
+    CHECK_EQ(state.overrides.empty(), state.overrides->fields() == 0);
+    CountOverrides(state, 1, &sums.overridden);
     sums.hash += node->hash;
     sums.unreviewed += group.places.review < totals.review ? 1 : 0;
     if (state.jobs_in(JobState::kReady) == 0) continue;
@@ -100,7 +102,7 @@ void CheckGroupsOf(const QueueState& queue, const MachineParts& machine) {
   if (!sets.all.complete()) return;
   CHECK(sums.hash == totals.hash && sums.unreviewed == totals.unreviewed);
   CHECK(sums.ready == totals.ready && sums.offered == totals.offered);
-  CHECK(sums.waiting == totals.waiting);
+  CHECK(sums.waiting == totals.waiting && sums.overridden == totals.overridden);
 }
 
 }  // namespace

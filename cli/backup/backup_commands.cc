@@ -282,6 +282,12 @@ void WarnOfLosses(const QueueRestorer::Counts& counts) {
                      "closed or its name is taken (batches: ",
                      counts.batches_left_alone, ")"));
   }
+  if (counts.paused_groups > 0) {
+    WarnOfBackup(
+        absl::StrCat("groups that were paused are paused again; holdfast queue group resume ends "
+                     "a pause (groups: ",
+                     counts.paused_groups, ")"));
+  }
   if (counts.letters_buried > 0) {
     WarnOfBackup(
         absl::StrCat("jobs that were waiting to become dead letters stay buried; holdfast jobs "
@@ -341,6 +347,7 @@ absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context
                          {"restored_before", counts.restored_before},
                          {"still_there", counts.still_there},
                          {"expired", counts.expired}};
+  if (counts.overridden_groups > 0) json["overridden_groups"] = counts.overridden_groups;
   if (!pushes.paused_queues().empty()) json["paused_queues"] = pushes.paused_queues();
   PrintBackupResult(
       *context, json,

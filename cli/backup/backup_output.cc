@@ -100,6 +100,7 @@ absl::Status QueueCatalog::OnQueue(const QueueRecord& queue) {
   }
   queues_[queue.name].counts = std::to_array(queue.counts);
   queues_[queue.name].pushes = queue.push != nullptr;
+  queues_[queue.name].overridden = queue.groups->overridden;
   return absl::OkStatus();
 }
 
@@ -134,6 +135,10 @@ nlohmann::json QueueCatalog::Json() const {
                       {"reserved", reserved},
                       {"buried", buried}});
     if (row.pushes) queues.back()["pushes"] = true;
+    if (row.overridden.groups > 0) {
+      queues.back()["overridden_groups"] = row.overridden.groups;
+      queues.back()["paused_groups"] = row.overridden.paused;
+    }
     if (row.on_their_way > 0) queues.back()["on_their_way"] = row.on_their_way;
     if (FinishedIn(name) > 0) queues.back()["finished"] = FinishedIn(name);
   }
@@ -147,6 +152,10 @@ std::string QueueCatalog::Text() const {
     for (const uint64_t count : row.counts) absl::StrAppendFormat(&text, "%10d ", count);
     absl::StrAppend(&text, " ", Printable(name));
     if (row.pushes) text += " (pushes)";
+    if (row.overridden.groups > 0) {
+      absl::StrAppend(&text, " (groups with overrides: ", row.overridden.groups,
+                      ", paused: ", row.overridden.paused, ")");
+    }
     if (row.on_their_way > 0) absl::StrAppend(&text, " (", row.on_their_way, " more on their way)");
     if (FinishedIn(name) > 0) absl::StrAppend(&text, " (", FinishedIn(name), " finished)");
     text += '\n';

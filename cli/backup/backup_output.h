@@ -43,6 +43,7 @@ class QueueCatalog final : public OutboxCensus {
     std::array<uint64_t, kJobStates> counts = {};
     uint64_t on_their_way = 0;
     bool pushes = false;
+    OverrideTotals overridden = {};
   };
   std::map<std::string, Row> Rows() const;
 

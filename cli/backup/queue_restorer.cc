@@ -17,6 +17,7 @@
 #include "queue/model/option_table.h"
 #include "queue/model/retiming.h"
 #include "queue/tables/outbox.h"
+#include "server/api/message_group.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/services/outbox/arrivals.h"
@@ -115,6 +116,21 @@ absl::StatusOr<bool> QueueRestorer::OpenTarget(const std::string& name) {
   return true;
 }
 
+absl::Status QueueRestorer::FindOverriddenGroups(Target* target) {
+  if (target->queue.counts().overridden_groups() == 0) return absl::OkStatus();
+  v1::ListGroupsRequest request;
+  request.set_queue(target->request.queue());
+  request.set_only_overridden(true);
+  request.set_page_size(kItemsPerCommandMax);
+  do {
+    ASSIGN_OR_RETURN(const v1::ListGroupsResponse page,
+                     client_->Call(&JobStub::ListGroups, request));
+    for (const v1::JobGroup& group : page.groups()) target->overridden_groups.insert(group.name());
+    request.set_page_token(page.next_page_token());
+  } while (!request.page_token().empty());
+  return absl::OkStatus();
+}
+
 absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (!names_.contains(queue.name)) return absl::OkStatus();
   RETURN_IF_ERROR(CheckNodeKnowsLevel6(queue, client_));
@@ -127,9 +143,14 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (queue.options.group_balance != 0) {
     RETURN_IF_ERROR(CheckNodeKnowsLevel7(queue.name, "uses --group-balance", client_));
   }
+  const bool has_overrides = queue.groups->overridden.groups > 0;
+  if (has_overrides) {
+    RETURN_IF_ERROR(CheckNodeKnowsLevel7(queue.name, "has a group with overrides", client_));
+  }
   ASSIGN_OR_RETURN(const bool exists, OpenTarget(queue.name));
   Target& target = targets_[queue.name];
   shard_targets_[queue.id] = &target;
+  if (has_overrides) RETURN_IF_ERROR(FindOverriddenGroups(&target));
   // Producers recreate a deleted queue at once, but without its options.
   const bool is_blank = !exists || HasDefaultOptions(target.queue);
   const bool lacks_push = queue.push != nullptr && !target.queue.pushes();
@@ -151,6 +172,22 @@ absl::Status QueueRestorer::OnBatch(BatchId id, const BatchRow& row) {
   RestoredBatch& batch = batches_.emplace_back(cluster_id_, row);
   shard_batches_[id] = &batch;
   return batch.LookUp(wall_shift_, client_);
+}
+
+absl::Status QueueRestorer::OnGroup(const GroupRecord& group) {
+  const auto target = shard_targets_.find(group.queue);
+  if (group.state.overrides.empty() || target == shard_targets_.end() ||
+      target->second->overridden_groups.contains(group.name)) {
+    return absl::OkStatus();
+  }
+  v1::UpdateGroupRequest request;
+  request.set_queue(target->second->request.queue());
+  request.set_group(group.name);
+  FillOverrides(*group.state.overrides, request.mutable_overrides());
+  RETURN_IF_ERROR(client_->Call(&JobStub::UpdateGroup, request).status());
+  ++counts_.overridden_groups;
+  if (group.state.overrides->paused) ++counts_.paused_groups;
+  return absl::OkStatus();
 }
 
 RestoredBatch* QueueRestorer::BatchOf(const Job& job) const {

@@ -9,6 +9,8 @@
 // Nor can it add a job above its queue's max_bytes. One that arrived or would arrive as oversized
 // is left out, so that it does not stop the others.
 //
+// A group gets its overrides before its jobs, unless it has any in the running queue.
+//
 // Jobs on their way to a chosen queue follow its own jobs, in the order of their departure.
 //
 // Bounds: a shard's job rows come before its payloads, so one SavedJob for each chosen job of the
@@ -37,6 +39,7 @@
 #include "cli/backup/restored_batch.h"
 #include "client/client.h"
 #include "queue/model/batch_record.h"
+#include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/records.h"
 #include "server/engine/codec/payload_codec.h"
@@ -60,6 +63,8 @@ class QueueRestorer final : public BackupVisitor {
     uint64_t batches_left_alone = 0;  // see RestoredBatch::End
     uint64_t statuses_lost = 0;       // jobs with push statuses that were sent to the cluster
     uint64_t not_pushing = 0;         // push queues that keep other options and do not push
+    uint64_t overridden_groups = 0;   // that got their overrides back
+    uint64_t paused_groups = 0;       // among these
   };
 
   // `census` has seen the whole backup. `cluster_id` and `wall_shift`: from the backup's header.
@@ -74,6 +79,7 @@ class QueueRestorer final : public BackupVisitor {
 
   absl::Status OnQueue(const QueueRecord& queue) override;
   absl::Status OnBatch(BatchId id, const BatchRow& row) override;
+  absl::Status OnGroup(const GroupRecord& group) override;
   absl::Status OnJob(const Job& stored, const QueueRecord* queue) override;
   absl::Status OnPayload(JobId id, std::string_view payload) override;
   absl::Status EndShard() override;
@@ -94,6 +100,7 @@ class QueueRestorer final : public BackupVisitor {
     RestoredBatch* batch = nullptr;                     // of all jobs in the request
     std::vector<Losses> losses;                         // for each job in the request
     std::map<std::string, absl::Duration> held_groups;  // with the delay of their jobs
+    std::set<std::string> overridden_groups;            // of the running queue
   };
   struct SavedOutboxEntry {
     Job job = {};
@@ -122,6 +129,7 @@ class QueueRestorer final : public BackupVisitor {
 
   // Reads the running queue into its target. False if it does not exist.
   absl::StatusOr<bool> OpenTarget(const std::string& name);
+  absl::Status FindOverriddenGroups(Target* target);
   // nullptr: the job is in no batch that is restored.
   RestoredBatch* BatchOf(const Job& job) const;
   // False if the running queue has room for a payload of that size while it is empty.

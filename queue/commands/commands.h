@@ -34,6 +34,7 @@ Outcome Execute(const KickCommand& command, MachineParts* machine);
 Outcome Execute(const KickJobsCommand& command, MachineParts* machine);
 // control.cc
 Outcome Execute(const PauseQueueCommand& command, MachineParts* machine);
+Outcome Execute(const UpdateGroupCommand& command, MachineParts* machine);
 Outcome Execute(const PurgeQueueCommand& command, MachineParts* machine);
 Outcome Execute(const PutQueueOptionsCommand& command, MachineParts* machine);
 Outcome Execute(const DeleteQueueCommand& command, MachineParts* machine);

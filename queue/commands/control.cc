@@ -1,4 +1,4 @@
-// Commands about queues, holders, sessions, settings, the cluster's record and the catalog.
+// Commands about queues, groups, holders, sessions, settings, the cluster's record and the catalog.
 
 #include <algorithm>
 #include <optional>
@@ -20,6 +20,17 @@ void FillAllBuckets(Queues* queues) {
     queues->MarkChanged(queue);
     queue->record.bucket.time = LogTime();
   }
+}
+
+GroupOverrides MergeOverrides(GroupOverrides own, const UpdateGroupCommand& command, LogTime now) {
+  const GroupOverrides& wanted = command.overrides;
+  if ((command.fields & kOverrideMaxReserved) != 0) own.max_reserved = wanted.max_reserved;
+  if ((command.fields & kOverrideMaxRate) != 0) own.max_rate = wanted.max_rate;
+  if ((command.fields & kOverridePaused) != 0 && own.paused != wanted.paused) {
+    own.paused = wanted.paused;
+    own.paused_since = own.paused ? now : LogTime();
+  }
+  return own;
 }
 
 }  // namespace
@@ -51,6 +62,35 @@ Outcome Execute(const PauseQueueCommand& command, MachineParts* machine) {
     queue->record.paused_until = machine->now() + command.duration;
     queues.LowerDeadline(queue, queue->record.paused_until);
   }
+  machine->lifecycle.NoteIdle(queue);
+  return Outcome();
+}
+
+Outcome Execute(const UpdateGroupCommand& command, MachineParts* machine) {
+  if (!IsValidQueueName(command.queue) || command.group.empty() ||
+      command.group.size() > kGroupNameBytesMax || (command.fields & ~kAllOverrideFields) != 0 ||
+      !command.overrides.max_rate.value_or(RateLimit()).valid()) {
+    return Refused(OutcomeCode::kInvalidArgument);
+  }
+  QueueState* queue = machine->tables.queues.Find(command.queue);
+  const bool has_groups = queue != nullptr && queue->groups != nullptr;
+  const GroupNode* const node = has_groups ? queue->groups->Find(command.group) : nullptr;
+  const GroupOverrides before = node == nullptr ? GroupOverrides() : *node->record.state.overrides;
+  const GroupOverrides after = MergeOverrides(before, command, machine->now());
+  if (after == before) return Outcome();
+  JobId unused_id;
+  if (before.fields() == 0) {
+    if ((has_groups ? queue->record.groups->overridden.groups : 0) >= command.groups_max) {
+      return Refused(OutcomeCode::kTooManyOverrides);
+    }
+    OutcomeCode code = OutcomeCode::kOk;
+    queue = FindOrCreateQueue(command.queue, machine, &code);
+    if (queue == nullptr) return Refused(code);
+    unused_id = machine->globals.DrawJobId();
+  }
+  machine->tables.queues.MarkChanged(queue);
+  const GroupId group = machine->groups.FindOrCreate(queue, command.group, unused_id);
+  machine->groups.Override(queue, group, after);
   machine->lifecycle.NoteIdle(queue);
   return Outcome();
 }

@@ -51,7 +51,7 @@ void JobGroups::Enter(QueueState* queue, const Job& job) {
   AddToGroup(job, queue->record.options, &node->record.state);
   if (is_ready) {
     node->ready.Add(ReadyKeyOf(job));
-    ++totals.ready;
+    CountReadyJob(node->record.state, 1, &totals);
   } else {
     node->AddOther(job);
   }
@@ -66,20 +66,20 @@ void JobGroups::Leave(QueueState* queue, const Job& job) {
   if (!keeps_count) RemoveFromGroup(job, &node->record.state);
   if (job.state != JobState::kReady) return node->RemoveOther(job);
   node->ready.Remove(ReadyKeyOf(job));
-  --queue->record.groups.Mutable().ready;
+  CountReadyJob(node->record.state, -1, &queue->record.groups.Mutable());
 }
 
-void JobGroups::HandOut(QueueState* queue, const Job& job) {
+bool JobGroups::HandOut(QueueState* queue, const Job& job) {
   GroupTotals& totals = queue->record.groups.Mutable();
   if (!HasGroup(job)) {
     totals.plain_turn = ++totals.last_turn;
-    return;
+    return false;
   }
   GroupRecord& group = BeginChange(queue, job.group)->record;
   if (group.places.has_turn() && !MutantIs(Mutant::kTurnNotRenewed)) {
     group.places.turn.id = ++totals.last_turn;
   }
-  TakeGroupToken(queue->record.options.group_max_rate, globals_->now(), &group.state.bucket);
+  return TakeGroupToken(queue->record.options, globals_->now(), &group.state);
 }
 
 GroupState& JobGroups::Change(QueueState* queue, GroupId group) {
@@ -95,6 +95,8 @@ void JobGroups::Hold(QueueState* queue, GroupId group, LogTime until) {
 
 void JobGroups::Place(QueueState* queue, GroupId group) {
   GroupNode* node = BeginChange(queue, group);
+  const bool sleeps =
+      MutantIs(Mutant::kResumedGroupSleeps) && node->record.wait == GroupWait::kPaused;
   const uint64_t offered = node->record.offered;
   const bool stays = PlaceGroup(globals_->now(), &queue->record, &node->record);
   MoveInSets(queue, node);
@@ -104,7 +106,17 @@ void JobGroups::Place(QueueState* queue, GroupId group) {
   node->hash = HashOf(node->record);
   totals.hash += node->hash;
   tables_->queues.LowerDeadline(queue, node->record.places.wake);
-  if (node->record.offered > offered) tables_->queues.Wake(queue);
+  if (node->record.offered > offered && !sleeps) tables_->queues.Wake(queue);
+}
+
+void JobGroups::Override(QueueState* queue, GroupId group, const GroupOverrides& overrides) {
+  GroupState& state = Change(queue, group);
+  OverrideTotals& totals = queue->record.groups.Mutable().overridden;
+  CountOverrides(state, -1, &totals);
+  state.overrides.Mutable() = overrides;
+  if (overrides.fields() == 0) state.overrides.Clear();
+  CountOverrides(state, 1, &totals);
+  Place(queue, group);
 }
 
 void JobGroups::MoveInSets(QueueState* queue, GroupNode* node) {
@@ -180,7 +192,7 @@ void JobGroups::Purged(QueueState* queue, JobState state) {
     }
   }
   if (state != JobState::kReady) return;
-  totals.ready = totals.turns = totals.offered = 0;
+  totals.ready = totals.turns = totals.offered = totals.overridden.paused_jobs = 0;
   totals.waiting = {};
   queue->groups->turns = PagedSet();
   queue->groups->by_turn.clear();

@@ -28,16 +28,17 @@ class JobGroups {
   JobGroups(const Globals* globals, Tables* tables, Windows* windows)
       : globals_(globals), tables_(tables), windows_(windows) {}
 
-  // The group for a new job, which must enter it next. REQUIRES: a group of that name is in memory
-  // if there is one.
+  // The group of that name. A new one gets the id of `job`, and must get a job or overrides next.
+  // REQUIRES: a group of that name is in memory if there is one.
   GroupId FindOrCreate(QueueState* queue, std::string_view name, JobId job);
 
   // --- Any job of the queue, with or without a group.
   // It has been counted in its new state.
   void Enter(QueueState* queue, const Job& job);
   void Leave(QueueState* queue, const Job& job);
-  // It has left its state to be handed out, which spends its group's turn and a token.
-  void HandOut(QueueState* queue, const Job& job);
+  // It has left its state to be handed out, which spends its group's turn. True if that has also
+  // spent a token of its group.
+  bool HandOut(QueueState* queue, const Job& job);
 
   // --- A group that is in memory.
   // Its state, to be changed.
@@ -46,6 +47,8 @@ class JobGroups {
   // Gives it the places that its state calls for. It may end, and with the last one
   // `queue->groups`.
   void Place(QueueState* queue, GroupId group);
+  // Replaces its overrides, and places it.
+  void Override(QueueState* queue, GroupId group, const GroupOverrides& overrides);
 
   // --- All groups of a queue. Each of these begins a review (GroupTotals).
   void OptionsChanged(QueueState* queue);

@@ -107,14 +107,18 @@ void NeedKey(const QueueState& queue, const JobSpec& spec, Joins joins, const Ma
   needs->dedups.push_back(Needs::Dedup{id, std::string(spec.dedup_key)});
 }
 
-void NeedGroup(const QueueState& queue, const JobSpec& spec, const MachineParts& machine,
+void NeedGroup(const QueueState& queue, std::string_view name, const MachineParts& machine,
                Needs* needs) {
-  if (spec.group.empty() || queue.groups == nullptr || queue.groups->all.complete()) return;
+  if (name.empty() || queue.groups == nullptr || queue.groups->all.complete()) return;
   const QueueId id = queue.record.id;
-  if (queue.groups->Find(spec.group) != nullptr || machine.tables.groups.IsAbsent(id, spec.group)) {
-    return;
-  }
-  needs->groups.push_back({id, std::string(spec.group)});
+  if (queue.groups->Find(name) != nullptr || machine.tables.groups.IsAbsent(id, name)) return;
+  needs->groups.push_back({id, std::string(name)});
+}
+
+void NeedFor(const UpdateGroupCommand& command, LogTime, const MachineParts& machine,
+             Needs* needs) {
+  const QueueState* queue = machine.tables.queues.Find(command.queue);
+  if (queue != nullptr) NeedGroup(*queue, command.group, machine, needs);
 }
 
 // REQUIRES: the command has a batch.
@@ -131,7 +135,7 @@ void NeedFor(const EnqueueCommand& command, LogTime, const MachineParts& machine
   const Joins joins{command.batch.has_value() && IsOrBecomesStrict(command, machine)};
   for (const JobSpec& spec : command.jobs) {
     NeedKey(*queue, spec, joins, machine, needs);
-    NeedGroup(*queue, spec, machine, needs);
+    NeedGroup(*queue, spec.group, machine, needs);
   }
 }
 
@@ -139,7 +143,7 @@ void NeedFor(const TickCommand& command, LogTime, const MachineParts& machine, N
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr || !command.job.has_value()) return;
   NeedKey(*queue, *command.job, Joins::kNoBatch, machine, needs);
-  NeedGroup(*queue, *command.job, machine, needs);
+  NeedGroup(*queue, command.job->group, machine, needs);
 }
 
 // For a job that may be enqueued in this shard.
@@ -149,7 +153,7 @@ void NeedKeyAndGroup(const AddressedJob& job, const MachineParts& machine, Needs
   const QueueState* queue = machine.tables.queues.Find(job.queue);
   if (queue == nullptr) return;
   NeedKey(*queue, job.spec, Joins{job.joins_batch || batch != BatchId()}, machine, needs);
-  NeedGroup(*queue, job.spec, machine, needs);
+  NeedGroup(*queue, job.spec.group, machine, needs);
 }
 
 void NeedFor(const CompleteCommand& command, LogTime, const MachineParts& machine, Needs* needs) {

@@ -76,10 +76,7 @@ void Lease(QueueState* queue, JobNode* node, const LeaseTerms& terms, MachinePar
   job.due = machine->now() + job.current_lease;
   const bool has_rate = !queue->record.options.max_rate.none();
   if (has_rate && machine->globals.level() >= kLevelOfExactReturns) job.charged = machine->now();
-  if (queue->groups != nullptr) {
-    machine->groups.HandOut(queue, job);
-    if (HasGroup(job) && !queue->record.options.group_max_rate.none()) job.charged = machine->now();
-  }
+  if (queue->groups != nullptr && machine->groups.HandOut(queue, job)) job.charged = machine->now();
   machine->lifecycle.Link(queue, node);
   if (has_rate) {
     TakeToken(machine->now(), &queue->record);
@@ -179,8 +176,7 @@ bool OpenTurns(const ReserveCommand& command, QueueState* queue, OpenPlan* plan,
   plan->steps = PlanTurns(*queue, TurnRoomOf(command, *queue, now), now, *machine, &missing);
   CHECK(missing.empty());
   // OfferedJobs counts too few of such jobs, so too few waiting reserves may have been woken.
-  const QueueOptions& options = queue->record.options;
-  if (!plan->steps.empty() && (options.group_runs || !options.group_max_rate.none())) {
+  if (!plan->steps.empty() && (queue->record.options.group_runs || HasGroupRates(queue->record))) {
     machine->tables.queues.Wake(queue);
   }
   return FindTurn(queue, plan, machine, source);

@@ -244,8 +244,8 @@ void RefundHandOut(QueueState* queue, Job* job, MachineParts* machine) {
     ReturnToken(job->charged, &queue->record);
   }
   if (HasGroup(*job) && job->charged != LogTime()) {
-    ReturnGroupToken(queue->record.options.group_max_rate, job->charged,
-                     &machine->groups.Change(queue, job->group).bucket);
+    ReturnGroupToken(queue->record.options, job->charged,
+                     &machine->groups.Change(queue, job->group));
   }
 }
 

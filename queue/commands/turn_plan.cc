@@ -235,7 +235,7 @@ class TurnPlanner {
     }
     AddStep({.kind = kind, .group = job.group, .job = job.id, .first = state.first});
     if (kind == TurnStep::Kind::kHandOut) {
-      TakeGroupToken(options_.group_max_rate, now_, &state.bucket);
+      TakeGroupToken(options_, now_, &state);
       job.state = JobState::kReserved;
     } else if (options_.on_expiry == ExpiryAction::kBury) {
       job.state = JobState::kBuried;

@@ -221,7 +221,8 @@ class ReserveBudget {
   size_t jobs_ = 0;
 };
 
-// Leases one job by id: ready, delayed or buried, in any queue, paused or not.
+// Leases one job by id: ready, delayed or buried, in any queue, paused or not. The job of a paused
+// group is refused with kRateLimited.
 struct ReserveJobCommand {
   JobId job;
   Holder holder;
@@ -317,7 +318,7 @@ struct KickJobsCommand {
 };
 
 // Nothing is handed out of the queue until `duration` has passed (Max(): until resumed).
-// Duration 0 resumes, and ends the holds of the queue and its groups.
+// Duration 0 resumes, and ends the holds of the queue and its groups, but no group's pause.
 struct PauseQueueCommand {
   std::string_view queue;
   LogDuration duration;
@@ -676,6 +677,21 @@ struct SettlePushCommand {
   bool is_unsent = false;
 };
 
+// Sets the overrides that `fields` names to those of `overrides`, and so removes those that are
+// unset there. They apply from the next hand-out on, and existing leases stay valid. A pause that
+// continues keeps its paused_since. A new rate keeps the number of tokens that are missing.
+//
+// A group that gets its first override uses up one job id, which becomes its id if it is new. Only
+// then is a missing queue created, and only then are there the codes kTooManyOverrides and
+// kTooManyQueues. So a removal always succeeds.
+struct UpdateGroupCommand {
+  std::string_view queue = {};
+  std::string_view group = {};  // 1 to kGroupNameBytesMax bytes
+  uint8_t fields = 0;           // OverrideField bits
+  GroupOverrides overrides = {};
+  uint64_t groups_max = kOverriddenGroupsMax;  // of the queue that have overrides
+};
+
 // Each of them has a row in command_traits.h.
 using CommandBody =
     std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
@@ -687,7 +703,7 @@ using CommandBody =
                  PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
                  DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
                  AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
-                 ConfigureQueueCommand, SettlePushCommand, DiscardCommand>;
+                 ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand>;
 
 inline constexpr size_t kScopeBytesMax = 2048;
 // A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty

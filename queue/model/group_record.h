@@ -1,7 +1,7 @@
 // The durable records of groups: the jobs of one queue that name the same key.
 //
-// A group exists while it has jobs, a hold or a rate bucket that is not full. group_rules.h has the
-// rules, and server/engine/codec/group_codec.h the stored form.
+// A group exists while it has jobs, overrides, a hold or a rate bucket that is not full.
+// group_rules.h has the rules, and server/engine/codec/group_codec.h the stored form.
 //
 // Plain data.
 
@@ -11,19 +11,25 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/types.h"
 #include "queue/model/job.h"
+#include "queue/model/queue_options.h"
+#include "queue/model/sparse.h"
 
 namespace holdfast {
 
 inline constexpr size_t kGroupNameBytesMax = 128;
 // The longest run (QueueOptions::group_runs), in jobs.
 inline constexpr size_t kRunJobsMax = 100;
+// The groups of one queue that may have overrides.
+inline constexpr uint64_t kOverriddenGroupsMax = 100'000;
 
-// Why a group gets no turn. If several apply, the first counts. The numbers are stored.
+// Why a group gets no turn. If several apply, kPaused counts, or else the first. The numbers are
+// stored.
 enum class GroupWait : uint8_t {
   kNone = 0,
   kBuried = 1,  // GroupFailure::kStop, and one of its jobs is buried
@@ -32,8 +38,33 @@ enum class GroupWait : uint8_t {
   kLimit = 4,   // group_max_reserved of its jobs are reserved
   kRun = 5,     // group_runs, and an earlier job is reserved
   kRate = 6,    // group_max_rate allows no hand-out yet
+  kPaused = 7,  // GroupOverrides::paused
 };
-inline constexpr size_t kGroupWaits = 7;
+inline constexpr size_t kGroupWaits = 8;
+
+// What applies to one group in place of its queue's options, from kLevelOfGroupOverrides on. Only
+// an UpdateGroupCommand changes it, and only the deletion of the queue ends it otherwise.
+struct GroupOverrides {
+  std::optional<uint64_t> max_reserved = std::nullopt;  // for group_max_reserved; 0: no limit
+  std::optional<RateLimit> max_rate = std::nullopt;     // for group_max_rate; none(): no limit
+  bool paused = false;                                  // the group hands out nothing
+  LogTime paused_since = {};                            // set by the machine; 0 unless it is paused
+
+  // The OverrideField bits of those that are set. The numbers are stored.
+  uint8_t fields() const;
+  bool operator==(const GroupOverrides&) const = default;
+};
+enum OverrideField : uint8_t {
+  kOverrideMaxReserved = 1,
+  kOverrideMaxRate = 2,
+  kOverridePaused = 4,
+  kAllOverrideFields = 7,
+};
+inline uint8_t GroupOverrides::fields() const {
+  return static_cast<uint8_t>((max_reserved.has_value() ? kOverrideMaxReserved : 0) |
+                              (max_rate.has_value() ? kOverrideMaxRate : 0) |
+                              (paused ? kOverridePaused : 0));
+}
 
 // A token bucket that counts what is missing, so that a full one needs no row. The units are those
 // of hand_out_limits.h.
@@ -58,6 +89,7 @@ struct GroupState {
   std::vector<SetKey> run = {};  // with group_runs: the places of the reserved jobs, ascending
   LogTime held_until = {};       // 0: no hold
   GroupBucket bucket = {};
+  Sparse<GroupOverrides> overrides = {};  // empty if and only if it has none
 
   uint64_t jobs_in(JobState state) const { return counts[static_cast<size_t>(state)]; }
   bool operator==(const GroupState&) const = default;
@@ -75,7 +107,7 @@ struct GroupPlaces {
 };
 
 struct GroupRecord {
-  GroupId id = {};  // the id of the job that made it
+  GroupId id = {};  // the id of the job that made it, or one that no job has
   QueueId queue = {};
   std::string name = {};
   GroupPlaces places = {};
@@ -84,6 +116,16 @@ struct GroupRecord {
   GroupState state = {};
 
   bool operator==(const GroupRecord&) const = default;
+};
+
+// Sums over the groups that have overrides. They never wait for a review.
+struct OverrideTotals {
+  uint64_t groups = 0;
+  uint64_t rated = 0;        // those with a rate limit among their overrides
+  uint64_t paused = 0;       // those that are paused
+  uint64_t paused_jobs = 0;  // the ready jobs of these
+
+  bool operator==(const OverrideTotals&) const = default;
 };
 
 // What a queue's record knows of its groups. All 0 while it has none.
@@ -106,6 +148,8 @@ struct GroupTotals {
   uint64_t unreviewed = 0;                         // groups that have not had the latest one
   std::array<uint64_t, kJobStates> purged = {};    // the review that a state's last purge began
   uint64_t resumed = 0;                            // the review that the last resume began
+  // While it counts no group, this and waiting[kPaused] are 0, and neither stored nor hashed.
+  OverrideTotals overridden = {};
 
   bool operator==(const GroupTotals&) const = default;
 };

@@ -53,6 +53,10 @@ LogTime TimeOfDebt(const GroupBucket& bucket, uint64_t debt) {
   return bucket.time + LogDuration::Micros(static_cast<int64_t>(micros));
 }
 
+bool IsGroupPaused(const GroupState& group) {
+  return group.overrides->paused && !MutantIs(Mutant::kPausedGroupRuns);
+}
+
 void ForgetJobsIn(JobState state, GroupState* group) {
   group->counts[static_cast<size_t>(state)] = 0;
   if (state == JobState::kDelayed) group->retries = 0;
@@ -127,6 +131,7 @@ GroupState CurrentStateOf(const GroupRecord& group, const GroupTotals& totals) {
     if (WasPurgedSince(review, purged, totals)) ForgetJobsIn(purged, &state);
   }
   if (review < totals.resumed) state.held_until = LogTime();
+  if (MutantIs(Mutant::kReviewEndsGroupPause) && state.overrides->paused) state.overrides.Clear();
   return state;
 }
 
@@ -158,6 +163,7 @@ void RemoveFromGroup(const Job& job, GroupState* group) {
 }
 
 GroupWait WaitOf(const GroupState& group, const QueueOptions& options, LogTime now) {
+  if (IsGroupPaused(group)) return GroupWait::kPaused;
   const GroupFailure failure = options.group_failure;
   if (failure == GroupFailure::kStop && group.jobs_in(JobState::kBuried) > 0 &&
       !MutantIs(Mutant::kBuriedJobPassed)) {
@@ -176,19 +182,19 @@ LogTime EndOfWait(const GroupState& group, const QueueOptions& options, LogTime 
   const GroupWait wait = WaitOf(group, options, now);
   if (wait == GroupWait::kHold) return group.held_until;
   if (wait != GroupWait::kRate) return LogTime::Never();
-  const RateLimit& rate = options.group_max_rate;
+  const RateLimit& rate = MaxRateOf(*group.overrides, options);
   return TimeOfDebt(BucketUnder(rate, group.bucket, now), BucketCapacity(rate) - TokenCost(rate));
 }
 
 uint64_t GroupLimitRoom(const GroupState& group, const QueueOptions& options) {
   const bool starves = options.group_balance != 0 && MutantIs(Mutant::kNoisyGroupStarves);
-  const uint64_t limit = starves ? 2 : options.group_max_reserved;
+  const uint64_t limit = starves ? 2 : MaxReservedOf(*group.overrides, options);
   return limit == 0 ? UINT64_MAX : limit - std::min(limit, group.jobs_in(JobState::kReserved));
 }
 
 uint64_t GroupRateRoom(const GroupState& group, const QueueOptions& options, LogTime now) {
-  if (now < group.held_until) return 0;
-  const RateLimit& rate = options.group_max_rate;
+  if (now < group.held_until || IsGroupPaused(group)) return 0;
+  const RateLimit& rate = MaxRateOf(*group.overrides, options);
   if (rate.none()) return UINT64_MAX;
   return (BucketCapacity(rate) - DebtAt(rate, group.bucket, now)) / TokenCost(rate);
 }
@@ -201,13 +207,17 @@ uint64_t RankOfTurn(uint64_t number, const GroupState& group, const QueueOptions
   return std::min(reserved, kBalancedJobsMax) * kTurnNumbers + number;
 }
 
-void TakeGroupToken(const RateLimit& rate, LogTime now, GroupBucket* bucket) {
-  if (rate.none()) return;
-  const uint64_t spent = DebtAt(rate, *bucket, now) + TokenCost(rate);
-  *bucket = {.spent = spent, .time = now, .period = rate.period, .jobs = rate.jobs};
+bool TakeGroupToken(const QueueOptions& options, LogTime now, GroupState* group) {
+  const RateLimit& rate = MaxRateOf(*group->overrides, options);
+  if (rate.none()) return false;
+  const uint64_t spent = DebtAt(rate, group->bucket, now) + TokenCost(rate);
+  group->bucket = {.spent = spent, .time = now, .period = rate.period, .jobs = rate.jobs};
+  return true;
 }
 
-void ReturnGroupToken(const RateLimit& rate, LogTime granted, GroupBucket* bucket) {
+void ReturnGroupToken(const QueueOptions& options, LogTime granted, GroupState* group) {
+  const RateLimit& rate = MaxRateOf(*group->overrides, options);
+  GroupBucket* const bucket = &group->bucket;
   *bucket = BucketUnder(rate, *bucket, bucket->time);
   if (bucket->spent == 0) return;
   // As in ReturnToken: later hand-outs could spend what has been refilled since the grant.
@@ -237,7 +247,7 @@ bool PlaceGroup(LogTime now, QueueRecord* queue, GroupRecord* group) {
   const QueueOptions& options = queue->options;
   UncountPlaces(*group, &queue->groups.Mutable());
   if (state.held_until <= now) state.held_until = LogTime();
-  state.bucket = BucketUnder(options.group_max_rate, state.bucket, now);
+  state.bucket = BucketUnder(MaxRateOf(*state.overrides, options), state.bucket, now);
   const bool has_ready = state.jobs_in(JobState::kReady) > 0;
   const bool has_jobs = state.counts != GroupState().counts;
   group->wait = has_ready ? WaitOf(state, options, now) : GroupWait::kNone;
@@ -249,13 +259,23 @@ bool PlaceGroup(LogTime now, QueueRecord* queue, GroupRecord* group) {
   }
   if (group->wait != GroupWait::kNone && !MutantIs(Mutant::kNoWakeForGroup)) {
     group->places.wake = RoundUpToGrid(EndOfWait(state, options, now), kTurnWakeGridMicros);
-  } else if (!has_jobs) {
+  } else if (!has_jobs && (state.overrides.empty() || MutantIs(Mutant::kOverridesEndWithJobs))) {
     const LogTime end = EndOfEmptyGroup(state);
     if (end <= now) return false;
     group->places.wake = RoundUpToGrid(end, kGroupEndGridMicros);
   }
   CountPlaces(*group, &queue->groups.Mutable());
   return true;
+}
+
+void CountOverrides(const GroupState& group, int times, OverrideTotals* totals) {
+  if (group.overrides.empty()) return;
+  const auto step = static_cast<uint64_t>(times);
+  totals->groups += step;
+  if (!group.overrides->max_rate.value_or(RateLimit()).none()) totals->rated += step;
+  if (!group.overrides->paused) return;
+  totals->paused += step;
+  totals->paused_jobs += step * group.jobs_in(JobState::kReady);
 }
 
 uint64_t WaitingGroups(const GroupTotals& totals) {

@@ -9,6 +9,8 @@
 // number. The jobs without a group have no such count. They go before the first group if their
 // number is lower, or if that group is busy and has most of the queue's reserved jobs.
 //
+// A group's overrides (GroupOverrides) come before its queue's options in all of these rules.
+//
 // A group that waits is not among the turns, so it costs a reserve nothing. If it waits for a time,
 // it has a wake, which is a deadline of its queue.
 //
@@ -21,6 +23,7 @@
 
 #include <cstdint>
 
+#include "base/mutant.h"
 #include "base/types.h"
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
@@ -30,6 +33,15 @@
 namespace holdfast {
 
 // --- One group's state.
+// The limits that apply to it. 0 and none(): there is no limit.
+inline uint64_t MaxReservedOf(const GroupOverrides& own, const QueueOptions& options) {
+  const bool applies = own.max_reserved.has_value() && !MutantIs(Mutant::kOwnLimitIgnored);
+  return applies ? *own.max_reserved : options.group_max_reserved;
+}
+inline const RateLimit& MaxRateOf(const GroupOverrides& own, const QueueOptions& options) {
+  const bool applies = own.max_rate.has_value() && !MutantIs(Mutant::kOwnRateIgnored);
+  return applies ? *own.max_rate : options.group_max_rate;
+}
 // The state without what the queue's purges and resumes have ended since the group's last review.
 GroupState CurrentStateOf(const GroupRecord& group, const GroupTotals& totals);
 // A job enters or leaves its state.
@@ -40,7 +52,7 @@ void RemoveFromGroup(const Job& job, GroupState* group);
 GroupWait WaitOf(const GroupState& group, const QueueOptions& options, LogTime now);
 // When a wait of kHold or kRate ends. Never() for any other.
 LogTime EndOfWait(const GroupState& group, const QueueOptions& options, LogTime now);
-// How many hand-outs group_max_reserved allows, and how many the hold and the rate allow.
+// How many hand-outs its limit allows, and how many its pause, its hold and its rate allow.
 uint64_t GroupLimitRoom(const GroupState& group, const QueueOptions& options);
 uint64_t GroupRateRoom(const GroupState& group, const QueueOptions& options, LogTime now);
 
@@ -51,10 +63,10 @@ inline constexpr uint64_t kTurnNumbers = uint64_t{1} << 48;
 // Groups with more reserved jobs count as equally busy.
 inline constexpr uint64_t kBalancedJobsMax = 32'767;
 
-// After a hand-out. Does nothing without a limit.
-void TakeGroupToken(const RateLimit& rate, LogTime now, GroupBucket* bucket);
+// After a hand-out. False, and nothing changes, if the group has no rate limit.
+bool TakeGroupToken(const QueueOptions& options, LogTime now, GroupState* group);
 // Undoes a hand-out made at `granted`, as far as that cannot exceed the burst.
-void ReturnGroupToken(const RateLimit& rate, LogTime granted, GroupBucket* bucket);
+void ReturnGroupToken(const QueueOptions& options, LogTime granted, GroupState* group);
 
 // --- A group and its queue's totals. The caller keeps GroupTotals::groups and ::hash.
 void BeginReview(GroupTotals* totals);
@@ -63,12 +75,23 @@ void BeginGroupChange(GroupTotals* totals, GroupRecord* group);
 // Gives the group the turn and the wake that its state calls for. False: nothing keeps the group,
 // and it has neither.
 bool PlaceGroup(LogTime now, QueueRecord* queue, GroupRecord* group);
+// Adds the group's part to the totals, or with `times` -1 takes it out.
+void CountOverrides(const GroupState& group, int times, OverrideTotals* totals);
+// One job of the group has become ready, or with `times` -1 is no longer so.
+inline void CountReadyJob(const GroupState& group, int times, GroupTotals* totals) {
+  totals->ready += static_cast<uint64_t>(times);
+  if (group.overrides->paused) totals->overridden.paused_jobs += static_cast<uint64_t>(times);
+}
 
 // The ready jobs that their groups' limits would let go now. An estimate, which is 0 only if a
 // reserve would find none.
 inline uint64_t OfferedJobs(const QueueRecord& queue) {
   const uint64_t ready = queue.counts[static_cast<int>(JobState::kReady)];
   return queue.groups.empty() ? ready : ready - queue.groups->ready + queue.groups->offered;
+}
+// True if any of the queue's groups may have a rate limit.
+inline bool HasGroupRates(const QueueRecord& queue) {
+  return !queue.options.group_max_rate.none() || queue.groups->overridden.rated > 0;
 }
 // Groups that have ready jobs and no turn.
 uint64_t WaitingGroups(const GroupTotals& totals);

@@ -35,7 +35,7 @@ enum class OutcomeCode : uint8_t {
   kInvalidArgument = 16,  // out of a bound that the frontends check first
   kPartial = 17,          // items carry codes of their own and differ
   kRecordChanged = 18,    // a record, catalog row or schedule has changed: nothing was done
-  kRateLimited = 19,      // reserve-by-id: a rate or a hold, of the queue or the group
+  kRateLimited = 19,      // reserve-by-id: a rate, a hold, or the pause of a group
   kScheduleNotFound = 20,
   kTooManySchedules = 21,
   kCatalogFull = 22,
@@ -47,6 +47,7 @@ enum class OutcomeCode : uint8_t {
   kTooManyBatches = 28,
   kQueueChanged = 29,  // the queue is gone, or has another revision: nothing was done
   kInOtherBatch = 30,  // a duplicate that a strict batch cannot adopt
+  kTooManyOverrides = 31,
 };
 
 // The result for one job, lease or id of a command, in the order given.

@@ -35,6 +35,7 @@ class Sparse {
     return *value_;
   }
   void Clear() { value_.reset(); }
+  bool operator==(const Sparse& other) const { return **this == *other; }
 
  private:
   static constexpr Value kDefault = {};

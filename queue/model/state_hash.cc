@@ -75,8 +75,14 @@ void AddGroupTotals(const GroupTotals& totals, RecordHash* hash) {
       .Add(totals.last_turn, totals.plain_turn)
       .Add(totals.review, totals.unreviewed)
       .Add(totals.resumed, Bits(totals.held_until));
-  for (const uint64_t groups : totals.waiting) hash->Add(groups, 0);
+  constexpr auto kPaused = static_cast<size_t>(GroupWait::kPaused);
+  for (size_t wait = 0; wait < kPaused; ++wait) hash->Add(totals.waiting[wait], 0);
   for (const uint64_t review : totals.purged) hash->Add(review, 0);
+  const OverrideTotals& overridden = totals.overridden;
+  if (overridden.groups == 0) return;
+  hash->Add(overridden.groups, overridden.rated)
+      .Add(overridden.paused, overridden.paused_jobs)
+      .Add(totals.waiting[kPaused], 0);
 }
 
 void AddRetiming(const Retiming& retiming, RecordHash* hash) {
@@ -205,6 +211,13 @@ uint64_t HashOf(const GroupRecord& record) {
       .Add(Bits(state.bucket.time), Bits(state.bucket.period))
       .Add(state.bucket.jobs, 0);
   for (const SetKey& key : state.run) hash.Add(key.key, key.id);
+  if (!state.overrides.empty()) {
+    const GroupOverrides& own = *state.overrides;
+    const RateLimit rate = own.max_rate.value_or(RateLimit());
+    hash.Add(own.fields(), own.max_reserved.value_or(0))
+        .Add(Pair(rate.jobs, rate.burst), Bits(rate.period))
+        .Add(Bits(own.paused_since), 0);
+  }
   return hash.Finish();
 }
 

@@ -55,6 +55,7 @@ void GroupWindows::LoadGroup(GroupRecord record) {
   if (MutantIs(Mutant::kColdGroupForgetsLeases)) {
     group.state.counts[static_cast<size_t>(JobState::kReserved)] = 0;
   }
+  if (MutantIs(Mutant::kColdGroupForgetsOverrides)) group.state.overrides.Clear();
   queue->groups->by_name.emplace(group.name, node);
   if (queue->IsAmongTurns(group.places)) queue->groups->by_turn.emplace(group.places.turn.id, node);
   hot_queues_->AddJob(queue);

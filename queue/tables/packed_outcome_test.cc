@@ -51,7 +51,7 @@ Outcome OutcomeWithRuns(Prng* prng) {
   uint64_t step = 0;
   for (uint64_t n = prng->Below(60); n > 0; --n) {
     if (prng->Chance(1, run)) {
-      const auto code = prng->Below(static_cast<uint64_t>(OutcomeCode::kInOtherBatch) + 1);
+      const auto code = prng->Below(static_cast<uint64_t>(OutcomeCode::kTooManyOverrides) + 1);
       item = {static_cast<OutcomeCode>(code),
               static_cast<JobState>(prng->Below(kJobStates)),
               flag(),

@@ -102,6 +102,16 @@ std::string Text(const PauseQueueCommand& c) {
          (c.existence == Existence::kCreate ? " create" : "") +
          WordIf(!c.reason.empty(), "reason", std::string(c.reason));
 }
+std::string Text(const UpdateGroupCommand& c) {
+  const auto& [limit, rate, paused, since] = c.overrides;
+  return "group " + std::string(c.queue) + " " + std::string(c.group.empty() ? "-" : c.group) +
+         WordIf((c.fields & kOverrideMaxReserved) != 0, "max_reserved",
+                limit.has_value() ? std::to_string(*limit) : "unset") +
+         WordIf((c.fields & kOverrideMaxRate) != 0, "rate",
+                rate.has_value() ? RateText(*rate) : "unset") +
+         WordIf((c.fields & kOverridePaused) != 0, "paused", paused ? "1" : "0") +
+         WordIf(c.groups_max != kOverriddenGroupsMax, "groups_max", std::to_string(c.groups_max));
+}
 std::string Text(const PurgeQueueCommand& c) {
   std::string states;
   for (int state = 0; state < kJobStates; ++state) {
@@ -354,6 +364,25 @@ PauseQueueCommand ReadPause(CommandWords* words) {
   return c;
 }
 
+UpdateGroupCommand ReadUpdateGroup(CommandWords* words) {
+  UpdateGroupCommand c = {Intern(words->Next()), Intern(words->Next())};
+  if (c.group == "-") c.group = {};
+  // The value, unless it is missing or "unset".
+  const auto named = [&](const char* name, OverrideField field) {
+    const std::optional<std::string> text = words->Named(name);
+    if (text.has_value()) c.fields |= field;
+    return text == "unset" ? std::nullopt : text;
+  };
+  if (const auto text = named("max_reserved", kOverrideMaxReserved)) {
+    c.overrides.max_reserved = words->ToNumber(*text);
+  }
+  if (const auto text = named("rate", kOverrideMaxRate))
+    c.overrides.max_rate = ReadRate(*text, words);
+  c.overrides.paused = named("paused", kOverridePaused) == "1";
+  c.groups_max = words->Number("groups_max", kOverriddenGroupsMax);
+  return c;
+}
+
 ConfigureQueueCommand ReadConfigure(CommandWords* words) {
   ConfigureQueueCommand c;
   c.queue = Intern(words->Next());
@@ -424,6 +453,7 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, CommandWords*
 std::optional<CommandBody> ReadQueueCommand(const std::string& verb, CommandWords* words) {
   if (verb == "kick") return ReadKick(words);
   if (verb == "pause") return ReadPause(words);
+  if (verb == "group") return ReadUpdateGroup(words);
   if (verb == "purge") {
     PurgeQueueCommand c;
     c.queue = Intern(words->Next());

@@ -240,6 +240,7 @@ class OraclePair {
       }
       if (group.state.counts != expected[{group.queue, id}]) return who + " has other counts";
       expected.erase({group.queue, id});
+      if (*group.state.overrides != model->OverridesOf(id)) return who + " has other overrides";
       if (model->HasTurn(id) && !group.places.has_turn()) return who + " has no turn";
       if (model->IsIdleSince(id, now + LogDuration::Seconds(-1))) return who + " has not ended";
     }
@@ -255,6 +256,10 @@ class OraclePair {
       if (queue == nullptr) return "queue " + name + " is missing";
       const std::string wrong = Both("queue", QueueText(expected), QueueText(*queue));
       if (!wrong.empty()) return wrong;
+      const GroupModel* const groups = oracle_.FindGroups(expected.id);
+      if (queue->groups->overridden != (groups ? groups->Overridden() : OverrideTotals())) {
+        return name + " has other totals of overrides";
+      }
       if (RevisionOf(expected) != RevisionOf(*queue)) return name + " has another revision";
       if (driver_.machine().FindQueue(queue->id) != queue) return "queue by id is another";
       if (expected.push != nullptr) pushing.insert(expected.id);

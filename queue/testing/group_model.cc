@@ -39,6 +39,15 @@ bool KeepsAllOf(const std::vector<Job>& before, const std::vector<Job>& after) {
   return kept == before.size();
 }
 
+int64_t ModelCapacity(const RateLimit& rate) {
+  return rate.burst * rate.period.micros() + rate.jobs * kModelSlackMicros;
+}
+
+int64_t ModelRefilled(const RateLimit& rate, int64_t debt, LogTime from, LogTime to) {
+  if (debt == 0 || to <= from) return debt;
+  return std::max<int64_t>(debt - (to - from).micros() * rate.jobs, 0);
+}
+
 }  // namespace
 
 bool GoesBefore(const Job& a, const Job& b) {
@@ -57,38 +66,52 @@ const GroupModel::Group& GroupModel::Find(GroupId group) const {
   return found == groups_.end() ? unknown : found->second;
 }
 
-int64_t GroupModel::Capacity() const {
-  const RateLimit& rate = options_.group_max_rate;
-  return rate.burst * rate.period.micros() + rate.jobs * kModelSlackMicros;
+RateLimit GroupModel::RateOf(const Group& group) const {
+  return group.overrides.max_rate.value_or(options_.group_max_rate);
 }
 
-int64_t GroupModel::Refilled(int64_t debt, LogTime from, LogTime to) const {
-  if (debt == 0 || to <= from) return debt;
-  return std::max<int64_t>(debt - (to - from).micros() * options_.group_max_rate.jobs, 0);
+uint64_t GroupModel::LimitOf(GroupId group) const {
+  return OverridesOf(group).max_reserved.value_or(options_.group_max_reserved);
+}
+
+OverrideTotals GroupModel::Overridden() const {
+  OverrideTotals totals;
+  for (const auto& [id, group] : groups_) {
+    const GroupOverrides& own = group.overrides;
+    totals.groups += own != GroupOverrides();
+    totals.rated += own.max_rate.has_value() && !own.max_rate->none();
+    totals.paused += own.paused;
+    if (own.paused) totals.paused_jobs += CountInState(group.jobs, JobState::kReady);
+  }
+  return totals;
 }
 
 bool GroupModel::HasToken(const Group& group, int64_t debt, LogTime now) const {
-  const RateLimit& rate = options_.group_max_rate;
-  return rate.none() || Refilled(debt, group.charged, now) + rate.period.micros() <= Capacity();
+  const RateLimit rate = RateOf(group);
+  return rate.none() || ModelRefilled(rate, debt, group.charged, now) + rate.period.micros() <=
+                            ModelCapacity(rate);
 }
 
 std::optional<bool> GroupModel::RateAllows(GroupId group, LogTime now) const {
   const Group& found = Find(group);
+  if (found.overrides.paused) return false;
   if (now < found.held_until || !HasToken(found, found.debt_min, now)) return false;
-  const bool is_known = !found.has_old_rate || options_.group_max_rate.none();
+  const bool is_known = !found.has_old_rate || RateOf(found).none();
   return is_known && HasToken(found, found.debt_max, now) ? std::optional(true) : std::nullopt;
 }
 
 bool GroupModel::IsAtLimit(GroupId group) const {
-  const uint64_t limit = options_.group_max_reserved;
+  const uint64_t limit = LimitOf(group);
   return group != GroupId() && limit != 0 &&
          CountInState(Find(group).jobs, JobState::kReserved) >= limit;
 }
 
 bool GroupModel::IsIdleSince(GroupId group, LogTime time) const {
   const Group& found = Find(group);
-  return found.jobs.empty() && found.held_until <= time && !found.has_old_rate &&
-         (options_.group_max_rate.none() || Refilled(found.debt_max, found.charged, time) == 0);
+  const RateLimit rate = RateOf(found);
+  return found.jobs.empty() && found.overrides == GroupOverrides() && found.held_until <= time &&
+         !found.has_old_rate &&
+         (rate.none() || ModelRefilled(rate, found.debt_max, found.charged, time) == 0);
 }
 
 void GroupModel::Hold(GroupId group, LogTime until) {
@@ -99,13 +122,24 @@ void GroupModel::EndHolds() {
   for (auto& [id, group] : groups_) group.held_until = LogTime();
 }
 
+void GroupModel::Override(GroupId group, const GroupOverrides& overrides, LogTime now) {
+  now_ = now;
+  Group& found = groups_[group];
+  const RateLimit old_rate = RateOf(found);
+  found.overrides = overrides;
+  UpdateDebt(old_rate, /*visited=*/true, &found);
+  UpdateTurn(group, now);
+  found.has_old_rank = false;
+}
+
 void GroupModel::Charge(GroupId group, LogTime now) {
-  const RateLimit& rate = options_.group_max_rate;
+  const RateLimit rate = RateOf(group);
   if (group == GroupId() || rate.none()) return;
   Group& found = groups_[group];
   if (found.has_old_rate) found.charged = now;
   for (int64_t* debt : {&found.debt_min, &found.debt_max}) {
-    *debt = std::min(Refilled(*debt, found.charged, now) + rate.period.micros(), Capacity());
+    *debt = std::min(ModelRefilled(rate, *debt, found.charged, now) + rate.period.micros(),
+                     ModelCapacity(rate));
   }
   found.charged = now;
   found.has_old_rate = false;
@@ -113,14 +147,14 @@ void GroupModel::Charge(GroupId group, LogTime now) {
 
 // A group refills at its old rate until the machine visits it. At worst its bucket is empty then.
 void GroupModel::UpdateDebt(const RateLimit& old_rate, bool visited, Group* group) const {
-  if (old_rate != options_.group_max_rate) {
+  if (old_rate != RateOf(*group)) {
     group->has_old_rate |=
         group->debt_max > 0 && group->debt_max > (now_ - group->charged).micros() * old_rate.jobs;
     group->debt_min = 0;
     group->debt_max = 0;
   }
   if (!group->has_old_rate) return;
-  group->debt_max = Capacity();
+  group->debt_max = ModelCapacity(RateOf(*group));
   group->charged = now_;
   group->has_old_rate = !visited;
 }
@@ -128,7 +162,8 @@ void GroupModel::UpdateDebt(const RateLimit& old_rate, bool visited, Group* grou
 void GroupModel::ReturnToken(GroupId group, LogTime granted) {
   Group& found = groups_[group];
   // What had been refilled of this token by the last charge may have been spent since.
-  const int64_t credit = Refilled(options_.group_max_rate.period.micros(), granted, found.charged);
+  const RateLimit rate = RateOf(found);
+  const int64_t credit = ModelRefilled(rate, rate.period.micros(), granted, found.charged);
   for (int64_t* debt : {&found.debt_min, &found.debt_max}) *debt -= std::min(*debt, credit);
 }
 
@@ -139,6 +174,7 @@ bool GroupModel::ContinuesRun(const Job& job) const {
 const char* GroupModel::Obstacle(const Job& first, LogTime now) const {
   if (first.group == GroupId()) return nullptr;
   const Group& group = Find(first.group);
+  if (group.overrides.paused) return "a pause stops its group";
   if (now < group.held_until) return "a hold stops its group";
   if (IsAtLimit(first.group)) return "a group keeps to its limit";
   const GroupFailure failure = options_.group_failure;
@@ -216,7 +252,7 @@ void GroupModel::Update(const std::vector<Job>& jobs, const QueueOptions& option
       group.has_old_rank = true;
     }
     if (visited == Visited::kAll || visit != LogTime()) group.has_old_rank = false;
-    UpdateDebt(old_rate, visit != LogTime(), &group);
+    UpdateDebt(group.overrides.max_rate.value_or(old_rate), visit != LogTime(), &group);
     UpdateTurn(id, visit);
   }
 }

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/queue_options.h"
 
@@ -44,6 +45,8 @@ class GroupModel {
               Visited visited);
   void Hold(GroupId group, LogTime until);
   void EndHolds();
+  // Replaces the group's overrides. The machine notices that at once.
+  void Override(GroupId group, const GroupOverrides& overrides, LogTime now);
   // A job that was charged at `granted` comes back undelivered.
   void ReturnToken(GroupId group, LogTime granted);
 
@@ -59,15 +62,22 @@ class GroupModel {
   // --- One group.
   bool HasTurn(GroupId group) const;
   bool IsAtLimit(GroupId group) const;
+  const GroupOverrides& OverridesOf(GroupId group) const { return Find(group).overrides; }
+  // Its own, or else the queue's.
+  uint64_t LimitOf(GroupId group) const;
+  RateLimit RateOf(GroupId group) const { return RateOf(Find(group)); }
   bool HasOlderLeases(GroupId group) const { return Find(group).has_older_leases; }
-  // Whether its hold and rate allow a hand-out. nullopt: a change of the rate has left that open.
+  // Whether its pause, hold and rate allow a hand-out. nullopt: a new rate has left that open.
   std::optional<bool> RateAllows(GroupId group, LogTime now) const;
-  // True if it has no jobs, and has had no hold and a full bucket since `time`.
+  // True if it has no jobs or overrides, and has had no hold and a full bucket since `time`.
   bool IsIdleSince(GroupId group, LogTime time) const;
+
+  OverrideTotals Overridden() const;
 
  private:
   struct Group {
     std::vector<Job> jobs;  // by GoesBefore
+    GroupOverrides overrides;
     LogTime held_until;
     // The missing tokens at the last charge, times the period. The bounds differ only after a
     // change of the rate.
@@ -83,8 +93,7 @@ class GroupModel {
   };
 
   const Group& Find(GroupId group) const;
-  int64_t Capacity() const;
-  int64_t Refilled(int64_t debt, LogTime from, LogTime to) const;
+  RateLimit RateOf(const Group& group) const;
   bool HasToken(const Group& group, int64_t debt, LogTime now) const;
   bool ContinuesRun(const Job& job) const;
   // The rule that forbids a hand-out of the group's first job, or nullptr. Ignores the rate.

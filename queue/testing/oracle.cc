@@ -293,7 +293,7 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
   if (level_ < FeatureLevel(6)) SpendKey(job);
   const QueueOptions& options = QueueOf(*job)->options;
   const bool charged = (level_ >= FeatureLevel(6) && !options.max_rate.none()) ||
-                       (HasGroup(*job) && !options.group_max_rate.none());
+                       (HasGroup(*job) && !GroupsOf(job->queue)->RateOf(job->group).none());
   job->charged = charged ? now_ : LogTime();
   Refill(QueueOf(*job));
   QueueOf(*job)->bucket.level -= QueueOf(*job)->options.max_rate.period.micros();

@@ -75,9 +75,9 @@ class Oracle {
   std::vector<std::string> QueueNames() const;
   // REQUIRES: the job is one of jobs().
   const std::string& QueueNameOf(const Job& job) const;
-  // The oracle numbers groups by their names alone. 0: no job has had that name.
+  // The oracle numbers groups by their names alone. 0: no group has had that name.
   GroupId GroupNamed(std::string_view name) const;
-  // nullptr: no job of the queue has had a group.
+  // nullptr: the queue has never had a group.
   const GroupModel* FindGroups(QueueId queue) const;
   const std::map<ScheduleKey, ScheduleRow>& schedules() const { return schedules_; }
   const std::map<std::string, CatalogRow, std::less<>>& catalog() const { return catalog_; }
@@ -169,6 +169,7 @@ class Oracle {
   Outcome Do(const KickCommand& command);
   Outcome Do(const KickJobsCommand& command);
   Outcome Do(const PauseQueueCommand& command);
+  Outcome Do(const UpdateGroupCommand& command);
   Outcome Do(const PurgeQueueCommand& command);
   Outcome Do(const PutQueueOptionsCommand& command);
   Outcome Do(const DeleteQueueCommand& command);
@@ -298,6 +299,9 @@ class Oracle {
   JobId Scoped(JobId id);
 
   GroupModel* GroupsOf(QueueId queue);
+  // Gives the name a number, and the queue a model.
+  GroupId NoteGroup(QueueId queue, std::string_view name);
+  bool HasOverrides(QueueId queue) const;
   void JoinGroup(std::string_view name, Job* job);
   void UpdateGroups(const QueueRecord& queue, GroupModel::Visited visited);
   bool MachineHasGroups(std::string_view queue) const;

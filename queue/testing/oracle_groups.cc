@@ -26,10 +26,54 @@ const GroupModel* Oracle::FindGroups(QueueId queue) const {
 
 GroupModel* Oracle::GroupsOf(QueueId queue) { return const_cast<GroupModel*>(FindGroups(queue)); }
 
+GroupId Oracle::NoteGroup(QueueId queue, std::string_view name) {
+  groups_.try_emplace(queue);
+  return group_ids_.emplace(name, GroupId(group_ids_.size() + 1)).first->second;
+}
+
 void Oracle::JoinGroup(std::string_view name, Job* job) {
-  if (name.empty()) return;
-  job->group = group_ids_.emplace(name, GroupId(group_ids_.size() + 1)).first->second;
-  groups_.try_emplace(job->queue);
+  if (!name.empty()) job->group = NoteGroup(job->queue, name);
+}
+
+bool Oracle::HasOverrides(QueueId queue) const {
+  return FindGroups(queue) != nullptr && FindGroups(queue)->Overridden().groups > 0;
+}
+
+Outcome Oracle::Do(const UpdateGroupCommand& command) {
+  const GroupOverrides& put = command.overrides;
+  if (!IsValidQueueName(command.queue) || command.group.empty() || command.group.size() > 128 ||
+      command.fields > 7 || (put.max_rate.has_value() && !put.max_rate->valid())) {
+    return Just(OutcomeCode::kInvalidArgument);
+  }
+  const QueueRecord* queue = Queue(command.queue);
+  const GroupModel none;
+  const GroupModel& known =
+      queue != nullptr && HasOverrides(queue->id) ? *FindGroups(queue->id) : none;
+  const GroupOverrides before = known.OverridesOf(GroupNamed(command.group));
+  GroupOverrides own = before;
+  if (command.fields & kOverrideMaxReserved) own.max_reserved = put.max_reserved;
+  if (command.fields & kOverrideMaxRate) own.max_rate = put.max_rate;
+  if (command.fields & kOverridePaused) own.paused = put.paused;
+  if (!before.paused) own.paused_since = now_;
+  if (!own.paused) own.paused_since = LogTime();
+  if (own == before) return Outcome();
+  if (before == GroupOverrides()) {
+    if (known.Overridden().groups >= command.groups_max) {
+      Use("overrides reach their limit");
+      return Just(OutcomeCode::kTooManyOverrides);
+    }
+    queue = QueueOrNew(command.queue);
+    if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
+    ++next_sequence_;
+  }
+  const GroupId group = NoteGroup(queue->id, command.group);
+  GroupModel& groups = *GroupsOf(queue->id);
+  groups.Override(group, own, now_);
+  if (before.paused && groups.HasTurn(group) && IsOpen(*queue)) {
+    Use("resumed group wakes its queue");
+    wakeups_.insert(queue->name);
+  }
+  return Outcome();
 }
 
 void Oracle::UpdateGroups(const QueueRecord& queue, GroupModel::Visited visited) {
@@ -84,6 +128,7 @@ std::vector<std::string_view> Oracle::TurnsOf(const ReserveCommand& command) {
   const auto has_groups = [this](std::string_view name) {
     if (report_ != nullptr) return MachineHasGroups(name);
     const QueueRecord* const queue = Queue(name);
+    if (queue != nullptr && HasOverrides(queue->id)) return true;
     return queue != nullptr && std::ranges::any_of(jobs_, [queue](const auto& entry) {
              return entry.second.queue == queue->id && HasGroup(entry.second);
            });

@@ -34,8 +34,9 @@ OutcomeCode Oracle::Resume(Job* job, LogDuration lease) {
     ++in_queue;
     if (HasGroup(other) && other.group == job->group) ++in_group;
   }
+  const uint64_t group_limit = HasGroup(*job) ? GroupsOf(job->queue)->LimitOf(job->group) : 0;
   if ((options.max_reserved != 0 && in_queue >= options.max_reserved) ||
-      (options.group_max_reserved != 0 && in_group >= options.group_max_reserved)) {
+      (group_limit != 0 && in_group >= group_limit)) {
     return OutcomeCode::kReservedCap;
   }
   if (job->failures > 0 && job->failures + job->losses >= job->attempts) --job->failures;

@@ -156,7 +156,9 @@ void Oracle::ExpireRest() {
   std::erase_if(queues_, [this](const auto& entry) {
     const QueueRecord& queue = entry.second;
     if (queue.has_options || IsPaused(queue) || CountAll(queue.id) != 0) return false;
-    if (MachineHasGroups(queue.name) || IsKeptByHistory(queue.name)) return false;
+    if (MachineHasGroups(queue.name) || HasOverrides(queue.id) || IsKeptByHistory(queue.name)) {
+      return false;
+    }
     for (const auto& [key, dedup] : dedups_) {
       if (key.first == queue.id) return false;
     }

@@ -89,6 +89,8 @@ class Generator {
     records_ = seed % 5 != 0;
     // And those with push queues: three sevenths of each kind.
     pushes_ = seed % 7 < 3;
+    // Groups have overrides in half of the streams that have groups, and in a few with travel.
+    overrides_ = seed % 4 == 2 || seed % 16 == 0;
   }
 
   CommandStream Run(size_t length) {
@@ -363,6 +365,7 @@ class Generator {
 
   CommandBody Body() {
     if (level7_ && prng_.Chance(1, 50)) return Retime();
+    if (level7_ && overrides_ && prng_.Chance(1, 12)) return UpdateGroup();
     if (UsesPush() && prng_.Chance(1, 4)) return push_.Draw();
     if (UsesTravel() && prng_.Chance(1, 3)) return travel_.Draw();
     if (Newer(15)) return ScheduleCommand();
@@ -613,11 +616,23 @@ class Generator {
     options.group_failure = static_cast<GroupFailure>(prng_.Below(3));
     options.group_runs = prng_.Chance(1, 3);
     if (level7_ && options.group_balance != 0) options.group_balance = prng_.Between(1, 3);
-    options.group_max_rate = RateLimit();
-    if (prng_.Chance(1, 2)) return;
-    options.group_max_rate = {.jobs = static_cast<uint32_t>(prng_.Between(1, 4)),
-                              .burst = static_cast<uint32_t>(prng_.Between(1, 3)),
-                              .period = Ticks(300)};
+    options.group_max_rate = GroupRate();
+  }
+  RateLimit GroupRate() {
+    if (prng_.Chance(1, 2)) return RateLimit();
+    return {.jobs = static_cast<uint32_t>(prng_.Between(1, 4)),
+            .burst = static_cast<uint32_t>(prng_.Between(1, 3)),
+            .period = Ticks(300)};
+  }
+  UpdateGroupCommand UpdateGroup() {
+    UpdateGroupCommand update = {QueueName(), GroupName(), kAllOverrideFields};
+    if (prng_.Chance(1, 4)) return update;
+    update.fields = static_cast<uint8_t>(prng_.Below(8));
+    if (prng_.Chance(2, 3)) update.overrides.max_reserved = prng_.Below(4);
+    if (prng_.Chance(2, 3)) update.overrides.max_rate = GroupRate();
+    update.overrides.paused = prng_.Chance(1, 2);
+    if (prng_.Chance(1, 5)) update.groups_max = prng_.Below(4);
+    return update;
   }
   CommandBody CloseHolder() {
     Holder holder = DrawHolder();
@@ -670,6 +685,7 @@ class Generator {
   bool travels_ = false;
   bool records_ = false;
   bool pushes_ = false;
+  bool overrides_ = false;
   bool calm_ = false;
   bool upgraded_ = false;  // to feature level 5
   bool level6_ = false;

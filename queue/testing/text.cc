@@ -49,7 +49,8 @@ const char* const kCodeTexts[] = {"ok",
                                   "batch_closed",
                                   "too_many_batches",
                                   "queue_changed",
-                                  "in_other_batch"};
+                                  "in_other_batch",
+                                  "too_many_overrides"};
 const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter"};
 const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
 const char* const kWhyTexts[] = {"expired",       "deleted", "purged",

@@ -1,13 +1,16 @@
 #include "server/api/message_group.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "server/api/message_job.h"
+#include "server/api/message_options.h"
 #include "server/api/message_queue.h"
 #include "server/api/validation.h"
 
@@ -15,11 +18,83 @@ namespace holdfast {
 namespace {
 
 static_assert(static_cast<int>(v1::GROUP_WAIT_BURIED) == static_cast<int>(GroupWait::kBuried) &&
-              static_cast<int>(v1::GROUP_WAIT_RATE) == static_cast<int>(GroupWait::kRate));
+              static_cast<int>(v1::GROUP_WAIT_PAUSED) == static_cast<int>(GroupWait::kPaused));
 
 // What a page token is valid for. No queue's name has a space.
 std::string NameOfGroupList(const v1::ListGroupsRequest& request) {
   return absl::StrCat(request.queue(), " ", request.prefix());
+}
+
+// 0: the path names none.
+uint8_t OverrideFieldsOfPath(std::string_view path) {
+  if (path == "max_reserved") return kOverrideMaxReserved;
+  if (path == "max_rate") return kOverrideMaxRate;
+  if (path == "paused") return kOverridePaused;
+  return path == "*" ? kAllOverrideFields : 0;
+}
+
+Violation ReadOverrides(const v1::GroupOverrides& in, GroupOverrides* out) {
+  out->paused = in.paused();
+  if (in.has_max_reserved()) out->max_reserved = in.max_reserved();
+  if (Violation violation = CheckAtMost("overrides.max_reserved", in.max_reserved(), INT64_MAX)) {
+    return violation;
+  }
+  if (!in.has_max_rate()) return nullptr;
+  return ReadRateLimit("overrides.max_rate", in.max_rate(), &out->max_rate.emplace());
+}
+
+}  // namespace
+
+Violation CheckGroupName(std::string_view field, std::string_view name) {
+  return CheckLabel(field, name, kGroupNameBytesMax);
+}
+
+Violation ToCommand(const v1::UpdateGroupRequest& request, Command* out) {
+  auto& command = out->body.emplace<UpdateGroupCommand>();
+  if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
+  if (request.group().empty()) return MakeViolation("group", "is required");
+  if (Violation violation = CheckGroupName("group", request.group())) return violation;
+  if (auto violation = ReadOverrides(request.overrides(), &command.overrides)) return violation;
+  command.queue = request.queue();
+  command.group = request.group();
+  if (request.update_mask().paths().empty()) command.fields = command.overrides.fields();
+  for (int i = 0; i < request.update_mask().paths_size(); ++i) {
+    const std::string& path = request.update_mask().paths(i);
+    const uint8_t fields = OverrideFieldsOfPath(path);
+    if (fields == 0) {
+      return MakeViolation(absl::StrCat("update_mask.paths[", i, "]"),
+                           absl::StrCat("\"", absl::CHexEscape(path.substr(0, 64)),
+                                        "\" is not max_reserved, max_rate, paused or *"));
+    }
+    command.fields |= fields;
+  }
+  return nullptr;
+}
+
+void FillOverrides(const GroupOverrides& overrides, v1::GroupOverrides* out) {
+  out->set_paused(overrides.paused);
+  if (overrides.max_reserved.has_value()) out->set_max_reserved(*overrides.max_reserved);
+  if (!overrides.max_rate.has_value()) return;
+  v1::RateLimit* const rate = out->mutable_max_rate();
+  if (!overrides.max_rate->none()) FillRateLimit(*overrides.max_rate, rate);
+}
+
+Violation ToGroupQuery(const v1::ListGroupsRequest& request, GroupListQuery* out) {
+  if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
+  if (auto violation = CheckLength("name", request.name(), kGroupNameBytesMax)) return violation;
+  if (auto violation = CheckLength("prefix", request.prefix(), kGroupNameBytesMax))
+    return violation;
+  if (Violation violation = CheckPageSize(request.page_size(), &out->limit)) return violation;
+  out->queue = request.queue();
+  out->name = request.name();
+  out->prefix = request.prefix();
+  out->only_waiting = request.only_waiting();
+  out->only_overridden = request.only_overridden();
+  out->stale = request.stale();
+  if (ParseQueuePageToken(request.page_token(), NameOfGroupList(request), &out->after) != nullptr) {
+    return MakeViolation("page_token", "was not returned for this queue and prefix");
+  }
+  return nullptr;
 }
 
 void FillGroup(const JobGroupView& view, LogDuration shift, v1::JobGroup* out) {
@@ -36,29 +111,9 @@ void FillGroup(const JobGroupView& view, LogDuration shift, v1::JobGroup* out) {
   out->set_holding_job_id(view.holding_job.value());
   if (view.wait_end != LogTime::Never())
     FillTime(view.wait_end, shift, out->mutable_wait_end_time());
-}
-
-}  // namespace
-
-Violation CheckGroupName(std::string_view field, std::string_view name) {
-  return CheckLabel(field, name, kGroupNameBytesMax);
-}
-
-Violation ToGroupQuery(const v1::ListGroupsRequest& request, GroupListQuery* out) {
-  if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
-  if (auto violation = CheckLength("name", request.name(), kGroupNameBytesMax)) return violation;
-  if (auto violation = CheckLength("prefix", request.prefix(), kGroupNameBytesMax))
-    return violation;
-  if (Violation violation = CheckPageSize(request.page_size(), &out->limit)) return violation;
-  out->queue = request.queue();
-  out->name = request.name();
-  out->prefix = request.prefix();
-  out->only_waiting = request.only_waiting();
-  out->stale = request.stale();
-  if (ParseQueuePageToken(request.page_token(), NameOfGroupList(request), &out->after) != nullptr) {
-    return MakeViolation("page_token", "was not returned for this queue and prefix");
-  }
-  return nullptr;
+  if (view.overrides.fields() != 0) FillOverrides(view.overrides, out->mutable_overrides());
+  if (view.overrides.paused)
+    FillTime(view.overrides.paused_since, shift, out->mutable_pause_time());
 }
 
 void FillGroups(const v1::ListGroupsRequest& request, const GroupListResult& result,

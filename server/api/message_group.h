@@ -9,6 +9,8 @@
 
 #include "base/types.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
+#include "queue/model/command.h"
+#include "queue/model/group_record.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
 
@@ -17,8 +19,13 @@ namespace holdfast {
 // A name that a job may have. REQUIRES: it is not empty.
 Violation CheckGroupName(std::string_view field, std::string_view name);
 
+// The command points into the request.
+Violation ToCommand(const v1::UpdateGroupRequest& request, Command* out);
+void FillOverrides(const GroupOverrides& overrides, v1::GroupOverrides* out);
+
 Violation ToGroupQuery(const v1::ListGroupsRequest& request, GroupListQuery* out);
 // `shift`: as in FillTime.
+void FillGroup(const JobGroupView& view, LogDuration shift, v1::JobGroup* out);
 void FillGroups(const v1::ListGroupsRequest& request, const GroupListResult& result,
                 LogDuration shift, v1::ListGroupsResponse* out);
 

@@ -303,6 +303,8 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   counts->set_groups(record.groups->groups);
   counts->set_waiting_groups(WaitingGroups(*record.groups));
   counts->set_stopped_groups(record.groups->waiting[static_cast<size_t>(GroupWait::kBuried)]);
+  counts->set_overridden_groups(record.groups->overridden.groups);
+  counts->set_paused_groups(record.groups->overridden.paused);
   counts->set_finished(record.finished->jobs);
   counts->set_finished_bytes(record.finished->bytes);
 }

@@ -114,18 +114,7 @@ class OptionField {
     return violation;
   }
   Violation Read(const v1::Queue& queue, OptionRange<RateLimit> /*range*/, RateLimit* out) const {
-    const auto& rate = Get<v1::RateLimit>(queue);
-    if (rate.ByteSizeLong() == 0) return nullptr;
-    if (rate.jobs() == 0 || rate.jobs() > kRateJobsMax) {
-      return MakeViolation(path_ + ".jobs",
-                           absl::StrCat(rate.jobs(), " is outside of 1..", kRateJobsMax));
-    }
-    if (Violation violation = CheckAtMost(path_ + ".burst", rate.burst(), kRateJobsMax)) {
-      return violation;
-    }
-    *out = {.jobs = rate.jobs(), .burst = std::max(rate.burst(), 1u), .period = kRatePeriodMin};
-    return ReadOptionSpan(path_ + ".period", rate.period(), {kRatePeriodMin, kRatePeriodMax},
-                          &out->period);
+    return ReadRateLimit(path_, Get<v1::RateLimit>(queue), out);
   }
   Violation Read(const v1::Queue& queue, OptionRange<QueueLabels> /*range*/,
                  QueueLabels* out) const {
@@ -153,11 +142,7 @@ class OptionField {
     if (value != RetryPolicy()) FillRetryPolicy(value, Mutable<v1::RetryPolicy>(out));
   }
   void Fill(const RateLimit& value, v1::Queue* out) const {
-    if (value.none()) return;
-    auto* const rate = Mutable<v1::RateLimit>(out);
-    rate->set_jobs(value.jobs);
-    rate->set_burst(value.burst);
-    FillSpan(value.period, rate->mutable_period());
+    if (!value.none()) FillRateLimit(value, Mutable<v1::RateLimit>(out));
   }
   void Fill(const QueueLabels& labels, v1::Queue* out) const {
     CHECK(field_->number() == v1::Queue::kLabelsFieldNumber);
@@ -245,6 +230,26 @@ Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& polic
   }
   out->multiplier_percent = policy.multiplier_percent();
   return nullptr;
+}
+
+Violation ReadRateLimit(const std::string& field, const v1::RateLimit& rate, RateLimit* out) {
+  if (rate.ByteSizeLong() == 0) return nullptr;
+  if (rate.jobs() == 0 || rate.jobs() > kRateJobsMax) {
+    return MakeViolation(field + ".jobs",
+                         absl::StrCat(rate.jobs(), " is outside of 1..", kRateJobsMax));
+  }
+  if (Violation violation = CheckAtMost(field + ".burst", rate.burst(), kRateJobsMax)) {
+    return violation;
+  }
+  *out = {.jobs = rate.jobs(), .burst = std::max(rate.burst(), 1u), .period = kRatePeriodMin};
+  return ReadOptionSpan(field + ".period", rate.period(), {kRatePeriodMin, kRatePeriodMax},
+                        &out->period);
+}
+
+void FillRateLimit(const RateLimit& rate, v1::RateLimit* out) {
+  out->set_jobs(rate.jobs);
+  out->set_burst(rate.burst);
+  FillSpan(rate.period, out->mutable_period());
 }
 
 bool HasReservedLabels(const v1::Queue& queue) {

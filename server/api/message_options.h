@@ -25,6 +25,10 @@ Violation ReadQueueOptions(const v1::Queue& queue, QueueOptions* out);
 // `field`: where the policy is, for violations.
 Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& policy,
                           RetryPolicy* out);
+// An empty message means no limit, and leaves `out` alone.
+Violation ReadRateLimit(const std::string& field, const v1::RateLimit& rate, RateLimit* out);
+// REQUIRES: !rate.none().
+void FillRateLimit(const RateLimit& rate, v1::RateLimit* out);
 
 bool HasReservedLabels(const v1::Queue& queue);
 // Copies the labels with kReservedLabelPrefix, unless `wanted` has any.

@@ -84,8 +84,10 @@ constexpr Answer kOutcomes[] = {
     {Code::kFailedPrecondition, "JOB_IN_OTHER_BATCH", "-", 409,
      "The job is a duplicate of one in another running batch, so this strict batch cannot wait for "
      "it."},
+    {Code::kResourceExhausted, "TOO_MANY_OVERRIDES", "-", 507,
+     "100000 groups of the queue have their own limits or a pause; nothing was done. Remove some."},
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kInOtherBatch) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kTooManyOverrides) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {

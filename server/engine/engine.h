@@ -154,6 +154,7 @@ struct JobGroupView {
   JobId holding_job = {};  // with kBuried, kRetry, kLimit and kRun
   JobId next_job = {};     // its first ready job; 0: none
   LogTime next_created = {};
+  GroupOverrides overrides = {};
 };
 struct ReplicaView {
   ShardId shard;
@@ -314,6 +315,7 @@ struct GroupListQuery {
   bool only_waiting = false;  // then a page may be empty, and still have `more`
   uint32_t limit = 100;       // [1, 1000]
   bool stale = false;
+  bool only_overridden = false;  // pages are as with only_waiting
 };
 struct QueueQuery {
   using Result = QueueResult;

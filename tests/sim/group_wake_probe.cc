@@ -7,6 +7,7 @@
 namespace holdfast::sim {
 namespace {
 
+constexpr char kProbedGroup[] = "tenant";
 constexpr LogDuration kProbedGroupWait = LogDuration::Millis(150);
 constexpr SimTime kFreeGroupWithin{50'000};
 constexpr SimTime kGroupWakeWithin{2'000'000};
@@ -17,7 +18,7 @@ constexpr SimTime kProbeWaits{2'500'000};
 void GroupWakeProbe::Start() {
   Round* const round = &rounds_.emplace_back();
   round->queue = absl::StrCat("group-waking-", rounds_.size());
-  round->cause = static_cast<Cause>(client_->random().Below(4));
+  round->cause = static_cast<Cause>(client_->random().Below(6));
   QueueOptions options;
   if (round->cause == Cause::kToken) {
     options.group_max_rate = {.jobs = 1, .period = kProbedGroupWait};
@@ -29,13 +30,18 @@ void GroupWakeProbe::Start() {
                                        PatientClient::kLongLease};
     client_->Execute(reserve, [this, round](const Outcome& first) {
       if (!client_->Expect(!first.grants.empty(), "a new group may go", "it was refused")) return;
-      Free(round, {first.grants[0].job.id, first.grants[0].job.token});
+      const LeaseRef lease = {first.grants[0].job.id, first.grants[0].job.token};
+      if (round->cause != Cause::kResume) return Free(round, lease);
+      client_->Execute(
+          UpdateGroupCommand{
+              round->queue, kProbedGroup, kAllOverrideFields, {.max_reserved = 2, .paused = true}},
+          [this, round, lease](const Outcome&) { Free(round, lease); });
     });
   };
   client_->Execute(PutQueueOptionsCommand{round->queue, options, kGroupOptionFields},
                    [this, round, reserve_first](const Outcome&) {
                      JobSpec job;
-                     job.group = "tenant";
+                     job.group = kProbedGroup;
                      client_->Enqueue(round->queue, {job, job}, reserve_first);
                    });
 }
@@ -53,6 +59,11 @@ void GroupWakeProbe::Free(Round* round, const LeaseRef& lease) {
     release.hold_group = kProbedGroupWait;
   } else if (round->cause == Cause::kHigherLimit) {
     command = PutQueueOptionsCommand{round->queue, QueueOptions(), kGroupOptionFields};
+  } else if (round->cause == Cause::kOwnLimit) {
+    command =
+        UpdateGroupCommand{round->queue, kProbedGroup, kOverrideMaxReserved, {.max_reserved = 2}};
+  } else if (round->cause == Cause::kResume) {
+    command = UpdateGroupCommand{round->queue, kProbedGroup, kOverridePaused};
   }
   client_->Think(kFreeGroupWithin, [this, round, command] {
     client_->Execute(command, [this, round](const Outcome&) { round->freed = client_->now(); });

@@ -1,5 +1,6 @@
 // Checks that a waiting reserve is woken when a group may go again: by a token, the end of a hold,
-// a settled job or a higher limit. Each run tries one of these, in a new queue.
+// a settled job, a higher limit of the queue or the group, or the end of its pause. Each run tries
+// one of these, in a new queue.
 //
 // Thread-safety: thread-compatible. Ownership: the client outlives it.
 
@@ -23,7 +24,7 @@ class GroupWakeProbe {
   bool finished() const { return woke_; }
 
  private:
-  enum class Cause : uint8_t { kToken, kEndOfHold, kSettledJob, kHigherLimit };
+  enum class Cause : uint8_t { kToken, kEndOfHold, kSettledJob, kHigherLimit, kOwnLimit, kResume };
   struct Round {
     std::string queue;
     Cause cause = Cause::kToken;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -50,6 +51,8 @@ void GroupWorkload::Continue(GroupModel::Visited visited) {
 
 void GroupWorkload::Step() {
   Prng& random = client_->random();
+  if (!std::exchange(has_begun_, true) && random.Chance(1, 2)) return OverrideRate();
+  if (random.Chance(1, 12)) return OverrideLimitOrPause();
   const uint64_t dice = random.Below(100);
   if (dice < 4) return PutOptions();
   if (dice < 6) return Purge();
@@ -96,6 +99,33 @@ void GroupWorkload::PutOptions() {
   options_.group_failure = static_cast<GroupFailure>(random.Below(3));
   options_.group_runs = random.Chance(1, 3);
   Require(PutQueueOptionsCommand{kGroupedQueue, options_, kGroupOptionFields | kFieldRetry});
+}
+
+// Only before the first job, because the model would need the exact time of a later change.
+void GroupWorkload::OverrideRate() {
+  Prng& random = client_->random();
+  const RateLimit rate = {.jobs = static_cast<uint32_t>(random.Between(1, 20)),
+                          .burst = static_cast<uint32_t>(random.Between(1, 4)),
+                          .period = LogDuration::Seconds(1)};
+  Override(GroupId(1), kOverrideMaxRate, {.max_rate = rate});
+}
+
+void GroupWorkload::OverrideLimitOrPause() {
+  Prng& random = client_->random();
+  const GroupId group(random.Between(1, names_.size() - 1));
+  GroupOverrides own = model_.OverridesOf(group);
+  if (own.paused || random.Chance(1, 3)) {
+    own.paused = !own.paused;
+    return Override(group, kOverridePaused, own);
+  }
+  own.max_reserved = random.Chance(1, 3) ? std::nullopt : std::optional(random.Below(4));
+  Override(group, kOverrideMaxReserved, own);
+}
+
+void GroupWorkload::Override(GroupId group, uint8_t fields, const GroupOverrides& overrides) {
+  // The machine does not look at a group whose overrides stay the same.
+  if (overrides != model_.OverridesOf(group)) model_.Override(group, overrides, now_);
+  Require(UpdateGroupCommand{kGroupedQueue, names_[group.value()], fields, overrides});
 }
 
 void GroupWorkload::Enqueue() {
@@ -251,8 +281,19 @@ void GroupWorkload::CompareCounts() {
     client_->Expect(listed == expected, "a group counts its jobs",
                     absl::StrCat("the list of ", listed.size(), " groups differs from the ",
                                  expected.size(), " that have jobs"));
+    CompareOverrides(result.groups);
     Continue();
   });
+}
+
+void GroupWorkload::CompareOverrides(const std::vector<JobGroupView>& listed) const {
+  for (size_t id = 1; id < names_.size(); ++id) {
+    const auto found = std::ranges::find(listed, names_[id], &JobGroupView::name);
+    GroupOverrides own = found == listed.end() ? GroupOverrides() : found->overrides;
+    own.paused_since = LogTime();
+    client_->Expect(own == model_.OverridesOf(GroupId(id)), "a group keeps its overrides",
+                    absl::StrCat(names_[id], " is listed with others"));
+  }
 }
 
 }  // namespace holdfast::sim

@@ -1,6 +1,6 @@
 // One client that sends random commands to a queue with groups, one at a time, and so knows all its
-// jobs. GroupModel judges each reserve: turns, priority, order, limits, failures, holds, rates and
-// runs. The client also compares the groups' counts with its own.
+// jobs. GroupModel judges each reserve: turns, priority, order, limits, failures, holds, rates,
+// runs and overrides. The client also compares the groups' counts and overrides with its own.
 //
 // Thread-safety: thread-compatible. Ownership: the client outlives it.
 
@@ -34,6 +34,9 @@ class GroupWorkload {
   void Move(const LeaseRefs& jobs, JobState state);
 
   void PutOptions();
+  void OverrideRate();
+  void OverrideLimitOrPause();
+  void Override(GroupId group, uint8_t fields, const GroupOverrides& overrides);
   void Enqueue();
   void Reserve();
   void Judge(const Outcome& outcome, uint32_t max);
@@ -43,6 +46,7 @@ class GroupWorkload {
   void Kick(const LeaseRefs& jobs);
   void Purge();
   void CompareCounts();
+  void CompareOverrides(const std::vector<JobGroupView>& listed) const;
 
   PatientClient* const client_;
   std::vector<std::string> names_ = {""};  // by GroupId
@@ -50,6 +54,7 @@ class GroupWorkload {
   std::map<JobId, Job> jobs_;
   GroupModel model_;
   LogTime now_;  // the latest log time that an answer has shown
+  bool has_begun_ = false;
   bool finishing_ = false;
 };
 

@@ -9,6 +9,7 @@
 #include "base/coding.h"
 #include "server/engine/codec/command_levels.h"
 #include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/note_codec.h"
 #include "server/engine/codec/outbox_command_codec.h"
@@ -26,7 +27,7 @@ using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kDiscard));
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kUpdateGroup));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 

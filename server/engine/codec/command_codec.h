@@ -70,6 +70,7 @@ enum class CommandKind : uint8_t {
   kConfigureQueue = 37,
   kSettlePush = 38,
   kDiscard = 39,
+  kUpdateGroup = 40,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.

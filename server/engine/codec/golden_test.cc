@@ -35,6 +35,7 @@ constexpr ShardId kShard(3);
 std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
 
 const LogTime kNow = LogTime::FromMicros(1'764'000'000'000'000);
+const GroupOverrides kGoldenOverrides = {300, RateLimit{2, 3, kRatePeriodMin}, true, kNow};
 
 Job GoldenJob() {
   Job job;
@@ -656,6 +657,7 @@ Lines Level7Commands() {
       {"command.enqueue_slot", EncodeCommand({{.session = {}, .digest_low = 7, .slot = {1, 2, 300}},
                                               EnqueueCommand{"mail", {}}})},
       {"command.discard", bytes(DiscardCommand{"mail", "sms", {JobId(35), JobId(51)}})},
+      {"command.update_group", bytes(UpdateGroupCommand{"mail", "acme", 7, kGoldenOverrides})},
   };
 }
 
@@ -680,7 +682,16 @@ Lines Level7Rows() {
   outcome.code = OutcomeCode::kInOtherBatch;
   outcome.items.emplace_back().is_cancelled = true;
   const JobNote note = {.follow_ups = {{"sms", 300, JobId(51), JobId(67)}, {"mail", 1}}};
+  QueueRecord tenants;
+  tenants.groups.Mutable() = {
+      .groups = 9, .waiting = {0, 0, 0, 0, 0, 0, 0, 5}, .overridden = {1, 2, 3, 4}};
+  GroupRecord group = {.name = "acme", .wait = GroupWait::kPaused};
+  group.state.overrides.Mutable() = kGoldenOverrides;
+  std::string group_row;
+  AppendGroupRow(&group_row, group);
   return {
+      {"row.group_overrides", group_row},
+      {"row.queue_overrides", EncodeQueueRow(tenants)},
       {"provenance.predecessor", EncodeProvenance({.predecessor = JobId(35)})},
       {"row.job_awaits_outbox", job_row([](Job& job) { job.awaits_outbox = true; })},
       {"row.job_oversized", job_row([](Job& job) { job.is_oversized = true; })},

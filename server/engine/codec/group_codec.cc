@@ -1,7 +1,9 @@
 #include "server/engine/codec/group_codec.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -17,8 +19,10 @@ constexpr uint8_t kGroupRowVersion = 1;
 enum GroupRowFlag : uint8_t {
   kGroupHasWake = 1,
   kGroupHasBucket = 2,
-  kAllGroupRowFlags = 3,
+  kGroupHasOverrides = 4,
+  kAllGroupRowFlags = 7,
 };
+constexpr auto kPausedWaitIndex = static_cast<size_t>(GroupWait::kPaused);
 
 absl::Status MalformedGroupRow(const char* what, std::string_view value) {
   return absl::DataLossError(std::string(what) + " row of " + std::to_string(value.size()) +
@@ -54,6 +58,31 @@ bool ReadGroupBucket(ByteReader* in, GroupBucket* bucket) {
          bucket->period > LogDuration();
 }
 
+void PutGroupOverrides(std::string* out, const GroupOverrides& own) {
+  PutFixed8(out, own.fields());
+  if (own.max_reserved.has_value()) field_codec::Put(out, *own.max_reserved);
+  if (const auto& rate = own.max_rate) {
+    field_codec::PutEach(out, uint64_t{rate->jobs}, uint64_t{rate->burst}, rate->period);
+  }
+  if (own.paused) field_codec::Put(out, own.paused_since);
+}
+
+bool ReadGroupOverrides(ByteReader* in, GroupOverrides* own) {
+  uint8_t fields = 0;
+  if (!field_codec::ReadFlags(in, kAllOverrideFields, &fields)) return false;
+  own->paused = (fields & kOverridePaused) != 0;
+  RateLimit* const rate = (fields & kOverrideMaxRate) != 0 ? &own->max_rate.emplace() : nullptr;
+  return ((fields & kOverrideMaxReserved) == 0 ||
+          field_codec::Read(in, &own->max_reserved.emplace())) &&
+         (rate == nullptr || field_codec::ReadEach(in, &rate->jobs, &rate->burst, &rate->period)) &&
+         (!own->paused || field_codec::Read(in, &own->paused_since));
+}
+
+bool ReadStoredOverrides(ByteReader* in, GroupOverrides* own) {
+  return ReadGroupOverrides(in, own) && own->fields() != 0 &&
+         own->max_rate.value_or(RateLimit()).valid();
+}
+
 bool ReadGroupRow(ByteReader* in, GroupRecord* group) {
   GroupPlaces& places = group->places;
   uint8_t flags = 0;
@@ -65,11 +94,13 @@ bool ReadGroupRow(ByteReader* in, GroupRecord* group) {
   group->name = name;
   return field_codec::ReadEach(in, &group->queue, &places.review, &places.turn.key, &places.turn.id,
                                &places.epoch, &group->offered) &&
-         field_codec::ReadEnum(in, GroupWait::kRate, &group->wait) &&
+         field_codec::ReadEnum(in, GroupWait::kPaused, &group->wait) &&
          ReadGroupState(in, &group->state) &&
          ((flags & kGroupHasWake) == 0 ||
           (field_codec::Read(in, &places.wake) && places.wake != LogTime::Never())) &&
          ((flags & kGroupHasBucket) == 0 || ReadGroupBucket(in, &group->state.bucket)) &&
+         ((flags & kGroupHasOverrides) == 0 ||
+          ReadStoredOverrides(in, &group->state.overrides.Mutable())) &&
          in->Done();
 }
 
@@ -123,7 +154,8 @@ void AppendGroupRow(std::string* out, const GroupRecord& group) {
   const bool has_bucket = state.bucket != GroupBucket();
   PutFixed8(out, kGroupRowVersion);
   PutFixed8(out, static_cast<uint8_t>((has_wake ? kGroupHasWake : 0) |
-                                      (has_bucket ? kGroupHasBucket : 0)));
+                                      (has_bucket ? kGroupHasBucket : 0) |
+                                      (state.overrides.empty() ? 0 : kGroupHasOverrides)));
   PutBytes(out, group.name);
   field_codec::PutEach(out, group.queue, places.review, places.turn.key, places.turn.id,
                        uint64_t{places.epoch}, group.offered);
@@ -137,6 +169,7 @@ void AppendGroupRow(std::string* out, const GroupRecord& group) {
     field_codec::PutEach(out, state.bucket.spent, state.bucket.time, state.bucket.period,
                          uint64_t{state.bucket.jobs});
   }
+  if (!state.overrides.empty()) PutGroupOverrides(out, *state.overrides);
 }
 
 absl::StatusOr<GroupRecord> DecodeGroupRow(GroupId id, std::string_view value) {
@@ -163,23 +196,48 @@ absl::StatusOr<GroupId> DecodeGroupIdRow(std::string_view value) {
   return group;
 }
 
+// No group is counted under GroupWait::kNone, so the groups with overrides are stored in its place.
 void PutGroupTotals(std::string* out, const GroupTotals& totals) {
   PutFixed64(out, totals.hash);
   field_codec::PutEach(out, totals.groups, totals.turns, totals.wakes, totals.ready, totals.offered,
                        totals.last_turn, totals.plain_turn, totals.held_until, totals.review,
-                       totals.unreviewed, totals.resumed);
-  for (const uint64_t groups : totals.waiting) field_codec::Put(out, groups);
+                       totals.unreviewed, totals.resumed, totals.overridden.groups);
+  for (size_t wait = 1; wait < kPausedWaitIndex; ++wait)
+    field_codec::Put(out, totals.waiting[wait]);
   for (const uint64_t review : totals.purged) field_codec::Put(out, review);
+  const OverrideTotals& overridden = totals.overridden;
+  if (overridden.groups == 0) return;
+  field_codec::PutEach(out, overridden.rated, overridden.paused, overridden.paused_jobs,
+                       totals.waiting[kPausedWaitIndex]);
 }
 
 bool ReadGroupTotals(ByteReader* in, GroupTotals* totals) {
+  OverrideTotals& overridden = totals->overridden;
+  auto older_waits = std::span(totals->waiting).subspan(1, kPausedWaitIndex - 1);
   return in->Fixed64(&totals->hash) &&
          field_codec::ReadEach(in, &totals->groups, &totals->turns, &totals->wakes, &totals->ready,
                                &totals->offered, &totals->last_turn, &totals->plain_turn,
                                &totals->held_until, &totals->review, &totals->unreviewed,
-                               &totals->resumed) &&
-         ReadAllNumbers(in, &totals->waiting) && ReadAllNumbers(in, &totals->purged) &&
+                               &totals->resumed, &overridden.groups) &&
+         ReadAllNumbers(in, &older_waits) && ReadAllNumbers(in, &totals->purged) &&
+         (overridden.groups == 0 ||
+          field_codec::ReadEach(in, &overridden.rated, &overridden.paused, &overridden.paused_jobs,
+                                &totals->waiting[kPausedWaitIndex])) &&
          totals->groups > 0;
+}
+
+void PutBody(std::string* out, const UpdateGroupCommand& body) {
+  PutBytes(out, body.queue);
+  PutBytes(out, body.group);
+  PutFixed8(out, body.fields);
+  PutGroupOverrides(out, body.overrides);
+  field_codec::Put(out, body.groups_max);
+}
+
+bool ReadBody(ByteReader* in, UpdateGroupCommand* body) {
+  return in->Bytes(&body->queue) && in->Bytes(&body->group) &&
+         field_codec::ReadFlags(in, kAllOverrideFields, &body->fields) &&
+         ReadGroupOverrides(in, &body->overrides) && field_codec::Read(in, &body->groups_max);
 }
 
 }  // namespace holdfast

@@ -1,4 +1,5 @@
-// The stored rows of groups, and the part of a queue's row that counts them. Layout: FORMAT.md.
+// The stored rows of groups, the part of a queue's row that counts them, and the command that
+// changes one. Layout: FORMAT.md.
 //
 // A group has a row under its id, a row under its name that holds the id, and a row in kIndex for
 // each of its places, which holds the id too. Decoding is as in row_codec.h.
@@ -14,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "base/coding.h"
 #include "base/types.h"
+#include "queue/model/command.h"
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "server/engine/codec/row_keys.h"
@@ -40,6 +42,10 @@ absl::StatusOr<GroupId> DecodeGroupIdRow(std::string_view value);
 // REQUIRES: totals.groups > 0.
 void PutGroupTotals(std::string* out, const GroupTotals& totals);
 bool ReadGroupTotals(ByteReader* in, GroupTotals* totals);
+
+// --- The command's body, for command_codec.cc.
+void PutBody(std::string* out, const UpdateGroupCommand& body);
+bool ReadBody(ByteReader* in, UpdateGroupCommand* body);
 
 }  // namespace holdfast
 

@@ -57,12 +57,22 @@ std::optional<SetKey> ListKeyWithin(const Needs::Scan& scan, SetKey key) {
 // Without the jobs that it names.
 JobGroupView ViewOfGroup(const GroupRecord& group, const QueueRecord& queue, LogTime now) {
   const GroupState state = CurrentStateOf(group, *queue.groups);
-  JobGroupView view = {.name = group.name, .counts = state.counts};
+  JobGroupView view = {.name = group.name, .counts = state.counts, .overrides = *state.overrides};
   const GroupWait wait = WaitOf(state, queue.options, now);
-  if (wait >= GroupWait::kLimit && state.jobs_in(JobState::kReady) == 0) return view;
+  const bool is_limit = wait >= GroupWait::kLimit && wait <= GroupWait::kRate;
+  if (is_limit && state.jobs_in(JobState::kReady) == 0) return view;
   view.wait = wait;
   view.wait_end = EndOfWait(state, queue.options, now);
   return view;
+}
+
+bool IsListedBy(const GroupListQuery& query, const JobGroupView& view) {
+  const bool waits = view.wait != GroupWait::kNone;
+  const bool is_overridden = view.overrides.fields() != 0;
+  // Such a group only waits for its review, or for its bucket to fill.
+  if (view.counts == GroupState().counts && !waits && !is_overridden) return false;
+  return (waits || !query.only_waiting) && (is_overridden || !query.only_overridden) &&
+         (query.name.empty() || query.name == view.name);
 }
 
 std::optional<SetKind> SetOfHoldingJobs(GroupWait wait) {
@@ -289,9 +299,10 @@ void ShardLists::ListGroups(const GroupListQuery& query, LogTime now, QueryDone 
   listing->query = query;
   listing->now = now;
   listing->done = std::move(done);
+  const bool filters = query.only_waiting || query.only_overridden;
   GroupNameScan scan = {.prefix = query.prefix,
                         .from = query.after.empty() ? "" : query.after + '\0',
-                        .limit = query.only_waiting ? kExaminedGroupsAtOnce : query.limit};
+                        .limit = filters ? kExaminedGroupsAtOnce : query.limit};
   if (!query.name.empty()) {
     scan.from = std::max(scan.from, query.name);
     scan.limit = 1;
@@ -310,15 +321,12 @@ void ShardLists::ExamineGroups(const std::shared_ptr<GroupListing>& listing, Gro
     const GroupListQuery& query = listing->query;
     const QueueRecord& queue = *parts_.machine->FindQueue(query.queue);
     QueryResult& result = listing->result;
-    result.more = found.more && query.name.empty();
+    const bool has_none = query.only_overridden && queue.groups->overridden.groups == 0;
+    result.more = found.more && query.name.empty() && !has_none;
     result.last_group = found.last_group;
     for (const GroupRecord& group : groups) {
       JobGroupView view = ViewOfGroup(group, queue, std::max(listing->now, parts_.machine->now()));
-      const bool waits = view.wait != GroupWait::kNone;
-      // Such a group only waits for its review, or for its bucket to fill.
-      if (view.counts == GroupState().counts && !waits) continue;
-      if ((query.only_waiting && !waits) || (!query.name.empty() && query.name != view.name))
-        continue;
+      if (!IsListedBy(query, view)) continue;
       if (result.groups.size() == query.limit) {
         result.more = true;
         result.last_group = result.groups.back().name;

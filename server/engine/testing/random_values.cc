@@ -134,9 +134,7 @@ QueueOptions RandomValues::Options() {
     } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
       value = Retry();
     } else if constexpr (std::is_same_v<Value, RateLimit>) {
-      value = {.jobs = Number32() % kRateJobsMax + 1,
-               .burst = Number32() % kRateJobsMax + 1,
-               .period = prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax};
+      value = ValidRate();
     } else if constexpr (std::is_same_v<Value, QueueLabels>) {
       QueueLabels::Map map;
       for (uint64_t i = prng_.Below(4); i > 0; --i) map[std::string(Bytes(20))] = Bytes(20);
@@ -204,6 +202,21 @@ std::string_view RandomValues::GroupName() {
   return kept_.emplace_back(std::string(Bytes(kGroupNameBytesMax - 1)) + 'g');
 }
 
+RateLimit RandomValues::ValidRate() {
+  return {.jobs = Number32() % kRateJobsMax + 1,
+          .burst = Number32() % kRateJobsMax + 1,
+          .period = prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax};
+}
+
+GroupOverrides RandomValues::Overrides() {
+  GroupOverrides own;
+  if (prng_.Chance(1, 2)) own.max_reserved = Number();
+  if (prng_.Chance(1, 2)) own.max_rate = prng_.Chance(1, 4) ? RateLimit() : ValidRate();
+  own.paused = prng_.Chance(1, 2);
+  if (own.paused) own.paused_since = Time();
+  return own;
+}
+
 GroupTotals RandomValues::Totals() {
   GroupTotals totals;
   totals.groups = Number() | 1;
@@ -213,7 +226,10 @@ GroupTotals RandomValues::Totals() {
     *number = Number();
   }
   totals.held_until = Time();
-  for (uint64_t& groups : totals.waiting) groups = Number();
+  const bool has_overrides = prng_.Chance(1, 2);
+  if (has_overrides) totals.overridden = {Number() | 1, Number(), Number(), Number()};
+  const size_t waits = has_overrides ? kGroupWaits : static_cast<size_t>(GroupWait::kPaused);
+  for (size_t wait = 1; wait < waits; ++wait) totals.waiting[wait] = Number();
   for (uint64_t& review : totals.purged) review = Number();
   return totals;
 }
@@ -238,6 +254,7 @@ GroupRecord RandomValues::Group() {
     state.bucket = {Number(), Time(), prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax,
                     Number32() | 1};
   }
+  if (const GroupOverrides own = Overrides(); own.fields() != 0) state.overrides.Mutable() = own;
   return group;
 }
 
@@ -449,6 +466,10 @@ CommandBody RandomValues::RowCommand(size_t kind) {
   if (kind == 37) return SettlePush();
   if (kind == 38)
     return DiscardCommand{Bytes(kQueueNameBytesMax), Bytes(kQueueNameBytesMax), Jobs()};
+  if (kind == 39) {
+    return UpdateGroupCommand{Bytes(kQueueNameBytesMax), Bytes(kGroupNameBytesMax + 1),
+                              static_cast<uint8_t>(prng_.Below(8)), Overrides(), Number()};
+  }
   if (kind > 28) return OutboxCommand(kind);
   if (kind == 25) {
     PutCatalogCommand put;

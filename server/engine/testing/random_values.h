@@ -46,6 +46,7 @@ class RandomValues {
   QueueOptions Options();
   QueueRecord Queue();
   GroupRecord Group();
+  GroupOverrides Overrides();
   SetRef Set();
   Outcome AnyOutcome();
   // A key and a row that belongs to it; `kind` is the index in SmallRowKey.
@@ -62,6 +63,7 @@ class RandomValues {
 
  private:
   std::string_view GroupName();
+  RateLimit ValidRate();
   GroupTotals Totals();
   RequestIdentity Request();
   LeaseRefs Leases();

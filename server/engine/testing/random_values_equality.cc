@@ -191,6 +191,10 @@ bool SameBody(const AcknowledgeCommand& a, const AcknowledgeCommand& b) {
 bool SameBody(const DiscardCommand& a, const DiscardCommand& b) {
   return a.queue == b.queue && a.target == b.target && a.jobs == b.jobs;
 }
+bool SameBody(const UpdateGroupCommand& a, const UpdateGroupCommand& b) {
+  return a.queue == b.queue && a.group == b.group && a.fields == b.fields &&
+         a.overrides == b.overrides && a.groups_max == b.groups_max;
+}
 bool SameBody(const PutOutboxCommand& a, const PutOutboxCommand& b) {
   return a.pause == b.pause && a.jobs_max == b.jobs_max && a.bytes_max == b.bytes_max;
 }

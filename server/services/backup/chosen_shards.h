@@ -34,6 +34,7 @@ class ChosenShards final : public BackupVisitor {
   absl::Status OnBatch(BatchId id, const BatchRow& batch) override {
     return next_->OnBatch(id, batch);
   }
+  absl::Status OnGroup(const GroupRecord& group) override { return next_->OnGroup(group); }
   absl::Status OnJob(const Job& job, const QueueRecord* queue) override {
     RETURN_IF_ERROR(census_.OnJob(job, queue));
     return next_->OnJob(job, queue);

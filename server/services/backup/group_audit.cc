@@ -30,7 +30,7 @@ uint64_t GroupMemberMark(QueueId queue, GroupId group, SetKind set) {
 // The totals that follow from the groups' rows.
 auto SummedGroupTotals(const GroupTotals& totals) {
   return std::make_tuple(totals.groups, totals.hash, totals.unreviewed, totals.turns, totals.wakes,
-                         totals.ready, totals.offered, totals.waiting);
+                         totals.ready, totals.offered, totals.waiting, totals.overridden);
 }
 
 }  // namespace
@@ -55,6 +55,7 @@ void GroupAudit::AddGroup(const GroupRecord& group, const QueueRecord* queue) {
   sums.wakes += current.places.wake != LogTime::Never() ? 1 : 0;
   sums.ready += current.state.jobs_in(JobState::kReady);
   sums.offered += current.offered;
+  CountOverrides(current.state, 1, &sums.overridden);
   if (current.wait != GroupWait::kNone) ++sums.waiting[static_cast<size_t>(current.wait)];
   for (int index = 0; index < kJobStates; ++index) {
     const auto state = static_cast<JobState>(index);

@@ -50,9 +50,16 @@ uint64_t LastingDigest(Job job, const QueueRecord& queue) {
   return HashOf(job);
 }
 
+uint64_t LastingDigest(const GroupRecord& group) {
+  if (group.state.overrides.empty()) return 0;
+  return HashOf(GroupRecord{
+      .queue = group.queue, .name = group.name, .state = {.overrides = group.state.overrides}});
+}
+
 uint64_t LastingDigest(const QueueRecord& queue) {
   // Such a queue disappears by itself within a minute.
-  if (queue.idle_since != LogTime() && !queue.has_options && queue.paused_until == LogTime()) {
+  if (queue.idle_since != LogTime() && !queue.has_options && queue.paused_until == LogTime() &&
+      queue.groups->overridden.groups == 0) {
     return 0;
   }
   QueueRecord lasting;
@@ -141,7 +148,8 @@ absl::Status ShardAudit::AddGroup(std::string_view key, std::string_view value) 
   ASSIGN_OR_RETURN(const GroupRecord group, DecodeGroupRow(id, value));
   const auto queue = queues_.find(group.queue);
   groups_.AddGroup(group, queue == queues_.end() ? nullptr : &queue->second.record);
-  return absl::OkStatus();
+  if (queue != queues_.end()) digest_ += LastingDigest(group);
+  return visitor_->OnGroup(group);
 }
 
 absl::Status ShardAudit::AddTravelRow(std::string_view key, std::string_view value) {

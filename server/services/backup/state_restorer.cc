@@ -150,7 +150,7 @@ absl::Status StateRestorer::ReturnToGroup(const Job& before, const Job& after, Q
   BeginGroupChange(&totals, &group);
   RemoveFromGroup(before, &group.state);
   AddToGroup(after, queue->options, &group.state);
-  ++totals.ready;
+  CountReadyJob(group.state, 1, &totals);
   PlaceGroup(globals_.now, queue, &group);  // it stays, because it has a job
   totals.hash += HashOf(group);
   queue->deadline = std::min(queue->deadline, group.places.wake);

@@ -3,7 +3,7 @@
 //   the next job id, each job's token     advanced, so that none is issued a second time
 //   reserved jobs                         ready, in their old place; no failure is counted
 //   ... that are cancelled                get a lease that has expired, so the shard finishes them
-//   their groups                          follow, and may get a turn; holds and rates stay
+//   their groups                          may get a turn; holds, rates and overrides stay
 //   holders, lost nodes, members,
 //   sessions, answers that granted jobs,
 //   the placement table                   dropped: they belong to the old cluster

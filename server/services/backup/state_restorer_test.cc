@@ -164,11 +164,19 @@ TEST_F(Restore, GroupsGetTheirReservedJobsBackAndKeepTheirWaits) {
   EXPECT_EQ(Audit(new_store_).status(), absl::OkStatus());
 }
 
+constexpr uint64_t kOverriddenSampleGroups = 10;
+
 // One random command for the queue "q".
 void ChangeGroupsAtRandom(Prng* prng, SampleShard* shard) {
   const LogDuration span = LogDuration::Micros(static_cast<int64_t>(1 + prng->Below(100'000)));
   const uint64_t kind = prng->Below(100);
-  if (kind < 45) {
+  if (kind < 6) {
+    const std::string group = std::to_string(prng->Below(kOverriddenSampleGroups));
+    GroupOverrides own = {.paused = prng->Chance(1, 2)};
+    if (prng->Chance(1, 2)) own.max_reserved = prng->Below(3);
+    if (prng->Chance(1, 3)) own.max_rate = RateLimit{1, 3, LogDuration::Seconds(1)};
+    shard->Apply(UpdateGroupCommand{"q", group, kAllOverrideFields, own});
+  } else if (kind < 45) {
     const std::string group = prng->Chance(1, 5) ? "" : std::to_string(prng->Below(40));
     JobSpec spec;
     spec.group = group;
@@ -205,6 +213,9 @@ void ChangeGroupsAtRandom(Prng* prng, SampleShard* shard) {
 // Lifts the limits, and expects every ready job, each group's in their order.
 void ExpectReadyJobsInGroupOrder(SampleShard* shard) {
   shard->Apply(PutQueueOptionsCommand{"q", QueueOptions(), kGroupOptionFields});
+  for (uint64_t group = 0; group < kOverriddenSampleGroups; ++group) {
+    shard->Apply(UpdateGroupCommand{"q", std::to_string(group), kAllOverrideFields});
+  }
   shard->Apply(PurgeQueueCommand{"q", 1 << static_cast<int>(JobState::kDelayed)});
   shard->Apply(PauseQueueCommand{.queue = "q", .duration = LogDuration()});
   shard->Apply(ExpireCommand());
@@ -222,7 +233,7 @@ void ExpectReadyJobsInGroupOrder(SampleShard* shard) {
 TEST_F(Restore, AnyStateOfGroupsPassesTheAuditAndRestores) {
   constexpr uint64_t kSeed = 41;
   Prng prng(kSeed);
-  old_.Apply(RaiseLevelCommand{kLevelOfGroups});
+  old_.Apply(RaiseLevelCommand{kLevelOfGroupOverrides});
   for (int round = 0; round < 60 && !HasFailure(); ++round) {
     SCOPED_TRACE(testing::Message() << "seed " << kSeed << ", round " << round);
     for (int i = 0; i < 25; ++i) ChangeGroupsAtRandom(&prng, &old_);

@@ -53,6 +53,7 @@ class HoldfastService final : public rpc::Service {
   void WaitForJob(rpc::Call*, const v1::WaitForJobRequest*, v1::WaitForJobResponse*);
   void RerunJob(rpc::Call*, const v1::RerunJobRequest*, v1::RerunJobResponse*);
   void ListGroups(rpc::Call*, const v1::ListGroupsRequest*, v1::ListGroupsResponse*);
+  void UpdateGroup(rpc::Call*, const v1::UpdateGroupRequest*, v1::JobGroup*);
   void GetBatch(rpc::Call*, const v1::GetBatchRequest*, v1::Batch*);
   void ListBatches(rpc::Call*, const v1::ListBatchesRequest*, v1::ListBatchesResponse*);
   void CancelBatch(rpc::Call*, const v1::CancelBatchRequest*, v1::Batch*);

@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "server/api/message_group.h"
 #include "server/api/message_job.h"
 #include "server/api/message_queue.h"
 #include "server/api/validation.h"
@@ -95,6 +96,26 @@ void HoldfastService::ResumeQueue(rpc::Call* call, const v1::ResumeQueueRequest*
   Command command;
   command.body.emplace<PauseQueueCommand>().queue = request->queue();  // duration 0: resume
   return ExecuteUnary(EngineOf(call), call, command, 0, [](const Outcome&) {});
+}
+
+void HoldfastService::UpdateGroup(rpc::Call* call, const v1::UpdateGroupRequest* request,
+                                  v1::JobGroup* response) {
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  // A group ends with its last override unless it has jobs, and its queue may be missing then.
+  const auto tell = [call, request, response,
+                     shift = environment_.wall_shift.Now()](const GroupListResult& found) {
+    if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
+    response->set_name(request->group());
+    if (!found.groups.empty()) FillGroup(found.groups.front(), shift, response);
+    call->Finish(grpc::Status::OK);
+  };
+  Engine* const engine = EngineOf(call);
+  const auto read = [engine, call, request, tell](const ExecuteResult& result) {
+    if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
+    engine->Ask(GroupListQuery{.queue = request->queue(), .name = request->group()}, tell);
+  };
+  engine->Execute(command, read, ClientOf(call));
 }
 
 void HoldfastService::GetQueueDefaults(rpc::Call* call, const v1::GetQueueDefaultsRequest* request,

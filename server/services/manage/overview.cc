@@ -45,6 +45,8 @@ void FillSampledCounts(const QueueSample& sample, v1::QueueCounts* counts) {
   counts->set_groups(sample.groups);
   counts->set_waiting_groups(sample.waiting_groups);
   counts->set_stopped_groups(sample.stopped_groups);
+  counts->set_overridden_groups(sample.overridden_groups);
+  counts->set_paused_groups(sample.paused_groups);
 }
 
 manage::v1::Problem* AddProblem(ProblemKind kind, MonotonicTime since, std::string message,

@@ -270,6 +270,15 @@ TEST_F(Trends, JobsThatWaitForTheirGroupsDoNotBlameTheWorkers) {
   EXPECT_EQ(After(60), "queue_no_workers queue_late");
 }
 
+TEST_F(Trends, BacklogOfPausedGroupIsNoGrowth) {
+  queue_.groups = queue_.waiting_groups = queue_.paused_groups = 1;
+  queue_.waits_for_groups = true;
+  for (int i = 0; i < 12; ++i) {
+    queue_.paused_jobs = Jobs(JobState::kReady) += 100;
+    EXPECT_EQ(After(10), "queue_groups_paused");
+  }
+}
+
 TEST_F(Trends, LateQueueRecoversAtHalfOfItsLimit) {
   Jobs(JobState::kReserved) = 1;
   queue_.alert_age = LogDuration::Seconds(100);

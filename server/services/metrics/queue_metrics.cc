@@ -137,7 +137,7 @@ void QueueMetrics::WriteMetrics(MetricsText* text) const {
               "The age above which the queue is late. 0: none.");
   for (const auto& [label, queue] : all) text->Micros(queue->sample.alert_age.micros(), label);
   text->Gauge("holdfast_queue_oldest_ready_age_seconds",
-              "How long the oldest ready job has waited, at least.");
+              "How long the oldest ready job outside paused groups has waited, at least.");
   for (const auto& [label, queue] : all) text->Micros(queue->sample.oldest_ready.micros(), label);
   text->Counter("holdfast_queue_enqueued_total", "Jobs enqueued.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.totals.enqueued, label);
@@ -166,6 +166,12 @@ void QueueMetrics::WriteMetrics(MetricsText* text) const {
   of_groups(&QueueSample::waiting_groups);
   text->Gauge("holdfast_queue_stopped_groups", "Groups whose ready jobs wait for a buried one.");
   of_groups(&QueueSample::stopped_groups);
+  text->Gauge("holdfast_queue_overridden_groups", "Groups with their own limits or a pause.");
+  of_groups(&QueueSample::overridden_groups);
+  text->Gauge("holdfast_queue_paused_groups", "Groups that are paused.");
+  of_groups(&QueueSample::paused_groups);
+  text->Gauge("holdfast_queue_paused_group_jobs", "Ready jobs of paused groups.");
+  of_groups(&QueueSample::paused_jobs);
   text->Gauge("holdfast_queue_waits_for_groups", "1 if all ready jobs wait for their groups.");
   of_groups(&QueueSample::waits_for_groups);
 

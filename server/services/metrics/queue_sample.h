@@ -54,6 +54,9 @@ struct QueueSample {
   uint64_t groups = 0;
   uint64_t waiting_groups = 0;
   uint64_t stopped_groups = 0;
+  uint64_t overridden_groups = 0;
+  uint64_t paused_groups = 0;
+  uint64_t paused_jobs = 0;       // the ready jobs of paused groups
   bool waits_for_groups = false;  // it has ready jobs, and their groups let none of them go
   bool paused = false;
   bool held = false;
@@ -68,13 +71,14 @@ struct QueueSample {
   LogDuration paused_for;      // 0: unknown
   LogDuration token_interval;  // between two hand-outs at its rate limit; 0: it has none
   LogDuration alert_age;       // the queue's, or else the node's; 0: none
-  LogDuration oldest_ready;    // a lower bound; 0 without ready jobs
+  LogDuration oldest_ready;    // a lower bound, without paused groups; 0 without ready jobs
   QueueTotals totals;
   uint64_t finished_jobs = 0;
   uint64_t finished_bytes = 0;
   std::shared_ptr<const JobTimes> times;  // nullptr: it has none
 
   uint64_t count(JobState state) const { return jobs[static_cast<size_t>(state)]; }
+  uint64_t unpaused_jobs() const { return count(JobState::kReady) - paused_jobs; }
   // Adds the gauges of another queue, but not its totals.
   void Include(const QueueSample& other) {
     for (size_t state = 0; state < jobs.size(); ++state) jobs[state] += other.jobs[state];
@@ -85,6 +89,9 @@ struct QueueSample {
     groups += other.groups;
     waiting_groups += other.waiting_groups;
     stopped_groups += other.stopped_groups;
+    overridden_groups += other.overridden_groups;
+    paused_groups += other.paused_groups;
+    paused_jobs += other.paused_jobs;
     if (!other.paused) oldest_ready = std::max(oldest_ready, other.oldest_ready);
   }
 };

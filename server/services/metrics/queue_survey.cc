@@ -12,6 +12,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
+#include "queue/group_queries.h"
 #include "queue/history_queries.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/history.h"
@@ -51,12 +52,23 @@ void QueueSurvey::ReadAge(const Machine& machine, const QueueRecord& queue, LogT
   machine.Front(ready, &cold);
   // Jobs with a group lie behind all others in the set, so its front says nothing about them.
   const bool has_groups = !queue.groups.empty();
-  if (cold || (has_groups && !machine.IsFullyHot(ready)))
-    row->cold_hash = queue.hash_by_state[kReady];
+  cold |= has_groups && !machine.IsFullyHot(ready);
+  const GroupQueries groups(machine);
+  const auto note = [&](const Job& job) {
+    if (HasGroup(job) && groups.FindHot(job.group)->state.overrides->paused) return;
+    Note({{job.id, job.token}, ReadySince(job)}, now, row);
+  };
+  const uint64_t paused_jobs = queue.groups->overridden.paused_jobs;
+  if (paused_jobs > 0) {
+    const GroupQueries::NextJobs next = groups.NextInTurn(queue.id, 1, now);
+    std::ranges::for_each(next.jobs, note);
+    cold = !next.missing.empty();
+  }
+  if (cold) row->cold_hash = queue.hash_by_state[kReady] + paused_jobs;
   const auto survey = [&](SetKey from) {
     for (int i = 0; i < kPrioritiesSurveyed; ++i) {
       const std::vector<Job> jobs = machine.HotRange(ready, from, kJobsPerPriority);
-      for (const Job& job : jobs) Note({{job.id, job.token}, ReadySince(job)}, now, row);
+      std::ranges::for_each(jobs, note);
       if (jobs.size() < kJobsPerPriority) return;
       from = {.key = ReadyKeyOf(jobs.front()).key + 1, .id = 0};
     }
@@ -90,6 +102,9 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
     sample.groups = queue.groups->groups;
     sample.waiting_groups = WaitingGroups(*queue.groups);
     sample.stopped_groups = queue.groups->waiting[static_cast<size_t>(GroupWait::kBuried)];
+    sample.overridden_groups = queue.groups->overridden.groups;
+    sample.paused_groups = queue.groups->overridden.paused;
+    sample.paused_jobs = queue.groups->overridden.paused_jobs;
     sample.waits_for_groups = sample.waiting_groups > 0 && OfferedJobs(queue) == 0;
     sample.paused = queue.paused_until > slice.now;
     sample.pause_reason = queue.pause_reason;
@@ -120,14 +135,15 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
   return slice;
 }
 
-std::optional<QueueSurvey::Sighting> QueueSurvey::ColdHead(const std::string& queue,
+std::optional<QueueSurvey::Sighting> QueueSurvey::ColdHead(const QueueSample& queue,
                                                            uint64_t hash) {
   if (const auto known = memory_.cold_heads.find(hash); known != memory_.cold_heads.end())
     return known->second;
   if (reads_left_ == 0 || cancelled_) return std::nullopt;
   --reads_left_;
   JobListQuery query;
-  query.queue = queue;
+  query.queue = queue.name;
+  query.in_turn = queue.paused_jobs > 0;
   query.stale = true;
   const auto answer = std::make_shared<Awaited<JobListResult>>();
   engine_->router()->Ask(std::move(query), [answer](JobListResult result) {
@@ -145,7 +161,7 @@ std::optional<QueueSurvey::Sighting> QueueSurvey::ColdHead(const std::string& qu
 
 void QueueSurvey::CompleteAge(LogTime now, Row* row, Memory* next) {
   if (row->cold_hash.has_value()) {
-    if (const std::optional<Sighting> head = ColdHead(row->sample.name, *row->cold_hash)) {
+    if (const std::optional<Sighting> head = ColdHead(row->sample, *row->cold_hash)) {
       next->cold_heads[*row->cold_hash] = *head;
       Note(*head, now, row);
     }

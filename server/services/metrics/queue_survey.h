@@ -2,7 +2,8 @@
 // commands run in between. In a placed cluster it leaves out vacant and incomplete replicas.
 //
 // No index orders ready jobs by age. The survey looks at the first jobs of a queue's most urgent
-// priorities, and counts a job that came back from the first survey that saw it.
+// priorities, and counts a job that came back from the first survey that saw it. The jobs of paused
+// groups are left out. They tend to be the first, so the survey then adds those that are in turn.
 //
 // Bounds: a slice has 256 queues. A survey reads the disk for at most 256 queues whose next job is
 // not in memory, and remembers the results while these queues do not change.
@@ -73,7 +74,7 @@ class QueueSurvey {
   static void ReadAge(const Machine& machine, const QueueRecord& queue, LogTime now, Row* row);
   static void Note(const Sighting& job, LogTime now, Row* row);
   void CompleteAge(LogTime now, Row* row, Memory* next);
-  std::optional<Sighting> ColdHead(const std::string& queue, uint64_t hash);
+  std::optional<Sighting> ColdHead(const QueueSample& queue, uint64_t hash);
 
   NodeEngine* const engine_;
   std::atomic<bool> cancelled_{false};

@@ -34,7 +34,7 @@ uint64_t FinishedJobsIn(const QueueTotals& totals) {
 }
 
 void FollowRise(MonotonicTime now, QueueTrend* queue) {
-  const uint64_t ready = queue->sample.count(JobState::kReady);
+  const uint64_t ready = queue->sample.unpaused_jobs();
   if (ready <= queue->peak) {
     // A short plateau or a small dip does not end a rise.
     if (ready > queue->rise_from && ready >= queue->peak - queue->peak / 10 &&
@@ -90,6 +90,7 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
            queue.peak - queue.rise_from >= kGrowthJobsMin,
        queue.rise_began);
   rule(ProblemKind::kQueuePaused, sample.paused, now - TrendSpan(sample.paused_for));
+  rule(ProblemKind::kQueueGroupsPaused, sample.paused_jobs > 0, now);
   rule(ProblemKind::kQueueHeld, sample.held, now);
   return problems;
 }
@@ -100,7 +101,7 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
 QueueTrend FirstTrend(const QueueSample& sample, MonotonicTime last_survey, MonotonicTime now) {
   QueueTrend queue;
   queue.attended = queue.rise_began = queue.peaked = now;
-  queue.rise_from = queue.peak = sample.count(JobState::kReady);
+  queue.rise_from = queue.peak = sample.unpaused_jobs();
   if (TrendSpan(sample.age) > now - last_survey + absl::Seconds(5)) {
     queue.sample.totals = queue.older = queue.newer = sample.totals;
     queue.sample.times = sample.times;
@@ -271,11 +272,15 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
                           " takes them: ", sample.totals.expired, " have expired so far");
     case ProblemKind::kQueueGrowing:
       return absl::StrFormat("%s has grown from %d to %s: %.0f arrive and %.0f finish per minute",
-                             name, queue.rise_from, ready, queue.PerMinute(recent.enqueued),
+                             name, queue.rise_from, JobCountText(sample.unpaused_jobs(), "ready"),
+                             queue.PerMinute(recent.enqueued),
                              queue.PerMinute(FinishedJobsIn(recent)));
     case ProblemKind::kQueuePaused:
       return absl::StrCat(name, " is paused with ", ready,
                           sample.pause_reason.empty() ? "" : " (" + sample.pause_reason + ")");
+    case ProblemKind::kQueueGroupsPaused:
+      return absl::StrCat(name, " has ready jobs in paused groups, which ",
+                          WaitingGroupsCommand(sample), " names");
     default:
       return absl::StrCat("a worker has put ", name, " on hold");
   }

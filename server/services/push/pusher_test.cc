@@ -585,14 +585,18 @@ TEST_F(PusherTest, StrictGroupsAndRunsStayInOrderThroughFailures) {
 
 TEST_F(PusherTest, JobsThatWereReservedAheadAreNotSentAfterAPauseOrTheirEnd) {
   settings_.concurrency = 1;
+  node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfGroupOverrides); });
+  JobSpec spec;
   const std::vector<CommandBody> commands = {
       PauseQueueCommand{.queue = "q", .duration = LogDuration::Max()},
       PurgeQueueCommand{.queue = "q"}, ConfigureQueueCommand{.queue = "q", .push = ""},
-      DeleteQueueCommand{.queue = "q"}};
+      DeleteQueueCommand{.queue = "q"},
+      UpdateGroupCommand{"q", "g", kOverridePaused, {.paused = true}}};
   for (const CommandBody& command : commands) {
+    if (std::holds_alternative<UpdateGroupCommand>(command)) spec.group = "g";
     Configure();
     Do(PauseQueueCommand{.queue = "q", .duration = {}});
-    PutMany(100);
+    PutMany(100, spec);
     Run(10 * kMilli + 500);
     ASSERT_GT(Count(JobState::kReserved), 1u);
     const size_t sent = requests_.size();

@@ -11,9 +11,11 @@
 #include <vector>
 
 #include "base/mutant.h"
+#include "queue/group_queries.h"
 #include "queue/history_queries.h"
 #include "queue/machine.h"
 #include "queue/model/ended_lease.h"
+#include "queue/model/group_rules.h"
 #include "queue/model/job_times.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/shard/offer.h"
@@ -198,7 +200,7 @@ PushMoment QueuePusher::Moment() {
   if (const QueueRecord* const queue = FindRecord()) {
     const QueueOptions& options = queue->options;
     moment_.retry = PolicyOr(options.retry, parts_.host->machine().default_retry());
-    moment_.has_rate = !options.max_rate.none() || !options.group_max_rate.none();
+    moment_.has_rate = !options.max_rate.none() || HasGroupRates(*queue);
     moment_.keeps_record = options.keep_finished > LogDuration();
     moment_.is_paused = std::max(queue->paused_until, queue->held_until) > moment_.now;
   }
@@ -364,8 +366,11 @@ bool QueuePusher::MaySend(const HeldJob& job, const PushMoment& at) const {
   if (!HasCurrentRoute()) return false;
   const Job& held = job.job();
   if (held.due < at.now + route_->settings->timeout + kPushLeaseLeftMin) return false;
-  if (at.is_paused && job.IsUntouched()) return false;
   const Machine& machine = parts_.host->machine();
+  const GroupRecord* const group =
+      HasGroup(held) ? GroupQueries(machine).FindHot(held.group) : nullptr;
+  const bool is_paused = at.is_paused || (group != nullptr && group->state.overrides->paused);
+  if (is_paused && job.IsUntouched()) return false;
   const Job* const hot = machine.FindHotJob(held.id);
   if (hot == nullptr) return !machine.IsJobKnown(held.id) && machine.IsAlive(held);
   return hot->token == held.token && !hot->is_cancelled && hot->state == JobState::kReserved &&

@@ -29,8 +29,9 @@ constexpr char kWithheld[] = "(withheld)";
 // The messages of the other problems of queues quote a reason for a pause, a receiver's error, or
 // the name of a worker, batch or schedule. The log uses these kinds as events, too.
 constexpr std::string_view kShareableQueueProblems[] = {
-    "outbox_stuck", "queue_buried", "queue_expiring", "queue_failing", "queue_groups_stopped",
-    "queue_growing", "queue_held", "queue_late", "queue_no_workers", "worker_blocked"};
+    "outbox_stuck", "queue_buried", "queue_expiring", "queue_failing", "queue_groups_paused",
+    "queue_groups_stopped", "queue_growing", "queue_held", "queue_late", "queue_no_workers",
+    "worker_blocked"};
 
 // The events of libraries are absent, because they may quote headers, requests and stored keys.
 constexpr std::string_view kShareableEvents[] = {

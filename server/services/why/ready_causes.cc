@@ -66,9 +66,19 @@ void AddCausesOfLimits(const WaitFacts& facts, std::vector<WaitCause>* causes) {
   }
 }
 
-// Ends this wait for all groups of the queue.
+// `flags` is empty, or begins with a space.
+std::string CommandForGroup(const char* verb, const JobGroupView& group, const WaitFacts& facts,
+                            const std::string& flags = "") {
+  const std::string names =
+      absl::StrCat(" ", QuotedWord(facts.queue_name), " ", QuotedWord(group.name));
+  return absl::StrCat("holdfast queue group ", verb,
+                      group.name.starts_with('-') ? flags + " --" + names : names + flags);
+}
+
+// Ends this wait for all groups of the queue that have no overrides. Empty for a pause.
 std::string CommandForAllGroups(GroupWait wait, const WaitFacts& facts) {
   const std::string& queue = facts.queue_name;
+  if (wait == GroupWait::kPaused) return "";
   if (wait == GroupWait::kBuried || wait == GroupWait::kRetry) {
     return absl::StrCat("holdfast jobs retry --queue ", QuotedWord(queue), " --state ",
                         wait == GroupWait::kBuried ? "buried" : "delayed");
@@ -95,7 +105,12 @@ WaitCause CauseOfGroup(const GroupFacts& group, const WaitFacts& facts) {
     cause.command = std::move(command);
   };
   const std::string kick = absl::StrCat("holdfast jobs kick ", holding);
-  if (view.wait == GroupWait::kBuried) {
+  const GroupOverrides& own = view.overrides;
+  if (view.wait == GroupWait::kPaused) {
+    say(WaitKind::kGroupPaused, " is paused", CommandForGroup("resume", view, facts));
+    cause.needs_action = true;
+    cause.since = own.paused_since;
+  } else if (view.wait == GroupWait::kBuried) {
     say(WaitKind::kGroupBuried, absl::StrCat(" waits for the buried job ", holding), kick);
     if (const uint64_t buried = view.counts[static_cast<size_t>(JobState::kBuried)]; buried > 1) {
       absl::StrAppend(&cause.message, " and ", buried - 1, " more");
@@ -110,18 +125,21 @@ WaitCause CauseOfGroup(const GroupFacts& group, const WaitFacts& facts) {
     say(WaitKind::kGroupHeld, " was put on hold by a worker",
         CommandForAllGroups(view.wait, facts));
   } else if (view.wait == GroupWait::kRate) {
-    say(WaitKind::kGroupRate, " may run only " + RateText(queue.options.group_max_rate),
-        CommandForAllGroups(view.wait, facts));
+    say(WaitKind::kGroupRate, " may run only " + RateText(MaxRateOf(own, queue.options)),
+        own.max_rate.has_value() ? CommandForGroup("set", view, facts, " --max-rate none")
+                                 : CommandForAllGroups(view.wait, facts));
   } else if (view.wait == GroupWait::kRun) {
     say(WaitKind::kGroupRun, absl::StrCat(" waits for the running job ", holding),
         CommandForAllGroups(view.wait, facts));
   } else {
-    const uint64_t reserved = view.counts[static_cast<size_t>(JobState::kReserved)];
+    const uint64_t more = view.counts[static_cast<size_t>(JobState::kReserved)] + 1;
     say(WaitKind::kGroupLimit,
-        absl::StrCat(" is at its limit of ",
-                     CountOf(queue.options.group_max_reserved, "running job"),
+        absl::StrCat(" is at its ", own.max_reserved.has_value() ? "own " : "", "limit of ",
+                     CountOf(MaxReservedOf(own, queue.options), "running job"),
                      " and waits for job ", holding),
-        SetOptionCommand(queue.name, absl::StrCat("--group-max-reserved ", reserved + 1)));
+        own.max_reserved.has_value()
+            ? CommandForGroup("set", view, facts, absl::StrCat(" --max-reserved ", more))
+            : SetOptionCommand(queue.name, absl::StrCat("--group-max-reserved ", more)));
   }
   if (group.holding.has_value() && group.holding->state == JobState::kReserved) {
     cause.since = StartOfLease(*group.holding);
@@ -138,15 +156,19 @@ void AddCauseOfUnseenGroups(const WaitFacts& facts, std::vector<WaitCause>* caus
       return static_cast<size_t>(group.view.wait) == wait;
     };
     if (waiting[wait] == 0 || std::ranges::any_of(facts.groups, is_seen)) continue;
-    static_assert(static_cast<int>(WaitKind::kGroupRate) -
+    static_assert(static_cast<int>(WaitKind::kGroupPaused) -
                       static_cast<int>(WaitKind::kGroupBuried) ==
-                  static_cast<int>(GroupWait::kRate) - static_cast<int>(GroupWait::kBuried));
+                  static_cast<int>(GroupWait::kPaused) - static_cast<int>(GroupWait::kBuried));
+    const auto reason = static_cast<GroupWait>(wait);
+    // The queue's options would not change a group's own limit.
+    const bool may_be_own = facts.queue->groups->overridden.groups > 0 &&
+                            (reason == GroupWait::kLimit || reason == GroupWait::kRate);
     causes->push_back(
         {.kind = static_cast<WaitKind>(static_cast<size_t>(WaitKind::kGroupBuried) + wait - 1),
          .message = absl::StrCat(CountOf(waiting[wait], "group"), " must wait (see holdfast ",
                                  "queue groups ", QuotedWord(facts.queue_name), " --waiting)"),
-         .command = CommandForAllGroups(static_cast<GroupWait>(wait), facts),
-         .needs_action = wait == static_cast<size_t>(GroupWait::kBuried)});
+         .command = may_be_own ? "" : CommandForAllGroups(reason, facts),
+         .needs_action = reason == GroupWait::kBuried || reason == GroupWait::kPaused});
   }
 }
 
@@ -202,16 +224,34 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
   return cause;
 }
 
+// A clause that says why the job's group lets others go first. Empty if it does not.
+std::string ClauseOfBalance(const WaitFacts& facts) {
+  const QueueRecord& queue = *facts.queue;
+  const uint64_t balance = queue.options.group_balance;
+  const bool has_rivals =
+      queue.groups->turns > 1 || JobsOfQueueIn(JobState::kReady, facts) > queue.groups->ready;
+  if (balance == 0 || facts.groups.empty() || !has_rivals) return "";
+  const uint64_t own = facts.groups.front().view.counts[static_cast<size_t>(JobState::kReserved)];
+  if (own < balance) return "";
+  return absl::StrCat("its group has ", CountOf(own, "running job"),
+                      ", so less busy groups go first (group_balance is ", balance, ")");
+}
+
 // The turns of groups give no exact place, so only the job's own group counts there.
 void AddCauseOfJobsAhead(const WaitFacts& facts, const std::string& command,
                          std::vector<WaitCause>* causes) {
   const JobId id = facts.job->job.id;
   WaitCause cause = {
       .kind = WaitKind::kJobsAhead, .command = command, .since = ReadyTimeOfSubject(facts)};
+  const std::string balance = ClauseOfBalance(facts);
   if (!facts.groups.empty() && facts.groups.front().view.next_job != id) {
     cause.job = facts.groups.front().view.next_job;
     cause.group = facts.job->group;
-    cause.message = absl::StrCat("job ", cause.job.value(), " of its group comes first");
+    cause.message = absl::StrCat("job ", cause.job.value(), " of its group comes first",
+                                 balance.empty() ? "" : ", and ", balance);
+  } else if (!balance.empty()) {
+    cause.group = facts.job->group;
+    cause.message = balance;
   } else if (!facts.ready.empty() && facts.ready.front().id != id) {
     const auto ahead =
         static_cast<uint64_t>(std::ranges::find(facts.ready, id, &Job::id) - facts.ready.begin());
@@ -251,6 +291,11 @@ void AddCausesOfStop(const WaitFacts& facts, std::vector<WaitCause>* causes) {
     causes->push_back({.kind = WaitKind::kHeld,
                        .message = "the queue is on hold until its new delay has reached all jobs"});
   }
+}
+
+void AddCauseOfGroupPause(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  if (facts.groups.empty() || facts.groups.front().view.wait != GroupWait::kPaused) return;
+  causes->push_back(CauseOfGroup(facts.groups.front(), facts));
 }
 
 void AddCausesOfSubscribers(const WaitFacts& facts, std::vector<WaitCause>* causes) {

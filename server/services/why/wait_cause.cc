@@ -24,14 +24,14 @@ constexpr size_t kWaitCausesMax = 32;
 constexpr const char* kWaitStateNames[kJobStates] = {"ready", "delayed", "reserved", "buried"};
 // In the order of WaitKind.
 constexpr std::string_view kWaitKindNames[] = {
-    "no_leader",         "paused",         "held",           "rate",
-    "max_reserved",      "delay",          "backoff",        "buried",
-    "dead_letter_waits", "group_buried",   "group_retry",    "group_held",
-    "group_limit",       "group_run",      "group_rate",     "subscriber_down",
-    "subscriber_held",   "complete_waits", "no_worker",      "workers_busy",
-    "jobs_ahead",        "running",        "cancelling",     "awaits_ack",
-    "target_full",       "too_large",      "target_refuses", "in_transit",
-    "batch_open"};
+    "no_leader",         "paused",          "held",           "rate",
+    "max_reserved",      "delay",           "backoff",        "buried",
+    "dead_letter_waits", "group_buried",    "group_retry",    "group_held",
+    "group_limit",       "group_run",       "group_rate",     "group_paused",
+    "subscriber_down",   "subscriber_held", "complete_waits", "no_worker",
+    "workers_busy",      "jobs_ahead",      "running",        "cancelling",
+    "awaits_ack",        "target_full",     "too_large",      "target_refuses",
+    "in_transit",        "batch_open"};
 static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kBatchOpen) + 1);
 
 std::string KickCommandOf(const Job& job) {
@@ -131,6 +131,7 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
     if (job.note_bytes > 0) AddCausesOfSubscribers(facts, causes);
     causes->push_back(CauseOfDelay(job));
     AddCausesOfStop(facts, causes);
+    AddCauseOfGroupPause(facts, causes);
   } else if (job.state == JobState::kBuried) {
     causes->push_back(job.awaits_outbox ? CauseOfLetters(facts, may_inspect)
                                         : CauseOfBurial(job, facts));

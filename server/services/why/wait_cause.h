@@ -33,6 +33,7 @@ enum class WaitKind : uint8_t {
   kGroupLimit,
   kGroupRun,
   kGroupRate,
+  kGroupPaused,
   kSubscriberDown,
   kSubscriberHeld,
   kCompleteWaits,

@@ -121,8 +121,11 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
       PlanWorkers(JobId());
     } else if (job.state == JobState::kReserved) {
       PlanWorkers(job.id);
-    } else if (job.state == JobState::kDelayed && queue.push != nullptr) {
-      PlanWorkers(JobId());
+    } else if (job.state == JobState::kDelayed) {
+      if (HasGroup(job) && queue.groups->overridden.paused > 0) {
+        PlanGroups({.queue = queue.name, .name = view.group});
+      }
+      if (queue.push != nullptr) PlanWorkers(JobId());
     } else if (job.awaits_outbox) {
       PlanWaitedLanes();
     }
@@ -156,7 +159,10 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   // A search for waiting groups would take longer in a larger queue. So this reads the groups of
   // the jobs that most likely hold one, and then the first few by name. Others are only counted.
   void PlanWaitingGroups() {
-    for (const JobState state : {JobState::kBuried, JobState::kDelayed, JobState::kReserved}) {
+    for (const JobState state :
+         {JobState::kReady, JobState::kBuried, JobState::kDelayed, JobState::kReserved}) {
+      // The oldest ready job is likely to be in a paused or a slow group.
+      if (state == JobState::kReady && facts_.queue->groups->overridden.groups == 0) continue;
       const JobListQuery first = {
           .queue = facts_.queue_name, .state = state, .after = {}, .limit = 1};
       PlanAny(first, [this, state](const JobListResult& result) {

@@ -36,7 +36,6 @@ constexpr auto LastOnWire(DedupScope) { return DedupScope::kDone; }
 constexpr auto LastOnWire(Travel) { return Travel::kLetter; }
 constexpr auto LastOnWire(SetOrder) { return SetOrder::kDescending; }
 constexpr auto LastOnWire(FailureCause) { return FailureCause::kWorkerLost; }
-constexpr auto LastOnWire(GroupWait) { return GroupWait::kRate; }
 constexpr auto LastOnWire(BatchState) { return BatchState::kFinished; }
 constexpr auto LastOnWire(OutcomeCode) { return kLastOutcomeCode; }
 constexpr auto LastOnWire(WaitNews::Kind) { return WaitNews::Kind::kAgain; }

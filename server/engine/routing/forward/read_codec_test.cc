@@ -42,7 +42,8 @@ auto ReadTie(const CatalogQuery& v) { return std::tie(v.prefix, v.after, v.limit
 auto ReadTie(const ScheduleQuery& v) { return std::tie(v.queue, v.name, v.stale); }
 auto ReadTie(const ScheduleListQuery& v) { return std::tie(v.queue, v.after, v.limit, v.stale); }
 auto ReadTie(const GroupListQuery& v) {
-  return std::tie(v.queue, v.name, v.prefix, v.after, v.only_waiting, v.limit, v.stale);
+  return std::tie(v.queue, v.name, v.prefix, v.after, v.only_waiting, v.limit, v.stale,
+                  v.only_overridden);
 }
 auto ReadTie(const BatchListQuery& v) {
   return std::tie(v.queue, v.name, v.after_queue, v.after_name, v.only_running, v.limit, v.stale);
@@ -55,7 +56,8 @@ auto ReadTie(const ReplicaView& v) { return std::tie(v.shard, v.leading, v.appli
 auto ReadTie(const ScheduleView& v) { return std::tie(v.key, v.row); }
 auto ReadTie(const CatalogEntry& v) { return std::tie(v.key, v.version, v.value); }
 auto ReadTie(const JobGroupView& v) {
-  return std::tie(v.name, v.counts, v.wait, v.wait_end, v.holding_job, v.next_job, v.next_created);
+  return std::tie(v.name, v.counts, v.wait, v.wait_end, v.holding_job, v.next_job, v.next_created,
+                  v.overrides);
 }
 auto ReadTie(const LaneView& v) {
   return std::tie(v.target, v.source, v.entries, v.bytes, v.state, v.waited);
@@ -113,7 +115,7 @@ class RandomReads : public RandomValues {
         CatalogQuery{Text(), Text(), Limit() - 1, Flag()},
         ScheduleQuery{Text(), Text(), Flag()},
         ScheduleListQuery{Text(), {Text(), Text()}, Limit(), Flag()},
-        GroupListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag()},
+        GroupListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag(), Flag()},
         BatchListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag()},
         LaneListQuery{Text(), Limit(), Flag()}};
   }
@@ -153,11 +155,12 @@ class RandomReads : public RandomValues {
     result.catalog_stamp = Number();
     result.groups = {{Text(),
                       {Number(), Number(), Number(), Number()},
-                      GroupWait::kRate,
+                      GroupWait::kPaused,
                       Time(),
                       JobId(Number()),
                       JobId(Number()),
-                      Time()}};
+                      Time(),
+                      Overrides()}};
     result.last_group = Text();
     result.batches = {{Text(),
                        Text(),

@@ -7,6 +7,7 @@
 #ifndef HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
 #define HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <type_traits>
 #include <utility>
@@ -117,8 +118,10 @@ void Fields(auto& io, Is<ScheduleListQuery> auto& value) {
 }
 
 void Fields(auto& io, Is<GroupListQuery> auto& value) {
-  auto& [queue, name, prefix, after, only_waiting, limit, stale] = value;
-  io(queue, name, prefix, after, only_waiting, limit, stale);
+  auto& [queue, name, prefix, after, only_waiting, limit, stale, only_overridden] = value;
+  io(queue, name, prefix, after);
+  FlagPair(io, only_waiting, only_overridden);
+  io(limit, stale);
   io.Require(IsPageLimit(limit));
 }
 
@@ -216,11 +219,16 @@ void Fields(auto& io, Is<RateBucket> auto& value) {
   io(level, time, wake);
 }
 
+// The groups with overrides travel in the place of waiting[kNone], which is always 0.
 void Fields(auto& io, Is<GroupTotals> auto& value) {
   auto& [groups, turns, wakes, hash, ready, offered, waiting, last_turn, plain_turn, held_until,
-         review, unreviewed, purged, resumed] = value;
-  io(groups, turns, wakes, hash, ready, offered, waiting, last_turn, plain_turn, held_until, review,
-     unreviewed, purged, resumed);
+         review, unreviewed, purged, resumed, overrides] = value;
+  auto& [overridden, rated, paused, paused_jobs] = overrides;
+  constexpr auto kPaused = static_cast<size_t>(GroupWait::kPaused);
+  io(groups, turns, wakes, hash, ready, offered, overridden);
+  for (size_t wait = 1; wait < kPaused; ++wait) io(waiting[wait]);
+  io(last_turn, plain_turn, held_until, review, unreviewed, purged, resumed);
+  if (overridden != 0) io(rated, paused, paused_jobs, waiting[kPaused]);
 }
 
 void Fields(auto& io, Is<LaneState> auto& value) {
@@ -309,9 +317,25 @@ void Fields(auto& io, Is<CatalogEntry> auto& value) {
   io(key, version, text);
 }
 
+void Fields(auto& io, Is<RateLimit> auto& value) {
+  auto& [jobs, burst, period] = value;
+  io(jobs, burst, period);
+  io.Require(value.valid());
+}
+void Fields(auto& io, Is<GroupOverrides> auto& value) {
+  auto& [max_reserved, max_rate, paused, paused_since] = value;
+  io(max_reserved, max_rate, paused, paused_since);
+}
 void Fields(auto& io, Is<JobGroupView> auto& value) {
-  auto& [name, counts, wait, wait_end, holding_job, next_job, next_created] = value;
-  io(name, counts, wait, wait_end, holding_job, next_job, next_created);
+  auto& [name, counts, wait, wait_end, holding_job, next_job, next_created, overrides] = value;
+  constexpr uint8_t kHasOverrides = 64;
+  auto kind =
+      static_cast<uint8_t>(static_cast<int>(wait) | (overrides.fields() == 0 ? 0 : kHasOverrides));
+  io(name, counts, kind, wait_end, holding_job, next_job, next_created);
+  const auto own_kind = static_cast<uint8_t>(kind & ~kHasOverrides);
+  if (kind != own_kind) io(overrides);
+  io.Require(own_kind < kGroupWaits && (overrides.fields() == 0) == (kind == own_kind));
+  if constexpr (kIsRead<decltype(value)>) wait = static_cast<GroupWait>(own_kind);
 }
 
 void Fields(auto& io, Is<BatchCounts> auto& value) {
