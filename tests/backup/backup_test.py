@@ -313,6 +313,37 @@ class Groups(Case):
                          [("retry", b"1"), ("retry", b"2"), ("retry", b"3")])
         self.expect_other_queues(new)
 
+    def test_both_kinds_of_restore_keep_overrides(self) -> None:
+        def overrides(server: Server) -> dict[str, Any]:
+            groups = server.call("ListGroups", queue="mail", only_overridden=True).groups
+            return {group.name: group.overrides for group in groups}
+
+        old = self.lab.start("old", "--shards", "2").wait_ready()
+        old.enqueue("mail", *({"group": name} for name in ("paused", "narrow") * 2))
+        old.reserve("mail", 1)
+        for name, own in (("paused", {"paused": True}), ("narrow", {"max_reserved": 1}),
+                          ("jobless", {"max_reserved": 0, "max_rate": {}})):
+            old.call("UpdateGroup", queue="mail", group=name, overrides=own)
+        digest = self.lab.back_up(old, "backup")["digest"]
+        (shown,) = self.lab.ask("backup", "show", "backup")["queues"]
+        self.assertEqual((shown["overridden_groups"], shown["paused_groups"]), (3, 1))
+
+        whole = self.lab.restore("backup", "whole")
+        self.assertEqual(self.lab.back_up(whole, "again")["digest"], digest)
+        running = self.lab.start("running", "--shards", "1").wait_ready()
+        restore = ("backup", "restore", "backup", "--endpoint", running.address, "--queue", "mail")
+        self.assertIn("paused again", self.lab.run(*restore)[1])
+        for server in whole, running:
+            self.assertEqual(overrides(server), overrides(old))
+            self.assertEqual([job.group for job in server.reserve("mail", 9)], ["narrow"])
+
+        # A second run leaves newer overrides alone, and the digest notices them.
+        for server in old, running:
+            server.call("UpdateGroup", queue="mail", group="narrow", overrides={"max_reserved": 7})
+        self.lab.run(*restore)
+        self.assertEqual(overrides(running), overrides(old))
+        self.assertNotEqual(self.lab.back_up(old, "changed")["digest"], digest)
+
     def test_cluster_of_a_lower_level_refuses_groups(self) -> None:
         old = self.lab.start("old", "--shards", "1").wait_ready()
         old.enqueue("tenants", {"group": "acme"})

@@ -261,6 +261,18 @@ class Features(Case):
             node.call(method, **request)
         self.assertEqual(node.call("ListGroups", queue="q")["groups"][0]["name"], "a")
 
+    def test_overrides_need_level_7(self):
+        def check(folder, known):
+            node = self.start(folder / "node", known)
+            request = {"queue": "q", "group": "a", "overrides": {"paused": True}}
+            with self.assertRaisesRegex(Refused, "level 7.*cluster upgrade"):
+                node.call("UpdateGroup", **request)
+            with mock.patch.dict(os.environ, HOLDFAST_TOKEN=known["admin_token"]):
+                node.cli("cluster", "upgrade")
+            self.assertEqual(node.call("UpdateGroup", **request)["wait"], "GROUP_WAIT_PAUSED")
+
+        self.for_each_level("features", check, "level6")
+
     def test_extended_cron_needs_level_6_and_survives_a_restore(self):
         level = DATA / "level5"
         known = json.loads((level / "features.json").read_text(encoding="utf-8"))

@@ -37,7 +37,8 @@ class GroupContract(Contract):
         (group,) = self.groups(name=name)
         self.assertEqual((group.wait, group.holding_job_id), (wait, holder))
         self.assertEqual(group.HasField("wait_end_time"),
-                         wait not in (v1.GROUP_WAIT_UNSPECIFIED, v1.GROUP_WAIT_BURIED))
+                         wait not in (v1.GROUP_WAIT_UNSPECIFIED, v1.GROUP_WAIT_BURIED,
+                                      v1.GROUP_WAIT_PAUSED))
         return group
 
 
@@ -118,7 +119,7 @@ class Turns(GroupContract):
 
 class GroupOptions(GroupContract):
     @promise("Queue.group_max_reserved", "No group option applies to jobs without a group. 0..2^63")
-    @promise("GROUP_WAIT_LIMIT", "group_max_reserved of its jobs are reserved")
+    @promise("GROUP_WAIT_LIMIT", "as many reserved ones as group_max_reserved")
     @promise("JobGroup.wait_end_time", "or its lease expires")
     @promise("QueueCounts.waiting_groups", "Groups that have ready jobs and wait")
     def test_limit(self) -> None:
@@ -176,7 +177,7 @@ class GroupOptions(GroupContract):
         self.take([second])
 
     @promise("Queue.group_max_rate", "Limits the hand-outs of each group, including retries.")
-    @promise("GROUP_WAIT_RATE", "group_max_rate allows none yet")
+    @promise("GROUP_WAIT_RATE", "group_max_rate or its override allows none yet")
     @promise("QueueCounts.groups", "or a rate limit that has not recovered")
     def test_rate(self) -> None:
         self.set_queue(group_max_rate=DAILY)
@@ -238,7 +239,7 @@ class GroupLists(GroupContract):
         self.assertFalse(b.HasField("oldest_job_create_time"))
 
     @promise("ListGroups", "NOT_FOUND with QUEUE_NOT_FOUND")
-    @promise("ListGroupsRequest.name", "only the group with this name, or none if it has no jobs")
+    @promise("ListGroupsRequest.name", "only the group with this name, if it exists")
     @promise("ListGroupsRequest.prefix", "only groups whose names start with this")
     @promise("ListGroupsRequest.only_waiting", "returns only groups that wait")
     @promise("ListGroupsRequest.page_size", "0..1000. Default and 0: 100.")

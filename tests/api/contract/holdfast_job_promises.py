@@ -327,8 +327,8 @@ class Kicking(Contract):
 class Peek(Contract):
     @promise(
         "Peek",
-        "Reads one job: by id, or the next of a state in a queue. Changes nothing and "
-        "leases nothing.",
+        "Reads one job: by id, by dedup key, or the next of a state in a queue. Changes nothing "
+        "and leases nothing.",
     )
     def test_reads_a_job_by_id_or_state(self) -> None:
         first = self.enqueue(b"1", b"2")[0]

@@ -28,6 +28,7 @@ MODULES = (
     "failure_promises",
     "group_promises",
     "group_crossing_promises",
+    "group_override_promises",
     "complete_promises",
     "dead_letter_promises",
     "batch_promises",

@@ -118,10 +118,47 @@ class GroupsTest(unittest.TestCase):
             {name: value for name, value in node.metrics().items() if "groups{" in name},
             {f'holdfast_queue_{name}{{queue="q"}}': value for name, value in
              (("groups", 2), ("waiting_groups", 1), ("stopped_groups", 1),
-              ("waits_for_groups", 1))})
+              ("overridden_groups", 0), ("paused_groups", 0), ("waits_for_groups", 1))})
         node.call("DeleteJobs", job_ids=buried)
         wait_until(lambda: "queue_no_workers" in self.problems())
         self.assertNotIn("queue_groups_stopped", self.problems())
+
+    def test_paused_group_is_a_notice_and_hides_no_late_job(self) -> None:
+        node = self.node
+        self.set_queue(alert_age="1s")
+        node.call("UpdateGroup", queue="q", group="a", overrides={"paused": True})
+        self.add("a" * 9)
+        node.call("Enqueue", queue="clock", jobs=[{}])
+        wait_until(lambda: node.metrics().get(AGE.replace('"q"', '"clock"'), 0) > 2)
+        metrics = node.metrics()
+        self.assertEqual(
+            [metrics[f'holdfast_queue_{name}{{queue="q"}}'] for name in (
+                "oldest_ready_age_seconds", "overridden_groups", "paused_groups",
+                "paused_group_jobs")], [0, 1, 1, 9])
+        self.assertEqual([kind for kind, text in self.problems().items() if "'q'" in text],
+                         ["queue_groups_paused"])
+        # After a restart, the other group's job is only on disk.
+        self.add("b")
+        node.restart().wait_ready()
+        wait_until(lambda: "queue_late" in self.problems())
+
+    def test_overrides_change_on_a_full_disk_and_bind_beanstalkd(self) -> None:
+        node = self.node
+        (job,) = self.add("a", text="x")
+        node.call("UpdateGroup", queue="q", group="old", overrides={"maxRate": {"jobs": 1}})
+        node.settings["min_free_bytes"] = "1000TiB"
+        node.restart()
+        enqueue = b'{"queue": "other", "jobs": [{}]}'
+        wait_until(
+            lambda: "DISK_FULL" in node.request("POST", "/v1/Holdfast/Enqueue", enqueue, JSON)[1])
+        wait_until(lambda: node.request("GET", "/v1/Holdfast/ListQueues")[0] == 200)
+        node.call("UpdateGroup", queue="q", group="a", overrides={"paused": True})
+        node.call("UpdateGroup", queue="q", group="old", update_mask="maxRate")
+        groups = node.call("ListGroups", queue="q", only_overridden=True)["groups"]
+        self.assertEqual([(group["name"], group["wait"]) for group in groups],
+                         [("a", "GROUP_WAIT_PAUSED")])
+        with node.send(f"reserve-job {job}\r\n".encode(), "beanstalk").makefile("rb") as replies:
+            self.assertEqual(replies.readline(), b"NOT_FOUND\r\n")
 
     def test_age_counts_grouped_jobs_behind_newer_ones(self) -> None:
         self.add("a" * 5, priority=9)

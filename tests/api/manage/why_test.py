@@ -129,6 +129,39 @@ class JobsAndQueuesTest(WhyCase):
             self.lift(job)
             self.assert_runs(kind, job)
 
+    def test_pause_and_own_limits_of_a_group_are_lifted(self) -> None:
+        for kind, overrides, words in (
+                ("group_paused", {"paused": True}, "is paused"),
+                ("group_limit", {"max_reserved": 1}, "its own limit of 1 running job"),
+                ("group_rate", {"max_rate": {"jobs": 1, "period": "1h"}}, "1 job in 3600 s")):
+            group = "tenant-42" if kind == "group_limit" else "-it's $HOME"
+            is_pause, is_rate = kind == "group_paused", kind == "group_rate"
+            *running, job = self.add(kind, 1 if is_pause else 2, group=group)
+            self.began_s = time.time()
+            self.node.call("UpdateGroup", queue=kind, group=group, overrides=overrides)
+            for other in running:
+                self.assert_runs(kind, other)
+            for subject in job, kind:
+                cause = self.expect(subject, kind, since=not is_rate, until_s=HOUR_S * is_rate,
+                                    needs_action=is_pause)
+                self.assertIn(words, cause["message"])
+                self.assertRegex(cause["command"], "^holdfast queue group (resume|set) ")
+            if is_pause:
+                (delayed,) = self.add(kind, group=group, delay="1h")
+                self.expect(delayed, kind, since=True, needs_action=True, place=1)
+            self.assert_stands(kind)
+            self.lift(job)
+            self.assert_runs(kind, job)
+
+    def test_busy_group_is_said_to_yield(self) -> None:
+        self.cli("queue", "set", "q", "--group-balance", 1)
+        _, *waiting = self.add("q", 3, group="slow")
+        self.take("q")
+        self.add("q", group="quick")
+        for job in waiting:
+            self.assertIn("its group has 1 running job, so less busy groups go first",
+                          self.expect(job, "jobs_ahead", since=True, place=1)["message"])
+
     def test_new_worker_takes_the_jobs_that_had_none_or_only_busy_ones(self) -> None:
         *ahead, job = self.add("idle", 3)
         self.expect(job, "no_worker", since=True, needs_action=True)

@@ -43,6 +43,12 @@ COMMANDS = ["put 0 0 60 1\r\nx", "reserve", "reserve-with-timeout 0", "reserve-j
             "release ID 0 0", "bury ID 0", "touch ID", "peek ID", "peek-ready", "peek-delayed",
             "peek-buried", "kick 1", "kick-job ID", "pause-tube mail 0", "stats-job ID",
             "stats-tube mail", "stats", "list-tubes"]
+# Their fields besides the queue.
+FIXED_REQUESTS: dict[str, dict[str, Any]] = {
+    "Manage/Why": {},
+    "Holdfast/UpdateGroup": {"group": "tenant", "overrides": {"max_reserved": 1}},
+    "Push/PutSubscriber": {"subscriber": {"queue": "copies"}},
+    "Push/DeleteSubscriber": {"name": "nobody"}}
 
 
 def answer_in(response: Any) -> str:
@@ -100,8 +106,11 @@ class Matrix(InFolder):
         if name.endswith("Batch"):
             node.admin.call("Enqueue", queue="mail", batch={"name": "b", "close": True})
             return {"queue": "mail", "name": "b"}
-        if name == "Manage/Why":
-            return {"queue": "mail"}
+        if name == "Push/PutSubscriber":
+            # A repeat would change nothing, and so need fewer permissions.
+            node.admin.call("Push/DeletePush", queue="mail")
+        if name in FIXED_REQUESTS:
+            return {"queue": "mail", **FIXED_REQUESTS[name]}
         if name.endswith("TransitJobs"):
             pair = {"source_queue": "mail", "target_queue": "mail"}
             return pair | {"all": True} if "all" in fields else pair

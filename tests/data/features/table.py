@@ -4,6 +4,7 @@ from tests.data.features import (
     groups,
     history,
     limits,
+    overrides,
     protocols,
     pushes,
     requests,
@@ -19,7 +20,8 @@ FEATURES: dict[str, type[Feature]] = {feature.__name__: feature for feature in (
     requests.Conditions, requests.HandOuts, requests.Series, workflows.Batches,
     workflows.DeadLetters, workflows.FollowUps, workflows.Moves,
     requests.LargeRequests, requests.QueueTurns, ties.FailedMembers, ties.FollowUpLists,
-    ties.StrictBatches, ties.WaitingCancels, limits.Limits, yielding.Yielding, requests.Slots)}
+    ties.StrictBatches, ties.WaitingCancels, limits.Limits, yielding.Yielding, requests.Slots,
+    overrides.GroupOverrides)}
 
 # Unfinished work that level 6 can store too.
 BACKLOG = ("Batches", "DeadLetters", "FailedMembers", "FollowUps", "LargeRequests")

@@ -1,0 +1,42 @@
+"""Groups with their own limits or a pause."""
+
+from typing import Any
+
+from tests.data.features.feature import DAY, Feature, Notes, bodies, expect, job
+
+
+class GroupOverrides(Feature):
+    GATES = ("GroupOverrides",)
+
+    def fill(self) -> Notes:
+        self._set("overrides", group_max_reserved=1)
+        self._override("overrides", "paused", paused=True)
+        self._override("overrides", "wide", max_reserved=2)
+        self._override("overrides", "slow", max_rate={"jobs": 1, "period": DAY, "burst": 1})
+        self._enqueue("overrides", *(job(f"slow {n}", group="slow") for n in "12"))
+        self._settle("Delete", self._reserve("overrides"))
+        self._enqueue("overrides", job("paused", group="paused"),
+                      *(job(f"wide {n}", group="wide") for n in "123"))
+
+        self._override("jobless", "tenant é", paused=True, max_reserved=0, max_rate={})
+        return {}
+
+    def check(self, notes: Notes) -> None:
+        expect(bodies(self._take("overrides")), ["wide 1", "wide 2"])
+        self._override("overrides", "paused", paused=False)
+        expect(bodies(self._take("overrides")), ["paused"])
+        self._check_jobless()
+
+    def check_a_year_later(self, notes: Notes) -> None:
+        expect(sorted(bodies([self._next("overrides") for _ in range(3)])),
+               ["slow 2", "wide 1", "wide 2"])
+        expect(self._take("overrides"), [])
+        self._check_jobless()
+
+    def _check_jobless(self) -> None:
+        self._enqueue("jobless", job("paused", group="tenant é"), job("free", group="other"))
+        expect(bodies(self._take("jobless")), ["free"])
+
+    def _override(self, queue: str, group: str, **overrides: Any) -> None:
+        self._node.call("UpdateGroup", queue=self._name(queue), group=group, overrides=overrides,
+                        update_mask=",".join(overrides))
