@@ -206,7 +206,13 @@ tests:
     input_series:
       - {series: 'holdfast_queue_jobs{queue="bad",state="ready"}', values: '0+100x60'}
       - {series: 'holdfast_queue_jobs{queue="good",state="ready"}', values: '9000-100x60'}
+      - {series: 'holdfast_queue_paused_group_jobs{queue="bad"}', values: '0x70'}
+      - {series: 'holdfast_queue_jobs{queue="paused",state="ready"}', values: '0+100x70'}
+      - {series: 'holdfast_queue_paused_group_jobs{queue="paused"}', values: '0+100x70'}
     promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastGroupsPaused",alertstate="firing"})
+        eval_time: 65m
+        exp_samples: [{labels: '{queue="paused"}', value: 1}]
       - expr: sum by (queue) (ALERTS{alertname="HoldfastQueueGrowing",alertstate="firing"})
         eval_time: 45m
         exp_samples: [{labels: '{queue="bad"}', value: 1}]

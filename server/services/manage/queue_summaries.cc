@@ -59,6 +59,9 @@ void FillQueueSummary(const QueueTrend& queue, const QueueHistory& history, Mono
   out->set_groups(sample.groups);
   out->set_waiting_groups(sample.waiting_groups);
   out->set_stopped_groups(sample.stopped_groups);
+  out->set_overridden_groups(sample.overridden_groups);
+  out->set_paused_groups(sample.paused_groups);
+  out->set_paused_jobs(sample.paused_jobs);
   out->set_waits_for_groups(sample.waits_for_groups);
   out->set_paused(sample.paused);
   out->set_pause_reason(sample.pause_reason);
@@ -161,6 +164,9 @@ std::optional<QueueTrend> ReadQueueSummary(const manage::v1::QueueSummary& summa
   sample.groups = summary.groups();
   sample.waiting_groups = summary.waiting_groups();
   sample.stopped_groups = summary.stopped_groups();
+  sample.overridden_groups = summary.overridden_groups();
+  sample.paused_groups = summary.paused_groups();
+  sample.paused_jobs = std::min(summary.paused_jobs(), sample.count(JobState::kReady));
   sample.waits_for_groups = summary.waits_for_groups();
   sample.paused = summary.paused();
   sample.pause_reason = summary.pause_reason();
