@@ -141,6 +141,7 @@ class Machine {
   friend class GroupQueries;
   friend class HistoryQueries;
   friend class JobNewsFeed;
+  friend class KeyQueries;
   friend class PushQueries;
   friend class TravelQueries;
 

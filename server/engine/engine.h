@@ -280,6 +280,19 @@ struct JobQuery {
   // node rejects this with INVALID_ARGUMENT.
   bool with_outbox_entry = false;
 };
+// The job that has a dedup key, at one moment within the call. kJobNotFound also for an unknown
+// queue, and for a key that an enqueue would find free. The other fields are as in JobQuery. In a
+// placed cluster, the status is UNIMPLEMENTED if an older node has to answer.
+struct JobKeyQuery {
+  using Result = JobResult;
+  std::string queue = {};
+  std::string dedup_key = {};
+  bool stale = false;
+  uint32_t failures_max = 0;
+  bool with_finished = false;
+  bool with_note = false;
+  bool with_payload = true;
+};
 // The jobs of one queue in one state, in their set's order, after `after` (exclusive).
 // Default-constructed `after`: from the first.
 struct JobListQuery {
@@ -392,9 +405,10 @@ struct LaneListQuery {
   uint32_t limit = 1000;    // [1, 1000]
   bool stale = false;
 };
-using Query = std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery,
-                           ReplicasQuery, ClusterRecordQuery, CatalogQuery, ScheduleQuery,
-                           ScheduleListQuery, GroupListQuery, BatchListQuery, LaneListQuery>;
+using Query =
+    std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery, ReplicasQuery,
+                 ClusterRecordQuery, CatalogQuery, ScheduleQuery, ScheduleListQuery, GroupListQuery,
+                 BatchListQuery, LaneListQuery, JobKeyQuery>;
 
 // Waits until a job is finished or buried. The answer is that of a JobQuery with_finished and
 // with_note, with one failure record and no payload, as of a moment within the call. If the job has

@@ -123,17 +123,19 @@ void HandOut::SubmitReturn() {
   gate->Pass(command);
 }
 
-// It gives back jobs whose ids no shard will ever reach.
 absl::Status LeasesEndedError() {
   return absl::UnavailableError(
       "the node was so slow that the jobs' leases ended before it could deliver them");
 }
 
+JobId UnreachedJobId(ShardId shard, uint32_t count) {
+  return JobId((kJobIdEnd / count - 1) * count + shard.value());
+}
+
 Command IdleCommand(absl::Span<const ShardId> shards, uint32_t count) {
-  const uint64_t first = (kJobIdEnd / count - 1) * count;
   LeaseRefs leases;
   for (const ShardId shard : shards)
-    leases.push_back({JobId(first + shard.value()), LeaseToken(1)});
+    leases.push_back({UnreachedJobId(shard, count), LeaseToken(1)});
   return CommandToReturn(std::move(leases), {});
 }
 

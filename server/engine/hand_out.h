@@ -103,6 +103,9 @@ inline bool IsTooLateToDeliver(const Job& job, LogTime now) {
 // The status of a reserve whose leases have all ended on their way. It may simply try again.
 absl::Status LeasesEndedError();
 
+// An id that the shard will never give to a job. `count`: of all shards.
+JobId UnreachedJobId(ShardId shard, uint32_t count);
+
 // A command that each of these shards commits, and that changes nothing. `count`: of all shards.
 Command IdleCommand(absl::Span<const ShardId> shards, uint32_t count);
 

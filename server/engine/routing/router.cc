@@ -415,6 +415,8 @@ void Router::Ask(Query query, QueryDone done) {
   uint32_t shard = 0;
   if (const auto* job = std::get_if<JobQuery>(&query)) {
     shard = ShardOf(job->job);
+  } else if (const auto* key = std::get_if<JobKeyQuery>(&query)) {
+    shard = ShardOfQueue(key->queue);
   } else if (const auto* list = std::get_if<JobListQuery>(&query)) {
     const std::optional<LaneEnds> lane = ParseLaneName(list->queue);
     shard = ShardOfQueue(lane.has_value() ? lane->source : list->queue);

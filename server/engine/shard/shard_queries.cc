@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "queue/group_queries.h"
 #include "queue/history_queries.h"
+#include "queue/key_queries.h"
 #include "queue/model/history.h"
 #include "queue/model/job_views.h"
 #include "queue/model/retiming.h"
@@ -196,35 +197,77 @@ void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, int 
       });
 }
 
-void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
-  if (const Job* job = machine_->FindHotJob(query.job); job != nullptr) {
-    return AnswerJob(query, lists_.ViewOf(*job), std::move(done));
-  }
-  if (machine_->IsJobKnown(query.job) || parts_.overlay->IsDirty(query.job)) {
-    return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
-  }
-  parts_.reader->Post([this, query, snapshot = parts_.applier->snapshot(),
-                       releases = parts_.overlay->releases(), done = std::move(done)]() mutable {
-    Needs needs;
-    needs.jobs.push_back(query.job);
+void ShardQueries::ReadCold(Needs needs, QueryDone done, RowsRead then) {
+  parts_.reader->Post([this, needs = std::move(needs), snapshot = parts_.applier->snapshot(),
+                       releases = parts_.overlay->releases(), done = std::move(done),
+                       then = std::move(then)]() mutable {
     absl::StatusOr<Loaded> loaded = FetchNeeds(*snapshot, parts_.shard, needs);
     snapshot.reset();
-    parts_.executor->Post(
-        [this, query, releases, loaded = std::move(loaded), done = std::move(done)]() mutable {
-          if (!loaded.ok()) return std::move(done)(FailedQuery(loaded.status()));
-          parts_.applier->Drain();
-          const std::optional<Loaded> current =
-              FilterLoaded(*std::move(loaded), releases, *parts_.overlay);
-          // The job has changed meanwhile, so what was read is out of date.
-          if (!current.has_value() || parts_.overlay->IsDirty(query.job)) {
-            return Answer(query, std::move(done));
-          }
-          if (current->jobs.empty()) {
-            return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
-          }
-          AnswerJob(query, lists_.ViewOf(current->jobs.front(), current->groups), std::move(done));
-        });
+    parts_.executor->Post([this, releases, loaded = std::move(loaded), done = std::move(done),
+                           then = std::move(then)]() mutable {
+      if (!loaded.ok()) return std::move(done)(FailedQuery(loaded.status()));
+      parts_.applier->Drain();
+      std::move(then)(FilterLoaded(*std::move(loaded), releases, *parts_.overlay), std::move(done));
+    });
   });
+}
+
+template <class Asked>
+void ShardQueries::FindJob(const Asked& query, JobId id, QueryDone done) {
+  if (const Job* job = machine_->FindHotJob(id); job != nullptr) {
+    return AnswerJob(query, lists_.ViewOf(*job), std::move(done));
+  }
+  if (machine_->IsJobKnown(id) || parts_.overlay->IsDirty(id)) {
+    return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
+  }
+  Needs needs;
+  needs.jobs.push_back(id);
+  RowsRead answer = [this, query, id](std::optional<Loaded> rows, QueryDone then) {
+    // The job has changed meanwhile, so what was read is out of date.
+    if (!rows.has_value() || parts_.overlay->IsDirty(id)) return Answer(query, std::move(then));
+    if (rows->jobs.empty()) {
+      return std::move(then)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
+    }
+    AnswerJob(query, lists_.ViewOf(rows->jobs.front(), rows->groups), std::move(then));
+  };
+  ReadCold(std::move(needs), std::move(done), std::move(answer));
+}
+
+void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
+  FindJob(query, query.job, std::move(done));
+}
+
+void ShardQueries::Answer(const JobKeyQuery& query, QueryDone done) {
+  const QueueRecord* const queue = FindVisibleQueue(*machine_, query.queue);
+  if (queue == nullptr) {
+    return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
+  }
+  const KeyQueries keys(*machine_);
+  if (const std::optional<DedupRecord> entry = keys.FindHotEntry(queue->id, query.dedup_key)) {
+    return FindJob(query, keys.JobOf(*entry, TimeNow()), std::move(done));
+  }
+  Needs needs;
+  needs.dedups.push_back({queue->id, query.dedup_key});
+  RowsRead answer = [this, query](std::optional<Loaded> rows, QueryDone then) {
+    // The entry is left out if it has changed meanwhile.
+    if (!rows.has_value() || rows->dedups.empty()) return Answer(query, std::move(then));
+    const JobId job = KeyQueries(*machine_).JobOf(rows->dedups.front().record, TimeNow());
+    FindJob(query, job, std::move(then));
+  };
+  ReadCold(std::move(needs), std::move(done), std::move(answer));
+}
+
+void ShardQueries::AnswerJob(const JobKeyQuery& query, JobView job, QueryDone done) {
+  // An enqueue would find this key free.
+  if (HoldsKeyInReserve(job.job)) {
+    return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
+  }
+  const JobQuery by_id = {.job = job.job.id,
+                          .failures_max = query.failures_max,
+                          .with_finished = query.with_finished,
+                          .with_note = query.with_note,
+                          .with_payload = query.with_payload};
+  AnswerJob(by_id, std::move(job), std::move(done));
 }
 
 void ShardQueries::AnswerJob(const JobQuery& query, JobView job, QueryDone done) {

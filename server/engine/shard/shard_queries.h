@@ -9,6 +9,7 @@
 #define HOLDFAST_SERVER_ENGINE_SHARD_SHARD_QUERIES_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -99,7 +100,16 @@ class ShardQueries {
   void Answer(const GroupListQuery& query, QueryDone done);
   void Answer(const BatchListQuery& query, QueryDone done);
   void Answer(const LaneListQuery& query, QueryDone done);
+  void Answer(const JobKeyQuery& query, QueryDone done);
+  // Starts `query` again if the job changes while its stored row is read.
+  template <class Asked>
+  void FindJob(const Asked& query, JobId id, QueryDone done);
+  // Reads stored rows without loading them. Unless that fails, `then` runs on the loop, and gets
+  // what FilterLoaded makes of them.
+  using RowsRead = absl::AnyInvocable<void(std::optional<Loaded>, QueryDone) &&>;
+  void ReadCold(Needs needs, QueryDone done, RowsRead then);
   void AnswerJob(const JobQuery& query, JobView job, QueryDone done);
+  void AnswerJob(const JobKeyQuery& query, JobView job, QueryDone done);
   // `loads_left`: how often it may still fetch rows before it answers as a list.
   void AnswerInTurn(JobListQuery query, int loads_left, QueryDone done);
   void FinishList(const JobListQuery& query, QueryResult result, QueryDone done);

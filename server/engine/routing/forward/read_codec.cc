@@ -241,7 +241,9 @@ bool HasShapeOfAnswer(const Query& query, const QueryResult& result) {
     return !result.more || result.queues.size() == queues->limit;
   }
   if (!result.queues.empty()) return false;
-  if (std::holds_alternative<JobQuery>(query)) return result.jobs.size() == one;
+  if (std::holds_alternative<JobQuery>(query) || std::holds_alternative<JobKeyQuery>(query)) {
+    return result.jobs.size() == one;
+  }
   if (std::holds_alternative<ScheduleQuery>(query)) return result.schedules.size() == one;
   if (const auto* batches = std::get_if<BatchListQuery>(&query)) {
     if (!batches->queue.empty() && !batches->name.empty()) return result.batches.size() == one;

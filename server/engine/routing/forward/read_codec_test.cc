@@ -30,6 +30,10 @@ auto ReadTie(const JobQuery& v) {
   return std::tie(v.job, v.stale, v.failures_max, v.with_finished, v.with_note, v.with_payload,
                   v.with_outbox_entry);
 }
+auto ReadTie(const JobKeyQuery& v) {
+  return std::tie(v.queue, v.dedup_key, v.stale, v.failures_max, v.with_finished, v.with_note,
+                  v.with_payload);
+}
 auto ReadTie(const JobListQuery& v) {
   return std::tie(v.queue, v.state, v.after, v.limit, v.payload_bytes_max, v.stale, v.failures_max,
                   v.order, v.group, v.in_turn, v.finished, v.with_notes);
@@ -117,7 +121,8 @@ class RandomReads : public RandomValues {
         ScheduleListQuery{Text(), {Text(), Text()}, Limit(), Flag()},
         GroupListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag(), Flag()},
         BatchListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag()},
-        LaneListQuery{Text(), Limit(), Flag()}};
+        LaneListQuery{Text(), Limit(), Flag()},
+        JobKeyQuery{Text(), "k" + Text(), Flag(), Number32(), Flag(), Flag(), Flag()}};
   }
 
   JobView View() {
@@ -268,6 +273,8 @@ TEST(ReadCodec, ProspectsAndWaitsKeepEveryField) {
 TEST(ReadCodec, BytesAreAsDocumented) {
   const auto hex = [](const std::string& bytes) { return absl::BytesToHexString(bytes); };
   EXPECT_EQ(hex(EncodeReadRequest(Query(JobQuery{.job = JobId(300)}))), "100100ac020000000001");
+  EXPECT_EQ(hex(EncodeReadRequest(Query(JobKeyQuery{.queue = "q", .dedup_key = "k"}))),
+            "10010d0171016b0000000001");
   EXPECT_EQ(hex(EncodeReadRequest(AddWaits{.session = {ReplicaId(2), 5}})), "1201020500");
   EXPECT_EQ(hex(EncodeReadRequest(CancelWaits{{ReplicaId(2), 5}, {WaitId(3)}})), "130102050103");
   EXPECT_EQ(hex(EncodeQueryReply(FailedQuery(absl::UnavailableError("no")))), "0e026e6f");
@@ -280,6 +287,8 @@ TEST(ReadCodec, BytesAreAsDocumented) {
 TEST(ReadCodec, RequestsOutOfRangeAreRefused) {
   const std::vector<ReadRequest> requests = {
       Query(GroupListQuery{.limit = 0}),
+      Query(JobKeyQuery{.queue = "q"}),
+      Query(JobKeyQuery{.queue = "q", .dedup_key = std::string(256, 'k')}),
       Query(LaneListQuery{.limit = kReadItemsMax + 1}),
       Query(JobListQuery{.queue = "q", .state = static_cast<JobState>(kJobStates), .after = {}}),
       Query(JobListQuery{.queue = "q", .after = {}, .finished = true}),
@@ -302,7 +311,9 @@ TEST(ReadCodec, CutExtendedAndMisshapenResultsAreRefused) {
   }
   EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(kTwoQueuesQuery, bytes + '\0').status));
   EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(TotalsQuery(), bytes).status));
-  EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(JobQuery(), EncodeQueryReply(QueryResult())).status));
+  for (const Query& query : {Query(JobQuery()), Query(JobKeyQuery())}) {
+    EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(query, EncodeQueryReply(QueryResult())).status));
+  }
 }
 
 }  // namespace

@@ -59,6 +59,12 @@ void Fields(auto& io, Is<JobQuery> auto& value) {
   FlagPair(io, with_payload, with_outbox_entry);
 }
 
+void Fields(auto& io, Is<JobKeyQuery> auto& value) {
+  auto& [queue, dedup_key, stale, failures_max, with_finished, with_note, with_payload] = value;
+  io(queue, dedup_key, stale, failures_max, with_finished, with_note, with_payload);
+  io.Require(!dedup_key.empty() && dedup_key.size() <= kDedupKeyBytesMax);
+}
+
 void Fields(auto& io, Is<SetKey> auto& value) {
   auto& [key, id] = value;
   io(key, id);
