@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/coding.h"
+#include "server/api/message_key.h"
 #include "server/api/message_options.h"
 #include "server/api/request_identity.h"
 #include "server/api/validation.h"
@@ -134,11 +135,17 @@ Violation ToCommand(const v1::KickJobsRequest& request, Command* out) {
 Violation ToCommand(const v1::DeleteJobsRequest& request, Command* out) {
   auto& command = out->body.emplace<DeleteJobCommand>();
   command.reserved = request.cancel_reserved() ? ReservedJobs::kCancel : ReservedJobs::kRefuse;
-  if (Violation violation = CheckJobIds(request.job_ids(), &command.jobs)) return violation;
+  if (!request.has_key()) {
+    if (Violation violation = CheckJobIds(request.job_ids(), &command.jobs)) return violation;
+  } else if (!request.job_ids().empty()) {
+    return MakeViolation("key", "cannot be combined with ids; set only one of them");
+  } else if (Violation violation = CheckJobKey(request.key())) {
+    return violation;
+  }
   if (Violation violation = CheckKeepFinished(request.keep_finished(), &command.keep_seconds)) {
     return violation;
   }
-  return ReadRequestIdentity("DeleteJobs", "", request, &out->request);
+  return ReadRequestIdentity("DeleteJobs", request.key().queue(), request, &out->request);
 }
 
 std::string JobPageToken(std::string_view queue, JobState state, SetKey last) {

@@ -25,6 +25,7 @@ Violation ToCommand(const v1::PurgeQueueRequest& request, Command* out);
 Violation ToCommand(const v1::DeleteQueueRequest& request, Command* out);
 Violation ToCommand(const v1::KickRequest& request, Command* out);
 Violation ToCommand(const v1::KickJobsRequest& request, Command* out);
+// With a key, the command names no job yet.
 Violation ToCommand(const v1::DeleteJobsRequest& request, Command* out);
 
 // Where the next page of a job list starts. A token of another list is a violation.

@@ -41,6 +41,10 @@ AuditRecord RecordOfCall(const rpc::Call& call, const Caller& caller) {
   return {.identity = caller.name(), .peer = call.connection().peer, .action = call.method().path};
 }
 
+const Rule& RuleOfRequest(const Rule& rule, const rpc::Message& request) {
+  return rule.by_key != nullptr && JobKeyIn(request) != nullptr ? *rule.by_key : rule;
+}
+
 }  // namespace
 
 bool WasEndedByGuard(const rpc::Call& call) {
@@ -140,9 +144,15 @@ std::optional<Failure> CallGuard::Confine(rpc::Call* call, const Rule& rule,
 grpc::Status CallGuard::OnMessage(rpc::Call* call, const rpc::Message& message, size_t size_bytes) {
   GuardedCall* const state = GuardedCall::Of(*call);
   if (state == nullptr) return grpc::Status::OK;
-  const QueueNames queues = QueuesIn(message, state->rule->queue_field);
+  const Rule& rule = RuleOfRequest(*state->rule, message);
+  const QueueNames queues = QueuesIn(message, rule.queue_field);
   std::optional<Failure> failure =
-      gatekeeper_->Admit(*state->login, *state->rule, {queues.data(), queues.size()}, size_bytes);
+      gatekeeper_->Admit(*state->login, rule, {queues.data(), queues.size()}, size_bytes);
+  // Only the rules by key have this trait, and their handlers reject a request that also has ids.
+  if (rule.Has(kOrEnqueue) && !queues.empty() &&
+      state->caller->May(Permission::kEnqueue, queues.front())) {
+    state->confined.set_scope(state->caller->permissions().ScopeOf(Permission::kEnqueue));
+  }
   if (!failure && state->rule->permission == Permission::kEnqueue) {
     const QueueNames targets = BatchTargetsIn(message);
     state->confined.set_batch_follow_ups(targets.size());
@@ -187,8 +197,8 @@ void CallGuard::OnEnd(rpc::Call* call, const rpc::Message* request, const grpc::
       rule->IsAudited() || (rule->Has(kShowsSecrets) && AsksForSecrets(*request));
   if (!handler_refused && !is_audited) return;
   AuditRecord record = RecordOfCall(*call, CallerOf(call));
-  if (const QueueNames queues = QueuesIn(*request, rule->queue_field); !queues.empty())
-    record.queue = queues.front().substr(0, kAuditedQueueBytesMax);
+  const QueueNames queues = QueuesIn(*request, RuleOfRequest(*rule, *request).queue_field);
+  if (!queues.empty()) record.queue = queues.front().substr(0, kAuditedQueueBytesMax);
   record.detail = ArgumentsOf(*request);
   record.result = absl::StatusCodeToString(code);
   if (handler_refused) return audit.RecordRefusal(std::move(record));

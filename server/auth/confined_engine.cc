@@ -233,7 +233,7 @@ void ConfinedEngine::Ask(Query query, QueryDone done) {
                                caller().permissions().PatternsOf(Permission::kInspect),
                                std::move(*list), std::move(done));
   }
-  if (!std::holds_alternative<JobQuery>(query))
+  if (!std::holds_alternative<JobQuery>(query) && !std::holds_alternative<JobKeyQuery>(query))
     return options_.engine->Ask(std::move(query), std::move(done));
   options_.engine->Ask(std::move(query), [scope = std::string(options_.scope),
                                           done = std::move(done)](QueryResult result) mutable {

@@ -1,7 +1,7 @@
 // The engine as one identity may use it. Queue names in a request have been checked before; this
 // class covers everything that a request does not show:
 //
-//   jobs named by id or lease   are not found unless their queue is in scope
+//   jobs by id, key or lease    are not found unless their queue is in scope
 //   waits for a job             need `enqueue` or `inspect` for its queue, or it is not found
 //   lists of queues or batches  hold only those that the identity may inspect
 //   follow-ups, dead letters    need `enqueue` for their queue. A refusal does not end a stream

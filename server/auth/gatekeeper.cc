@@ -220,11 +220,14 @@ std::optional<Failure> Gatekeeper::Admit(const Login& login, const Rule& rule,
     if (rule.Has(kAnyPermission) && caller.Knows(queue)) continue;
     std::optional<Failure> failure =
         caller.Check(rule.permission.value_or(Permission::kInspect), queue);
+    if (failure && rule.Has(kOrEnqueue)) failure = caller.Check(Permission::kEnqueue, queue);
     if (!failure && rule.Has(kAlsoEnqueues)) failure = caller.Check(Permission::kEnqueue, queue);
     if (failure) return refuse(*failure, queue);
   }
-  const bool manages = rule.Has(kOrManage) && caller.permissions().MayAny(Permission::kManage);
-  if (rule.permission.has_value() && !manages) {
+  const bool has_alternative =
+      (rule.Has(kOrManage) && caller.permissions().MayAny(Permission::kManage)) ||
+      (rule.Has(kOrEnqueue) && caller.permissions().MayAny(Permission::kEnqueue));
+  if (rule.permission.has_value() && !has_alternative) {
     if (const auto failure = caller.CheckAny(*rule.permission)) return refuse(*failure);
   }
   // A Work stream counts once, for its subscription. The ConfinedEngine meters the rest.

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "proto/holdfast/v1/enqueue.pb.h"
+#include "proto/holdfast/v1/holdfast.pb.h"
 #include "queue/model/command.h"
 
 namespace holdfast::auth {
@@ -48,6 +49,12 @@ std::string AuditedSubscribers(const push::v1::PushSettings& settings) {
   return absl::StrJoin(shown, ",");
 }
 
+bool NamesSubscriber(const FieldDescriptor& field) {
+  return field.type() == FieldDescriptor::TYPE_STRING &&
+         (field.name() == "subscriber" ||
+          field.containing_type() == push::v1::DeleteSubscriberRequest::descriptor());
+}
+
 void CollectArguments(const rpc::Message& message, const std::string& prefix,
                       std::vector<std::string>* arguments) {
   constexpr int kItemsShownMax = 32;
@@ -66,7 +73,7 @@ void CollectArguments(const rpc::Message& message, const std::string& prefix,
       continue;
     }
     // A subscriber's default name has the path of its URL.
-    if (field->name() == "subscriber" && field->type() == FieldDescriptor::TYPE_STRING) {
+    if (NamesSubscriber(*field)) {
       const std::string subscriber = reflection.GetString(message, field);
       if (subscriber.find("://") != std::string::npos) {
         arguments->push_back(name + "=" + AuditedUrl(subscriber));
@@ -74,8 +81,13 @@ void CollectArguments(const rpc::Message& message, const std::string& prefix,
       }
     }
     if (field->message_type() == push::v1::Subscriber::descriptor()) {
-      arguments->push_back(name + "=" +
-                           AuditedSubscribers(static_cast<const push::v1::PushSettings&>(message)));
+      const std::string shown =
+          field->is_repeated()
+              ? AuditedSubscribers(static_cast<const push::v1::PushSettings&>(message))
+              : AuditedSubscriber(static_cast<const push::v1::Subscriber&>(
+                    reflection.GetMessage(message, field)));
+      arguments->push_back(absl::StrCat(name, "=", shown));
+      continue;
     }
     if (field->type() == FieldDescriptor::TYPE_MESSAGE) {
       if (!field->is_repeated())
@@ -103,6 +115,13 @@ void CollectBatchTargets(const rpc::Message& message, QueueNames* names) {
        {&request->batch().on_success(), &request->batch().on_end()}) {
     if (!follow_up->queue().empty()) names->push_back(follow_up->queue());
   }
+}
+
+template <class Request>
+void CollectJobKey(const rpc::Message& message, const v1::JobKey** key) {
+  if (message.GetDescriptor() != Request::descriptor()) return;
+  const auto& request = static_cast<const Request&>(message);
+  if (request.has_key()) *key = &request.key();
 }
 
 }  // namespace
@@ -136,6 +155,14 @@ QueueNames BatchTargetsIn(const rpc::Message& request) {
   CollectBatchTargets<holdfast::v1::EnqueueRequest>(request, &names);
   CollectBatchTargets<holdfast::v1::EnqueueStreamRequest>(request, &names);
   return names;
+}
+
+const v1::JobKey* JobKeyIn(const rpc::Message& request) {
+  const v1::JobKey* key = nullptr;
+  CollectJobKey<v1::PeekRequest>(request, &key);
+  CollectJobKey<v1::WaitForJobRequest>(request, &key);
+  CollectJobKey<v1::DeleteJobsRequest>(request, &key);
+  return key;
 }
 
 bool AsksForSecrets(const rpc::Message& request) {

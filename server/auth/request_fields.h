@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
+#include "proto/holdfast/v1/job.pb.h"
 #include "rpc/call.h"
 
 namespace holdfast::auth {
@@ -22,6 +23,9 @@ QueueNames QueuesIn(const rpc::Message& request, std::string_view path);
 // The queues of the follow-ups that an enqueue gives its batch, except empty names. They point into
 // the request. None for other requests.
 QueueNames BatchTargetsIn(const rpc::Message& request);
+
+// The dedup key by which the request names its job. nullptr: it has none.
+const v1::JobKey* JobKeyIn(const rpc::Message& request);
 
 // Whether the request's field `show_secrets` is true.
 bool AsksForSecrets(const rpc::Message& request);

@@ -48,6 +48,13 @@ constexpr Rule kAccessRules[] = {
     {"beanstalkd quit", kNoPermission, "", kPublic},
 };
 
+// A producer may cancel its job by key, as it may replace the job or cancel its batch.
+constexpr Rule kRulesByKey[] = {
+    {"/holdfast.v1.Holdfast/Peek", Permission::kInspect, "key.queue"},
+    {"/holdfast.v1.Holdfast/WaitForJob", Permission::kInspect, "key.queue", kOrEnqueue},
+    {"/holdfast.v1.Holdfast/DeleteJobs", Permission::kManage, "key.queue", kOrEnqueue},
+};
+
 std::optional<Permission> PermissionFor(methods::Access access) {
   switch (access) {
     case methods::Access::kEnqueue:
@@ -80,6 +87,9 @@ Rule RuleOfMethod(const methods::Options& method) {
   if (method.audit_anonymous) rule.traits |= kTokens;
   if (rule.action == "/holdfast.v1.Holdfast/GetBatch") rule.traits |= kAnyPermission;
   if (rule.action == "/holdfast.push.v1.Push/GetPush") rule.traits |= kShowsSecrets;
+  for (const Rule& by_key : kRulesByKey) {
+    if (by_key.action == rule.action) rule.by_key = &by_key;
+  }
   return rule;
 }
 

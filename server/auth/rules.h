@@ -24,6 +24,7 @@ enum RuleTrait : uint16_t {
   kOrManage = 1 << 6,       // `manage` is as good as its permission
   kAnyPermission = 1 << 7,  // every permission for its queue is as good as `inspect`
   kShowsSecrets = 1 << 8,   // audited if its request has `show_secrets`
+  kOrEnqueue = 1 << 9,      // `enqueue` for its queue is as good as its permission
 };
 
 struct Rule {
@@ -36,6 +37,8 @@ struct Rule {
   // permission for any queue admits the request, and the ConfinedEngine or the handler limits it.
   std::string_view queue_field = {};
   unsigned traits = 0;
+  // Applies instead to a request that names its job by a dedup key. nullptr: none does.
+  const Rule* by_key = nullptr;
 
   bool Has(RuleTrait trait) const { return (traits & trait) != 0; }
   bool IsAudited() const {

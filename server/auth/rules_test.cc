@@ -49,6 +49,20 @@ TEST(RulesTest, EveryJobMethodNeedsCredentialsAndChecksTheQueuesThatItNames) {
   }
 }
 
+TEST(RulesTest, EveryMethodThatTakesAKeyChecksAndAuditsItsQueue) {
+  const auto* const service =
+      v1::EnqueueRequest::descriptor()->file()->pool()->FindServiceByName("holdfast.v1.Holdfast");
+  for (int i = 0; i < service->method_count(); ++i) {
+    const auto& method = *service->method(i);
+    SCOPED_TRACE(method.name());
+    const Rule& rule = *FindRule("/holdfast.v1.Holdfast/" + method.name());
+    ASSERT_EQ(rule.by_key != nullptr, FieldAt(method.input_type(), "key.queue") != nullptr);
+    if (rule.by_key == nullptr) continue;
+    EXPECT_EQ(rule.by_key->queue_field, "key.queue");
+    EXPECT_EQ(rule.by_key->IsAudited(), rule.IsAudited());
+  }
+}
+
 TEST(RulesTest, OptionsOfMethodsBecomeTraits) {
   for (const auto& [action, traits] : std::vector<std::pair<std::string, unsigned>>{
            {"/holdfast.v1.Holdfast/Enqueue", 0},
@@ -104,6 +118,12 @@ TEST(RulesTest, AuditedArgumentsHaveOnlyTheHostOfASubscriber) {
     request.mutable_settings()->add_secrets()->set_secret("private");
     EXPECT_EQ(ArgumentsOf(request),
               "settings.subscribers=" + shown + ",queue:copies,(invalid) secret=(secret)");
+    push::v1::PutSubscriberRequest put;
+    *put.mutable_subscriber() = *subscriber;
+    EXPECT_EQ(ArgumentsOf(put), "subscriber=" + shown);
+    push::v1::DeleteSubscriberRequest remove;
+    remove.set_name(url);
+    EXPECT_EQ(ArgumentsOf(remove), "name=" + shown);
   }
 }
 

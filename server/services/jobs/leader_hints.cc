@@ -12,6 +12,7 @@
 #include "proto/holdfast/v1/job.pb.h"
 #include "queue/model/command.h"
 #include "rpc/service.h"
+#include "server/auth/request_fields.h"
 
 namespace holdfast {
 namespace {
@@ -74,6 +75,8 @@ rpc::ResponseHeaders LeaderHint(const rpc::Call& call, const rpc::Message* reque
     shard = ShardOfQueue(queue, leaders.shards);
   } else if (request != nullptr && call.method().path.starts_with("/holdfast.v1.Holdfast/")) {
     shard = HintedShardOf(*request, leaders.shards);
+    const v1::JobKey* const key = shard.has_value() ? nullptr : auth::JobKeyIn(*request);
+    if (key != nullptr) shard = ShardOfQueue(key->queue(), leaders.shards);
   }
   if (!shard.has_value()) return {};
   std::string address = leaders.address_of(*shard);

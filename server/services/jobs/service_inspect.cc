@@ -6,6 +6,7 @@
 #include "server/api/message_filter.h"
 #include "server/api/message_group.h"
 #include "server/api/message_job.h"
+#include "server/api/message_key.h"
 #include "server/api/message_queue.h"
 #include "server/api/message_view.h"
 #include "server/api/validation.h"
@@ -70,6 +71,15 @@ Violation ToQuery(const v1::PeekRequest& request, Query* out) {
                                 .with_note = true};
     return CheckJobId("job_id", request.job_id());
   }
+  if (request.target_case() == v1::PeekRequest::kKey) {
+    out->emplace<JobKeyQuery>() = {.queue = request.key().queue(),
+                                   .dedup_key = request.key().dedup_key(),
+                                   .stale = request.stale(),
+                                   .failures_max = failures_max,
+                                   .with_finished = request.with_finished(),
+                                   .with_note = true};
+    return CheckJobKey(request.key());
+  }
   if (request.target_case() == v1::PeekRequest::kNext) {
     auto& query = out->emplace<JobListQuery>();
     query.queue = request.next().queue();
@@ -105,6 +115,9 @@ void HoldfastService::Peek(rpc::Call* call, const v1::PeekRequest* request,
   Query query;
   if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
   EngineOf(call)->Ask(std::move(query), [this, call, request, response](JobResult result) {
+    if (request->has_key() && result.code == OutcomeCode::kJobNotFound) {
+      return call->Finish(UnknownKeyFailure().ToGrpc());
+    }
     if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
     if (result.jobs.empty()) return call->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
     result.jobs.resize(1);

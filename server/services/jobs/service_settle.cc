@@ -1,10 +1,13 @@
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/api/message_complete.h"
+#include "server/api/message_key.h"
 #include "server/api/message_queue.h"
 #include "server/api/message_settle.h"
 #include "server/services/jobs/complete.h"
+#include "server/services/jobs/key_delete.h"
 #include "server/services/jobs/service.h"
 #include "server/services/jobs/unary.h"
 
@@ -43,6 +46,22 @@ void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response
                         }
                         response->set_replayed(outcome.replayed);
                       });
+}
+
+void FinishKeyDelete(rpc::Call* call, const ExecuteResult& result,
+                     v1::DeleteJobsResponse* response) {
+  if (const auto failure = WholeFailure(result, 1)) return call->Finish(failure->ToGrpc());
+  const ItemOutcome& item = result.outcome.items.front();
+  v1::JobResult* const told = response->add_results();
+  if (item.code == OutcomeCode::kJobNotFound) {
+    UnknownKeyFailure().Fill(told->mutable_error());
+  } else {
+    told->set_job_id(item.job.value());
+    told->set_lease_continues(item.is_cancelled);
+    if (item.code != OutcomeCode::kOk) FailureOf(item.code).Fill(told->mutable_error());
+  }
+  response->set_replayed(result.outcome.replayed);
+  call->Finish(grpc::Status::OK);
 }
 
 }  // namespace
@@ -96,7 +115,13 @@ void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* reque
 
 void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* request,
                                  v1::DeleteJobsResponse* response) {
-  return ActOnJobs(EngineOf(call), call, *request, response);
+  if (!request->has_key()) return ActOnJobs(EngineOf(call), call, *request, response);
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  DeleteByKey(
+      EngineOf(call), *request, std::move(command),
+      [call, response](const ExecuteResult& result) { FinishKeyDelete(call, result, response); },
+      ClientOf(call));
 }
 
 }  // namespace holdfast

@@ -1,6 +1,10 @@
 // One WaitForJob call: waits in the engine, and ends that wait if the caller is gone or the node
 // drains.
+//
+// A call with a key waits by id too. It looks up the key first, and again if it loses track of the
+// job. Each further step needs a job to end, and the call's deadline bounds them all.
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,10 +14,12 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "base/executor.h"
 #include "base/monotonic_time.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 #include "rpc/call.h"
 #include "server/api/failure.h"
+#include "server/api/message_key.h"
 #include "server/api/message_view.h"
 #include "server/api/validation.h"
 #include "server/engine/engine.h"
@@ -28,7 +34,13 @@ namespace {
 constexpr SpanRange kJobWaitRange = {LogDuration(), LogDuration::Seconds(3600)};
 
 Violation ReadJobWait(const v1::WaitForJobRequest& request, JobWait* out) {
-  if (auto violation = CheckJobId("job_id", request.job_id())) return violation;
+  if (!request.has_key()) {
+    if (auto violation = CheckJobId("job_id", request.job_id())) return violation;
+  } else if (request.job_id() != 0) {
+    return MakeViolation("key", "cannot be combined with an id; set only one of them");
+  } else if (auto violation = CheckJobKey(request.key())) {
+    return violation;
+  }
   out->job = JobId(request.job_id());
   LogDuration wait;
   if (auto violation = CheckSpan("wait", request.wait(), kJobWaitRange, &wait)) return violation;
@@ -58,51 +70,101 @@ std::unique_ptr<JobView> WithLostResult(const JobView& view, JobNote* note) {
 // OnDone.
 class WaitCall final : private rpc::Observer, private LastingCall {
  public:
-  WaitCall(CallEnvironment environment, rpc::Call* call, JobId job,
+  // `key` is nullptr if `wait` names the job.
+  WaitCall(CallEnvironment environment, rpc::Call* call, JobWait wait, const v1::JobKey* key,
            v1::WaitForJobResponse* response)
       : environment_(std::move(environment)),
         call_(call),
         client_(ClientOf(call)),
-        job_(job),
+        key_(key),
+        deadline_(MonotonicTime::Now() + wait.wait),
+        wait_(std::move(wait)),
         response_(response) {}
 
-  // Events arrive only after the handler has returned, so `this` lives until the end of Begin.
-  void Begin(JobWait wait) {
+  void Begin() {
     call_->Observe(this);
     CallRegistry* const calls = environment_.calls;
-    if (!(wait.wait > absl::ZeroDuration() ? calls->Enter(this) : calls->EnterBriefly(this))) {
+    if (!(wait_.wait > absl::ZeroDuration() ? calls->Enter(this) : calls->EnterBriefly(this))) {
       return call_->Finish(DrainingFailure().ToGrpc());
     }
-    const WaitId id = Ask(std::move(wait));
+    key_ == nullptr ? Wait() : LookUp();
+  }
+
+ private:
+  // Runs on the call's loop, as OnDone does, so `this` lives until it returns.
+  void Wait() {
+    wait_.client = client_;
+    const WaitId id = environment_.engine->WaitForJob(
+        wait_, [this](JobResult result) { WaitEnded(std::move(result)); });
     {
       absl::MutexLock lock(&mutex_);
       id_ = id;
-      if (!draining_) return;
+      if (!draining_ && !cancelled_) return;
     }
     EndWait();
   }
 
- private:
-  WaitId Ask(JobWait wait) {
-    wait.client = client_;
-    return environment_.engine->WaitForJob(
-        std::move(wait), [this](JobResult result) { Answered(std::move(result)); });
+  absl::Duration TimeLeft() const {
+    return std::max(deadline_ - MonotonicTime::Now(), absl::ZeroDuration());
+  }
+
+  void Follow(JobId job) {
+    wait_.job = job;
+    wait_.wait = TimeLeft();
+    call_->loop()->Post([this] { Wait(); });
+  }
+
+  // Its result has the parts of a wait's result, so it can be the response.
+  void LookUp() {
+    JobKeyQuery query = {.queue = key_->queue(),
+                         .dedup_key = key_->dedup_key(),
+                         .failures_max = 1,
+                         .with_finished = true,
+                         .with_note = true,
+                         .with_payload = false};
+    environment_.engine->Ask(std::move(query), [this](JobResult found) {
+      const bool goes_on = !found.jobs.empty() && found.jobs.front().job.ending == Ending::kNone;
+      if (goes_on && TimeLeft() > absl::ZeroDuration()) return Follow(found.jobs.front().job.id);
+      Answered(std::move(found));
+    });
+  }
+
+  void WaitEnded(JobResult result) {
+    if (key_ == nullptr || !result.status.ok()) return Answered(std::move(result));
+    // A job that is gone, or whose end was missed, may have been replaced.
+    if (result.jobs.empty()) return LookUp();
+    const JobView& view = result.jobs.front();
+    if (view.job.ending == Ending::kUnknown) {
+      if_gone_ = std::make_unique<JobView>(view);
+      return LookUp();
+    }
+    if (view.job.ending != Ending::kReplaced) return Answered(std::move(result));
+    // The successor is found by its id, because it may have lost the key already.
+    if (!view.note.has_value() || wait_.wait == absl::ZeroDuration()) return LookUp();
+    Follow(view.note->successor);
   }
 
   void Answered(JobResult result) {
     if (!result.status.ok()) return call_->Finish(FailureOfWait(result.status).ToGrpc());
     if (result.jobs.empty() && if_gone_ == nullptr) {
-      return call_->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
+      const Failure missing =
+          key_ == nullptr ? FailureOf(OutcomeCode::kJobNotFound) : UnknownKeyFailure();
+      return call_->Finish(missing.ToGrpc());
     }
     JobView& view = result.jobs.empty() ? *if_gone_ : result.jobs.front();
     if (view.note.has_value() && view.note->as_result().value.size() > WaitTurns::kLargeBytes &&
         !std::exchange(needs_turn_, true)) {
       // Without a turn it drops the result, and reads the record again later.
       if_gone_ = WithLostResult(view, &*view.note);
-      if (!TurnsOfProcess().Begin(client_, [this] { Ask({.job = job_}); })) return;
+      if (!TurnsOfProcess().Begin(client_, [this, job = view.job.id] { ReadAgain(job); })) return;
     }
     FillAwaitedJob(view, result.now, environment_.wall_shift.Now(), response_->mutable_job());
     call_->Finish(grpc::Status::OK);
+  }
+
+  void ReadAgain(JobId job) {
+    environment_.engine->WaitForJob({.job = job, .client = client_},
+                                    [this](JobResult result) { Answered(std::move(result)); });
   }
 
   Failure FailureOfWait(const absl::Status& status) {
@@ -121,7 +183,10 @@ class WaitCall final : private rpc::Observer, private LastingCall {
     if (id != WaitId()) environment_.engine->CancelWait(id);
   }
 
-  void OnCancel() override { EndWait(); }
+  void OnCancel() override {
+    cancelled_ = true;
+    EndWait();
+  }
 
   void Drain(MonotonicTime /*deadline*/) override {
     {
@@ -142,10 +207,13 @@ class WaitCall final : private rpc::Observer, private LastingCall {
   const CallEnvironment environment_;
   rpc::Call* const call_;
   const ClientKey client_;
-  const JobId job_;
+  const v1::JobKey* const key_;
+  const MonotonicTime deadline_;
+  JobWait wait_;  // the latest
   v1::WaitForJobResponse* const response_;
-  std::unique_ptr<JobView> if_gone_;  // the answer if the record goes before the call's turn
+  std::unique_ptr<JobView> if_gone_;  // the answer if a further read finds nothing
   bool needs_turn_ = false;           // written before Finish, read in OnDone
+  bool cancelled_ = false;            // used only on the call's loop
 
   absl::Mutex mutex_;
   WaitId id_ ABSL_GUARDED_BY(mutex_);
@@ -158,8 +226,9 @@ void HoldfastService::WaitForJob(rpc::Call* call, const v1::WaitForJobRequest* r
                                  v1::WaitForJobResponse* response) {
   JobWait wait;
   if (const Violation violation = ReadJobWait(*request, &wait)) return Refuse(call, *violation);
-  auto* const waiting = new WaitCall(EnvironmentOf(call), call, wait.job, response);
-  waiting->Begin(std::move(wait));
+  const v1::JobKey* const key = request->has_key() ? &request->key() : nullptr;
+  auto* const waiting = new WaitCall(EnvironmentOf(call), call, std::move(wait), key, response);
+  waiting->Begin();
 }
 
 }  // namespace holdfast

@@ -2,7 +2,10 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 
 _SOURCES = glob(
     ["*.py"],
-    exclude = ["run.py"],
+    exclude = [
+        "key_faults_test.py",
+        "run.py",
+    ],
 ) + [
     "//proto/google/rpc:sources",
     "//proto/holdfast/v1:sources",
@@ -39,6 +42,15 @@ holdfast_python_test(
     srcs = _SOURCES,
     args = ["texts"],
     main = "run.py",
+)
+
+holdfast_python_test(
+    name = "key_faults_test",
+    size = "medium",
+    srcs = [":helpers"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "key_faults_test.py",
 )
 
 [holdfast_python_test(

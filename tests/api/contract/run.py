@@ -40,6 +40,7 @@ MODULES = (
     "history_promises",
     "result_promises",
     "wait_promises",
+    "key_promises",
     "history_crossing_promises",
     "enqueue_promises",
     "series_promises",

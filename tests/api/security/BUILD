@@ -30,6 +30,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "follow_ups_test",
     "history_test",
     "identities_test",
+    "keys_test",
     "matrix_test",
     "placed_test",
     "providers_test",
