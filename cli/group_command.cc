@@ -184,6 +184,14 @@ void WarnOfGroupsLeftBehind(Client* client, const std::string& queue, const v1::
     const auto page = client->Call(&v1::Holdfast::Stub::ListGroups, request);
     if (!page.ok()) return;
     for (const v1::JobGroup& group : page->groups()) {
+      // A pause hides the other reasons.
+      if (group.wait() == v1::GROUP_WAIT_PAUSED && group.buried() + group.delayed() > 0) {
+        std::fprintf(stderr,
+                     "holdfast: warning: the paused group %s has delayed or buried jobs, which "
+                     "this move leaves behind. To keep the order, first move those\n",
+                     ShellWord(group.name()).c_str());
+        return;
+      }
       if (group.wait() != v1::GROUP_WAIT_RETRY && group.wait() != v1::GROUP_WAIT_BURIED) continue;
       const bool is_retry = group.wait() == v1::GROUP_WAIT_RETRY;
       const std::string text = absl::StrCat(

@@ -41,9 +41,11 @@ uint64_t WorkerDemandOf(const QueueRecord& queue, LogTime now, LogDuration job_t
   if (now < queue.paused_until || now < queue.held_until) return running;
   const QueueOptions& options = queue.options;
   const uint64_t throttled = queue.groups->waiting[static_cast<size_t>(GroupWait::kRate)];
-  uint64_t demand =
-      running + OfferedJobs(queue) +
-      std::min(throttled, JobsInFlightAt(options.group_max_rate, throttled, job_time));
+  // The totals do not show the groups' own rates, so workers for those are added in steps.
+  const uint64_t for_throttled = options.group_max_rate.none()
+                                     ? running + 1
+                                     : JobsInFlightAt(options.group_max_rate, throttled, job_time);
+  uint64_t demand = running + OfferedJobs(queue) + std::min(throttled, for_throttled);
   // A group offers only its burst, and autoscalers ignore so small a step. The totals do not show
   // which groups have the ready jobs, so the estimate from the rates may at most double the demand.
   const uint64_t ready = queue.counts[static_cast<size_t>(JobState::kReady)];

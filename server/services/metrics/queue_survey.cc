@@ -65,9 +65,11 @@ void QueueSurvey::ReadAge(const Machine& machine, const QueueRecord& queue, LogT
     cold = !next.missing.empty();
   }
   if (cold) row->cold_hash = queue.hash_by_state[kReady] + paused_jobs;
+  // The oldest jobs soon all belong to paused groups, so look past them.
+  const size_t depth = paused_jobs > 0 ? 64 * kJobsPerPriority : kJobsPerPriority;
   const auto survey = [&](SetKey from) {
     for (int i = 0; i < kPrioritiesSurveyed; ++i) {
-      const std::vector<Job> jobs = machine.HotRange(ready, from, kJobsPerPriority);
+      const std::vector<Job> jobs = machine.HotRange(ready, from, depth);
       std::ranges::for_each(jobs, note);
       if (jobs.size() < kJobsPerPriority) return;
       from = {.key = ReadyKeyOf(jobs.front()).key + 1, .id = 0};
