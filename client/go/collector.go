@@ -151,7 +151,7 @@ func (c *collector) run() {
 // keepsOrder reports whether jobs must follow the earlier ones of their groups. They do while the
 // queue's options cannot be read.
 func (c *collector) keepsOrder(jobs []*collectedJob) bool {
-	if !slices.ContainsFunc(jobs, func(job *collectedJob) bool { return job.ahead != nil }) {
+	if !slices.ContainsFunc(jobs, func(job *collectedJob) bool { return job.place != nil }) {
 		return false
 	}
 	queue, err := c.w.queues.get(c.queue)

@@ -20,14 +20,15 @@ type jobsCall struct {
 
 func newJobsCall(c *collector, jobs []*collectedJob, ordered bool) *jobsCall {
 	call := &jobsCall{c: c}
-	runAt := map[*place]int{}
+	// By group, because a handler cannot tell two hand-outs of one group apart.
+	runAt := map[string]int{}
 	for _, job := range jobs {
-		run, follows := runAt[job.ahead]
+		run, follows := runAt[job.lease.job.Group]
 		if !follows {
 			run, call.runs = len(call.runs), append(call.runs, nil)
 		}
 		if ordered && job.place != nil {
-			runAt[job.place] = run
+			runAt[job.lease.job.Group] = run
 		}
 		call.jobs, call.runOf = append(call.jobs, job.job), append(call.runOf, run)
 		call.runs[run] = append(call.runs[run], job)

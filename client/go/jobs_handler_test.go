@@ -117,6 +117,11 @@ func dataOf(jobs []*intJob) (data []int) {
 
 func acceptAll(context.Context, []*intJob) error { return nil }
 
+func failFirst(_ context.Context, jobs []*intJob) error {
+	jobs[0].Fail(errBadRow)
+	return nil
+}
+
 // rejectOne returns err for each call that has the job with the data 1.
 func rejectOne(err error) jobsHandler {
 	return func(_ context.Context, jobs []*intJob) error {
@@ -365,13 +370,28 @@ func TestCallKeepsTheOrderOfARun(t *testing.T) {
 			s.await(func() bool { return worker.Status().Outcomes[holdfast.Done] == 12 })
 			equal(s, done, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11})
 		},
+		// A job that was dropped between two runs of a group once made them independent.
+		"failed_job_returns_a_later_run_in_its_call": func(s *scene) {
+			configure(s)
+			first := s.fill(2, holdfast.Group("g"), holdfast.Priority(5))
+			many := holdfast.JobsOptions{MaxJobs: 3, MaxWait: time.Hour}
+			worker := s.worker(holdfast.WorkerOptions{}, many, failFirst)
+			holdfasttest.Work(s, worker)
+			s.await(func() bool { return s.counts().Reserved == 2 })
+			is(s, s.hf.CancelJob(s.ctx, first[1].ID), nil)
+			s.await(func() bool { return worker.Status().Outcomes[holdfast.Lost] == 1 })
+			s.fill(1, holdfast.Group("g"), holdfast.Priority(1))
+			s.fill(1) // Fills the call.
+			s.await(func() bool {
+				ended := worker.Status().Outcomes
+				return ended[holdfast.Done]+ended[holdfast.Snoozed] == 2
+			})
+			equal(s, worker.Status().Outcomes[holdfast.Done], 1)
+		},
 		"group_without_runs_has_no_order": func(s *scene) {
 			s.configure(&pb.Queue{RetryPolicy: slowRetries})
 			s.fill(3, holdfast.Group("g"))
-			equal(s, s.work(3, 3, func(_ context.Context, jobs []*intJob) error {
-				jobs[0].Fail(errBadRow)
-				return nil
-			}), outcomes{holdfast.Done: 2, holdfast.Failed: 1})
+			equal(s, s.work(3, 3, failFirst), outcomes{holdfast.Done: 2, holdfast.Failed: 1})
 		},
 	})
 }
