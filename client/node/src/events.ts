@@ -12,6 +12,7 @@ export interface HoldfastEvent {
    * - `drain`: `node` is about to stop, and the worker moves on
    * - `done`: `job` is done and deleted
    * - `failed`: the handler of `job` threw `error`, or took too long
+   * - `call_failed`: a call of `Worker.jobs` threw `error`, and its jobs run again alone
    * - `buried`: `job` was set aside: no more attempts
    * - `returned`: `job` was given back without a failure
    * - `lease_lost`: the lease of `job` has ended: it was deleted, or another worker may run it
@@ -43,7 +44,8 @@ export interface HoldfastEvent {
     | 'cancelled'
     | 'queue_blocked'
     | 'queue_unblocked'
-    | 'log';
+    | 'log'
+    | 'call_failed';
   /** A line for a log. */
   message: string;
   node?: string;
@@ -59,6 +61,7 @@ export type Report = (event: HoldfastEvent) => void;
 const LOGGED = new Set<HoldfastEvent['kind']>([
   'disconnected',
   'failed',
+  'call_failed',
   'buried',
   'lease_lost',
   'blocked',
@@ -80,7 +83,7 @@ export function textOf(error: unknown): string {
 export function logEvent({ kind, message, error }: HoldfastEvent): void {
   if (kind === 'log') console.info(`holdfast: ${message}`);
   if (!LOGGED.has(kind)) return;
-  const ofHandler = kind === 'failed' || kind === 'buried';
+  const ofHandler = kind === 'failed' || kind === 'call_failed' || kind === 'buried';
   console.warn(`holdfast: ${message}${ofHandler ? `: ${textOf(error)}` : ''}`);
 }
 

@@ -158,6 +158,11 @@ export class SharedSlots implements Slots {
       if (isShared && isFinal && !held.job.failure && !held.wasTaken) held.restartAlone();
       else this.verdicts.set(held, verdict);
     }
+    if ('error' in ending && call.jobs.some((held) => !held.decided)) {
+      // If each job succeeds alone, no failure record shows this error.
+      const message = `the call for ${call.describe()} failed; its jobs run again alone`;
+      options.report({ kind: 'call_failed', message, queue: call.job.queue, error: ending.error });
+    }
     for (const held of runs.afterCall(call.jobs, (one) => this.justLeaves(one))) this.add(held);
   }
 

@@ -129,6 +129,12 @@ test('results of the wrong length are lost, and the record says so', async (t) =
   await assert.rejects(hf.waitForJob(id), /is done, but the handler returned 1 results for 2 jobs/);
 });
 
+test('no job gets the result of one that the handler has removed from its array', async (t) => {
+  const ids = await hf.enqueueMany('shifted', range(3), { keepFinished: '1h' });
+  start(t, 'shifted', (jobs) => dataOf([jobs.shift(), ...jobs]), { maxJobs: 3 });
+  for (const id of ids) await assert.rejects(hf.waitForJob(id), { name: 'ResultLost' });
+});
+
 test('a throw fails all, and then each runs alone', async (t) => {
   await hf.updateQueue('poison', { retryPolicy: { maxAttempts: 2, backoffMin: 1 } });
   await hf.enqueueMany('poison', range(3));
@@ -164,6 +170,20 @@ for (const [queue, settings, options, onBadJob, buried] of [
     assert.deepEqual(await failuresOf(`${queue}.next`, 'ready'), ['0:0', '2:0']);
   });
 }
+
+test('the error of a call is reported, even if each job then succeeds alone', async (t) => {
+  await hf.updateQueue('too-many', ONCE);
+  await hf.enqueueMany('too-many', range(2));
+  const warn = t.mock.method(console, 'warn', () => {});
+  const logging = new Client(node.endpoint);
+  t.after(() => logging.close());
+  const handler = (jobs) => assert.ok(jobs.length === 1, 'too many rows');
+  const worker = Worker.jobs(logging, 'too-many', handler, { maxJobs: 2, maxWait: '1h' });
+  await until(() => worker.status().counts.done === 2);
+  const lines = warn.mock.calls.map((call) => call.arguments[0]);
+  assert.equal(lines.length, 1);
+  assert.match(lines[0], /of too-many and 1 more failed; .* alone: .*too many rows/);
+});
 
 test('a job that cannot be decoded fails without a call, unless the worker is raw', async (t) => {
   await hf.updateQueue('broken', ONCE);
