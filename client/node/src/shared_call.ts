@@ -101,11 +101,12 @@ export class SharedCall implements Running {
 
   private resultOf(job: Job, value: unknown, place: number | undefined): WorkResult | undefined {
     if (!job.needsResult || !Array.isArray(value)) return job.toResult(undefined);
-    if (place !== undefined && value.length === this.jobs.length) return job.toResult(value[place]);
+    const { length } = this.given;
+    if (place !== undefined && value.length === length) return job.toResult(value[place]);
     return lostResult(
       place === undefined
         ? 'the handler removed the job from its array, so its result is not known'
-        : `the handler returned ${value.length} results for ${this.jobs.length} jobs`,
+        : `the handler returned ${value.length} results for ${length} jobs`,
     );
   }
 }
