@@ -132,7 +132,7 @@ class Wait:
                 added = f"job {self.job_id} was added, but nothing waits for it"
                 raise too_old("waits", added if self._enqueued else "") from None
             check_knows_keys(self._name, error)
-            if error.reason != "JOB_NOT_FOUND" or not (self.seen and self.job_id):
+            if error.reason != "JOB_NOT_FOUND" or not self.seen:
                 add_history_hint(error)
                 raise
             # It was there and is gone, so it has finished without a record.

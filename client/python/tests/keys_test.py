@@ -79,6 +79,14 @@ class KeysTest(NodeTest):
             self.hf.wait_for_job(**self.key, timeout=PATIENCE_S)
         self.assertEqual(caught.exception.job_id, job_id)
 
+    def test_a_loop_over_the_progress_ends_when_the_job_has_freed_its_key(self) -> None:
+        self.add()
+        (job,) = self.hf.reserve(self.queue)
+        job.progress(0.5)
+        seen = self.hf.wait_for_progress(**self.key)
+        self.hf.delete(job)
+        self.assertIsNone(self.hf.wait_for_progress(**self.key, after=seen))
+
     def test_a_timeout_has_the_id(self) -> None:
         job_id = self.add()
         with self.assertRaises(WaitTimeout) as caught:
