@@ -66,7 +66,9 @@ def _results(value: Any, jobs: list[Job]) -> list[Any] | None:
         if all(name in names for name in value):
             return [value.get(job, value.get(job.id)) for job in jobs]
     elif isinstance(value, Collection) and not isinstance(value, (str, bytes, bytearray, Set)):
-        return list(value) if len(value) == len(jobs) else None
+        # A DataFrame counts its rows, but iterates over the names of its columns.
+        values = list(value) if len(value) == len(jobs) else []
+        return values if len(values) == len(jobs) else None
     return None
 
 
@@ -123,7 +125,8 @@ class ListChain(Chain):
             raise Bury("Skip was raised for several jobs; to skip one, call job.fail(Skip())")
         if value is None or not any(job._needs_result for job in self._list.jobs):
             return
-        jobs = self._argument  # as it is now, because the handler may have sorted it
+        # The handler may have sorted its list, or taken jobs from it.
+        jobs = self._list.jobs if isinstance(value, Mapping) else self._argument
         try:
             values = _results(value, jobs)
         except Exception:  # from the value's own methods

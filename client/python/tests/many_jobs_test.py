@@ -6,7 +6,7 @@ import pathlib
 import signal
 import threading
 import warnings
-from collections import Counter
+from collections import Counter, UserList
 from typing import Any
 
 from node_case import PATIENCE_S, NodeTest, main, wait_until
@@ -220,6 +220,23 @@ class VerdictTest(ListTest):
         self.serve(lambda jobs: [1, 2] if jobs[0].data else {jobs[0]: "a", jobs[2].id: "c"})
         self.assertEqual([self.hf.wait_for_job(one) for one in ids[:3]], ["a", None, "c"])
         self.assertRaisesRegex(ResultLost, "one result for each", self.hf.wait_for_job, ids[3])
+
+    def test_a_dict_has_results_for_jobs_that_the_handler_took_from_its_list(self) -> None:
+        def handle(jobs: list[Job]) -> dict[Job, int]:
+            return {job: job.data * 2 for job in [jobs.pop() for _ in range(len(jobs))]}
+
+        ids = self.add(range(3))
+        self.serve(handle)
+        self.assertEqual([self.hf.wait_for_job(one) for one in ids], [0, 2, 4])
+
+    def test_the_column_names_of_a_table_never_become_results(self) -> None:
+        class Table(UserList):  # A DataFrame counts its rows, but iterates over its columns.
+            def __iter__(self) -> Any:
+                return iter(["label", "score"])
+
+        ids = self.add(range(3))
+        self.serve(Table)
+        self.assertRaisesRegex(ResultLost, "one result for each", self.hf.wait_for_job, ids[0])
 
     def test_an_error_fails_all_and_then_each_runs_alone(self) -> None:
         self.hf.update_queue(self.queue, retry_policy=SLOW)
