@@ -27,7 +27,7 @@ type settings struct {
 	logger  *slog.Logger // Nil: the default.
 	warned  sync.Map     // The names that warnOfMissingUnit has logged.
 	noHints bool
-	hooks   []Hooks
+	hooks   []clientHooks
 }
 
 // idLifetime is how long the cluster must remember a request id to recognize every retry.
@@ -112,20 +112,33 @@ func WithoutLeaderHints() ClientOption {
 	return func(s *settings) error { s.noHints = true; return nil }
 }
 
-// Hooks carry context, such as a trace, from producers to handlers. Any field may be nil.
+// Hooks carry context, such as a trace, from producers to handlers. Either field may be nil.
 type Hooks struct {
 	// Enqueue returns an option for a new job. The caller's options override it.
 	Enqueue func(context.Context) JobOption
 	// Work surrounds the middleware of each worker of the client.
 	Work Middleware
-	// WorkJobs takes the place of Work for [HandleJobs]. It runs before each call, and returns the
-	// handler's context and a function that gets the handler's error.
-	WorkJobs func(ctx context.Context, jobs []*RawJob) (_ context.Context, end func(error))
+}
+
+// A JobsHook takes the place of the Work hook for [HandleJobs]. It runs before each call, and
+// returns the handler's context and a function that gets the handler's error.
+type JobsHook func(ctx context.Context, jobs []*RawJob) (_ context.Context, end func(error))
+
+// clientHooks keeps workJobs out of Hooks, whose literals need not name their fields.
+type clientHooks struct {
+	Hooks
+	workJobs JobsHook
 }
 
 // WithHooks adds hooks to the client.
-func WithHooks(hooks Hooks) ClientOption {
-	return func(s *settings) error { s.hooks = append(s.hooks, hooks); return nil }
+func WithHooks(hooks Hooks) ClientOption { return WithJobsHook(hooks, nil) }
+
+// WithJobsHook is like [WithHooks], and also adds a hook for calls with many jobs.
+func WithJobsHook(hooks Hooks, workJobs JobsHook) ClientOption {
+	return func(s *settings) error {
+		s.hooks = append(s.hooks, clientHooks{hooks, workJobs})
+		return nil
+	}
 }
 
 // tokenSource implements gRPC's PerRPCCredentials.

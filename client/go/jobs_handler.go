@@ -40,7 +40,7 @@ type JobsOptions struct {
 // that is true of all its jobs, and otherwise as with [Handle].
 //
 // HandleJobs panics as Handle does, for invalid options, and if the worker has [Middleware] or a
-// Work hook without WorkJobs. Those surround a single job.
+// Work hook without a [JobsHook]. Those surround a single job.
 func HandleJobs[T any](
 	w *Worker, queue string, options *JobsOptions, handler func(context.Context, []*Job[T]) error,
 ) {
@@ -67,7 +67,7 @@ func HandleJobs[T any](
 
 func (o JobsOptions) problemFor(w *Worker) string {
 	isSet := func(m Middleware) bool { return m != nil }
-	onlySingle := func(h Hooks) bool { return h.Work != nil && h.WorkJobs == nil }
+	onlySingle := func(h clientHooks) bool { return h.Work != nil && h.workJobs == nil }
 	switch {
 	case o.MaxJobs < 1 || o.MaxJobs > limits.ItemsMax:
 		return fmt.Sprintf("MaxJobs is %d, but must be from 1 to %d", o.MaxJobs, limits.ItemsMax)
@@ -77,7 +77,7 @@ func (o JobsOptions) problemFor(w *Worker) string {
 	case slices.ContainsFunc(w.options.Middleware, isSet):
 		return "Middleware surrounds single jobs; use a second worker, and wrap the handler yourself"
 	case slices.ContainsFunc(w.client.hooks, onlySingle):
-		return "the client has a Work hook, which surrounds single jobs; set Hooks.WorkJobs too"
+		return "the client has a Work hook, which surrounds single jobs; add it with WithJobsHook"
 	}
 	return ""
 }
@@ -99,14 +99,14 @@ func decodeJobs[T any](codec Codec, call *jobsCall) (jobs []*Job[T], raws []*Raw
 }
 
 func runInHooks(
-	ctx context.Context, hooks []Hooks, jobs []*RawJob, run func(context.Context) error,
+	ctx context.Context, hooks []clientHooks, jobs []*RawJob, run func(context.Context) error,
 ) (err error) {
 	for _, h := range hooks {
-		if h.WorkJobs == nil {
+		if h.workJobs == nil {
 			continue
 		}
 		var end func(error)
-		if ctx, end = h.WorkJobs(ctx, jobs); end != nil {
+		if ctx, end = h.workJobs(ctx, jobs); end != nil {
 			defer func() { end(err) }()
 		}
 	}

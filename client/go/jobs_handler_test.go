@@ -411,7 +411,7 @@ func TestHandleJobsRejectsWhatCannotWork(t *testing.T) {
 		"MaxJobs is 1001":     {holdfast.NewWorker(plain, nil), holdfast.JobsOptions{MaxJobs: 1001}},
 		"MaxWait is 5ns":      {holdfast.NewWorker(plain, nil), holdfast.JobsOptions{MaxWait: 5}},
 		"Middleware":          {worker: holdfast.NewWorker(plain, wrapped)},
-		"WorkJobs":            {worker: holdfast.NewWorker(hooked, nil)},
+		"WithJobsHook":        {worker: holdfast.NewWorker(hooked, nil)},
 		"exactly one handler": {worker: taken},
 	} {
 		func() {

@@ -33,14 +33,12 @@ type WaitError struct {
 	JobID uint64  // The job, or the last one that has replaced it. 0: the key led to no job.
 	Job   *pb.Job // Its last known state, with its outcome and last failure. It may be nil.
 	Err   error
-
-	DedupKey string // Only from WaitByKey.
 }
 
 // Error names the job and the cause.
 func (e *WaitError) Error() string {
-	if e.JobID == 0 && e.DedupKey != "" {
-		return fmt.Sprintf("waiting for the job with the key %q: %v", e.DedupKey, e.Err)
+	if e.JobID == 0 {
+		return fmt.Sprintf("waiting for a job: %v", e.Err)
 	}
 	return fmt.Sprintf("waiting for job %d: %v", e.JobID, e.Err)
 }
@@ -78,8 +76,11 @@ func waitFor[R any](ctx context.Context, w *waiter) (result R, _ error) {
 	if err == nil {
 		err = readEnd(w.client.codec, w.job, &result)
 	}
+	if err != nil && w.key != nil && w.id == 0 {
+		err = fmt.Errorf("could not look up the key %q: %w", w.key.DedupKey, err)
+	}
 	if err != nil {
-		return result, &WaitError{JobID: w.id, Job: w.job, Err: err, DedupKey: w.key.GetDedupKey()}
+		return result, &WaitError{JobID: w.id, Job: w.job, Err: err}
 	}
 	return result, nil
 }

@@ -24,7 +24,7 @@ import (
 // span of the first attempt is a child of the producer's. A retry starts a trace that links to it.
 // A call with many jobs has one span, which links to the producers of all of them.
 func Tracing() holdfast.ClientOption {
-	return holdfast.WithHooks(holdfast.Hooks{Enqueue: Parent, Work: traceJob, WorkJobs: traceJobs})
+	return holdfast.WithJobsHook(holdfast.Hooks{Enqueue: Parent, Work: traceJob}, traceJobs)
 }
 
 // Parent adds the trace context of ctx to a job that is made without a client, as in an outbox.
