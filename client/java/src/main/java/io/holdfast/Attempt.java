@@ -77,6 +77,11 @@ final class Attempt {
     return gone || job.cancelRequested;
   }
 
+  /** A cancelled job keeps a call's run intact, unless the handler has stopped the run at it. */
+  boolean leavesRunIntact() {
+    return binding.takesMany() && isDeleted() && !job.failed;
+  }
+
   /** Returns whether this job can be collected for the same call as an earlier one. */
   boolean canJoin(Attempt earlier) {
     return is(State.IN_LINE) && !alone && earlier.is(State.READY) && earlier.call.open;

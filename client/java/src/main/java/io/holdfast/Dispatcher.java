@@ -255,7 +255,8 @@ final class Dispatcher implements Feed.Receiver {
       } else {
         settle(attempt, outcome);
       }
-      if (attempt.ordered && !attempt.isDeleted() && (shared || !outcome.isPlainDelete())) {
+      boolean holdsUpRun = shared || attempt.job.failed || !outcome.isPlainDelete();
+      if (attempt.ordered && holdsUpRun && !attempt.leavesRunIntact()) {
         waitingGroups.add(attempt.job.group());
       }
     }

@@ -22,11 +22,13 @@ public final class Job<T> {
   volatile Runnable onProgress = () -> {};
   volatile JobProgress lastProgress = JobProgress.getDefaultInstance();
   volatile LogTail logTail = LogTail.UNUSED;
-  /** Whether its handler takes many jobs. Only then are the next two fields used. */
+  /** Whether its handler takes many jobs. Only then are the next three fields used. */
   boolean amongMany;
   volatile Object result;
   /** Takes precedence over the outcome of the whole call. */
   volatile Outcome ownOutcome;
+  /** Whether fail got anything but a skip, even if that did not count. */
+  volatile boolean failed;
   volatile boolean cancelled;
   volatile boolean cancelRequested;
 
@@ -170,6 +172,7 @@ public final class Job<T> {
   public synchronized void fail(Throwable error) {
     checkAmongMany("fail", "throw the error");
     Throwable decisive = Verdicts.decisive(Checks.present(error, "error"));
+    failed |= !Verdicts.isSkip(decisive);
     if (ownOutcome == null && (!cancelled || decisive instanceof Verdict)) {
       ownOutcome = Outcome.thrown(this, decisive);
     }

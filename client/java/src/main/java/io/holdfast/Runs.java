@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * a second job joins a line, and the order is kept until it is known.
  *
  * <p>A handler for many jobs gets as much of a line's front as fits into one call. Those jobs stay
- * in the line until they have ended, and a cancelled one does not break the run.
+ * in the line until they have ended, and a cancelled one breaks the run only if it has failed.
  */
 final class Runs {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
@@ -87,7 +87,7 @@ final class Runs {
       return;
     }
     line.remove(place);
-    if (ending != Ending.DONE && !(attempt.binding.takesMany() && attempt.isDeleted())) {
+    if (ending != Ending.DONE && !attempt.leavesRunIntact()) {
       broken.remove(group);
       broken.put(group, handedOut(attempt));
       if (broken.size() > BROKEN_MAX) {
@@ -96,6 +96,8 @@ final class Runs {
       List<Attempt> rest = line.stream().skip(place).filter(this::isInBrokenRun).toList();
       line.removeAll(rest);
       rest.forEach(giveBack);
+      // The same call may have had a later run of the group, which its handler has left out too.
+      line.stream().skip(place).filter(one -> one.is(Attempt.State.RAN)).toList().forEach(giveBack);
     }
     if (line.isEmpty()) {
       lines.remove(group);

@@ -161,6 +161,35 @@ class SharedFailuresTest extends WithJobsHandler {
     assertEquals(List.of("abc"), calls);
   }
 
+  /** The handler leaves out the jobs after a failed one, and they were once completed. */
+  @Test
+  void failureOfCancelledJobStillReturnsTheRestOfItsRun() {
+    useRuns();
+    add(Stream.of("a", "b", "c").map(data -> NewJob.of(data).group("g")));
+    Worker worker = many(3, jobs -> {
+      if (has(jobs, "a")) {
+        hf.cancelJob(jobs.get(0).id());
+        await(jobs.get(0)::isCancelled);
+        jobs.get(0).fail(new IOException("mine"));
+      }
+    }).maxWait(queue, Duration.ZERO).build().start();
+    awaitEnded(worker, Ending.DONE, 2);
+    assertEquals("abcbc", String.join("", calls));
+  }
+
+  /** A more urgent job arrives as a second run, and was once completed after the failure. */
+  @Test
+  void failureReturnsLaterRunsOfItsGroupInTheSameCall() {
+    useRuns();
+    hf.enqueue(queue, NewJob.of("a").group("g").priority(5));
+    Worker worker = many(3, jobs -> jobs.get(0).fail(Verdict.bury("bad"))).build().start();
+    await(() -> counts().getReserved() == 1);
+    add(Stream.of("b", "c").map(data -> NewJob.of(data).group("g").priority(1)));
+    await(() -> ended(worker, Ending.DONE) + ended(worker, Ending.RETURNED) == 2);
+    assertEquals(List.of("abc"), calls);
+    assertEquals(0, ended(worker, Ending.DONE));
+  }
+
   @Test
   void groupWithoutRunsCompletesTheJobsAfterFailure() {
     allowAttempts(1);
@@ -210,6 +239,10 @@ class SharedFailuresTest extends WithJobsHandler {
     allowAttempts(5);
     hf.updateQueue(queue,
         q -> q.setGroupRuns(true).setGroupFailure(GroupFailure.GROUP_FAILURE_WAIT));
+  }
+
+  private static long ended(Worker worker, Ending ending) {
+    return worker.status().ended().get(ending);
   }
 
   private static JobsHandler<String> throwing(Verdict verdict) {
