@@ -2,6 +2,8 @@ package io.holdfast;
 
 import io.holdfast.v1.Lease;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 
 /** One hand-out of a job. Bound to the loop, except for its volatile fields. */
 final class Attempt {
@@ -59,6 +61,20 @@ final class Attempt {
 
   Lease lease() {
     return job.info().getLease();
+  }
+
+  /** By the node's clock. */
+  Instant handedOut() {
+    return Times.fromProto(job.info().getLeaseExpireTime())
+        .minus(Times.fromProto(job.info().getLeaseRemaining()));
+  }
+
+  Duration ttlLeft() {
+    if (!job.info().hasExpireTime()) {
+      return ChronoUnit.FOREVER.getDuration();
+    }
+    Instant expiry = Times.fromProto(job.info().getExpireTime());
+    return Duration.between(handedOut(), expiry).minus(arrived.since());
   }
 
   boolean is(State wanted) {

@@ -9,6 +9,7 @@ import io.holdfast.v1.Subscribe;
 import io.holdfast.v1.WorkerHealth;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -219,8 +220,9 @@ final class Dispatcher implements Feed.Receiver {
       call.attempts.forEach(attempt -> leaveCall(attempt, State.RAN));
       Outcome shared = result.shared();
       if (shared != null && shared.ending() == Ending.FAILED) {
-        loop.when(settings.retries().mayBuryAtFirstFailure(call.whole.queue()),
-            (buries, unknown) -> conclude(call, result, unknown != null || buries));
+        Duration ttlLeft = Collections.min(call.attempts.stream().map(Attempt::ttlLeft).toList());
+        loop.when(settings.retries().mayEndAtFirstFailure(call.whole, shared, ttlLeft),
+            (ends, unknown) -> conclude(call, result, unknown != null || ends));
       } else {
         conclude(call, result, shared != null && shared.ending() != Ending.RETURNED);
       }

@@ -51,14 +51,24 @@ final class Retries {
     }, Futures.CALLBACKS);
   }
 
-  /** Reads the policy each time, because an outdated one could bury jobs that are not to blame. */
-  CompletableFuture<Boolean> mayBuryAtFirstFailure(String queue) {
+  /**
+   * Returns whether the failure may bury the job, or let its ttl end before the retry. It reads the
+   * policy each time, because an outdated one could bury jobs that are not to blame.
+   */
+  CompletableFuture<Boolean> mayEndAtFirstFailure(Job<?> job, Outcome failure, Duration ttlLeft) {
     if (maxAttempts == 1) {
       return CompletableFuture.completedFuture(true);
     }
-    var request = GetQueueRequest.newBuilder().setName(queue).build();
-    return calls.call(HoldfastGrpc.getGetQueueMethod(), request)
-        .thenApply(options -> options.getRetryPolicy().getMaxAttempts() == 1);
+    var request = GetQueueRequest.newBuilder().setName(job.queue()).build();
+    CompletableFuture<Queue> options = calls.call(HoldfastGrpc.getGetQueueMethod(), request);
+    return options.thenCombine(apply(job, failure), (queue, decided) -> {
+      RetryPolicy policy = queue.getRetryPolicy();
+      Duration wait = Times.fromProto(
+          decided.release().hasDelay() ? decided.release().getDelay() : policy.getBackoffMin());
+      // The margin covers the jitter, the release and the next hand-out.
+      Duration needed = wait.multipliedBy(2).plusSeconds(1);
+      return policy.getMaxAttempts() == 1 || ttlLeft.compareTo(needed) < 0;
+    });
   }
 
   private Duration delay(int failures) {

@@ -89,7 +89,7 @@ final class Runs {
     line.remove(place);
     if (ending != Ending.DONE && !attempt.leavesRunIntact()) {
       broken.remove(group);
-      broken.put(group, handedOut(attempt));
+      broken.put(group, attempt.handedOut());
       if (broken.size() > BROKEN_MAX) {
         broken.remove(broken.keySet().iterator().next());
       }
@@ -123,12 +123,7 @@ final class Runs {
 
   private boolean isInBrokenRun(Attempt attempt) {
     Instant run = broken.get(attempt.job.group());
-    return run != null && Duration.between(run, handedOut(attempt)).abs().compareTo(TOGETHER) <= 0;
-  }
-
-  private static Instant handedOut(Attempt attempt) {
-    return Times.fromProto(attempt.job.info().getLeaseExpireTime())
-        .minus(Times.fromProto(attempt.job.info().getLeaseRemaining()));
+    return run != null && Duration.between(run, attempt.handedOut()).abs().compareTo(TOGETHER) <= 0;
   }
 
   private void ask(String name) {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.holdfast.v1.GroupFailure;
 import io.holdfast.v1.JobState;
+import io.holdfast.v1.RetryPolicy;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -68,6 +69,16 @@ class SharedFailuresTest extends WithJobsHandler {
   @Test
   void workersOwnLimitBuriesOnlyTheBadJob() {
     expectOnlyTheBadJobIsBuried(many(3, jobs -> failIf(has(jobs, "b"))).maxAttempts(1));
+  }
+
+  @Test
+  void ttlThatEndsBeforeTheRetryCostsOnlyTheBadJob() {
+    var policy = RetryPolicy.newBuilder().setBackoffMin(Times.toProto(Duration.ofHours(1)));
+    hf.updateQueue(queue, q -> q.setRetryPolicy(policy));
+    add(Stream.of("a", "b", "c").map(data -> NewJob.of(data).ttl(Duration.ofMinutes(10))));
+    Worker worker = many(3, jobs -> failIf(has(jobs, "b"))).build().start();
+    await(() -> ended(worker, Ending.DONE) + ended(worker, Ending.FAILED) == 3);
+    assertEquals(List.of("abc", "a", "b", "c"), calls);
   }
 
   @Test
