@@ -169,6 +169,12 @@ enum class Mutant : uint8_t {
   kPaceNeverRises,          // a receiver gets one request at a time for good
   kResumeLeavesJobs,        // a job stays away until a hold that was ended would end
   kPushRetriesFinalStatus,  // a status that means "do not retry" is retried
+  // --- topics
+  kFilterIgnored,           // a subscriber gets the jobs that do not match
+  kSkippedJobWaits,         // a job waits for a subscriber that it does not match
+  kCopiesPassInGroup,       // a job that a full subscriber holds up is put aside, and overtaken
+  kCopiesPassOtherHolder,   // a job is copied while an earlier one is not in the pusher's hands
+  kReturningSubscriberNew,  // a job forgets a subscriber that has left, and copies to it again
   // --- placement
   kDropBeforeRowCloses,    // a node drops its replica as soon as a move begins
   kTombstoneForgotten,     // a dropped replica votes as a new one would

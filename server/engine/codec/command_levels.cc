@@ -62,6 +62,7 @@ FeatureLevel LevelOfBody(const PauseQueueCommand& body) {
 }
 FeatureLevel LevelOfBody(const PutQueueOptionsCommand& body) { return LevelOfOptions(body.fields); }
 FeatureLevel LevelOfBody(const ConfigureQueueCommand& body) {
+  static_assert(kLevelOfPushFilters == kLevelOfPushOptions, "both have the same prefix");
   const bool has_options = body.push.has_value() && body.push->starts_with(kPushOptionsPrefix);
   const bool retimes = body.retimes_ttl || body.delay_change.has_value();
   return std::max({LevelOfOptions(body.fields), has_options ? kLevelOfPushOptions : kFirstLevel,

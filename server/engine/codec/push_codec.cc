@@ -19,6 +19,8 @@ namespace {
 constexpr uint8_t kPushCodecVersion = 1;
 constexpr uint8_t kPushSendsAttributes = 1;
 constexpr uint8_t kPushHasSecretPerSubscriber = 2;
+constexpr uint8_t kPushHasFilters = 4;
+constexpr uint8_t kPushFlagsKnown = 7;
 
 bool ReadPushText(ByteReader* in, std::string* text, size_t bytes_max = SIZE_MAX) {
   std::string_view bytes;
@@ -55,11 +57,34 @@ void PutPushPart(std::string* out, const SubscriberStatus& status) {
 }
 bool ReadPushPart(ByteReader* in, SubscriberStatus* status) {
   return ReadPushText(in, &status->name, kSubscriberNameBytesMax) &&
-         field_codec::ReadEnum(in, SubscriberState::kFailed, &status->state) &&
+         field_codec::ReadEnum(in, SubscriberState::kSkipped, &status->state) &&
          field_codec::ReadEach(in, &status->tries, &status->failures, &status->status_code,
                                &status->last_try, &status->due, &status->put_off_since,
                                &status->token) &&
          ReadPushText(in, &status->message, kStatusMessageBytesMax);
+}
+
+void PutPushTexts(std::string* out, const std::vector<std::string>& texts) {
+  field_codec::Put(out, texts.size());
+  for (const std::string& text : texts) PutBytes(out, text);
+}
+bool ReadPushTexts(ByteReader* in, size_t bound, std::vector<std::string>* texts) {
+  uint64_t count = 0;
+  if (!field_codec::ReadCount(in, bound, 1, &count)) return false;
+  texts->resize(count);
+  return std::ranges::all_of(*texts, [in](std::string& text) { return ReadPushText(in, &text); });
+}
+
+void PutPushPart(std::string* out, const AttributeCondition& condition) {
+  CHECK_LE(condition.values.size() + condition.prefixes.size(), kMatchItemsMax);
+  PutBytes(out, condition.attribute);
+  PutPushTexts(out, condition.values);
+  PutPushTexts(out, condition.prefixes);
+}
+bool ReadPushPart(ByteReader* in, AttributeCondition* condition) {
+  return ReadPushText(in, &condition->attribute) &&
+         ReadPushTexts(in, kMatchItemsMax, &condition->values) &&
+         ReadPushTexts(in, kMatchItemsMax - condition->values.size(), &condition->prefixes);
 }
 
 void PutPushPart(std::string* out, const PushSubscriber& subscriber);
@@ -100,24 +125,27 @@ bool ReadPushCodecVersion(ByteReader* in) {
 
 bool HasPushOptions(const PushSettings& settings) {
   return settings.send_attributes || settings.secret_per_subscriber ||
-         !settings.no_retry_statuses.empty();
+         !settings.no_retry_statuses.empty() ||
+         std::ranges::any_of(settings.subscribers, HasFilter);
 }
 
 void PutPushOptions(std::string* out, const PushSettings& settings) {
-  const int flags = (settings.send_attributes ? kPushSendsAttributes : 0) |
+  const bool has_filters = std::ranges::any_of(settings.subscribers, HasFilter);
+  const int flags = (has_filters ? kPushHasFilters : 0) |
+                    (settings.send_attributes ? kPushSendsAttributes : 0) |
                     (settings.secret_per_subscriber ? kPushHasSecretPerSubscriber : 0);
   PutFixed8(out, static_cast<uint8_t>(flags));
   field_codec::Put(out, settings.no_retry_statuses.size());
   for (const uint32_t status : settings.no_retry_statuses) field_codec::Put(out, uint64_t{status});
-  if (!settings.secret_per_subscriber) return;
   for (const PushSubscriber& subscriber : settings.subscribers) {
-    PutPushParts(out, subscriber.secrets, kPushSecretsMax);
+    if (settings.secret_per_subscriber) PutPushParts(out, subscriber.secrets, kPushSecretsMax);
+    if (has_filters) PutPushParts(out, subscriber.match, kFilterAttributesMax);
   }
 }
 bool ReadPushOptions(ByteReader* in, PushSettings* settings) {
   uint8_t flags = 0;
   uint64_t count = 0;
-  if (!field_codec::ReadFlags(in, kPushSendsAttributes | kPushHasSecretPerSubscriber, &flags) ||
+  if (!field_codec::ReadFlags(in, kPushFlagsKnown, &flags) ||
       !field_codec::ReadCount(in, kNoRetryStatusMax - kNoRetryStatusMin + 1, 2, &count)) {
     return false;
   }
@@ -131,10 +159,15 @@ bool ReadPushOptions(ByteReader* in, PushSettings* settings) {
     }
     least = status + 1;
   }
-  if (!settings->secret_per_subscriber) return HasPushOptions(*settings);
-  return std::ranges::all_of(settings->subscribers, [in](PushSubscriber& subscriber) {
-    return ReadPushParts(in, kPushSecretsMax, &subscriber.secrets);
-  });
+  const bool has_filters = (flags & kPushHasFilters) != 0;
+  for (PushSubscriber& each : settings->subscribers) {
+    if ((settings->secret_per_subscriber && !ReadPushParts(in, kPushSecretsMax, &each.secrets)) ||
+        (has_filters && !ReadPushParts(in, kFilterAttributesMax, &each.match))) {
+      return false;
+    }
+  }
+  return HasPushOptions(*settings) &&
+         has_filters == std::ranges::any_of(settings->subscribers, HasFilter);
 }
 
 }  // namespace

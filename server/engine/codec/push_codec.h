@@ -20,11 +20,13 @@ namespace holdfast {
 inline constexpr size_t kSubscribersMax = 100;
 inline constexpr size_t kSubscriberNameBytesMax = 200;
 inline constexpr size_t kSubscriberHeadersMax = 32;
+inline constexpr size_t kFilterAttributesMax = 8;
+inline constexpr size_t kMatchItemsMax = 64;  // values and prefixes together
 inline constexpr size_t kPushSecretsMax = 4;
 inline constexpr size_t kStatusMessageBytesMax = 200;
 inline constexpr uint32_t kNoRetryStatusMin = 300;
 inline constexpr uint32_t kNoRetryStatusMax = 599;
-// Settings that need kLevelOfPushOptions begin with these bytes.
+// Settings that need kLevelOfPushOptions or kLevelOfPushFilters begin with these bytes.
 inline constexpr std::string_view kPushOptionsPrefix = "\x02\x07";
 
 struct PushHeader {
@@ -45,16 +47,28 @@ inline bool StillSigns(const PushSecret& secret, LogTime now) {
   return secret.expires == LogTime() || secret.expires > now;
 }
 
+// The job has the attribute, and its value equals one of `values` or begins with one of `prefixes`.
+struct AttributeCondition {
+  std::string attribute = {};
+  std::vector<std::string> values = {};
+  std::vector<std::string> prefixes = {};
+
+  bool operator==(const AttributeCondition&) const = default;
+};
+
 // It has either a URL or a queue.
 struct PushSubscriber {
   std::string name = {};  // not empty, and unique in its queue
   std::string url = {};
   std::string queue = {};
   std::vector<PushHeader> headers = {};
-  std::vector<PushSecret> secrets = {};  // the newest first; only with secret_per_subscriber
+  std::vector<PushSecret> secrets = {};        // the newest first; only with secret_per_subscriber
+  std::vector<AttributeCondition> match = {};  // it gets the jobs that meet all of them
 
   bool operator==(const PushSubscriber&) const = default;
 };
+
+inline bool HasFilter(const PushSubscriber& subscriber) { return !subscriber.match.empty(); }
 
 // The numbers are stored.
 enum class PushMode : uint8_t { kMulticast = 0, kUnicast = 1 };
@@ -84,7 +98,8 @@ enum class SubscriberState : uint8_t {
   kPending = 0,   // not tried yet, or to be tried again
   kAccepted = 1,  // it answered 202, and has not acknowledged yet
   kDone = 2,
-  kFailed = 3,  // its attempts are exhausted, or a retry cannot help
+  kFailed = 3,   // its attempts are exhausted, or a retry cannot help
+  kSkipped = 4,  // the job does not match its filter. Needs kLevelOfPushFilters
 };
 
 struct SubscriberStatus {

@@ -36,6 +36,12 @@ PushSettings AnyPushSettings(RandomValues* random) {
     subscriber = {text(), text(), text()};
     subscriber.headers.resize(prng.Below(3));
     for (PushHeader& header : subscriber.headers) header = {text(), text()};
+    if (prng.Chance(1, 4)) subscriber.match.resize(prng.Between(1, kFilterAttributesMax));
+    for (AttributeCondition& condition : subscriber.match) {
+      condition.attribute = text();
+      condition.values.resize(prng.Below(3), text());
+      condition.prefixes.resize(prng.Below(3), text());
+    }
   }
   settings.secrets.resize(prng.Below(kPushSecretsMax + 1));
   for (PushSecret& secret : settings.secrets)
@@ -55,7 +61,7 @@ PushStatuses AnyPushStatuses(RandomValues* random) {
   statuses.subscribers.resize(random->prng().Below(4));
   for (SubscriberStatus& status : statuses.subscribers) {
     status = {.name = std::string(random->Bytes(20)),
-              .state = static_cast<SubscriberState>(random->prng().Below(4)),
+              .state = static_cast<SubscriberState>(random->prng().Below(5)),
               .tries = random->Number32(),
               .failures = random->Number32(),
               .status_code = random->Number32(),
@@ -153,6 +159,16 @@ TEST(PushCodec, OptionsHaveOnlyOneEncoding) {
   EXPECT_FALSE(decodes({410, 404}) || decodes({410, 410}) || decodes({299}) || decodes({600}));
   const std::string unused = std::string(kPushOptionsPrefix) + EncodePushSettings({});
   EXPECT_FALSE(DecodePushSettings(unused + std::string(2, '\0')).ok());
+  // The flag for filters, without any.
+  EXPECT_FALSE(DecodePushSettings(unused + '\5' + '\0').ok());
+}
+
+TEST(PushCodec, FiltersKeepTheirBytes) {
+  PushSettings settings = {.subscribers = {{.name = "a"}, {.name = "b"}}};
+  const std::string plain = EncodePushSettings(settings);
+  settings.subscribers[1].match = {{.attribute = "t", .values = {"x"}, .prefixes = {"y", "z"}}};
+  EXPECT_EQ(EncodePushSettings(settings),
+            "\2\7" + plain + std::string("\4\0\0\1\1t\1\1x\2\1y\1z", 14));
 }
 
 TEST(PushCommands, OnlySettingsWithOptionsNeedLevel7) {
@@ -164,6 +180,8 @@ TEST(PushCommands, OnlySettingsWithOptionsNeedLevel7) {
   EXPECT_EQ(level({.send_attributes = true}), FeatureLevel(7));
   EXPECT_EQ(level({.no_retry_statuses = {410}}), FeatureLevel(7));
   EXPECT_EQ(level({.secret_per_subscriber = true}), FeatureLevel(7));
+  const PushSubscriber picky = {.match = {{.attribute = "type", .values = {"paid"}}}};
+  EXPECT_EQ(level({.subscribers = {picky}}), FeatureLevel(7));
 }
 
 TEST(PushCommands, ForwardedEnqueueStillRequiresItsQueue) {

@@ -170,7 +170,9 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
     if (!draft->push) {
       return FailureOf(absl::InvalidArgumentError("Pull queues have no subscribers"));
     }
-    merge(given, &draft->push->subscribers);
+    Subscribers filtered = given;
+    KeepSubscriberFilters(draft->push->subscribers, &filtered);
+    merge(filtered, &draft->push->subscribers);
     return std::nullopt;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,

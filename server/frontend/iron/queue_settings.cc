@@ -103,7 +103,10 @@ std::optional<Failure> ChangePush(const QueueChange& change, PushSettings* push,
   if (change.subscribers ? change.subscribers->empty() : change.has_push && !draft->exists) {
     return WrongSetting("Push queues must have at least one subscriber");
   }
-  if (change.subscribers) push->subscribers = *change.subscribers;
+  if (change.subscribers) {
+    const auto before = std::exchange(push->subscribers, *change.subscribers);
+    KeepSubscriberFilters(before, &push->subscribers);
+  }
   if (change.error_queue) push->error_queue = *change.error_queue;
   // A queue that another protocol made may have no policy. Half of one would retry without a pause.
   if ((change.retries || change.retries_delay) && draft->options.retry == RetryPolicy()) {

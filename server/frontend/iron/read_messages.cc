@@ -43,6 +43,8 @@ const char* WordOfStatus(const SubscriberStatus& status) {
       return "reserved";
     case SubscriberState::kDone:
       return "deleted";
+    case SubscriberState::kSkipped:
+      return "skipped";
     case SubscriberState::kFailed:
       break;
   }
@@ -56,7 +58,9 @@ void AppendStatus(const SubscriberStatus& status, const std::string& url, uint32
   const int64_t retries = int64_t{attempts_max} - 1;
   const int64_t retried = std::max<int64_t>(status.tries, 1) - 1;
   int64_t remaining = retries < 0 ? retries : std::max<int64_t>(retries - retried, 0);
-  if (status.state == SubscriberState::kFailed) remaining = 0;
+  if (status.state == SubscriberState::kFailed || status.state == SubscriberState::kSkipped) {
+    remaining = 0;
+  }
   // An acknowledged 202 and a delivery to a queue count as a 200.
   const bool shows_200 = status.state == SubscriberState::kDone &&
                          (status.status_code == 202 || status.status_code == 0);

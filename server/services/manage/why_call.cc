@@ -1,5 +1,6 @@
 #include "server/services/manage/why_call.h"
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -15,6 +16,8 @@
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
 #include "server/services/manage/wall_time.h"
+#include "server/services/push/push_calls.h"
+#include "server/services/push/subscriber_label.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"
 
@@ -63,6 +66,27 @@ std::optional<Failure> FillWhy(const auth::Caller& caller, WaitFacts facts, LogD
   return std::nullopt;
 }
 
+// A job does not wait for a subscriber that has it, or whose filter rejects it.
+void DropUnawaitedSubscribers(Engine* engine, JobId job, WorkerFacts facts,
+                              const std::function<void(WorkerFacts)>& done) {
+  if (job == JobId() || (facts.subscribers.empty() && facts.paces.empty())) {
+    return done(std::move(facts));
+  }
+  ReadPushReport(engine, job, "",
+                 [facts = std::move(facts), done](const PushReport& report) mutable {
+                   const auto is_unawaited = [&report](const auto& subscriber) {
+                     return std::ranges::any_of(
+                         report.statuses, [&subscriber](const SubscriberStatus& status) {
+                           return status.state != SubscriberState::kPending &&
+                                  SubscriberLabel(status.name) == subscriber.name;
+                         });
+                   };
+                   std::erase_if(facts.subscribers, is_unawaited);
+                   std::erase_if(facts.paces, is_unawaited);
+                   done(std::move(facts));
+                 });
+}
+
 }  // namespace
 
 void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
@@ -79,24 +103,24 @@ void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
     return call->Finish(
         FailureOf(absl::ResourceExhaustedError("Too many calls of Why are in flight.")).ToGrpc());
   }
-  const auto ask_workers = [this, response](const std::string& queue, JobId job,
-                                            const std::function<void(WorkerFacts)>& done) {
-    workers_->AskAbout(queue, job,
-                       [response, done](WorkerFacts facts, const std::vector<NodeId>& silent) {
-                         for (const NodeId node : silent)
-                           response->add_unreachable_node_ids(node.value());
-                         done(std::move(facts));
-                       });
+  const JobId subject(request.job_id());
+  const auto ask_workers = [this, response, subject](const std::string& queue, JobId job,
+                                                     const std::function<void(WorkerFacts)>& done) {
+    workers_->AskAbout(
+        queue, job,
+        [this, response, subject, done](WorkerFacts facts, const std::vector<NodeId>& silent) {
+          for (const NodeId node : silent) response->add_unreachable_node_ids(node.value());
+          DropUnawaitedSubscribers(engine_, subject, std::move(facts), done);
+        });
   };
-  ReadWaitFacts({.engine = engine_, .ask_workers = ask_workers},
-                {.job = JobId(request.job_id()), .queue = request.queue()},
-                [this, call, response](WaitFacts facts) {
-                  --calls_;
-                  const std::optional<Failure> failure =
-                      FillWhy(auth::CallerOf(call), std::move(facts),
-                              engine_->Info().wall_shift.Now(), response);
-                  call->Finish(failure.has_value() ? failure->ToGrpc() : grpc::Status::OK);
-                });
+  ReadWaitFacts(
+      {.engine = engine_, .ask_workers = ask_workers}, {.job = subject, .queue = request.queue()},
+      [this, call, response](WaitFacts facts) {
+        --calls_;
+        const std::optional<Failure> failure = FillWhy(auth::CallerOf(call), std::move(facts),
+                                                       engine_->Info().wall_shift.Now(), response);
+        call->Finish(failure.has_value() ? failure->ToGrpc() : grpc::Status::OK);
+      });
 }
 
 }  // namespace holdfast

@@ -13,17 +13,17 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/utf8.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/services/push/attribute_headers.h"
+#include "server/services/push/push_filter.h"
 #include "server/services/push/push_follow_ups.h"
 #include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
 namespace {
 
-// One entry takes no further copy once it has this many bytes of them.
-constexpr size_t kEntryCopyBytesMax = 1 << 20;
 constexpr int64_t kFullTargetRestMicros = 1'000'000;
 constexpr LogDuration kUnreportedDelay = LogDuration::Seconds(5);
 
@@ -51,8 +51,12 @@ HeldJob::HeldJob(TakenJob taken, std::shared_ptr<const PushRoute> route)
       payload_(std::move(taken.payload)),
       route_(std::move(route)),
       sendable_(CheckSendablePush(*route_->settings, payload_)),
+      is_ordered_(HasGroup(job_) && route_->OrdersCopies()),
+      former_(FormerRecipients(taken.statuses, *route_->settings)),
       statuses_(AlignStatuses(taken.statuses, *route_->settings, job_)),
-      errands_(route_->lines.size(), Errand::kNone) {}
+      errands_(route_->lines.size(), Errand::kNone) {
+  ApplyPushFilters(*route_->settings, payload_.bytes, &statuses_);
+}
 
 PushCase HeldJob::CaseAt(const PushMoment& at) const {
   return {.settings = *route_->settings, .job = job_, .retry = at.retry, .now = at.now};
@@ -63,8 +67,12 @@ bool HeldJob::IsBusy() const {
 }
 
 bool HeldJob::IsUntouched() const {
-  return requests_ == 0 && changes_ == 0 && !has_entry() &&
+  return requests_ == 0 && changes_ == 0 && !has_entry() && !is_deferred_ &&
          std::ranges::count(errands_, Errand::kCopying) == 0;
+}
+
+bool HeldJob::IsDone() const {
+  return VerdictOf(route_->settings->mode, statuses_) == PushVerdict::kDone;
 }
 
 void HeldJob::SetErrand(size_t place, Errand errand) {
@@ -81,6 +89,49 @@ void HeldJob::NoteChange(std::optional<PushFailure> failure) {
   if (failure.has_value()) failures_.push_back(*std::move(failure));
 }
 
+// --- Ordered copies.
+
+bool HeldJob::OwesCopy() const {
+  for (size_t place = 0; is_ordered_ && place < errands_.size(); ++place) {
+    if (statuses_.subscribers[place].state == SubscriberState::kPending &&
+        !route_->settings->subscribers[place].queue.empty()) {
+      return route_->settings->mode == PushMode::kMulticast || !IsDone();
+    }
+  }
+  return false;
+}
+
+void HeldJob::Defer() {
+  is_deferred_ = true;
+  Close();
+}
+
+// A queue that can get no copy needs no room. Otherwise, a cycle of full queues would never drain.
+bool HeldJob::HasRoomForCopy(size_t place, const PushMoment& at) const {
+  const std::string& target = route_->settings->subscribers[place].queue;
+  if (HasRoomAt(place, at) && (at.outbox == nullptr || at.outbox->HasRoom(target))) return true;
+  const PushSource source = {.job = job_, .payload = payload_.bytes, .queue = route_->queue};
+  return !EncodePushCopy(source, target).ok();
+}
+
+// In multicast, it copies to all queues or to none.
+void HeldJob::JoinCopyLines(const PushMoment& at) {
+  if (!has_turn_ || IsBusy()) return;
+  const bool needs_all = route_->settings->mode == PushMode::kMulticast;
+  SubscriberPlaces places;
+  for (const size_t place : DueSubscribers(CaseAt(at), statuses_)) {
+    if (route_->settings->subscribers[place].queue.empty()) continue;
+    if (HasRoomForCopy(place, at)) {
+      places.push_back(place);
+    } else if (needs_all) {
+      return Defer();
+    }
+  }
+  if (places.empty()) return Defer();
+  if (!needs_all) return JoinBestLine(places, at);
+  for (const size_t place : places) JoinLine(place);
+}
+
 // --- Requests.
 
 void HeldJob::JoinLines(const PushMoment& at, Repeats repeats) {
@@ -89,6 +140,7 @@ void HeldJob::JoinLines(const PushMoment& at, Repeats repeats) {
   for (SubscriberStatus& status : statuses_.subscribers) {
     if (auto failure = ExpireAcceptance(push, &status)) NoteChange(std::move(failure));
   }
+  if (OwesCopy()) return JoinCopyLines(at);
   // An acknowledgement names a push by its token, so then each try needs a new hand-out.
   const bool may_repeat =
       repeats == Repeats::kYes && !push.settings.ack_later && !at.has_rate && IsBusy();
@@ -115,6 +167,8 @@ void HeldJob::JoinLines(const PushMoment& at, Repeats repeats) {
 // A probe does not use up a job's last retry if another job can serve instead.
 bool HeldJob::HasRoomAt(size_t place, const PushMoment& at) const {
   const PushLine& line = *route_->lines[place];
+  // Copies take only one commit, so a burst of them is no reason to put a job aside.
+  if (line.server == nullptr) return line.gate.IsFlowing(at.micros);
   const uint32_t failures = statuses_.subscribers[place].failures;
   const bool is_last_retry = failures > 0 && failures + 1 == at.retry.max_attempts;
   return line.HasRoom(at) && !(is_last_retry && line.gate.MayChooseProbe(at.micros));
@@ -225,28 +279,36 @@ SubscriberPlaces HeldJob::AddCopies(const PushMoment& at, PushEntry* entry) {
 
 std::optional<PushEntry> HeldJob::BeginEntry(const PushMoment& at, size_t report_bytes_max) {
   PushEntry entry;
+  const bool has_owed = OwesCopy();
   SubscriberPlaces copies = AddCopies(at, &entry);
+  if (copies.empty() && OwesCopy()) return std::nullopt;
   const auto idle = static_cast<size_t>(std::ranges::count(errands_, Errand::kNone));
   const bool stays_busy = idle + copies.size() < errands_.size();
   const bool has_news = changes_ != logged_changes_ || !copies.empty();
-  const bool is_done = VerdictOf(route_->settings->mode, statuses_) == PushVerdict::kDone;
+  const bool is_done = IsDone();
   if (stays_busy && !is_done && (!has_news || MutantIs(Mutant::kSuccessNotLoggedAtOnce))) {
     return std::nullopt;
   }
   PushStatuses statuses = statuses_;
   for (const size_t place : copies) NoteCopy(CaseAt(at), &statuses.subscribers[place]);
+  // After ordered copies, the requests follow in the same hand-out.
+  const bool goes_on =
+      has_owed && VerdictOf(route_->settings->mode, statuses) == PushVerdict::kOpen;
   // An entry has room for one failure.
-  if (failures_.size() <= 1 && (!stays_busy || is_done)) {
+  if (!goes_on && failures_.size() <= 1 && (!stays_busy || is_done)) {
     PlanEnd(at, report_bytes_max, &statuses, &entry);
   }
   if (!has_lease_ && EndsPushLease(entry.step)) {
     if (!has_news) return std::nullopt;
     entry.step = PushStep::kNote;
   }
+  // Without its only hand-out, a delayed job would not count as a retry, and its group would go on.
+  const bool must_count =
+      at.retry_holds_group && HasGroup(job_) && job_.reserves == 1 && entry.delay > LogDuration();
   entry.is_unsent =
-      EndsPushLease(entry.step) && requests_ == 0 &&
+      EndsPushLease(entry.step) && requests_ == 0 && !must_count &&
       std::ranges::count(statuses.subscribers, job_.token, &SubscriberStatus::token) == 0;
-  entry.statuses = EncodePushStatuses(statuses);
+  entry.statuses = EncodeStepStatuses(entry.step, std::move(statuses), former_);
   if (!failures_.empty()) entry.failure = failures_.front();
   if (!copies.empty() && !finisher_.has_value()) finisher_ = copies.back();
   entry_ = OpenEntry{.step = entry.step,
@@ -262,6 +324,8 @@ void HeldJob::PlanEnd(const PushMoment& at, size_t report_bytes_max, PushStatuse
   const PushVerdict verdict = VerdictOf(settings.mode, *statuses);
   if (verdict == PushVerdict::kDone) {
     entry->step = PushStep::kDone;
+  } else if (is_outdated_) {
+    entry->step = PushStep::kRetry;
   } else if (verdict == PushVerdict::kOpen) {
     absl::InlinedVector<SubscriberRoom, 4> rooms;
     for (size_t place = 0; place < errands_.size(); ++place) {
@@ -339,6 +403,10 @@ void HeldJob::EntryLackedRoom(const PushMoment& at) {
   if (entry.step == PushStep::kDiscard) {
     may_report_ = false;
     return;
+  }
+  if (OwesCopy() && route_->settings->mode == PushMode::kMulticast) {
+    for (size_t place = 0; place < errands_.size(); ++place) SetErrand(place, Errand::kNone);
+    return Defer();
   }
   // Entries with one copy each will tell which queue has no room.
   copies_singly_ = true;

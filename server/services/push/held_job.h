@@ -4,7 +4,8 @@
 // Its statuses run ahead of the log, apart from copies, which exist only once they are logged. The
 // only other writers are acknowledgements, so a conflict is resolved by adopting what is done.
 //
-// Invariant: it is in a subscriber's line if and only if that errand is kWaiting.
+// Invariants: (1) it is in a subscriber's line if and only if that errand is kWaiting; (2) while it
+// owes an ordered copy (copy_order.h), it sends no request, and logs only notes that have copies.
 // Thread-safety: loop-bound with its shard. Call Abandon before dropping it while its route is
 // used.
 
@@ -51,7 +52,18 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
  public:
   enum class Repeats : uint8_t { kNo, kYes };
 
+  // One entry takes no further copy once it has this many bytes of them.
+  static constexpr size_t kEntryCopyBytesMax = 1 << 20;
+
   HeldJob(TakenJob taken, std::shared_ptr<const PushRoute> route);
+
+  // --- Ordered copies.
+  // True if it has a group, and a subscribing queue must get it before the group's later jobs.
+  bool OwesCopy() const;
+  void GiveTurn() { has_turn_ = true; }
+  // Closes it. It goes back with a hold on its group.
+  void Defer();
+  bool has_turn() const { return has_turn_; }
 
   // --- Requests.
   // Joins the lines of the subscribers that are due and have room. With kYes, that includes those
@@ -60,6 +72,8 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   void LeaveLine(size_t place);
   // Leaves all lines, and joins none again.
   void Close();
+  // A subscriber has left. Unless the job is done, the new settings decide what it waits for.
+  void Outdate() { is_outdated_ = true; }
   // The result lacks the queue's name. REQUIRES: it is in that line.
   PushAttempt BeginRequest(size_t place, const PushMoment& at);
   void EndRequest(size_t place, PushAnswer answer, LogDuration rest, const PushMoment& at);
@@ -93,8 +107,9 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   bool has_entry() const { return entry_.has_value(); }
   // It waits in a line, or for an answer or a copy.
   bool IsBusy() const;
-  // Nothing has been sent or changed, so it can be given back.
+  // Nothing has been sent, changed or deferred, so it can be given back.
   bool IsUntouched() const;
+  bool IsDone() const;
 
  private:
   enum class Errand : uint8_t { kNone, kWaiting, kSending, kCopying };
@@ -108,6 +123,8 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   PushCase CaseAt(const PushMoment& at) const;
   void SetErrand(size_t place, Errand errand);
   bool HasRoomAt(size_t place, const PushMoment& at) const;
+  bool HasRoomForCopy(size_t place, const PushMoment& at) const;
+  void JoinCopyLines(const PushMoment& at);
   void JoinBestLine(const SubscriberPlaces& places, const PushMoment& at);
   void JoinLine(size_t place);
   void NoteChange(std::optional<PushFailure> failure);
@@ -120,10 +137,15 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   const PayloadRef payload_;
   const std::shared_ptr<const PushRoute> route_;
   const absl::Status sendable_;  // an error if no request can carry the job
+  const bool is_ordered_;
+  const std::vector<SubscriberStatus> former_;  // see FormerRecipients
   PushStatuses statuses_;
   absl::InlinedVector<Errand, 8> errands_;  // by subscriber
   uint32_t requests_ = 0;                   // that may have been sent, and logged copies
   bool is_closed_ = false;
+  bool is_outdated_ = false;
+  bool has_turn_ = false;
+  bool is_deferred_ = false;
   bool has_lease_ = true;
   bool is_abandoned_ = false;
   bool may_report_ = true;

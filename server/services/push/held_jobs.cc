@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -25,7 +26,13 @@ size_t PayloadLimitOf(const Engine& engine) {
 }  // namespace
 
 HeldJobs::HeldJobs(Parts parts)
-    : parts_(std::move(parts)), report_bytes_max_(PayloadLimitOf(*parts_.engine)) {}
+    : parts_(std::move(parts)),
+      report_bytes_max_(PayloadLimitOf(*parts_.engine)),
+      order_({.is_held =
+                  [this](const Job& job) {
+                    return jobs_.contains({job.id, job.token});
+                  },
+              .count_cold = std::bind_front(&HeldJobs::CountCold, this)}) {}
 
 void HeldJobs::Add(TakenJob taken, std::shared_ptr<const PushRoute> route) {
   const auto job = std::make_shared<HeldJob>(std::move(taken), std::move(route));
@@ -33,16 +40,43 @@ void HeldJobs::Add(TakenJob taken, std::shared_ptr<const PushRoute> route) {
   if (!jobs_.emplace(KeyOf(*job), Held{.job = job, .since_micros = at.micros}).second) return;
   parts_.shares->Add(job->job().payload_size_bytes, &load_);
   parts_.board->CountHeld(1);
+  order_.Add(job.get());
   Advance(job.get(), at);
 }
 
 void HeldJobs::Drop(HeldJob* job) {
   const auto found = jobs_.find(KeyOf(*job));
   if (found == jobs_.end()) return;
+  order_.Remove(*job);
   job->Abandon();
   parts_.shares->Remove(job->job().payload_size_bytes, &load_);
   parts_.board->CountHeld(-1);
   jobs_.erase(found);
+}
+
+// Only a job that owes an ordered copy comes here after it was touched.
+void HeldJobs::Return(HeldJob* job, const PushMoment& at) {
+  if (job->has_lease() && !job->IsUntouched()) {
+    parts_.intake->HoldGroup(job->job(), GroupHoldFor(job->job(), at));
+  } else if (job->has_lease()) {
+    parts_.intake->GiveBack(job->job());
+  }
+  Drop(job);
+}
+
+// An entry in flight may have ended its job.
+uint64_t HeldJobs::CountCold(const Machine& machine, GroupId group) const {
+  return static_cast<uint64_t>(std::ranges::count_if(jobs_, [&](const auto& entry) {
+    const HeldJob& held = *entry.second.job;
+    return held.job().group == group && held.has_lease() && !held.has_entry() &&
+           !machine.IsJobKnown(held.job().id) && machine.IsAlive(held.job());
+  }));
+}
+
+void HeldJobs::PassTurns(const CopyOrder::Scene& scene, const PushMoment& at) {
+  while (order_.is_due()) {
+    for (const JobPtr& job : order_.PassTurns(scene)) Advance(job.get(), at);
+  }
 }
 
 std::vector<HeldJobs::JobPtr> HeldJobs::All() const {
@@ -56,15 +90,20 @@ void HeldJobs::Advance(HeldJob* job, const PushMoment& at, HeldJob::Repeats repe
   if (job->is_abandoned()) return;
   job->JoinLines(at, repeats);
   if (job->has_entry()) return;
+  if (job->OwesCopy() && !job->IsBusy()) {
+    if (job->is_closed()) Return(job, at);
+    return;
+  }
   // While another subscriber wants jobs, this one would come back at once. It is put aside then.
-  if (!job->IsBusy() && job->IsUntouched() && (job->is_closed() || job->route().Demand(at) == 0)) {
-    if (job->has_lease()) parts_.intake->GiveBack(job->job());
-    return Drop(job);
+  if (!job->IsBusy() && job->IsUntouched() &&
+      (job->is_closed() || (job->route().Demand(at) == 0 && !job->IsDone()))) {
+    return Return(job, at);
   }
   const std::optional<PushEntry> entry = job->BeginEntry(at, report_bytes_max_);
   if (!entry.has_value()) {
-    if (!job->IsBusy()) Drop(job);
-    return;
+    if (job->IsBusy()) return;
+    // In unicast, a queue that can get no copy leaves the job to the next one.
+    return job->OwesCopy() ? Advance(job, at) : Drop(job);
   }
   auto answered = [this, own = job->shared_from_this(), step = entry->step,
                    has_follow_ups = !entry->follow_ups.empty()](const ExecuteResult& result) {
@@ -78,6 +117,7 @@ void HeldJobs::OnEntry(const JobPtr& job, PushStep step, bool has_follow_ups,
                        const ExecuteResult& result) {
   const PushMoment at = parts_.moment();
   const OutcomeCode code = result.outcome.code;
+  order_.Recheck(*job);
   if (code == OutcomeCode::kOutboxFull ||
       (has_follow_ups && absl::IsResourceExhausted(result.status))) {
     job->EntryLackedRoom(at);
@@ -113,6 +153,7 @@ void HeldJobs::Reread(const JobPtr& job) {
       return Drop(job.get());
     }
     job->Merge(result.jobs.front());
+    order_.Recheck(*job);
     Advance(job.get(), at);
   };
   parts_.engine->Ask(JobQuery{.job = job->job().id, .with_note = true, .with_payload = false},
@@ -133,6 +174,10 @@ void HeldJobs::CloseAll() {
     job->Close();
     Advance(job.get(), at);
   }
+}
+
+void HeldJobs::OutdateAll() {
+  for (const auto& [key, held] : jobs_) held.job->Outdate();
 }
 
 void HeldJobs::Review() {

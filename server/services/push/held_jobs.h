@@ -19,6 +19,7 @@
 #include "base/types.h"
 #include "queue/model/command.h"
 #include "server/engine/engine.h"
+#include "server/services/push/copy_order.h"
 #include "server/services/push/held_job.h"
 #include "server/services/push/held_shares.h"
 #include "server/services/push/loop_calls.h"
@@ -53,6 +54,10 @@ class HeldJobs {
   void LoseLease(const LeaseRef& lease);
   // The jobs that it has begin no further request.
   void CloseAll();
+  // See HeldJob::Outdate.
+  void OutdateAll();
+  // Lets the next job of each group log its copies. Call it after each answer.
+  void PassTurns(const CopyOrder::Scene& scene, const PushMoment& at);
   // For all that depends on time. Call it often while there are jobs.
   void Review();
   // From this monotonic time on, a job whose step fails is dropped.
@@ -60,6 +65,7 @@ class HeldJobs {
 
   int64_t patience_end() const { return patience_end_; }
   const HeldLoad& load() const { return load_; }
+  uint64_t awaiting_turn() const { return order_.waiting(); }
 
  private:
   struct Held {
@@ -71,7 +77,9 @@ class HeldJobs {
 
   static Key KeyOf(const HeldJob& job) { return {job.job().id, job.job().token}; }
   std::vector<JobPtr> All() const;
+  uint64_t CountCold(const Machine& machine, GroupId group) const;
   void Drop(HeldJob* job);
+  void Return(HeldJob* job, const PushMoment& at);
   void OnEntry(const JobPtr& job, PushStep step, bool has_follow_ups, const ExecuteResult& result);
   void OnFailedCall(HeldJob* job, const PushMoment& at);
   void Reread(const JobPtr& job);
@@ -81,6 +89,7 @@ class HeldJobs {
   const Parts parts_;
   const size_t report_bytes_max_;
   std::map<Key, Held> jobs_;
+  CopyOrder order_;
   HeldLoad load_;
   bool is_renewing_ = false;
   int64_t patience_end_ = INT64_MAX;

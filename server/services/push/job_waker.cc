@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
+#include <string>
 #include <utility>
 
 #include "queue/model/command.h"
+#include "queue/model/job_note.h"
+#include "queue/model/job_views.h"
 #include "queue/model/outcome.h"
 #include "server/engine/codec/push_codec.h"
 
@@ -31,11 +35,26 @@ bool IsPutAside(const JobView& view, LogTime now) {
          std::ranges::any_of(statuses.subscribers, could_go);
 }
 
+bool WaitsForFormerSubscriber(const JobView& view, const PushSettings& settings, LogTime now) {
+  const auto is_awaited = [&settings](const SubscriberStatus& status) {
+    return status.state <= SubscriberState::kAccepted &&
+           std::ranges::count(settings.subscribers, status.name, &PushSubscriber::name) == 0;
+  };
+  return now + kWakeGainMin < view.job.due &&
+         std::ranges::any_of(StoredStatusesOf(view).subscribers, is_awaited);
+}
+
 }  // namespace
 
 JobWaker::JobWaker(Parts parts) : parts_(std::move(parts)) {}
 
+void JobWaker::Start(Holder holder, std::shared_ptr<const PushSettings> settings) {
+  Start(holder);
+  remaining_ = std::move(settings);
+}
+
 void JobWaker::Start(Holder holder) {
+  if (!is_active()) remaining_ = nullptr;
   holder_ = holder;
   passes_left_ = kWakePassesMax;
   is_restart_due_ = true;
@@ -53,12 +72,13 @@ void JobWaker::Pump() {
   }
   if (now < next_micros_) return;
   if (std::exchange(is_restart_due_, false)) {
+    state_ = JobState::kDelayed;
     after_ = {};
     is_at_end_ = has_missed_ = false;
   }
   ++open_calls_;
   parts_.engine->Ask(JobListQuery{.queue = parts_.queue,
-                                  .state = JobState::kDelayed,
+                                  .state = state_,
                                   .after = after_,
                                   .limit = kWakePageJobs,
                                   .with_notes = true},
@@ -69,11 +89,39 @@ void JobWaker::OnPage(const JobListResult& page) {
   --open_calls_;
   if (!is_active()) return;
   has_missed_ |= !page.status.ok();
-  is_at_end_ = page.jobs.empty() || page.jobs.back().job.due > page.now + kHoldMax + kWakeGainMin;
+  is_at_end_ = page.jobs.empty() || (remaining_ == nullptr &&
+                                     page.jobs.back().job.due > page.now + kHoldMax + kWakeGainMin);
   for (const JobView& view : page.jobs) {
     after_ = ListKeyOf(view.job);
-    if (IsPutAside(view, page.now)) Wake(view.job.id);
+    const bool is_freed =
+        remaining_ != nullptr && WaitsForFormerSubscriber(view, *remaining_, page.now);
+    if (state_ == JobState::kDelayed) {
+      if (is_freed || IsPutAside(view, page.now)) Wake(view.job.id);
+    } else if (is_freed && AsReserved(view.job).awaits_ack()) {
+      EndWaitForAck(view);
+    }
   }
+  if (is_at_end_ && remaining_ != nullptr && state_ == JobState::kDelayed) {
+    state_ = JobState::kReserved;
+    after_ = {};
+    is_at_end_ = false;
+  }
+}
+
+// The other subscribers keep their time to acknowledge, because that is in their statuses.
+void JobWaker::EndWaitForAck(const JobView& view) {
+  const std::string statuses = view.note.value_or(JobNote()).statuses;
+  auto settled = [this](const ExecuteResult& result) {
+    --open_calls_;
+    has_missed_ |= !result.status.ok() || result.outcome.code != OutcomeCode::kOk;
+  };
+  ++open_calls_;
+  parts_.engine->Execute({.request = {},
+                          .body = SettlePushCommand{.held = {view.job.id, view.job.token},
+                                                    .revision = view.job.releases,
+                                                    .step = PushStep::kRetry,
+                                                    .statuses = statuses}},
+                         parts_.calls->Await(std::move(settled)), kNoClient);
 }
 
 void JobWaker::Wake(JobId job) {

@@ -1,10 +1,12 @@
-// Makes the jobs of a push queue ready that were put aside for a subscriber which took none.
+// Makes the jobs of a push queue ready that were put aside for a subscriber which took none, or
+// that wait for a subscriber which has left.
 //
 // It reserves each by its id and gives it back, because a kick would renew the attempts. The job's
 // statuses stay, so no retry comes early.
 //
-// Bounds: one page at a time, of the jobs that are due within the longest hold. While a rate or a
-// limit rejects reserves, it makes a pass each second, for a minute.
+// Bounds: one page at a time, of the jobs that are due within the longest hold. After a subscriber
+// has left, it reads all delayed and reserved jobs. While a rate or a limit rejects reserves, it
+// makes a pass each second, for a minute.
 // Thread-safety: loop-bound with its shard. Ownership: Parts outlive it, and it outlives its calls.
 
 #ifndef HOLDFAST_SERVER_SERVICES_PUSH_JOB_WAKER_H_
@@ -12,11 +14,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "base/executor.h"
 #include "base/types.h"
 #include "queue/model/job.h"
+#include "server/engine/codec/push_codec.h"
 #include "server/engine/engine.h"
 #include "server/services/push/loop_calls.h"
 #include "server/services/push/push_intake.h"
@@ -37,6 +41,8 @@ class JobWaker {
 
   // Begins again with the first delayed job.
   void Start(Holder holder);
+  // The same, and also wakes the jobs that wait for a subscriber which `settings` lack.
+  void Start(Holder holder, std::shared_ptr<const PushSettings> settings);
   void Stop() { passes_left_ = 0; }
   // Makes the next call, if one is due.
   void Pump();
@@ -47,14 +53,17 @@ class JobWaker {
  private:
   void OnPage(const JobListResult& page);
   void Wake(JobId job);
+  void EndWaitForAck(const JobView& view);
 
   const Parts parts_;
   Holder holder_;
+  std::shared_ptr<const PushSettings> remaining_;  // nullptr: no subscriber has left
   uint32_t passes_left_ = 0;
   bool is_restart_due_ = false;
   size_t open_calls_ = 0;
   int64_t next_micros_ = 0;
   // Of the present pass.
+  JobState state_ = JobState::kDelayed;
   SetKey after_;
   bool is_at_end_ = false;
   bool has_missed_ = false;

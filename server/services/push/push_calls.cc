@@ -17,6 +17,7 @@
 #include "base/prng.h"
 #include "base/status_macros.h"
 #include "server/engine/failed_result.h"
+#include "server/services/push/push_filter.h"
 #include "server/services/push/push_intake.h"
 #include "server/services/push/push_plan.h"
 #include "server/services/push/subscriber_label.h"
@@ -47,6 +48,27 @@ absl::Status CompletePushReport(const QueueResult& queue, PushReport* report) {
   if (!IsFinished(view.job)) statuses = AlignStatuses(statuses, report->settings, view.job);
   report->statuses = std::move(statuses.subscribers);
   return absl::OkStatus();
+}
+
+// Only filters need the payload, which may be large.
+void ApplyFiltersToReport(Engine* engine, PushReport report,
+                          absl::AnyInvocable<void(PushReport) &&> done) {
+  const Job job = report.found.jobs.front().job;
+  if (!report.found.status.ok() || IsFinished(job) ||
+      std::ranges::none_of(report.settings.subscribers, HasFilter)) {
+    return std::move(done)(std::move(report));
+  }
+  auto apply = [report = std::move(report), done = std::move(done)](const JobResult& read) mutable {
+    report.found.status = read.status;
+    // A job that has ended meanwhile is reported as it was.
+    if (!read.jobs.empty()) {
+      PushStatuses statuses = {.subscribers = std::move(report.statuses)};
+      ApplyPushFilters(report.settings, read.jobs.front().payload.bytes, &statuses);
+      report.statuses = std::move(statuses.subscribers);
+    }
+    std::move(done)(std::move(report));
+  };
+  engine->Ask(JobQuery{.job = job.id}, std::move(apply));
 }
 
 ExecuteResult AckResultOf(OutcomeCode code, LogTime now) {
@@ -111,7 +133,9 @@ void LogPushAck(Engine* engine, PushAck ack, PushReport report, size_t tries_lef
   const AckPlan plan = PlanPushAck({.settings = report.settings, .job = job, .now = found.now},
                                    ack.lease.token, ack.subscriber, &statuses);
   if (!plan.step.has_value()) return std::move(done)(AckResultOf(plan.code, found.now));
-  const std::string bytes = EncodePushStatuses(statuses);
+  const std::string bytes =
+      EncodeStepStatuses(*plan.step, statuses,
+                         FormerRecipients(StoredStatusesOf(found.jobs.front()), report.settings));
   SettlePushCommand command = {
       .held = {job.id, job.token}, .revision = job.releases, .step = *plan.step, .statuses = bytes};
   std::string label;
@@ -186,10 +210,10 @@ void ReadPushReport(Engine* engine, JobId job, std::string queue,
       return std::move(done)(PushReport{.found = std::move(found)});
     }
     const QueueQuery query = {.queue = found.jobs.front().queue};
-    engine->Ask(query, [report = PushReport{.found = std::move(found)},
+    engine->Ask(query, [engine, report = PushReport{.found = std::move(found)},
                         done = std::move(done)](const QueueResult& record) mutable {
       report.found.status = CompletePushReport(record, &report);
-      std::move(done)(std::move(report));
+      ApplyFiltersToReport(engine, std::move(report), std::move(done));
     });
   };
   engine->Ask(JobQuery{.job = job, .with_finished = true, .with_note = true, .with_payload = false},

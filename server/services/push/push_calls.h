@@ -36,7 +36,7 @@ struct PushReport {
   PushSettings settings = {};  // of its queue; the default if it does not push
   uint32_t attempts_max = 0;   // for each subscriber; 0: no limit
   // One for each subscriber of a job that is in its queue, even if it was never tried. For a
-  // record, those that it has.
+  // record, those that it has. Filters apply as they are now, except to a record.
   std::vector<SubscriberStatus> statuses = {};
 };
 // `queue`: a job of another queue is not found. Empty: any.

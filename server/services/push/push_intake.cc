@@ -48,7 +48,17 @@ void PushIntake::CancelWait() {
   parts_.engine->CancelReserve(waiting_);
 }
 
+void PushIntake::HoldGroup(const Job& job, LogDuration hold) {
+  if (holds_.empty() || holds_.back().leases.size() == kItemsPerCommandMax) holds_.emplace_back();
+  holds_.back().leases.push_back({job.id, job.token});
+  holds_.back().hold_group = std::max(holds_.back().hold_group, hold);
+}
+
+// The holds come first, or the other jobs of their groups would be handed out again.
 void PushIntake::SendReturns() {
+  for (ReleaseCommand& hold : std::exchange(holds_, {})) {
+    SubmitReturn({.request = {}, .body = std::move(hold)});
+  }
   for (const Command& command : std::exchange(failed_returns_, {})) SubmitReturn(command);
   const std::vector<Grant> grants = std::exchange(returns_, {});
   for (size_t first = 0; first < grants.size(); first += kItemsPerCommandMax) {

@@ -63,8 +63,13 @@ class PushIntake {
   void CancelWait();
   // The hand-out will leave no trace.
   void GiveBack(const Job& job) { returns_.push_back({.job = job, .queue = {}}); }
+  // The job is ready again, and its group hands out nothing for at least this long. This counts as
+  // an attempt, but not as a failure.
+  void HoldGroup(const Job& job, LogDuration hold);
 
-  bool has_returns() const { return !returns_.empty() || !failed_returns_.empty(); }
+  bool has_returns() const {
+    return !returns_.empty() || !holds_.empty() || !failed_returns_.empty();
+  }
   // Not 0: Pump does nothing before this monotonic time, because a call has failed.
   int64_t rest_until() const { return rest_until_; }
 
@@ -91,6 +96,7 @@ class PushIntake {
   bool was_empty_ = false;  // the last reserve found nothing, whatever the queue's counts say
   int64_t rest_until_ = 0;
   std::vector<Grant> returns_;
+  std::vector<ReleaseCommand> holds_;
   // The holder stays open, so a return that failed is repeated. Otherwise its leases would expire.
   std::vector<Command> failed_returns_;
   ReturnPath return_path_;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -160,13 +161,37 @@ PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& setti
                         (MutantIs(Mutant::kFanOutRepeated) && !subscriber.queue.empty());
     SubscriberStatus& status = aligned.subscribers.emplace_back(
         is_new ? SubscriberStatus{.name = subscriber.name} : *found);
+    if (status.state == SubscriberState::kSkipped && !HasFilter(subscriber)) {
+      status.state = SubscriberState::kPending;
+    }
     if (stored.kicks == job.kicks || status.state == SubscriberState::kDone) continue;
     status.failures = 0;
     if (status.state == SubscriberState::kAccepted) continue;
-    status.state = SubscriberState::kPending;
+    if (status.state == SubscriberState::kFailed) status.state = SubscriberState::kPending;
     status.due = status.put_off_since = LogTime();
   }
   return aligned;
+}
+
+std::vector<SubscriberStatus> FormerRecipients(const PushStatuses& stored,
+                                               const PushSettings& settings) {
+  std::vector<SubscriberStatus> former;
+  for (const SubscriberStatus& status : stored.subscribers) {
+    if (status.state == SubscriberState::kDone && !MutantIs(Mutant::kReturningSubscriberNew) &&
+        std::ranges::count(settings.subscribers, status.name, &PushSubscriber::name) == 0) {
+      former.push_back(status);
+    }
+  }
+  return former;
+}
+
+std::string EncodeStepStatuses(PushStep step, PushStatuses statuses,
+                               absl::Span<const SubscriberStatus> former) {
+  const size_t room = step < PushStep::kDone ? kSubscribersMax - statuses.subscribers.size() : 0;
+  for (const SubscriberStatus& status : former.subspan(0, room)) {
+    statuses.subscribers.push_back(status);
+  }
+  return EncodePushStatuses(statuses);
 }
 
 PushVerdict VerdictOf(PushMode mode, const PushStatuses& statuses) {
@@ -174,7 +199,10 @@ PushVerdict VerdictOf(PushMode mode, const PushStatuses& statuses) {
   const size_t failed = CountSubscribersIn(SubscriberState::kFailed, statuses);
   const bool needs_one = mode == PushMode::kUnicast || MutantIs(Mutant::kMulticastEndsWithFirst);
   if (needs_one && done > 0) return PushVerdict::kDone;
-  if (statuses.subscribers.empty() || done + failed < statuses.subscribers.size()) {
+  const size_t skipped = MutantIs(Mutant::kSkippedJobWaits)
+                             ? 0
+                             : CountSubscribersIn(SubscriberState::kSkipped, statuses);
+  if (statuses.subscribers.empty() || done + failed + skipped < statuses.subscribers.size()) {
     return PushVerdict::kOpen;
   }
   return failed > 0 ? PushVerdict::kFailed : PushVerdict::kDone;
@@ -190,6 +218,7 @@ SubscriberPlaces DueSubscribers(const PushCase& push, const PushStatuses& status
     if (status.state == SubscriberState::kPending) {
       if (status.due <= push.now) due.push_back(place);
     } else if (status.state != SubscriberState::kFailed &&
+               status.state != SubscriberState::kSkipped &&
                push.settings.mode == PushMode::kUnicast) {
       return {};
     }

@@ -6,6 +6,8 @@
 //    │ └─┴──failure, or no ack in time─┘
 //    └──its last failure, or one that is not retried──▶ failed ──kick──▶ pending
 //
+// A subscriber whose filter rejects the job is skipped instead (push_filter.h).
+//
 // Pure.
 
 #ifndef HOLDFAST_SERVER_SERVICES_PUSH_PUSH_PLAN_H_
@@ -16,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/types/span.h"
@@ -50,6 +53,14 @@ using SubscriberPlaces = absl::InlinedVector<size_t, 4>;
 // get fresh attempts.
 PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& settings,
                            const Job& job);
+
+// The stored statuses of former subscribers that have the job. If one of them subscribes again, it
+// must not get the job twice.
+std::vector<SubscriberStatus> FormerRecipients(const PushStatuses& stored,
+                                               const PushSettings& settings);
+// The bytes for a step. While the job stays, they include `former`, as far as there is room.
+std::string EncodeStepStatuses(PushStep step, PushStatuses statuses,
+                               absl::Span<const SubscriberStatus> former);
 
 enum class PushVerdict : uint8_t { kOpen, kDone, kFailed };
 PushVerdict VerdictOf(PushMode mode, const PushStatuses& statuses);

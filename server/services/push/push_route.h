@@ -25,6 +25,7 @@
 namespace holdfast {
 
 class HeldJob;
+class Outbox;
 
 // The time, and what the pusher knows of the queue then.
 struct PushMoment {
@@ -34,8 +35,11 @@ struct PushMoment {
   // A rate counts hand-outs, so each hand-out must be one request that begins at once.
   bool has_rate = false;
   bool keeps_record = false;
-  bool is_paused = false;   // or on hold
-  bool is_crowded = false;  // see HeldShares
+  bool is_paused = false;          // or on hold
+  bool is_crowded = false;         // see HeldShares
+  bool retry_holds_group = false;  // GroupFailure::kWait or kStop
+  uint64_t held_groups = 0;
+  const Outbox* outbox = nullptr;  // valid until the next command. nullptr: unknown
 };
 
 // It outlasts changes of the settings that keep the subscriber's name and address.
@@ -70,6 +74,10 @@ struct PushLine {
 };
 
 struct PushRoute {
+  // While all subscribers are away for longer than this, jobs that none of them wants still end.
+  static constexpr int64_t kAwayMicrosMin = 1'000'000;
+  static constexpr uint64_t kDemandWhileAway = 64;
+
   // How many more jobs should be reserved. In a multicast queue, the fastest subscriber decides.
   uint64_t Demand(const PushMoment& at) const {
     uint64_t demand = 0;
@@ -77,12 +85,32 @@ struct PushRoute {
       const uint64_t own = line->Demand(at);
       demand = settings->mode == PushMode::kUnicast ? demand + own : std::max(demand, own);
     }
-    return demand;
+    const auto is_away = [&at](const std::shared_ptr<PushLine>& line) {
+      return line->gate.Wait(at.micros) > kAwayMicrosMin;
+    };
+    const bool only_filters = demand == 0 && !lines.empty() &&
+                              std::ranges::all_of(settings->subscribers, HasFilter) &&
+                              std::ranges::all_of(lines, is_away);
+    return only_filters ? kDemandWhileAway : demand;
   }
 
   // A job that waits for one subscriber is put aside only while another would take it again at
-  // once. Otherwise it can stay ready, and then goes as soon as the subscriber takes jobs.
-  bool PutsJobsAside() const { return settings->mode == PushMode::kMulticast && lines.size() > 1; }
+  // once, or a filter may let later jobs pass. Otherwise it can stay ready, and then goes as soon
+  // as the subscriber takes jobs.
+  bool PutsJobsAside() const {
+    return (settings->mode == PushMode::kMulticast && lines.size() > 1) ||
+           std::ranges::any_of(settings->subscribers, HasFilter);
+  }
+  size_t CountQueues() const {
+    return static_cast<size_t>(std::ranges::count_if(
+        settings->subscribers, [](const PushSubscriber& each) { return !each.queue.empty(); }));
+  }
+  // True if copy_order.h applies. In unicast, a queue may get a job only after a URL has failed.
+  bool OrdersCopies() const {
+    const size_t queues = CountQueues();
+    return queues > 0 && (settings->mode == PushMode::kMulticast || queues == lines.size()) &&
+           !MutantIs(Mutant::kCopiesPassInGroup);
+  }
   // How long a job should stay away because of this subscriber's hold or next probe.
   LogDuration WaitAt(size_t place, const PushMoment& at) const {
     const LogDuration wait = LogDuration::Micros(lines[place]->gate.Wait(at.micros));

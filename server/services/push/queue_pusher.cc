@@ -17,6 +17,7 @@
 #include "queue/model/ended_lease.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/job_times.h"
+#include "queue/travel_queries.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/shard/offer.h"
 #include "server/services/push/answer_secrets.h"
@@ -32,6 +33,9 @@ constexpr int64_t kTurnCheckMicros = 20'000;
 constexpr int64_t kTakeOverMicrosMax = 10'000'000;
 // After it has retired, or after its last answer: how long it repeats commands that fail.
 constexpr int64_t kRetiredPatienceMicros = 5'000'000;
+// By then, the leases of earlier leaders have ended.
+constexpr int64_t kOldLeasesMicros = 30'000'000;
+constexpr LogDuration kAfterGroupHold = LogDuration::Seconds(1);
 constexpr LogDuration kHungJobRestMax = LogDuration::Seconds(60);
 // A request begins only if the lease outlasts its timeout by this much.
 constexpr LogDuration kPushLeaseLeftMin = LogDuration::Seconds(10);
@@ -62,6 +66,7 @@ QueuePusher::QueuePusher(Parts parts, const QueueRecord& queue)
       loop_(parts_.host->loop()),
       id_(queue.id),
       name_(queue.name),
+      created_micros_(loop_->MonotonicMicros()),
       pauses_(queue.total_pauses),
       calls_(loop_, [this] { PumpSoon(); }),
       intake_({.loop = loop_,
@@ -109,6 +114,13 @@ void QueuePusher::Configure(const PushRow& push) {
     return !line->gate.IsFlowing(now) && std::ranges::count(route->lines, line) == 0;
   };
   if (route_ != nullptr && std::ranges::any_of(route_->lines, ends_hold)) WakeJobs();
+  const auto has_left = [&route](const PushSubscriber& old) {
+    return std::ranges::count(route->settings->subscribers, old.name, &PushSubscriber::name) == 0;
+  };
+  if (route_ != nullptr && std::ranges::any_of(route_->settings->subscribers, has_left)) {
+    waker_.Start(holder_, route->settings);
+    jobs_.OutdateAll();
+  }
   jobs_.CloseAll();
   HideLines(route.get());
   route_ = std::move(route);
@@ -197,12 +209,16 @@ PushMoment QueuePusher::Moment() {
   moment_.now = parts_.host->Now();
   moment_.micros = loop_->MonotonicMicros();
   moment_.is_crowded = parts_.shares->IsCrowded(jobs_.load());
+  moment_.outbox = nullptr;
   if (const QueueRecord* const queue = FindRecord()) {
     const QueueOptions& options = queue->options;
     moment_.retry = PolicyOr(options.retry, parts_.host->machine().default_retry());
     moment_.has_rate = !options.max_rate.none() || HasGroupRates(*queue);
     moment_.keeps_record = options.keep_finished > LogDuration();
     moment_.is_paused = std::max(queue->paused_until, queue->held_until) > moment_.now;
+    moment_.retry_holds_group = options.group_failure != GroupFailure::kNext;
+    moment_.held_groups = queue->groups->waiting[static_cast<size_t>(GroupWait::kHold)];
+    moment_.outbox = &TravelQueries(parts_.host->machine()).outbox();
   }
   return moment_;
 }
@@ -238,6 +254,7 @@ void QueuePusher::Pump() {
   }
   FollowResume(at);
   waker_.Pump();
+  PassTurns(at);
   for (size_t place = 0; place < route_->lines.size(); ++place) Dispatch(place, at);
   Reserve(at);
   const bool has_work = jobs_.load().jobs > 0 || !calls_.idle() ||
@@ -296,13 +313,36 @@ bool QueuePusher::AwaitsLastLeader(const QueueRecord& queue, const PushMoment& a
   return true;
 }
 
+void QueuePusher::PassTurns(const PushMoment& at) {
+  const bool is_settled = at.micros >= created_micros_ + kOldLeasesMicros;
+  jobs_.PassTurns({.machine = &parts_.host->machine(),
+                   .queue = FindRecord(),
+                   .route = route_.get(),
+                   .holder = holder_,
+                   .is_paused = at.is_paused,
+                   .trusts_cold_jobs = route_->settings->ack_later && is_settled},
+                  at);
+}
+
+uint64_t QueuePusher::Demand(const QueueRecord& queue, const PushMoment& at) const {
+  uint64_t jobs = route_->Demand(at);
+  jobs -= std::min(jobs, jobs_.awaiting_turn());
+  const GroupTotals& groups = *queue.groups;
+  const bool had_hold =
+      groups.held_until != LogTime() && at.now < groups.held_until + kAfterGroupHold;
+  if (!had_hold || !route_->OrdersCopies()) return jobs;
+  // One job of a group is enough to find out whether there is room again.
+  return std::min(jobs, std::max<uint64_t>(groups.turns, 1) + PushJobsIn(JobState::kReady, queue) -
+                            groups.ready);
+}
+
 void QueuePusher::Reserve(const PushMoment& at) {
   const QueueRecord* const queue = FindRecord();
   if (queue == nullptr || queue->push == nullptr || AwaitsLastLeader(*queue, at)) {
     return intake_.Pump({});
   }
   const uint64_t room = parts_.shares->Room(jobs_.load(), MeanJobBytesOf(*queue));
-  intake_.Pump({.jobs = std::min(route_->Demand(at), room),
+  intake_.Pump({.jobs = std::min(Demand(*queue, at), room),
                 .available = AvailableJobs(parts_.host->machine(), name_),
                 .one_by_one = queue->options.group_runs,
                 .holder = holder_,

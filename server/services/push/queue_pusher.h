@@ -91,6 +91,8 @@ class QueuePusher : public std::enable_shared_from_this<QueuePusher> {
   void PumpSoon();
   void PumpAt(int64_t micros);
   void Pump();
+  void PassTurns(const PushMoment& at);
+  uint64_t Demand(const QueueRecord& queue, const PushMoment& at) const;
   void Reserve(const PushMoment& at);
   void SetTimer(const PushMoment& at);
   void Dispatch(size_t place, const PushMoment& at);
@@ -105,6 +107,7 @@ class QueuePusher : public std::enable_shared_from_this<QueuePusher> {
   Executor* const loop_;
   const QueueId id_;
   const std::string name_;
+  const int64_t created_micros_;
   uint64_t pauses_;  // QueueRecord::total_pauses when it last looked
   LoopCalls calls_;
   PushIntake intake_;

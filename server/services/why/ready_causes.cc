@@ -122,7 +122,9 @@ WaitCause CauseOfGroup(const GroupFacts& group, const WaitFacts& facts) {
   } else if (view.wait == GroupWait::kRetry) {
     say(WaitKind::kGroupRetry, absl::StrCat(" waits for the retry of job ", holding), kick);
   } else if (view.wait == GroupWait::kHold) {
-    say(WaitKind::kGroupHeld, " was put on hold by a worker",
+    say(WaitKind::kGroupHeld,
+        queue.push == nullptr ? " was put on hold by a worker"
+                              : " is on hold until its first job can go to all subscribing queues",
         CommandForAllGroups(view.wait, facts));
   } else if (view.wait == GroupWait::kRate) {
     say(WaitKind::kGroupRate, " may run only " + RateText(MaxRateOf(own, queue.options)),

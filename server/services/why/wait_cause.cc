@@ -5,10 +5,12 @@
 #include <iterator>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "queue/model/batch_record.h"
+#include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_views.h"
 #include "queue/tables/outbox.h"
@@ -113,6 +115,19 @@ void AddCausesOfBatches(const WaitFacts& facts, std::vector<WaitCause>* causes) 
   }
 }
 
+// For a pushed job that no failure and no other subscriber explains.
+void AddCausesOfFullSubscribers(const WaitFacts& facts, const MayInspectFn& may_inspect,
+                                std::vector<WaitCause>* causes) {
+  if (!facts.queue.has_value() || facts.queue->push == nullptr) return;
+  for (const LaneFacts& lane : facts.lanes) {
+    if (lane.view.source != facts.queue_name) continue;
+    WaitCause cause = CauseOfTransit(lane, facts, may_inspect);
+    if (cause.kind == WaitKind::kInTransit && !cause.needs_action) continue;
+    cause.message.insert(0, "a subscribing queue is behind: ");
+    causes->push_back(std::move(cause));
+  }
+}
+
 void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
                     std::vector<WaitCause>* causes) {
   const Job& job = facts.job->job;
@@ -127,8 +142,14 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
   } else if (job.state == JobState::kReady) {
     AddCausesOfStop(facts, causes);
     AddCausesOfReady(facts, may_inspect, causes);
+    if (!facts.groups.empty() && facts.groups.front().view.wait == GroupWait::kHold) {
+      AddCausesOfFullSubscribers(facts, may_inspect, causes);
+    }
   } else if (job.state == JobState::kDelayed) {
     if (job.note_bytes > 0) AddCausesOfSubscribers(facts, causes);
+    if (job.note_bytes > 0 && job.failures == 0 && causes->empty()) {
+      AddCausesOfFullSubscribers(facts, may_inspect, causes);
+    }
     causes->push_back(CauseOfDelay(job));
     AddCausesOfStop(facts, causes);
     AddCauseOfGroupPause(facts, causes);

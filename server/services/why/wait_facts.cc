@@ -234,9 +234,12 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
     if (facts_.queue.has_value() && facts_.queue->flow->waiting_letters > 0) {
       targets.push_back(facts_.queue->options.dead_letter_queue);
     }
-    if (targets.empty() && own.empty()) return;
-    PlanLanes({.stale = true}, [targets, own](const LaneView& lane) {
-      return lane.source == own || lane.target == own ||
+    // A pushed job may wait for the room that earlier copies take.
+    const bool pushes = facts_.queue.has_value() && facts_.queue->push != nullptr;
+    const std::string source = pushes ? facts_.queue_name : own;
+    if (targets.empty() && source.empty()) return;
+    PlanLanes({.stale = true}, [targets, own, source](const LaneView& lane) {
+      return lane.source == source || lane.target == own ||
              std::ranges::count(targets, lane.target) > 0;
     });
   }

@@ -27,6 +27,7 @@ static_assert(push::v1::PUSH_STATE_PENDING == static_cast<int>(SubscriberState::
 static_assert(push::v1::PUSH_STATE_ACCEPTED == static_cast<int>(SubscriberState::kAccepted) + 1);
 static_assert(push::v1::PUSH_STATE_DONE == static_cast<int>(SubscriberState::kDone) + 1);
 static_assert(push::v1::PUSH_STATE_FAILED == static_cast<int>(SubscriberState::kFailed) + 1);
+static_assert(push::v1::PUSH_STATE_SKIPPED == static_cast<int>(SubscriberState::kSkipped) + 1);
 
 // Protobuf refuses a string that is not UTF-8, and a receiver may answer any bytes.
 std::string PushTextOf(const std::string& bytes) {
@@ -40,6 +41,12 @@ PushSubscriber SubscriberOfMessage(const push::v1::Subscriber& message) {
   for (const auto& [name, value] : message.headers()) subscriber.headers.push_back({name, value});
   // A map has no order, but a repeated request must give the same settings.
   std::ranges::sort(subscriber.headers, {}, &PushHeader::name);
+  for (const push::v1::AttributeMatch& match : message.match()) {
+    AttributeCondition& condition = subscriber.match.emplace_back();
+    condition.attribute = match.attribute();
+    condition.values.assign(match.values().begin(), match.values().end());
+    condition.prefixes.assign(match.prefixes().begin(), match.prefixes().end());
+  }
   return subscriber;
 }
 
@@ -256,6 +263,17 @@ Violation ApplyPushUpdate(const push::v1::UpdatePushRequest& request, PushSettin
   return ReadPushSecretField(request.secret(), &settings->secrets[0].key);
 }
 
+Violation ReadPutSubscriber(const push::v1::PutSubscriberRequest& request, PushSubscriber* out) {
+  if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
+  if (!request.has_subscriber()) return MakeViolation("subscriber", "is required");
+  std::vector<PushSubscriber> one = {SubscriberOfMessage(request.subscriber())};
+  NameSubscribers(&one);
+  *out = std::move(one.front());
+  Violation violation = CheckPushSubscriber(*out, request.queue());
+  if (violation != nullptr) violation->field.insert(0, "subscriber.");
+  return violation;
+}
+
 Violation ReadPushSecretField(const std::string& text, std::string* key) {
   absl::StatusOr<std::string> parsed = ParsePushSecret(text);
   if (!parsed.ok()) return MakeViolation("secret", std::string(parsed.status().message()));
@@ -266,14 +284,7 @@ Violation ReadPushSecretField(const std::string& text, std::string* key) {
 void FillPushSettings(const PushSettings& settings, LogTime now, LogDuration shift,
                       push::v1::PushSettings* out) {
   for (const PushSubscriber& subscriber : settings.subscribers) {
-    push::v1::Subscriber* const message = out->add_subscribers();
-    message->set_name(subscriber.name);
-    message->set_url(PushTextOf(subscriber.url));
-    message->set_queue(subscriber.queue);
-    for (const PushHeader& header : subscriber.headers) {
-      (*message->mutable_headers())[header.name] = PushTextOf(header.value);
-    }
-    FillPushSecrets(subscriber.secrets, now, shift, message->mutable_secrets());
+    FillPushSubscriber(subscriber, now, shift, out->add_subscribers());
   }
   out->set_mode(settings.mode == PushMode::kUnicast ? push::v1::PUSH_MODE_UNICAST
                                                     : push::v1::PUSH_MODE_MULTICAST);
@@ -290,6 +301,23 @@ void FillPushSettings(const PushSettings& settings, LogTime now, LogDuration shi
   out->set_send_attributes(settings.send_attributes);
   for (const uint32_t status : settings.no_retry_statuses) out->add_no_retry_statuses(status);
   out->set_secret_per_subscriber(settings.secret_per_subscriber);
+}
+
+void FillPushSubscriber(const PushSubscriber& subscriber, LogTime now, LogDuration shift,
+                        push::v1::Subscriber* out) {
+  out->set_name(subscriber.name);
+  out->set_url(PushTextOf(subscriber.url));
+  out->set_queue(subscriber.queue);
+  for (const PushHeader& header : subscriber.headers) {
+    (*out->mutable_headers())[header.name] = PushTextOf(header.value);
+  }
+  FillPushSecrets(subscriber.secrets, now, shift, out->mutable_secrets());
+  for (const AttributeCondition& condition : subscriber.match) {
+    push::v1::AttributeMatch* const match = out->add_match();
+    match->set_attribute(PushTextOf(condition.attribute));
+    for (const std::string& value : condition.values) match->add_values(PushTextOf(value));
+    for (const std::string& prefix : condition.prefixes) match->add_prefixes(PushTextOf(prefix));
+  }
 }
 
 void FillPushSecrets(const std::vector<PushSecret>& secrets, LogTime now, LogDuration shift,

@@ -67,6 +67,8 @@ class PushService final : public rpc::Service {
         engine_(engine),
         ask_subscribers_(std::move(ask_subscribers)) {
     Serve("UpdatePush", &PushService::Update);
+    Serve("PutSubscriber", &PushService::PutSubscriber);
+    Serve("DeleteSubscriber", &PushService::DeleteSubscriber);
     Serve("GetPush", &PushService::Get);
     Serve("DeletePush", &PushService::Delete);
     Serve("RotatePushSecret", &PushService::Rotate);
@@ -99,6 +101,50 @@ class PushService final : public rpc::Service {
                               response->mutable_settings());
              response->set_version(stored.push_version);
            });
+  }
+
+  // Not confined, because the confined engine would check the queues of all subscribers.
+  void PutSubscriber(rpc::Call* call, const pv1::PutSubscriberRequest* request,
+                     pv1::PutSubscriberResponse* response) {
+    const auth::Caller& caller = auth::CallerOf(call);
+    PushSubscriber subscriber;
+    if (RefusesPushCall(call, ReadPutSubscriber(*request, &subscriber)) ||
+        RefusesPushCall(call, caller.Check(auth::Permission::kWork, request->queue())) ||
+        (subscriber.url.empty() && RefusesPushCall(call, caller.CheckTarget(subscriber.queue)))) {
+      return;
+    }
+    const auto edit = [subscriber, response](QueueDraft* draft) -> std::optional<Failure> {
+      if (!draft->push.has_value()) draft->push.emplace();
+      std::vector<PushSubscriber>& all = draft->push->subscribers;
+      const auto found = std::ranges::find(all, subscriber.name, &PushSubscriber::name);
+      response->set_created(found == all.end());
+      (found == all.end() ? all.emplace_back() : *found) = subscriber;
+      return std::nullopt;
+    };
+    const auto fill = [this, name = subscriber.name, response](const QueueDraft& stored) {
+      const PushSettings settings = stored.push.value_or(PushSettings());
+      FillPushSubscriber(*std::ranges::find(settings.subscribers, name, &PushSubscriber::name),
+                         stored.now, Shift(), response->mutable_subscriber());
+      response->set_version(stored.push_version);
+    };
+    Change(call, engine_, request->queue(), edit, fill);
+  }
+
+  // Not confined: a removal sends no job anywhere new, so `manage` is enough.
+  void DeleteSubscriber(rpc::Call* call, const pv1::DeleteSubscriberRequest* request,
+                        pv1::DeleteSubscriberResponse* response) {
+    if (RefusesPushCall(call, CheckQueueName("queue", request->queue()))) return;
+    if (request->name().empty()) {
+      return call->Finish(FailureOf(FieldError{"name", "is required"}).ToGrpc());
+    }
+    const auto edit = [request, response](QueueDraft* draft) -> std::optional<Failure> {
+      const auto is_named = [request](const auto& each) { return each.name == request->name(); };
+      response->set_deleted(draft->push.has_value() &&
+                            std::erase_if(draft->push->subscribers, is_named) > 0);
+      draft->creates = false;
+      return std::nullopt;
+    };
+    Change(call, engine_, request->queue(), edit, [](const QueueDraft&) {});
   }
 
   void Get(rpc::Call* call, const pv1::GetPushRequest* request, pv1::GetPushResponse* response) {

@@ -21,7 +21,9 @@
 namespace holdfast {
 namespace {
 
-constexpr int kQueueEditConflictsMax = 16;
+// Each conflict means that another edit has succeeded. So all subscribers can change at once.
+constexpr size_t kQueueEditConflictsMax = 2 * kSubscribersMax;
+constexpr size_t kMatchedNameBytesMax = 256;  // the longest name that an attribute can have
 
 Violation CheckPushCount(const char* field, size_t count, size_t max) {
   if (count <= max) return nullptr;
@@ -75,16 +77,31 @@ Violation CheckSubscriberName(const std::string& name) {
                                     " bytes of printable ASCII, and no space at either end"));
 }
 
-Violation CheckPushSubscriber(const PushSubscriber& subscriber, std::string_view queue) {
-  if (subscriber.url.empty() == subscriber.queue.empty()) {
-    return MakeViolation("url", "set either a URL or a queue");
+Violation CheckAttributeCondition(const AttributeCondition& condition) {
+  if (condition.attribute.empty() || condition.attribute.size() > kMatchedNameBytesMax) {
+    return MakeViolation("attribute",
+                         absl::StrCat("must have 1..", kMatchedNameBytesMax, " bytes"));
   }
-  if (subscriber.url.empty() && !subscriber.headers.empty()) {
-    return MakeViolation("headers", "work only with a URL");
+  const size_t items = condition.values.size() + condition.prefixes.size();
+  if (items > 0 && items <= kMatchItemsMax) return nullptr;
+  return MakeViolation(
+      "values",
+      absl::StrCat("has ", items, " items with the prefixes, outside of 1..", kMatchItemsMax));
+}
+
+Violation CheckSubscriberFilter(const std::vector<AttributeCondition>& match) {
+  if (auto many = CheckPushCount("match", match.size(), kFilterAttributesMax)) return many;
+  std::set<std::string_view> attributes;
+  for (size_t i = 0; i < match.size(); ++i) {
+    Violation violation = CheckAttributeCondition(match[i]);
+    if (violation == nullptr && !attributes.insert(match[i].attribute).second) {
+      violation = MakeViolation("attribute", "has an earlier condition; put all its values there");
+    }
+    if (violation == nullptr) continue;
+    violation->field = absl::StrCat("match[", i, "].", violation->field);
+    return violation;
   }
-  Violation violation = subscriber.url.empty() ? CheckPushTarget("queue", subscriber.queue, queue)
-                                               : CheckPushReceiver(subscriber);
-  return violation != nullptr ? std::move(violation) : CheckSubscriberName(subscriber.name);
+  return nullptr;
 }
 
 Violation CheckPushSubscribers(const PushSettings& settings, std::string_view queue) {
@@ -140,7 +157,8 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
       if (draft_.push->secrets.empty()) draft_.push->secrets.push_back({.key = RandomPushKey()});
     }
     if (const Violation violation = CheckDraft()) return End(FailureOf(*violation));
-    if (found_.exists && draft_.fields == 0 && !changes_push() && !has_own_condition()) {
+    const bool creates = !found_.exists && draft_.creates;
+    if (!creates && draft_.fields == 0 && !changes_push() && !has_own_condition()) {
       return End(std::nullopt);
     }
     Write();
@@ -203,7 +221,7 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
   Done done_;
   QueueDraft found_;
   QueueDraft draft_;
-  int conflicts_ = 0;
+  size_t conflicts_ = 0;
 };
 
 }  // namespace
@@ -217,6 +235,27 @@ Violation PushSpanViolation(const char* field, const SpanRange& range) {
   return MakeViolation(field,
                        absl::StrCat("must be from ", text(range.min), " to ", text(range.max),
                                     range.zero_is_unset ? ", or 0 for the default" : ""));
+}
+
+Violation CheckPushSubscriber(const PushSubscriber& subscriber, std::string_view queue) {
+  if (subscriber.url.empty() == subscriber.queue.empty()) {
+    return MakeViolation("url", "set either a URL or a queue");
+  }
+  if (subscriber.url.empty() && !subscriber.headers.empty()) {
+    return MakeViolation("headers", "work only with a URL");
+  }
+  Violation violation = subscriber.url.empty() ? CheckPushTarget("queue", subscriber.queue, queue)
+                                               : CheckPushReceiver(subscriber);
+  if (violation == nullptr) violation = CheckSubscriberFilter(subscriber.match);
+  return violation != nullptr ? std::move(violation) : CheckSubscriberName(subscriber.name);
+}
+
+void KeepSubscriberFilters(const std::vector<PushSubscriber>& before,
+                           std::vector<PushSubscriber>* after) {
+  for (PushSubscriber& subscriber : *after) {
+    const auto found = std::ranges::find(before, subscriber.name, &PushSubscriber::name);
+    if (found != before.end()) subscriber.match = found->match;
+  }
 }
 
 Violation CheckPushSettings(const PushSettings& settings, std::string_view queue) {

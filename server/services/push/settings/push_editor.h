@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "base/types.h"
@@ -33,6 +34,12 @@ Violation PushSpanViolation(const char* field, const SpanRange& range);
 // `queue`: the one that has the settings. Fields are named as in holdfast.push.v1.PushSettings.
 // A violation never quotes a URL, a header's value or a secret.
 Violation CheckPushSettings(const PushSettings& settings, std::string_view queue);
+// The same for one subscriber, whose fields are named as in holdfast.push.v1.Subscriber.
+Violation CheckPushSubscriber(const PushSubscriber& subscriber, std::string_view queue);
+
+// For a protocol that knows no filters: each of `after` keeps the filter that its name had.
+void KeepSubscriberFilters(const std::vector<PushSubscriber>& before,
+                           std::vector<PushSubscriber>* after);
 
 // The settings without secrets, header values, and the credentials and queries of URLs.
 PushSettings WithoutPushSecrets(PushSettings settings);
@@ -40,7 +47,8 @@ PushSettings WithoutPushSecrets(PushSettings settings);
 // A queue as an edit finds and leaves it.
 struct QueueDraft {
   bool exists = false;
-  LogTime now = {};  // when it was read
+  bool creates = true;  // false: an edit that changes nothing leaves a missing queue missing
+  LogTime now = {};     // when it was read
   // An edit that sets another version than it found fails with ABORTED, after all other checks.
   uint64_t push_version = 0;
   QueueOptions options = {};
@@ -48,7 +56,7 @@ struct QueueDraft {
   std::optional<PushSettings> push = std::nullopt;
 };
 // Reads the queue, calls `edit`, checks the result, and stores it in one command. If the queue has
-// changed in between, it begins again, a few times. Settings without a secret get a random one,
+// changed in between, it begins again, up to 200 times. Settings without a secret get a random one,
 // and subscribers get theirs as AssignSubscriberSecrets says.
 // `edit` returns nullopt, or the reason to stop. `done` gets that or another failure, or else the
 // draft as it was stored.

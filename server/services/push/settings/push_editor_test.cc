@@ -72,7 +72,7 @@ TEST_F(PushEditorTest, AnEditKeepsAChangeThatCameBetweenItsReadAndItsWrite) {
 TEST_F(PushEditorTest, AnEditThatKeepsLosingGivesUpWithARetryableError) {
   conflicts_ = 1000;
   EXPECT_EQ(TurnOnAckLater().value_or(Failure()).answer, &AnswerFor(Trouble::kUnavailable));
-  EXPECT_EQ(reads_, 16u);
+  EXPECT_EQ(reads_, 200u);
 }
 
 }  // namespace
