@@ -331,6 +331,17 @@ Profile StoryProfile() {
           Workload::kStories};
 }
 
+Profile TopicProfile() {
+  using enum ActionKind;
+  return {"topics",
+          "a topic with filters and groups, whose subscribers come, go and stay full",
+          Layer::kEngine,
+          WithLinks({kCrash, kPause, kSlowDisk, kFailWrite, kCutLog, kWipe, kClockStep}),
+          {kTransfer, kFlush},
+          {kClocksBack, kReboot},
+          Workload::kTopics};
+}
+
 Profile PipelineProfile() {
   using enum ActionKind;
   return {"pipelines",
@@ -359,6 +370,7 @@ std::vector<Profile> MakeProfiles() {
   profiles.push_back(StoryProfile());
   profiles.push_back(PipelineProfile());
   profiles.push_back(MessageProfile());
+  profiles.push_back(TopicProfile());
   return profiles;
 }
 
@@ -388,7 +400,8 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   DrawRaft(random, &setup);
   DrawSurroundings(random, &setup);
   if (profile.workload == Workload::kTravel || profile.workload == Workload::kStories ||
-      profile.workload == Workload::kPipelines || profile.workload == Workload::kMessages) {
+      profile.workload == Workload::kPipelines || profile.workload == Workload::kMessages ||
+      profile.workload == Workload::kTopics) {
     DrawShards(random, &setup);
   }
   if (profile.workload == Workload::kHistory) DrawHistory(random, &setup);

@@ -25,6 +25,7 @@ enum class Workload : uint8_t {
   kTravel,
   kHistory,
   kPush,
+  kTopics,
   kStories,
   kPipelines,
   kMessages

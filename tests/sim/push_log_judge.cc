@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <functional>
+#include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -178,9 +179,10 @@ void PushLogJudge::On(const SettlePushCommand& command) {
   }
   if (command.step >= PushStep::kAwait && command.step <= PushStep::kGiveUp) {
     JudgeLastAnswers(statuses, job);
-    Expect(command.is_unsent != HasReachedSubscriber(job, statuses, command.held.token),
-           "a hand-out is refunded exactly if it sent nothing", job);
-    job.hand_outs.at(command.held.token).is_settled = true;
+    // A step that ends the wait for an acknowledgement comes after the end of its hand-out.
+    const bool was_settled = std::exchange(job.hand_outs.at(command.held.token).is_settled, true);
+    const bool refunds = !was_settled && !HasReachedSubscriber(job, statuses, command.held.token);
+    Expect(command.is_unsent == refunds, "a hand-out is refunded exactly if it sent nothing", job);
   }
   const auto is_result = [&command](const PushTry& one) {
     return one.is_success() && one.answer.text == command.result.value;

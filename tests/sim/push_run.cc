@@ -19,12 +19,12 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/engine.h"
-#include "server/engine/shard/pacing/submission.h"
 #include "server/services/push/push_calls.h"
 #include "tests/sim/engine_cluster.h"
 #include "tests/sim/executor_timeline.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/log_replay.h"
+#include "tests/sim/lost_nodes.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/push_history.h"
 #include "tests/sim/push_log_judge.h"
@@ -44,7 +44,6 @@ constexpr SimTime kPushTrialWithin{20'000'000};
 constexpr SimTime kPushTrialAtLeast{400'000};
 constexpr size_t kConcurrentPushesAtLeast = 4;
 constexpr SimTime kPushLookEvery{25'000};
-constexpr SimTime kLostNodesEvery{150'000};
 constexpr uint64_t kPushStepsMax = 2'000'000;
 
 std::string DescribePushStep(const SettlePushCommand& command) {
@@ -159,33 +158,14 @@ class PushRun {
     }
   }
 
-  // Stands in for the daemon's failure detector, which frees the jobs of a node that has died or
-  // restarted. Except in gentle runs and the trial of the pace, it also judges a node lost that
-  // still runs.
+  // Except in gentle runs and the trial of the pace, a node that still runs can be judged lost.
   void FindLostNodes() {
     timeline_.After(kLostNodesEvery, [this] { FindLostNodes(); });
     for (uint32_t i = 0; i < schedule_.setup.shards; ++i) {
-      EngineNode* const leader = cluster_.Find(kLeaderSlot, ShardId(i));
-      if (leader == nullptr) continue;
-      leader->loop().Post([this, leader, works = leader->at(ShardId(i)).shard().works()] {
-        for (const NodeRun& run : works->machine().OpenRuns()) {
-          if (!SeemsLost(run, *leader)) continue;
-          Submission submission;
-          submission.command =
-              EncodeCommand({.request = {}, .body = NodeLostCommand{run.node, run.incarnation}});
-          works->Submit(std::move(submission));
-        }
+      ReportLostNodes(&cluster_, ShardId(i), [this] {
+        return !schedule_.setup.gentle && phase_ != Phase::kPace && client_.random().Chance(1, 4);
       });
     }
-  }
-
-  bool SeemsLost(const NodeRun& run, const EngineNode& leader) {
-    const EngineNode* const node = cluster_.Find(run.node.value() - 1, ShardId());
-    if (run.incarnation >= kNeverLost) return false;
-    // See holder_registry.h for the numbers.
-    if (run.incarnation >> 20 < node->incarnation()) return true;
-    const bool may_err = !schedule_.setup.gentle && phase_ != Phase::kPace;
-    return node != &leader && may_err && client_.random().Chance(1, 4);
   }
 
   // Empty if the phase is over.

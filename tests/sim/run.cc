@@ -8,6 +8,7 @@
 #include "tests/sim/profile.h"
 #include "tests/sim/push_run.h"
 #include "tests/sim/story_run.h"
+#include "tests/sim/topic_run.h"
 #include "tests/sim/travel_run.h"
 
 namespace holdfast::sim {
@@ -17,6 +18,7 @@ RunResult Run(const Schedule& schedule, std::FILE* trace) {
   CHECK(profile != nullptr);
   if (profile->workload == Workload::kTravel) return RunTravel(schedule, trace);
   if (profile->workload == Workload::kPush) return RunPush(schedule, trace);
+  if (profile->workload == Workload::kTopics) return RunTopics(schedule, trace);
   if (profile->workload == Workload::kStories) return RunStories(schedule, trace);
   if (profile->workload == Workload::kPipelines) return RunPipelines(schedule, trace);
   if (profile->workload == Workload::kMessages) return RunMessages(schedule, trace);

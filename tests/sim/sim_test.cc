@@ -22,7 +22,7 @@ constexpr unsigned kJobs = 2;
 // The workloads with features need more seeds, until their rare cases have happened.
 uint64_t SeedsByDefault(Workload workload) {
   if (workload == Workload::kJobs || workload == Workload::kStories ||
-      workload == Workload::kMessages)
+      workload == Workload::kMessages || workload == Workload::kTopics)
     return 40;
   return workload == Workload::kPush || workload == Workload::kPipelines ? 60 : 150;
 }
@@ -95,6 +95,15 @@ void ExpectPush(const RunStats& stats) {
   }
 }
 
+// What TopicJudge has seen.
+void ExpectTopics(const RunStats& stats) {
+  for (const uint64_t common : {stats.pushed_jobs, stats.pushed_copies, stats.ordered_pushes}) {
+    EXPECT_GT(common, stats.runs);
+  }
+  EXPECT_GT(stats.pushes, 0u);
+  EXPECT_GT(stats.push_holds, 0u);
+}
+
 // What the judges of messages/ have seen.
 void ExpectMessages(const RunStats& stats) {
   for (const uint64_t common :
@@ -128,6 +137,7 @@ TEST_P(Sim, NoPromiseIsBroken) {
   if (profile.workload == Workload::kPipelines) ExpectPipelines(stats);
   if (profile.workload == Workload::kHistory) ExpectHistory(stats);
   if (profile.workload == Workload::kPush) ExpectPush(stats);
+  if (profile.workload == Workload::kTopics) ExpectTopics(stats);
   if (profile.workload == Workload::kMessages) ExpectMessages(stats);
   if (profile.workload != Workload::kJobsAndFeatures) return;
   EXPECT_GT(stats.limited_hand_outs, stats.runs);

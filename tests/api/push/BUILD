@@ -31,4 +31,5 @@ exports_files(["receiver.py"])
     "responses_test": [],
     "secrets_test": [],
     "tls_proxy_test": [],
+    "topics_test": [],
 }.items()]

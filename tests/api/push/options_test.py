@@ -265,7 +265,13 @@ class Crossings(OptionsCase):
             request = {"queue": "new", "settings": {name: value}}
             self.assertRegex(post(node, "/v1/Push/UpdatePush", request)[1]["message"],
                              "level 7.*cluster upgrade")
+        picky = {"queue": "copies", "match": [{"attribute": "type", "values": ["paid"]}]}
+        node.cli("cluster", "upgrade", "--level", 6)
+        node.push("PutSubscriber", queue="topic", subscriber={"queue": "copies"})
+        rejected = post(node, "/v1/Push/PutSubscriber", {"queue": "topic", "subscriber": picky})
+        self.assertRegex(rejected[1]["message"], "level 7.*cluster upgrade")
         node.cli("cluster", "upgrade")
+        picky = node.push("PutSubscriber", queue="topic", subscriber=picky)["subscriber"]
         node.subscribe("new", {"name": "a", "url": receiver.url()}, attempts=9, **OPTIONS)
         node.push("RotateSubscriberSecret", queue="new", subscriber="a", secret=GIVEN)
         secrets = secrets_of(node.push("GetPush", queue="new", show_secrets=True)["settings"])["a"]
@@ -274,6 +280,7 @@ class Crossings(OptionsCase):
         node.cli("backup", "create", node.folder / "backup")
 
         copy = self.restored(node.folder / "backup", "--resume-pushing")
+        self.assertEqual(copy.push("GetPush", queue="topic")["settings"]["subscribers"], [picky])
         copy.enqueue("new", attributes={"k": "v"})
         copy.wait_until(lambda: copy.counts("new") == {"buried": 1})
         (push,) = receiver.pushes

@@ -34,6 +34,16 @@ class PushQueues(unittest.TestCase):
             return [each["status"] for each in found] == list(words) and found
         return list(wait_until(read))
 
+    def test_changes_of_subscribers_keep_their_filters(self) -> None:
+        hook, queue = self.subscriber("a"), f"{self.project}.q"
+        self.api.create("q", push={"subscribers": [hook]})
+        self.node.cli("push", "subscribe", queue, hook["url"], "--name=a", "--match=type=paid")
+        self.api.create("q", push={"subscribers": [hook]})
+        for method in "POST", "PUT":
+            self.api.ok(method, "/q/subscribers", {"subscribers": [self.subscriber("b"), hook]})
+        stored = self.node.ask("push", "show", queue)["push"]["subscribers"]
+        self.assertEqual([each["name"] for each in stored if each.get("match")], ["a"])
+
     def test_settings(self) -> None:
         first, second = self.subscriber("a", headers={"X-Key": "k"}), self.subscriber("b")
         queue = self.api.create("q", push={"subscribers": [first]})

@@ -1,0 +1,168 @@
+"""Single subscribers, their filters, and the order in which queues get a group's jobs."""
+
+import base64
+import concurrent.futures
+import json
+import unittest
+from typing import Any
+
+from tests.api.http.http_node import HOLDFAST, JSON
+from tests.api.push.push_node import Node, encoded
+from tests.api.push.receiver import Receiver
+from tests.harness.cluster import Cluster
+from tests.harness.process import ProcessFailed
+
+# A target may take a quarter of a shard's outbox.
+OUTBOX_SHARE = 25_000
+PAID = [{"attribute": "type", "values": ["paid"]}]
+
+
+def put(node: Node, topic: str, **subscriber: Any) -> Any:
+    return node.push("PutSubscriber", queue=topic, subscriber=subscriber)
+
+
+def take(node: Node, queue: str, count: int) -> list[Any]:
+    """Reserves the next jobs, and waits for them if necessary."""
+    jobs: list[Any] = []
+    while len(jobs) < count:
+        jobs += node.call("Reserve", queues=[queue], max_jobs=count - len(jobs), wait="60s",
+                          lease="1h")["jobs"]
+    return jobs
+
+
+def bodies(jobs: list[Any]) -> list[str]:
+    return [base64.b64decode(job["body"]).decode() for job in jobs]
+
+
+class Topics(unittest.TestCase):
+    """The tests share a node, and each has its own queues."""
+
+    node: Node
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        owner = unittest.TestCase()
+        cls.addClassCleanup(owner.doCleanups)
+        cls.node = Node(owner).wait_ready()
+
+    def rejection(self, topic: str, **subscriber: Any) -> str:
+        body = json.dumps({"queue": topic, "subscriber": subscriber})
+        status, text = self.node.request("POST", "/v1/Push/PutSubscriber", body, JSON)
+        self.assertEqual(status, 400, text)
+        return str(json.loads(text)["message"])
+
+    def states(self, job: str) -> list[str]:
+        return [each["state"].removeprefix("PUSH_STATE_") for each in self.node.statuses(job)]
+
+    def test_put_and_delete_touch_one_subscriber_and_can_be_repeated(self) -> None:
+        node = self.node
+        self.assertFalse(node.push("DeleteSubscriber", queue="one", name="a").get("deleted"))
+        node.cli("queue", "get", "one", codes=range(1, 256))
+        node.subscribe("one", {"name": "old", "url": "http://127.0.0.1/?key=HIDDEN"},
+                       secret_per_subscriber=True)
+        hook = {"name": "new", "url": "http://127.0.0.1/new", "match": PAID}
+        first, again = put(node, "one", **hook), put(node, "one", **hook)
+        self.assertEqual((first.pop("created"), again.pop("created", False)), (True, False))
+        self.assertEqual(first, again)
+        old, new = node.push("GetPush", queue="one", show_secrets=True)["settings"]["subscribers"]
+        self.assertEqual(new, first["subscriber"])
+        self.assertNotEqual(new["secrets"], old["secrets"])
+        removals = [node.push("DeleteSubscriber", queue="one", name="new") for _ in range(2)]
+        self.assertEqual([each.get("deleted", False) for each in removals], [True, False])
+        self.assertEqual(
+            node.push("GetPush", queue="one", show_secrets=True)["settings"]["subscribers"], [old])
+
+    def test_wrong_subscribers_are_rejected_with_their_cause(self) -> None:
+        self.assertIn("another queue", self.rejection("wrong", queue="wrong"))
+        for match, cause in (
+                ([{"values": ["x"]}], "match[0].attribute"), ([{"attribute": "a"}], "1..64"),
+                (PAID * 2, "earlier condition"),
+                ([{"attribute": "a", "values": ["x"] * 60, "prefixes": ["y"] * 5}], "65 items"),
+                ([{"attribute": name, "values": ["x"]} for name in "abcdefghi"], "more than 8"),
+                ([{"attribute": "a", "values": ["x" * 65_536]}], "more than 65536")):
+            self.assertIn(cause, self.rejection("wrong", queue="b", match=match))
+
+    def test_each_subscriber_gets_only_the_jobs_that_meet_all_its_conditions(self) -> None:
+        node = self.node
+        node.cli("queue", "set", "shop", "--keep-finished=1h")
+        put(node, "shop", queue="billing", match=PAID)
+        put(node, "shop", queue="refunds", match=[{"attribute": "type", "prefixes": ["refund."]},
+                                                  {"attribute": "region", "values": ["eu"]}])
+        node.call("PauseQueue", queue="shop")
+        jobs = [node.enqueue("shop", str(number).encode(), attributes=attributes, group="g")
+                for number, attributes in enumerate([
+                    {"type": "refund.full"}, {"type": "Paid"}, {}, {"type": "paid"},
+                    {"type": "refund.part", "region": "eu"}])]
+        self.assertEqual(self.states(jobs[3]), ["PENDING", "SKIPPED"])
+        node.cli("resume", "shop")
+        node.wait_empty("shop")
+        self.assertEqual((self.states(jobs[0]), self.states(jobs[4])),
+                         (["SKIPPED", "SKIPPED"], ["SKIPPED", "DONE"]))
+        self.assertEqual((bodies(take(node, "billing", 1)), bodies(take(node, "refunds", 1))),
+                         (["3"], ["4"]))
+
+    def test_why_names_only_the_subscribers_that_a_job_waits_for(self) -> None:
+        node = self.node
+        held = Receiver(self, lambda _: (503, {"Retry-After": "3600"}, b""))
+        node.subscribe("held", {"name": "app", "url": held.url(), "match": PAID},
+                       {"queue": "held-log"}, attempts=9)
+        wanted = node.enqueue("held", attributes={"type": "paid"})
+        node.wait_until(lambda: node.counts("held") == {"delayed": 1})
+        node.call("PauseQueue", queue="held")
+        for job, names in (wanted, True), (node.enqueue("held"), False):
+            kinds = [cause["kind"] for cause in node.ask("why", job)["causes"]]
+            self.assertEqual("subscriber_held" in kinds, names)
+        node.push("DeleteSubscriber", queue="held", name="app")
+        node.cli("resume", "held")
+        node.wait_empty("held")
+        self.assertEqual(len(held.pushes), 1)
+
+    def test_full_subscriber_gets_a_group_in_order_after_a_crash(self) -> None:
+        """Jobs that found no room in the outbox were put aside, and came back in any order."""
+        node = Node(self, shards=1).wait_ready()
+        node.cli("queue", "set", "full", "--max-jobs=1")
+        node.call("Enqueue", queue="filler", jobs=[{}] * 5)
+        node.enqueue("full")
+        # These fill the outbox up to the last five places. Their priority lets the copies go first.
+        filler = {"queue": "full", "job": {"priority": 1_000_000}}
+        for job in take(node, "filler", 5):
+            node.call("Complete", lease=job["lease"], follow_ups=[filler] * (OUTBOX_SHARE // 5 - 1))
+        put(node, "events", queue="full", match=PAID)
+        put(node, "events", queue="other")
+
+        numbers = [str(number) for number in range(60)]
+        paid = [{"body": encoded(number.encode()), "group": "g", "priority": 1,
+                 "attributes": {"type": "paid"}} for number in numbers]
+        last = node.call("Enqueue", queue="events", jobs=paid[:50])["results"][-1]["job_id"]
+        self.assertEqual(bodies(take(node, "other", 5)), numbers[:5])
+        node.wait_until(lambda: ["group_held", "target_full"] == [
+            cause["kind"] for cause in node.ask("why", last)["causes"]])
+        node.enqueue("events", b"passes", group="h")
+        self.assertEqual(bodies(take(node, "other", 1)), ["passes"])
+
+        node.kill()
+        node.start().wait_ready()
+        node.call("Enqueue", queue="events", jobs=paid[50:])
+        node.call("UpdateQueue", queue={"name": "full"}, update_mask="maxJobs")
+        node.wait_until(lambda: node.counts("full") == {"ready": OUTBOX_SHARE - 4 + len(numbers)},
+                        ignore=ProcessFailed)
+        copies = take(node, "full", len(numbers))
+        self.assertEqual(bodies(copies), numbers)
+        self.assertEqual({job["group"] for job in copies}, {"g"})
+        self.assertEqual(bodies(take(node, "other", 55)), numbers[5:])
+
+    def test_hundred_first_subscribers_at_once_are_all_kept(self) -> None:
+        nodes = self.enterContext(Cluster(
+            HOLDFAST, 3, shards=1, node_class=lambda _binary, **settings: Node(self, **settings)))
+        names = [f"service-{number}" for number in range(100)]
+        with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+            list(pool.map(lambda at: put(nodes[at % 3], "new", queue=names[at]), range(len(names))))
+        stored = nodes[0].push("GetPush", queue="new")["settings"]["subscribers"]
+        self.assertCountEqual([each["name"] for each in stored], names)
+        body = json.dumps({"queue": "new", "subscriber": {"queue": "late"}})
+        self.assertIn("more than 100",
+                      nodes[0].request("POST", "/v1/Push/PutSubscriber", body, JSON)[1])
+
+
+if __name__ == "__main__":
+    unittest.main()
