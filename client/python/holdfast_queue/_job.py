@@ -61,6 +61,7 @@ class Job:
     _in_list = False
     _follows = False  # In its list, an earlier job belongs to its run.
     _failure: BaseException | None = None
+    _expires_at = float("inf")  # by time.monotonic; set only for a handler of many jobs
 
     def __init__(
         self,

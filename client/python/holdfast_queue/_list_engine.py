@@ -18,6 +18,7 @@ from typing import Any, Callable
 
 from ._client import Client
 from ._collector import RETURNED, Collector
+from ._durations import from_proto
 from ._engine import Engine, Run
 from ._errors import HoldfastError
 from ._events import Event
@@ -26,7 +27,7 @@ from ._feed import Feed, Feeds
 from ._job import Job, from_message
 from ._job_list import JobList, is_cancelled_alone
 from ._outcomes import HandlerCancelled, Outcome, Skip, Verdict, verdict_of
-from ._runs import Runs
+from ._runs import Runs, granted_at
 from ._settler import Settler
 
 _HURRIED_S = 0.1  # long enough for a backlog to arrive
@@ -119,6 +120,9 @@ class ListEngine(Engine):
     def collect(self, lane: _Lane, jobs: list[Any]) -> None:
         for message in jobs:
             job = from_message(message, self._codec, self._report_progress)
+            if message.HasField("expire_time"):
+                ttl_left = from_proto(message.expire_time) - granted_at(message)
+                job._expires_at = time.monotonic() + ttl_left
             with self._changed:
                 self._leases.add(job, message)
                 if self._is_late() or lane.collector.runs.add(job, message) == "return":
@@ -215,7 +219,7 @@ class ListEngine(Engine):
             return
 
         def ask() -> None:
-            call.is_last_attempt = self._settler.policies.may_allow_one_attempt(call.queue)
+            call.first_wait = self._settler.policies.first_wait(call.queue)
             then()
 
         try:
@@ -229,8 +233,8 @@ class ListEngine(Engine):
             return
         job._ended = True
         collector = self._lanes[job.queue].collector
-        overtaking, again = collector.end(job), []
-        is_fatal = verdict.kind == "buried" or (verdict.kind == "failed" and job.is_last_attempt)
+        overtaking, again = collector.end(job).union(job.left_out()), []
+        is_fatal = job.may_end_a_job(verdict)
         for one in filter(self._leases.holds, job.jobs):
             own = RETURNED if one in overtaking else self._own_verdict(one, job, verdict)
             if own is not None or not is_fatal or len(job.jobs) == 1:

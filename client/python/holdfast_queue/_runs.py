@@ -31,6 +31,11 @@ _TOGETHER_S = 0.001
 _BROKEN_MAX = 1000
 
 
+def granted_at(message: Any) -> float:
+    """When the job was handed out, by the node's clock."""
+    return from_proto(message.lease_expire_time) - from_proto(message.lease_remaining)
+
+
 class _Member(NamedTuple):
     job: Job
     granted: float  # when it was handed out, by the node's clock
@@ -67,7 +72,7 @@ class Runs:
         if known and not self._has_runs.get(job.queue, True):
             return "start"
         key = (job.queue, job.group)
-        granted = from_proto(message.lease_expire_time) - from_proto(message.lease_remaining)
+        granted = granted_at(message)
         if abs(granted - self._broken.get(key, float("inf"))) <= _TOGETHER_S:
             return "return"
         line = self._lines.setdefault(key, [])

@@ -49,7 +49,7 @@ class Policies:
         """backoff: the worker's."""
         self._calls = calls
         self._gives_way = not backoff.chosen
-        self._max_attempts = backoff.max_attempts
+        self._backoff = backoff
         self._known: dict[str, tuple[float, bool]] = {}
 
     def decide(self, queue: str) -> bool:
@@ -71,15 +71,21 @@ class Policies:
         self._known[queue] = (now + _POLICY_S, found)
         return found
 
-    def may_allow_one_attempt(self, queue: str) -> bool:
-        """Whether a job's first failure may be its last. Always asks, because a change counts."""
-        if self._max_attempts == 1:
-            return True
+    def first_wait(self, queue: str) -> float | None:
+        """Seconds from a job's first failure to its retry. None: that failure may be its last.
+
+        Always asks, because a change counts.
+        """
+        if self._backoff.max_attempts == 1:
+            return None
         try:
             answer = self._calls.call("GetQueue", messages.GetQueueRequest(name=queue), 2.0)
         except HoldfastError:
-            return True
-        return bool(answer.retry_policy.max_attempts == 1)
+            return None
+        policy = answer.retry_policy
+        if policy.max_attempts == 1:
+            return None
+        return from_proto(policy.backoff_min) if self.decide(queue) else self._backoff.delay(1, 0)
 
 
 class Settler:

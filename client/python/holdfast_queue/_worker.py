@@ -253,7 +253,8 @@ class Worker:
         **Raising** applies to all jobs, and job.fail(error) to one. A job that has failed before,
         or was lost with its worker, runs alone in a list of one. If a call with several jobs raises
         Bury or Skip, or fails on their last attempt, each job runs again alone at once, in the same
-        attempt. That also follows each failure if the token lacks the permission inspect.
+        attempt. That also follows a failure if a ttl may end before the retry, or if the token
+        lacks the permission inspect.
 
         **A cancelled job** has job.cancelled set, and the call goes on. The call is cancelled with
         its last job. close() gives back the jobs that are only collected.

@@ -292,6 +292,26 @@ class VerdictTest(ListTest):
                 self.assertEqual((job.attempts, job.result), (1, "ran"))
             self.follow_ups(2 + (state == "done"))
 
+    def test_a_ttl_that_ends_before_the_retry_costs_only_the_bad_job(self) -> None:
+        def handle(jobs: list[Job], error: Exception) -> None:
+            if any(job.data == 1 for job in jobs):
+                raise error
+
+        alone = [[0], [1], [2]]
+        for policy, options, error, again in (
+            (SLOW, {}, KeyError(), alone),
+            (None, {"backoff": "1h"}, KeyError(), alone),
+            (None, {}, Retry(delay="1h"), alone),
+            (SLOW, {}, Retry(delay="1m"), []),
+        ):
+            self.next_queue()
+            if policy:
+                self.hf.update_queue(self.queue, retry_policy=policy)
+            self.add(range(3), ttl="10m")
+            worker = self.serve(lambda jobs, error=error: handle(jobs, error), **options)
+            wait_until(lambda worker=worker: sum(worker.status().counts.values()) == 3)
+            self.assertCountEqual(self.calls, [[0, 1, 2], *again])
+
     def test_a_job_that_cannot_be_decoded_never_reaches_the_handler(self) -> None:
         self.hf.update_queue(self.queue, retry_policy=SLOW)
         ids = self.add([1, b"\xff", 2])
@@ -374,6 +394,26 @@ class RunTest(ListTest):
         ids = self.add_run(4, retry_policy=SLOW) + self.add([4, 5], group="b")
         self.serve(lambda jobs: jobs[1].fail("no"), {"max_jobs": 6})
         self.expect_states(ids, "done", "delayed 1", "ready", "ready", "done", "done")
+
+    def test_a_failed_job_returns_a_later_run_of_its_group_in_the_same_call(self) -> None:
+        """The handler leaves those jobs out, and they were once completed."""
+
+        def handle(jobs: list[Job], cancels: bool) -> None:
+            if cancels:
+                self.hf.cancel_job(jobs[0].id)
+                jobs[0].cancelled.wait()
+            jobs[0].fail("no")
+
+        for mode, cancels in (("now", False), ("now", True), ("wait", True)):
+            self.next_queue()
+            _, dropped = self.add_run(2, retry_policy=SLOW, cancel_mode=mode)
+            worker = self.serve(lambda jobs, cancels=cancels: handle(jobs, cancels))
+            wait_until(lambda worker=worker: self.held(worker) == 2)
+            self.hf.cancel_job(dropped)
+            wait_until(lambda worker=worker: worker.status().counts["lost"])
+            self.add([2, 3], group="a", priority=1)  # More urgent jobs arrive as a second run.
+            wait_until(lambda worker=worker: sum(worker.status().counts.values()) >= 4)
+            self.assertEqual((self.calls, worker.status().counts["returned"]), ([[0, 2, 3]], 2))
 
     def test_a_rejected_follow_up_returns_the_later_jobs(self) -> None:
         ids = self.add_run(3, retry_policy=SLOW)
