@@ -63,11 +63,19 @@ export class RetryRules {
     }
   }
 
-  /** Reads the queue's policy as it is now. True also if that fails. */
-  async firstFailureMayBury(queue: string): Promise<boolean> {
-    if (this.options.maxAttempts === 1 && !(await this.serverDecides(queue))) return true;
-    return this.service.call('getQueue', { name: queue }).then(
-      ({ retryPolicy }) => retryPolicy?.maxAttempts === 1,
+  /**
+   * Whether the failure may bury the job, or let a ttl end before the retry. Reads the queue's
+   * policy as it is now. True also if that fails.
+   */
+  async firstFailureMayEnd(job: Job, failure: Verdict, ttlLeftMs: number): Promise<boolean> {
+    const decided = await this.apply(job, failure);
+    if (decided.kind !== 'fail') return true;
+    return this.service.call('getQueue', { name: job.queue }).then(
+      ({ retryPolicy }) => {
+        const delayMs = decided.delayMs ?? fromDuration(retryPolicy?.backoffMin);
+        // The margin covers the jitter, the release and the next hand-out.
+        return retryPolicy?.maxAttempts === 1 || ttlLeftMs < 2 * delayMs + 1_000;
+      },
       () => true,
     );
   }

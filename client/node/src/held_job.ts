@@ -6,6 +6,7 @@
 // verdict.
 
 import { Cancellation, type CancelledBy } from './cancellation';
+import { fromDuration } from './duration';
 import type { Job as JobMessage, Lease } from './generated/holdfast/v1/job';
 import { CancelReason, type CancelledLease } from './generated/holdfast/v1/work';
 import { Job, type JobHost } from './job';
@@ -91,6 +92,18 @@ export class HeldJob {
   /** When a node said that its handler should stop. Infinity: none has. */
   get endedAt(): number {
     return Math.min(this.leaseEndedAt, this.cancelledAt);
+  }
+
+  /** When it was handed out, by the node's clock. */
+  get grantedAt(): number {
+    return fromDuration(this.message.leaseExpireTime) - fromDuration(this.message.leaseRemaining);
+  }
+
+  /** Infinity: it has no ttl. REQUIRES: `arrivedAt` is set. */
+  get ttlLeftMs(): number {
+    const { expireTime } = this.message;
+    if (expireTime === undefined) return Infinity;
+    return fromDuration(expireTime) - this.grantedAt - (performance.now() - this.arrivedAt);
   }
 
   /** The renewal thread has failed or returned the job while the event loop was blocked. */

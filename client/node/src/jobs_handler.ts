@@ -18,9 +18,9 @@ import type { WorkerOptions } from './worker_options';
  *
  * **Failures.** A job that has failed before, or was lost with a worker, runs alone. If a thrown
  * error would use up the last attempt of several jobs, the worker runs each of them again alone at
- * once, and logs the event `call_failed`. It does the same for Bury and Skip, and if its token
- * cannot read the retry policy. A crash of the process, or an event loop that stays blocked, counts
- * against all jobs of the call.
+ * once, and logs the event `call_failed`. It does the same for Bury and Skip, if a ttl may end
+ * before the retry, and if its token cannot read the retry policy. A crash of the process, or an
+ * event loop that stays blocked, counts against all jobs of the call.
  *
  * **Signals.** A job that is cancelled or loses its lease gets its own signal, and the others go
  * on. `call.signal` fires at the timeout, when the worker closes, or when no job is left.

@@ -9,9 +9,7 @@
 // Queues without `groupRuns` need no lines. The worker reads that option only when a second job
 // joins a line, and keeps the order until it knows.
 
-import { fromDuration } from './duration';
 import type { HoldfastError } from './errors';
-import type { Job as JobMessage } from './generated/holdfast/v1/job';
 import type { HeldJob } from './held_job';
 import type { Service } from './nodes';
 import { warnOnce } from './options';
@@ -51,13 +49,13 @@ export class Runs {
   ) {}
 
   /** Starts a job that has arrived, puts it in a line, or gives it back. */
-  add(held: HeldJob, message: JobMessage): void {
+  add(held: HeldJob): void {
     const key = groupKey(held.job);
     if (key === '') return this.start(held);
     const { hasRuns = true, knownUntil = 0 } = this.queues.get(held.job.queue) ?? {};
     const known = performance.now() < knownUntil;
     if (known && !hasRuns) return this.start(held);
-    const granted = fromDuration(message.leaseExpireTime) - fromDuration(message.leaseRemaining);
+    const granted = held.grantedAt;
     const broken = this.broken.get(key) ?? Infinity;
     if (Math.abs(granted - broken) <= TOGETHER_MS) return this.giveBack(held);
     const line = this.lines.get(key) ?? [];
@@ -97,6 +95,11 @@ export class Runs {
     const line = this.lines.get(groupKey(first.job));
     const isAsking = this.queues.get(first.job.queue)?.knownUntil === Infinity;
     return isAsking || line?.[0]?.held !== first ? [] : line.slice(1).map(({ held }) => held);
+  }
+
+  /** Whether another job stands ahead of this one in its line. */
+  isBehind(held: HeldJob): boolean {
+    return (this.lines.get(groupKey(held.job)) ?? []).findIndex((one) => one.held === held) > 0;
   }
 
   /**

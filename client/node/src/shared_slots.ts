@@ -147,10 +147,14 @@ export class SharedSlots implements Slots {
   private async end(call: SharedCall, ending: Ending): Promise<void> {
     const { options, runs } = this.loop;
     const verdicts = call.decide(ending);
+    this.returnLeftOut(verdicts);
     const isShared = call.jobs.length > 1 && 'error' in ending;
-    const fails = isShared && [...verdicts.values()].some(({ kind }) => kind === 'fail');
+    const [, failure] =
+      [...verdicts].find(([{ job }, { kind }]) => isShared && kind === 'fail' && !job.failure) ??
+      [];
     this.concluding += call.jobs.length;
-    const isLast = fails && (await options.rules.firstFailureMayBury(call.job.queue));
+    const isLast =
+      failure && (await options.rules.firstFailureMayEnd(call.job, failure, call.ttlLeftMs));
     this.concluding -= call.jobs.length;
     for (const [held, verdict] of verdicts) {
       // Bury and Skip end a job too, and the handler may have meant only one.
@@ -164,6 +168,17 @@ export class SharedSlots implements Slots {
       options.report({ kind: 'call_failed', message, queue: call.job.queue, error: ending.error });
     }
     for (const held of runs.afterCall(call.jobs, (one) => this.justLeaves(one))) this.add(held);
+  }
+
+  /** A handler stops a group at its failed job, even if that is cancelled or of another run. */
+  private returnLeftOut(verdicts: Map<HeldJob, Verdict>): void {
+    const stopped = new Set<string | undefined>();
+    for (const [held, { kind }] of verdicts) {
+      const { group, failure } = held.job;
+      if (stopped.has(group) && this.loop.runs.isBehind(held))
+        verdicts.set(held, { kind: 'return' });
+      else if (failure && kind !== 'done') stopped.add(group);
+    }
   }
 
   /** The job is over and adds nothing, so the next one of its run need not wait for the server. */

@@ -174,7 +174,7 @@ export class WorkLoop implements Conversation, Loop {
     const held = new HeldJob(message, remainingMs, this.holder);
     if (this.stoppingSince !== undefined) return this.giveBack(held);
     this.slots.arrived?.(held);
-    this.runs.add(held, message);
+    this.runs.add(held);
     if (message.cancelRequested) held.requestCancel();
   }
 

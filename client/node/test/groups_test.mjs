@@ -216,7 +216,7 @@ test('a worker asks again whether the queue has runs', async () => {
   const call = async () => (++calls === 1 ? Promise.reject(new Error('no leader')) : {});
   const started = [];
   const runs = new Runs({ call }, ({ job }) => started.push(job.id), assert.fail);
-  for (const id of [1, 2]) runs.add({ job: { id, queue: 'q', group: 'a' } }, {});
+  for (const id of [1, 2]) runs.add({ job: { id, queue: 'q', group: 'a' }, grantedAt: 0 });
   await until(() => started.length === 2);
   assert.deepEqual({ calls, started }, { calls: 2, started: [1, 2] });
 });

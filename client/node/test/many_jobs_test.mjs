@@ -50,7 +50,9 @@ function start(t, queues, handler, options = {}) {
   t.after(() => worker.close());
   const reaches = (wanted) =>
     until(() => Object.entries(wanted).every(([name, n]) => worker.status().counts[name] === n));
-  return { worker, calls, reaches };
+  const settles = (count) =>
+    until(() => Object.values(worker.status().counts).reduce((a, b) => a + b) >= count);
+  return { worker, calls, reaches, settles };
 }
 
 /** A promise for handlers, with the method `open`. */
@@ -171,6 +173,23 @@ for (const [queue, settings, options, onBadJob, buried] of [
   });
 }
 
+const SLOW = { retryPolicy: { backoffMin: '1h' } };
+for (const [queue, settings, options, error, again] of [
+  ['ttl-policy', SLOW, {}, new Error('no'), [[0], [1], [2]]],
+  ['ttl-backoff', {}, { backoff: '1h' }, new Error('no'), [[0], [1], [2]]],
+  ['ttl-delay', {}, {}, new Retry({ delay: '1h' }), [[0], [1], [2]]],
+  ['ttl-long-enough', SLOW, {}, new Retry({ delay: '1m' }), []],
+]) {
+  test(`jobs run again alone if their ttl ends before the retry: ${queue}`, async (t) => {
+    await hf.updateQueue(queue, settings);
+    await hf.enqueueMany(queue, range(3), { ttl: '10m' });
+    const handler = (jobs) => dataOf(jobs).includes(1) && Promise.reject(error);
+    const { calls, settles } = start(t, queue, handler, { maxJobs: 3, ...options });
+    await settles(3);
+    assert.deepEqual(calls, [range(3), ...again]);
+  });
+}
+
 test('the error of a call is reported, even if each job then succeeds alone', async (t) => {
   await hf.updateQueue('too-many', ONCE);
   await hf.enqueueMany('too-many', range(2));
@@ -263,6 +282,36 @@ test('a failed job returns the later jobs of its run, and no others', async (t) 
   await reaches({ done: 5, failed: 1, returned: 2 });
   assert.deepEqual(calls, ['a0 a1 a2 a3 b0 b1 b2 b3'.split(' ')]);
   assert.deepEqual(await failuresOf('runs', 'ready'), ['"a2":0', '"a3":0']);
+});
+
+// The handler leaves out the jobs after a failed one. In the next tests, they were once completed.
+for (const cancelMode of ['now', 'wait']) {
+  test(`a failed job returns its run even if it is cancelled: ${cancelMode}`, async (t) => {
+    const queue = `left-out-${cancelMode}`;
+    await hf.updateQueue(queue, { ...RUNS, cancelMode });
+    const [id] = await hf.enqueueMany(queue, range(3), { group: 'g' });
+    const handler = async ([job]) => {
+      await Promise.all([once(job.signal, 'abort'), hf.cancelJob(id)]);
+      job.fail(new Error('no'));
+    };
+    const { worker, settles } = start(t, queue, handler, { maxJobs: 3 });
+    await settles(3);
+    assert.equal(worker.status().counts.returned, 2);
+  });
+}
+
+test('a failed job returns a later run of its group, also past a dropped job', async (t) => {
+  await hf.updateQueue('left-out', { ...RUNS, ...SLOW });
+  const [, dropped] = await hf.enqueueMany('left-out', range(2), { group: 'g', priority: 5 });
+  const handler = ([job]) => job.fail(new Error('no'));
+  const { worker, calls, settles } = start(t, 'left-out', handler, { maxJobs: 3 });
+  await until(async () => (await countsOf('left-out')).reserved === 2);
+  await hf.cancelJob(dropped);
+  await settles(1);
+  // More urgent jobs arrive as a second run.
+  await hf.enqueueMany('left-out', [2, 3], { group: 'g', priority: 1 });
+  await settles(4);
+  assert.deepEqual([calls, worker.status().counts.returned], [[[0, 2, 3]], 2]);
 });
 
 test('without runs, a failed job does not affect its group', async (t) => {
