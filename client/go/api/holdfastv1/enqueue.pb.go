@@ -637,7 +637,8 @@ type WaitForJobRequest struct {
 	// The JobProgress.version that the caller has seen. Default and 0: none.
 	KnownProgress uint64 `protobuf:"varint,4,opt,name=known_progress,json=knownProgress,proto3" json:"known_progress,omitempty"`
 	// Waits for the job that has this dedup key, in place of job_id. If an enqueue replaces that job,
-	// the call waits for the new one. Unset: job_id names the job.
+	// the call waits for the new one. It reports JOB_NOT_FOUND if the new one finishes without a
+	// record before the call has found it. Unset: job_id names the job.
 	Key           *JobKey `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

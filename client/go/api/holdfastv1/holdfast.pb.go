@@ -684,7 +684,7 @@ type JobResult struct {
 	Error *status.Status `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
 	// DeleteJobs: true if the job is cancelled, but stays until its lease ends (CANCEL_MODE_WAIT).
 	LeaseContinues bool `protobuf:"varint,2,opt,name=lease_continues,json=leaseContinues,proto3" json:"lease_continues,omitempty"`
-	// DeleteJobs with a key: the job that had the key. Otherwise 0, and also in a replayed response.
+	// DeleteJobs with a key: the job that had the key. Otherwise 0, and also with JOB_NOT_FOUND.
 	JobId         uint64 `protobuf:"varint,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1222,7 +1222,9 @@ type DeleteJobsRequest struct {
 	// deletes them and keeps no record. Unset or 0: as each job and its queue say.
 	KeepFinished *durationpb.Duration `protobuf:"bytes,5,opt,name=keep_finished,json=keepFinished,proto3" json:"keep_finished,omitempty"`
 	// Deletes the job that has this dedup key, in place of job_ids. The response has one result. The
-	// permission to enqueue to the queue is enough for this. Unset: job_ids names the jobs.
+	// permission to enqueue to the queue is enough for this. A repeat with the same request_id gets
+	// the first result, and never deletes a later job with the key. The call fails with OVERLOADED if
+	// enqueues keep replacing the job before it can be deleted. Unset: job_ids names the jobs.
 	Key           *JobKey `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -250,7 +250,8 @@ type HoldfastClient interface {
 	// Gives one group its own limits, or pauses it. The group need not have jobs, and the queue is
 	// created if necessary. A group with overrides stays, and so does its queue. Existing leases stay
 	// valid. Returns the group. Requires feature level 7. Further codes: RESOURCE_EXHAUSTED with
-	// TOO_MANY_OVERRIDES or TOO_MANY_QUEUES. Idempotency: repeating is harmless.
+	// TOO_MANY_OVERRIDES or TOO_MANY_QUEUES. Removing overrides never fails for these, and creates no
+	// queue. Idempotency: repeating is harmless.
 	// Options: permission=manage queue_field=queue
 	UpdateGroup(ctx context.Context, in *UpdateGroupRequest, opts ...grpc.CallOption) (*JobGroup, error)
 	// Reads a batch's progress. Any permission for its queue allows this. Further codes: NOT_FOUND
@@ -754,7 +755,8 @@ type HoldfastServer interface {
 	// Gives one group its own limits, or pauses it. The group need not have jobs, and the queue is
 	// created if necessary. A group with overrides stays, and so does its queue. Existing leases stay
 	// valid. Returns the group. Requires feature level 7. Further codes: RESOURCE_EXHAUSTED with
-	// TOO_MANY_OVERRIDES or TOO_MANY_QUEUES. Idempotency: repeating is harmless.
+	// TOO_MANY_OVERRIDES or TOO_MANY_QUEUES. Removing overrides never fails for these, and creates no
+	// queue. Idempotency: repeating is harmless.
 	// Options: permission=manage queue_field=queue
 	UpdateGroup(context.Context, *UpdateGroupRequest) (*JobGroup, error)
 	// Reads a batch's progress. Any permission for its queue allows this. Further codes: NOT_FOUND

@@ -1839,7 +1839,9 @@ func (x *JobCounters) GetKicks() uint32 {
 }
 
 // Names a job by its JobSpec.dedup_key. That works for as long as the queue remembers the key: see
-// DedupScope. After that, a call reports JOB_NOT_FOUND.
+// DedupScope. After that, a call reports JOB_NOT_FOUND, as it does for an unknown queue. A key with
+// the scope WINDOW can outlast its job, and then names the job's record, if there is one. A job
+// that leaves for another queue does not take its key along.
 type JobKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name. Required.

@@ -1227,13 +1227,19 @@ func (x *QueueActivity) GetDonePerMinute() float64 {
 
 // What applies to one group in place of its queue's options. A purge and ResumeQueue leave it as it
 // is, and DeleteQueue deletes it.
+//
+// The queue's group_failure and group_runs still apply. In an ordered queue (group_max_reserved 1),
+// a group with a higher limit or none loses its strict order: its jobs start in order, but run at
+// the same time. With group_runs the order stays, and the limit is the longest run.
 type GroupOverrides struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Replaces Queue.group_max_reserved. 0..2^63-1. 0: no limit. Unset: the queue's option applies.
 	MaxReserved *uint64 `protobuf:"varint,1,opt,name=max_reserved,json=maxReserved,proto3,oneof" json:"max_reserved,omitempty"`
-	// Replaces Queue.group_max_rate. Empty: no limit. Unset: the queue's option applies.
+	// Replaces Queue.group_max_rate. Empty: no limit. Unset: the queue's option applies. A new rate
+	// does not refill the tokens that the group has spent.
 	MaxRate *RateLimit `protobuf:"bytes,2,opt,name=max_rate,json=maxRate,proto3" json:"max_rate,omitempty"`
-	// True: the group hands out no jobs. Producers can still enqueue. Default: false.
+	// True: the group hands out no jobs. Producers can still enqueue, and ttls still end. Default:
+	// false.
 	Paused        bool `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -92,7 +92,7 @@ const (
 	PushState_PUSH_STATE_DONE PushState = 3
 	// Its attempts are exhausted, or a retry cannot help.
 	PushState_PUSH_STATE_FAILED PushState = 4
-	// The job does not match its filter. Only a subscriber with `match` can have this state.
+	// The job does not match its filter. A job that is still in its queue follows a new filter.
 	PushState_PUSH_STATE_SKIPPED PushState = 5
 )
 
@@ -152,7 +152,7 @@ type Subscriber struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// An http or https URL of at most 2048 bytes, which gets a POST with the job's body.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
-	// Another queue, which gets a copy of the job.
+	// Another queue, which gets one copy of each job. The jobs of a group arrive there in order.
 	Queue string `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"`
 	// At most 32 further headers for each request. Only with `url`.
 	Headers map[string]string `protobuf:"bytes,4,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -240,11 +240,11 @@ func (x *Subscriber) GetMatch() []*AttributeMatch {
 }
 
 // A condition on one attribute of a job. The job must have the attribute, and its value must equal
-// one of `values` or begin with one of `prefixes`. Comparisons are case-sensitive. The two lists
-// have 1..64 items together.
+// one of `values` or begin with one of `prefixes`. Comparisons are case-sensitive, and a typed
+// attribute is compared by its bytes. The two lists have 1..64 items together.
 type AttributeMatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The attribute's name, as in JobSpec.attributes. Required.
+	// The attribute's name, as in JobSpec.attributes or typed_attributes. 1..256 bytes.
 	Attribute string `protobuf:"bytes,1,opt,name=attribute,proto3" json:"attribute,omitempty"`
 	// Whole values.
 	Values []string `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`

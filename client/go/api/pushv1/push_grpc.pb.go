@@ -49,11 +49,12 @@ type PushClient interface {
 	// Adds one subscriber, or replaces the one with the same name, and leaves the others as they are.
 	// Concurrent calls do not overwrite each other. Turns pushing on and creates the queue if
 	// necessary. The caller also needs the permission to work on the queue, and to enqueue in the
-	// subscriber's queue.
+	// subscriber's queue. UNAVAILABLE: too many others have changed the settings meanwhile; retry.
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue
 	PutSubscriber(ctx context.Context, in *PutSubscriberRequest, opts ...grpc.CallOption) (*PutSubscriberResponse, error)
 	// Removes one subscriber, and leaves the others as they are. After the last one, the jobs wait.
+	// Jobs that waited only for this one are done. A queue that does not exist is no error.
 	// Idempotency: a repeat changes nothing.
 	// Options: permission=manage queue_field=queue
 	DeleteSubscriber(ctx context.Context, in *DeleteSubscriberRequest, opts ...grpc.CallOption) (*DeleteSubscriberResponse, error)
@@ -201,11 +202,12 @@ type PushServer interface {
 	// Adds one subscriber, or replaces the one with the same name, and leaves the others as they are.
 	// Concurrent calls do not overwrite each other. Turns pushing on and creates the queue if
 	// necessary. The caller also needs the permission to work on the queue, and to enqueue in the
-	// subscriber's queue.
+	// subscriber's queue. UNAVAILABLE: too many others have changed the settings meanwhile; retry.
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue
 	PutSubscriber(context.Context, *PutSubscriberRequest) (*PutSubscriberResponse, error)
 	// Removes one subscriber, and leaves the others as they are. After the last one, the jobs wait.
+	// Jobs that waited only for this one are done. A queue that does not exist is no error.
 	// Idempotency: a repeat changes nothing.
 	// Options: permission=manage queue_field=queue
 	DeleteSubscriber(context.Context, *DeleteSubscriberRequest) (*DeleteSubscriberResponse, error)

@@ -316,6 +316,10 @@ groups:
           max by (job, namespace, queue) (deriv(holdfast_queue_jobs{state="ready"}[5m])) > 0
           and on (job, namespace, queue) holdfast_queue_jobs{state="ready"} > 1000
           unless on (job, namespace, queue) holdfast_queue_paused == 1
+          unless on (job, namespace, queue) (
+            max by (job, namespace, queue) (deriv(holdfast_queue_paused_group_jobs[5m]))
+            >= 0.9 * max by (job, namespace, queue) (deriv(holdfast_queue_jobs{state="ready"}[5m]))
+          )
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -377,6 +381,16 @@ groups:
           description: >-
             The queue has `--group-failure stop`. `holdfast queue groups QUEUE --waiting` names the buried
             job. Fix the cause, and kick or delete the job.
+
+      - alert: HoldfastGroupsPaused
+        expr: max by (job, namespace, queue) (holdfast_queue_paused_group_jobs) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Paused groups in queue {{ $labels.queue }} have had ready jobs for an hour."
+          description: >-
+            `holdfast queue groups QUEUE --waiting` lists them. Run `holdfast queue group resume QUEUE GROUP`,
+            delete their jobs, or silence this alert. Their jobs count toward the queue's `--max-jobs`.
 
       - alert: HoldfastOutboxStuck
         expr: max by (job, namespace) (holdfast_outbox_longest_wait_seconds) > 60
