@@ -117,7 +117,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
     const Job& job = view.job;
     if (job.state == JobState::kReady) {
       if (HasGroup(job)) PlanGroups({.queue = queue.name, .name = view.group});
-      if (queue.groups.empty()) PlanReady(kJobsAheadCountedMax);
+      if (queue.groups->ready == 0) PlanReady(kJobsAheadCountedMax);
       PlanWorkers(JobId());
     } else if (job.state == JobState::kReserved) {
       PlanWorkers(job.id);
