@@ -68,8 +68,8 @@ std::optional<uint64_t> ResolveJobId(CliContext* context, uint64_t id,
 std::string UnknownKeyText(const v1::JobKey& key) {
   return absl::StrCat("queue ", ShellWord(key.queue()), " has no job with the dedup key ",
                       ShellWord(key.dedup_key()),
-                      ". The job may have finished, and a key works only while the queue remembers "
-                      "it. To keep a key until its job ends, enqueue with --dedup-scope done");
+                      ". The job may have ended, and a key works only while the queue remembers "
+                      "it. With --dedup-scope done, that is until the job is finished or buried");
 }
 
 void FailWithKey(CliContext* context, const v1::JobKey& key, const absl::Status& status) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "queue/group_queries.h"
 #include "queue/model/command.h"
 #include "queue/model/hand_out_limits.h"
 #include "queue/model/queue_options.h"
@@ -36,6 +37,11 @@ void AddTimedWait(WaitKind kind, LogTime end, const WaitModel::Span& span,
                   WaitModel::Verdict* verdict) {
   if (span.end < end) verdict->Require({kind});
   if (span.begin < end) verdict->allowed.insert(kind);
+}
+
+GroupOverrides OverridesOfGroupOf(const Machine& machine, const Job& job) {
+  return HasGroup(job) ? *GroupQueries(machine).FindHot(job.group)->state.overrides
+                       : GroupOverrides();
 }
 
 }  // namespace
@@ -124,6 +130,7 @@ WaitModel::Verdict WaitModel::Explain(const Entry& job, const WorkerFacts& worke
   } else if (row.state == JobState::kDelayed) {
     verdict.Require({row.reserves > 0 ? kBackoff : kDelay});
     ExplainStops(*job.machine->FindQueue(job.queue), span, &verdict);
+    if (OverridesOfGroupOf(*job.machine, row).paused) verdict.Require({kGroupPaused});
   } else if (row.is_cancelled) {
     verdict.Require({kCancelling});
   } else {
@@ -163,7 +170,11 @@ WaitModel::Verdict WaitModel::ExplainReady(const Entry& job, const WorkerFacts& 
 // A group may have several waits. Any of them is a true answer.
 void WaitModel::ExplainGroup(const Entry& job, const QueueRecord& queue, const Span& span,
                              Verdict* verdict) const {
-  const QueueOptions& options = queue.options;
+  const GroupOverrides own = OverridesOfGroupOf(*job.machine, job.row);
+  if (own.paused) return verdict->Require({kGroupPaused});
+  QueueOptions options = queue.options;
+  options.group_max_reserved = own.max_reserved.value_or(options.group_max_reserved);
+  options.group_max_rate = own.max_rate.value_or(options.group_max_rate);
   std::vector<const Job*> mates = JobsIn(job.queue);
   std::erase_if(mates, [&job](const Job* other) { return other->group != job.row.group; });
   Kinds waits;

@@ -10,6 +10,7 @@ holdfast_package(
         "//base:pure",
         "//queue",
         "//server/engine",
+        "//server/engine/codec",
         "@absl",
     ],
 )

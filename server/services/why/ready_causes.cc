@@ -14,6 +14,7 @@
 #include "queue/model/job.h"
 #include "queue/model/records.h"
 #include "queue/model/retiming.h"
+#include "server/engine/codec/push_codec.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"
@@ -191,6 +192,11 @@ WaitCause CauseOfSubscriber(const SubscriberWait& subscriber, const WaitFacts& f
   return cause;
 }
 
+bool LacksSubscribers(const PushRow& push) {
+  const auto settings = DecodePushSettings(push.settings);
+  return settings.ok() && settings->subscribers.empty();
+}
+
 // Pollers without a name are not listed, but their leases show them.
 WaitCause CauseOfWorkers(const WaitFacts& facts) {
   const uint64_t reserved = JobsOfQueueIn(JobState::kReserved, facts);
@@ -198,7 +204,12 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
   WaitCause cause = {.kind = WaitKind::kWorkersBusy,
                      .command = "holdfast work " + QuotedWord(facts.queue_name) + " -- COMMAND",
                      .since = ReadyTimeOfSubject(facts)};
-  if (facts.queue->push != nullptr) {
+  if (facts.queue->push != nullptr && LacksSubscribers(*facts.queue->push)) {
+    cause.kind = WaitKind::kNoWorker;
+    cause.message = "the queue pushes its jobs, but has no subscribers";
+    cause.command = "holdfast push subscribe " + QuotedWord(facts.queue_name) + " queue:NAME";
+    cause.needs_action = true;
+  } else if (facts.queue->push != nullptr) {
     cause.message = "the subscribers are busy with " + CountOf(reserved, "job");
     cause.command = SetOptionCommand(facts.queue_name, "--push-concurrency REQUESTS");
     const auto slowed = std::ranges::find(workers.paces, true, &SubscriberPace::is_slowed);

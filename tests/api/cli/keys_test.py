@@ -43,7 +43,7 @@ class KeysTest(unittest.TestCase):
         self.assertEqual(self.ask("peek", "q")["body"], "other")
 
     def test_a_producer_cancels_by_key_and_finds_the_record(self) -> None:
-        job = self.add("--dedup-window", "1h")
+        job = self.add()
         admin = self.cli("token", "create", "admin", "--data-dir", self.node.data).stdout.strip()
         self.node.client_env["HOLDFAST_TOKEN"] = admin
         producer = {"HOLDFAST_TOKEN":
@@ -53,7 +53,7 @@ class KeysTest(unittest.TestCase):
         self.assertEqual(self.ask("jobs", "show", job)["end"]["outcome"], "cancelled")
 
     def test_a_mistake_with_a_key_deletes_nothing(self) -> None:
-        job = self.add("--dedup-window", "1h")
+        job = self.add()
         self.cli("bury", self.ask("reserve", "q")[0]["lease"])
         for words in ((*NAMED[:3], ""), (*NAMED, "--dry-run"), (*NAMED, "--state", "ready"),
                       NAMED[2:], (job, *NAMED), (*NAMED[:2], "--cancel-reserved")):

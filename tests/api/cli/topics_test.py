@@ -27,6 +27,12 @@ class TopicsTest(ApplyCase):
         subscribers = self.ask("push", "show", "q")["push"]["subscribers"]
         return {each["name"]: each.get("match") for each in subscribers}
 
+    def test_why_says_that_a_topic_has_no_subscribers(self) -> None:
+        self.push("subscribe q queue:billing")
+        self.push("unsubscribe q billing")
+        self.cli("enqueue", "q", "x")
+        self.assertIn("push subscribe q queue:NAME", self.cli("why", "q").stdout)
+
     def test_services_subscribe_at_once_and_get_their_jobs(self) -> None:
         flags = {"all": "", "paid": "--match type=paid,shipped",
                  "refunds": "--match-prefix type=refund. --match region=eu"}
