@@ -87,6 +87,31 @@ class Push(InFolder):
         self.assertNotRegex(audit.read_text() + node.log.read_text(),
                             "user:|private@|=private|whsec")
 
+    def test_subscribing_needs_enqueue_only_for_the_own_queue(self) -> None:
+        node = SecuredNode(self).with_admin()
+        service, manager, worker = (node.grpc(node.token(name, allow)) for name, allow in {
+            "service": "manage:a,work:a,enqueue:own,work:seen", "manager": "manage:a,enqueue:own",
+            "worker": "work:a,enqueue:own"}.items())
+        node.admin.call("Push/UpdatePush", queue="a", secret=SECRET, settings={
+            "subscribers": [RECEIVER, {"queue": "foreign"}], "secret_per_subscriber": True})
+        before = node.admin.call("Push/GetPush", queue="a", show_secrets=True)
+
+        own, hook = {"name": "own", "queue": "own"}, {"name": "hook", "url": f"http://{HOST}/hook"}
+        for caller, subscriber in ((manager, own), (manager, hook), (worker, own),
+                                   (service, {"queue": "seen"}), (service, {"queue": "foreign"})):
+            self.assertEqual(caller.code("Push/PutSubscriber", queue="a", subscriber=subscriber),
+                             DENIED, subscriber)
+        self.assertEqual(node.admin.call("Push/GetPush", queue="a", show_secrets=True), before)
+
+        answers = [service.call("Push/PutSubscriber", queue="a", subscriber=subscriber)
+                   for subscriber in (own, hook)]
+        others = before["settings"]["subscribers"]
+        after = node.admin.call("Push/GetPush", queue="a", show_secrets=True)
+        self.assertEqual(after["settings"]["subscribers"],
+                         others + [answer["subscriber"] for answer in answers])
+        for hidden in ("private", "foreign", SECRET, others[0]["secrets"][0]["secret"]):
+            self.assertNotIn(hidden, str(answers))
+
 
 if __name__ == "__main__":
     unittest.main()
