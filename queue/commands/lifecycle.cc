@@ -117,7 +117,10 @@ void Lifecycle::TakeOver(QueueState* queue, Job* job, const Arrival& arrival) {
 
 void Lifecycle::MakeReady(QueueState* queue, JobNode* node) {
   SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &node->job);
-  SendBackIfFailing(queue->record.options, globals_, &node->job);
+  // A topic promises each group's order, and its waits for room count as attempts.
+  if (queue->record.push == nullptr || !HasGroup(node->job)) {
+    SendBackIfFailing(queue->record.options, globals_, &node->job);
+  }
   Link(queue, node);
 }
 

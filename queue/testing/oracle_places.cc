@@ -13,6 +13,7 @@ void Oracle::SendBack(Job* job) {
   if (options.back_after_attempts == 0 || job->attempts < options.back_after_attempts) return;
   if (options.group_runs) return;
   if (HasGroup(*job) && options.group_failure != GroupFailure::kNext) return;
+  if (HasGroup(*job) && QueueOf(*job)->push != nullptr) return;
   job->due = LogTime::FromMicros(next_sequence_++ * shards_ + shard_.value());
   Use(HasGroup(*job) ? "job goes to the back of its group" : "job goes to the back");
 }

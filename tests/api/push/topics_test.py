@@ -54,6 +54,12 @@ class Topics(unittest.TestCase):
     def states(self, job: str) -> list[str]:
         return [each["state"].removeprefix("PUSH_STATE_") for each in self.node.statuses(job)]
 
+    def test_an_unnamed_url_does_not_replace_another(self) -> None:
+        for _ in range(2):
+            put(self.node, "unnamed", url="http://127.0.0.1/hook?tenant=a")
+        self.assertIn("subscriber.name",
+                      self.rejection("unnamed", url="http://127.0.0.1/hook?tenant=b"))
+
     def test_put_and_delete_touch_one_subscriber_and_can_be_repeated(self) -> None:
         node = self.node
         self.assertFalse(node.push("DeleteSubscriber", queue="one", name="a").get("deleted"))
@@ -129,6 +135,8 @@ class Topics(unittest.TestCase):
             node.call("Complete", lease=job["lease"], follow_ups=[filler] * (OUTBOX_SHARE // 5 - 1))
         put(node, "events", queue="full", match=PAID)
         put(node, "events", queue="other")
+        # A wait for room counts as an attempt, but must not send a group's first job back.
+        node.cli("queue", "set", "events", "--back-after-attempts=1")
 
         numbers = [str(number) for number in range(60)]
         paid = [{"body": encoded(number.encode()), "group": "g", "priority": 1,

@@ -113,10 +113,16 @@ class PushService final : public rpc::Service {
         (subscriber.url.empty() && RefusesPushCall(call, caller.CheckTarget(subscriber.queue)))) {
       return;
     }
-    const auto edit = [subscriber, response](QueueDraft* draft) -> std::optional<Failure> {
+    const auto edit = [subscriber, request, response](QueueDraft* draft) -> std::optional<Failure> {
       if (!draft->push.has_value()) draft->push.emplace();
       std::vector<PushSubscriber>& all = draft->push->subscribers;
       const auto found = std::ranges::find(all, subscriber.name, &PushSubscriber::name);
+      // URLs that differ only in their query have the same default name.
+      if (request->subscriber().name().empty() && found != all.end() &&
+          (found->url != subscriber.url || found->queue != subscriber.queue)) {
+        return FailureOf(FieldError{
+            "subscriber.name", "is required, because another subscriber has the default name"});
+      }
       response->set_created(found == all.end());
       (found == all.end() ? all.emplace_back() : *found) = subscriber;
       return std::nullopt;

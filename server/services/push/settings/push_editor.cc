@@ -185,6 +185,8 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
         .push_version = draft_.push_version};
     const std::string settings = draft_.push.has_value() ? EncodePushSettings(*draft_.push) : "";
     if (changes_push()) command.push = settings;
+    // Each try is logged, so large settings get fewer.
+    conflicts_ += settings.size() / 8192;
     engine_->Execute(
         {.request = {}, .body = command},
         [self = shared_from_this()](const ExecuteResult& result) { self->Finish(result); },
