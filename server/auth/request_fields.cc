@@ -118,7 +118,7 @@ void CollectBatchTargets(const rpc::Message& message, QueueNames* names) {
 }
 
 template <class Request>
-void CollectJobKey(const rpc::Message& message, const v1::JobKey** key) {
+void CollectJobKey(const rpc::Message& message, const holdfast::v1::JobKey** key) {
   if (message.GetDescriptor() != Request::descriptor()) return;
   const auto& request = static_cast<const Request&>(message);
   if (request.has_key()) *key = &request.key();
@@ -157,11 +157,11 @@ QueueNames BatchTargetsIn(const rpc::Message& request) {
   return names;
 }
 
-const v1::JobKey* JobKeyIn(const rpc::Message& request) {
-  const v1::JobKey* key = nullptr;
-  CollectJobKey<v1::PeekRequest>(request, &key);
-  CollectJobKey<v1::WaitForJobRequest>(request, &key);
-  CollectJobKey<v1::DeleteJobsRequest>(request, &key);
+const holdfast::v1::JobKey* JobKeyIn(const rpc::Message& request) {
+  const holdfast::v1::JobKey* key = nullptr;
+  CollectJobKey<holdfast::v1::PeekRequest>(request, &key);
+  CollectJobKey<holdfast::v1::WaitForJobRequest>(request, &key);
+  CollectJobKey<holdfast::v1::DeleteJobsRequest>(request, &key);
   return key;
 }
 

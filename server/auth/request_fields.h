@@ -25,7 +25,7 @@ QueueNames QueuesIn(const rpc::Message& request, std::string_view path);
 QueueNames BatchTargetsIn(const rpc::Message& request);
 
 // The dedup key by which the request names its job. nullptr: it has none.
-const v1::JobKey* JobKeyIn(const rpc::Message& request);
+const holdfast::v1::JobKey* JobKeyIn(const rpc::Message& request);
 
 // Whether the request's field `show_secrets` is true.
 bool AsksForSecrets(const rpc::Message& request);
