@@ -325,7 +325,7 @@ class Groups(Case):
                           ("jobless", {"max_reserved": 0, "max_rate": {}})):
             old.call("UpdateGroup", queue="mail", group=name, overrides=own)
         digest = self.lab.back_up(old, "backup")["digest"]
-        (shown,) = self.lab.ask("backup", "show", "backup")["queues"]
+        (shown,) = self.lab.ask("backup", "show", "backup", "--queues")["queues"]
         self.assertEqual((shown["overridden_groups"], shown["paused_groups"]), (3, 1))
 
         whole = self.lab.restore("backup", "whole")

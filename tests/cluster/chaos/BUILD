@@ -119,5 +119,6 @@ server_aware_test(
         "large",
         "local",
         "no-sandbox",
+        "slow",
     ],
 )

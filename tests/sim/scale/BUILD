@@ -7,7 +7,10 @@ package(
 
 holdfast_package(
     optimize = True,
-    test_options = {"*": {"size": "medium"}},
+    test_options = {"*": {
+        "size": "medium",
+        "tags": ["slow"],
+    }},
     deps = [
         "//base",
         "//base:pure",
