@@ -7,10 +7,10 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "base/types.h"
 #include "queue/model/outcome.h"
 #include "server/api/request_identity.h"
-#include "server/engine/failed_result.h"
 #include "server/engine/hand_out.h"
 
 namespace holdfast {
@@ -26,6 +26,13 @@ struct KeyDelete {
   int rounds = 0;     // that found their job gone, including the replayed ones
   int replays = 0;
 };
+
+void FailKeyDelete(const std::shared_ptr<KeyDelete>& state, absl::Status why) {
+  ExecuteResult result;
+  if (absl::IsResourceExhausted(why)) result.retry_after = absl::Milliseconds(200);
+  result.status = std::move(why);
+  std::move(state->done)(std::move(result));
+}
 
 void BeginKeyRound(const std::shared_ptr<KeyDelete>& state);
 
@@ -43,13 +50,13 @@ void EndKeyRound(const std::shared_ptr<KeyDelete>& state, ExecuteResult result) 
       state->replays < kKeyDeleteReplaysMax) {
     return BeginKeyRound(state);
   }
-  std::move(state->done)(FailedResult(absl::ResourceExhaustedError(
-      absl::StrCat("the job with this dedup key was replaced ", state->rounds,
-                   " times before it could be deleted; nothing was done"))));
+  FailKeyDelete(state, absl::ResourceExhaustedError(
+                           absl::StrCat("the job with this dedup key was replaced ", state->rounds,
+                                        " times before it could be deleted; nothing was done")));
 }
 
 void DeleteFoundJob(const std::shared_ptr<KeyDelete>& state, const JobResult& found) {
-  if (!found.status.ok()) return std::move(state->done)(FailedResult(found.status));
+  if (!found.status.ok()) return FailKeyDelete(state, found.status);
   // A copy, because the next round may begin before Execute returns.
   Command command = state->command;
   if (found.jobs.empty() && !command.request.has_digest()) {
