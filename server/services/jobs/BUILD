@@ -5,7 +5,6 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     copts = ["-Wno-maybe-uninitialized"],
     end_to_end = ["//tests/api/contract:one_node_test"],
-    test_deps = ["//server/engine/testing:fake_engine"],
     unit = "api",
     deps = [
         "//base",
