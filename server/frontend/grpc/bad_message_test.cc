@@ -54,7 +54,7 @@ TEST_F(BadMessageTest, EveryMethodSaysThatItCannotParseARequest) {
       ++methods;
     }
   }
-  EXPECT_EQ(methods, 29);
+  EXPECT_EQ(methods, 30);
 }
 
 TEST_F(BadMessageTest, ACallNamesTheStringThatIsNotUtf8) {
