@@ -179,6 +179,7 @@ holdfast_python_test(
         "//replication/raft/testing:script_runner",
     ],
     main = "mutants.py",
+    tags = ["slow"],
     target_compatible_with = select({
         "//base:mutants": [],
         "//conditions:default": ["//base:only_with_mutants"],
