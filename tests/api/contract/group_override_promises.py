@@ -82,7 +82,7 @@ class Overrides(GroupContract):
             self.override("a", "*", max_reserved=limit)
             self.assertEqual([job.id for job in waiting.result().jobs], [job_id])
 
-    @promise("GroupOverrides", "A purge and ResumeQueue leave it as it is, and DeleteQueue deletes")
+    @promise("GroupOverrides", "PurgeQueue and ResumeQueue keep them, and DeleteQueue deletes them")
     def test_only_the_deletion_of_the_queue_ends_overrides(self) -> None:
         self.add("a")
         self.override("a", paused=True)

@@ -1225,8 +1225,8 @@ func (x *QueueActivity) GetDonePerMinute() float64 {
 	return 0
 }
 
-// What applies to one group in place of its queue's options. A purge and ResumeQueue leave it as it
-// is, and DeleteQueue deletes it.
+// Overrides replace the queue's options for one group. PurgeQueue and ResumeQueue keep them, and
+// DeleteQueue deletes them.
 //
 // The queue's group_failure and group_runs still apply. In an ordered queue (group_max_reserved 1),
 // a group with a higher limit or none loses its strict order: its jobs start in order, but run at
