@@ -247,6 +247,22 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "LetterPassesLetter",
     "LeaderTableNotWired",
     "DetourTickNotWired",
+    "ChildAddedTwice",
+    "ResultDeliveredTwice",
+    "ExpiredLeaseAddsStep",
+    "ResultUnderWrongName",
+    "StepsNotInSnapshot",
+    "WakesOneEarly",
+    "BulkKickWakesParent",
+    "PurgedChildSilent",
+    "FailedChildSilent",
+    "ResultNeedsRoom",
+    "ChildObeysCap",
+    "StaleSuspendAccepted",
+    "CancelOvertakesChild",
+    "PurgedParentKeepsChildren",
+    "StepsLeak",
+    "ResentChildDropped",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

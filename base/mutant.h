@@ -275,6 +275,23 @@ enum class Mutant : uint8_t {
   // --- the wiring that the daemon and the simulator share
   kLeaderTableNotWired,  // a change of leaders does not reach the table of leaders
   kDetourTickNotWired,   // the rounds of the leader duties do not drive the detours
+  // --- workflows
+  kChildAddedTwice,            // a child that is sent again ignores its key
+  kResultDeliveredTwice,       // a child's end is appended twice
+  kExpiredLeaseAddsStep,       // a lease that has ended can add steps
+  kResultUnderWrongName,       // a result gets the name of the one before it
+  kStepsNotInSnapshot,         // a flush leaves out the steps
+  kWakesOneEarly,              // a parent becomes ready with one child open
+  kBulkKickWakesParent,        // a kick of delayed jobs takes suspended ones
+  kPurgedChildSilent,          // a purged child does not report its end
+  kFailedChildSilent,          // a failed child stays buried
+  kResultNeedsRoom,            // a full queue refuses its parents' results
+  kChildObeysCap,              // a full queue refuses children
+  kStaleSuspendAccepted,       // a suspension counts although it has missed steps
+  kCancelOvertakesChild,       // a transfer has cancels before their children
+  kPurgedParentKeepsChildren,  // a purged parent cancels nothing
+  kStepsLeak,                  // a job's steps outlast it
+  kResentChildDropped,         // a kicked parent's children are not sent again
   kCount,
 };
 

@@ -21,10 +21,12 @@ holdfast_package(
     ],
     optimize = True,
     private = [
+        "commands/children.h",
         "commands/collect.h",
         "commands/commands.h",
         "commands/departures.h",
         "commands/job_groups.h",
+        "commands/lanes.h",
         "commands/letter_order.h",
         "commands/lifecycle.h",
         "commands/needs.h",

@@ -21,7 +21,10 @@ const QueueRecord* HistoryQueries::FindQueueOfFinished(const Job& job) const {
   if (hidden == nullptr) return nullptr;
   const QueueState* const queue = IsOutboxEntry(job) ? FindSourceOf(job, *hidden, queues)
                                                      : queues.Find(OwnerNameOf(hidden->record));
-  return queue == nullptr ? nullptr : &queue->record;
+  // A child travels with its ending even if it leaves no record.
+  const bool is_unkept = queue == nullptr || (job.travel >= Travel::kResult &&
+                                              !KeepsRecord(job, queue->record.options));
+  return is_unkept ? nullptr : &queue->record;
 }
 
 const JobTimes* HistoryQueries::FindTimes(QueueId queue) const {

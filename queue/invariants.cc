@@ -7,6 +7,7 @@
 #include "queue/model/hand_out_limits.h"
 #include "queue/model/history.h"
 #include "queue/model/state_hash.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 namespace {
@@ -39,6 +40,8 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
     CHECK(job.state == JobState::kReserved && !HoldsKey(job) && !IsBatchMember(job));
   }
   if (job.tie != BatchTie::kPending) CHECK(IsInBatch(job));
+  if (job.travel == Travel::kResult) CHECK(IsChild(job) && job.ending != Ending::kNone);
+  if (IsHidden(job)) CHECK_EQ(MayHaveChildren(job), job.travel == Travel::kEnding);
   if (job.last_try) CHECK_EQ(job.state, JobState::kReserved);
   machine.lifecycle.changes().CheckNode(node);
 }
@@ -57,6 +60,7 @@ void CheckJobsOf(const QueueState& queue, const JobTable& jobs) {
     uint64_t hash = 0;
     uint64_t urgent = 0;
     uint64_t letters = 0;
+    uint64_t suspended = 0;
     for (const SetKey& key : set->tree()) {
       const JobNode* node = jobs.FindAt(key);
       CHECK(node != nullptr);
@@ -66,10 +70,12 @@ void CheckJobsOf(const QueueState& queue, const JobTable& jobs) {
       hash += HashOf(node->job);
       if (node->job.priority < 1024) ++urgent;
       if (node->job.awaits_outbox) ++letters;
+      if (IsSuspended(node->job)) ++suspended;
     }
     if (!set->complete()) continue;
     CHECK_EQ(hash, record.hash_by_state[state]);
     if (state == static_cast<int>(JobState::kReady)) CHECK_EQ(urgent, record.urgent);
+    if (state == static_cast<int>(JobState::kDelayed)) CHECK_EQ(suspended, record.flow->suspended);
     if (state == static_cast<int>(JobState::kBuried))
       CHECK_EQ(letters, record.flow->waiting_letters);
   }
@@ -118,7 +124,7 @@ void CheckKeyOf(const Job& job, const Tables& tables, FeatureLevel level) {
   const bool has_entry =
       queue->dedup != nullptr && queue->dedup->order().tree().contains(KeyPlaceOf(job.id));
   CHECK_EQ(HoldsKey(job), has_entry);
-  if (job.state == JobState::kBuried) CHECK(!HoldsKey(job));
+  if (job.state == JobState::kBuried && !(IsBuried(job) && IsChild(job))) CHECK(!HoldsKey(job));
   if (level < kLevelOfExactReturns) CHECK(!HoldsKeyInReserve(job));
 }
 
@@ -158,7 +164,7 @@ void CheckOutboxOf(const MachineParts& machine) {
   CHECK_EQ(load.jobs, machine.outbox.load().jobs);
   CHECK_EQ(load.bytes, machine.outbox.load().bytes);
   for (const auto& [shard, lanes] : machine.outbox.busy_lanes()) busy -= lanes.size();
-  CHECK_EQ(busy, 0u);
+  CHECK_EQ(busy, machine.outbox.ending_lanes().size());
   tables.jobs.ForEach([&](const JobNode& node) {
     const QueueState* queue = tables.queues.FindOwner(node.job);
     CHECK_EQ(IsOutboxEntry(node.job), queue != nullptr && !queue->record.lane.empty());

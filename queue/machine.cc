@@ -48,7 +48,8 @@ MachineParts::MachineParts(const Machine::Options& options)
                .hot_jobs_max = options.hot_jobs_max},
               &tables, &dedups),
       groups(&globals, &tables, &windows),
-      lifecycle(&globals, &tables, &dedups, &windows, &groups, &notices) {}
+      lanes(&globals, &tables.queues, &outbox),
+      lifecycle(&globals, &tables, &dedups, &windows, &groups, &lanes, &notices) {}
 
 bool MachineParts::IsJobKnown(JobId id) const {
   return !globals.HasDrawn(id) || tables.jobs.Find(id) != nullptr || windows.IsAbsent(id);

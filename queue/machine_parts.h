@@ -2,7 +2,7 @@
 //
 //     commands            enqueue, reserve, settle, kick, control, collect, and others
 //     Lifecycle           a job's moves between its states
-//     JobGroups           what follows for a job's group
+//     JobGroups, Lanes    what follows for a job's group, and its way into the outbox
 //     Windows             which jobs and groups are in memory
 //     DedupKeys           dedup keys as they come and go
 //     Tables              jobs, groups, queues, holders, purged sets and batches in memory
@@ -20,6 +20,7 @@
 
 #include "base/types.h"
 #include "queue/commands/job_groups.h"
+#include "queue/commands/lanes.h"
 #include "queue/commands/lifecycle.h"
 #include "queue/machine.h"
 #include "queue/paging/windows.h"
@@ -68,6 +69,7 @@ struct MachineParts {
   DedupKeys dedups;
   Windows windows;
   JobGroups groups;
+  Lanes lanes;
   Lifecycle lifecycle;
   std::string_view scope;            // of the current command; valid only within Machine::Apply
   bool in_series = false;            // the same

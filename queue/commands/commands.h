@@ -62,6 +62,8 @@ Outcome Execute(const PutOutboxCommand& command, MachineParts* machine);
 Outcome Execute(const CompleteCommand& command, MachineParts* machine);
 Outcome Execute(const FinishBatchCommand& command, MachineParts* machine);
 Outcome Execute(const CancelBatchCommand& command, MachineParts* machine);
+// children.cc
+Outcome Execute(const CancelChildrenCommand& command, MachineParts* machine);
 // push.cc
 Outcome Execute(const ConfigureQueueCommand& command, MachineParts* machine);
 Outcome Execute(const SettlePushCommand& command, MachineParts* machine);
@@ -93,6 +95,7 @@ struct EnqueueTerms {
   BatchNode* batch = nullptr;        // that it joins
   const Arrival* arrival = nullptr;  // whose past it brings
   Caps caps = Caps::kAll;
+  Kinship kin = {};  // of a child, whose parent is that in its key
 };
 // One new job.
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,

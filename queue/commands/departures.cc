@@ -8,11 +8,13 @@
 #include <string_view>
 
 #include "base/mutant.h"
+#include "queue/commands/children.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/letter_order.h"
 #include "queue/model/caps.h"
 #include "queue/model/job_views.h"
 #include "queue/model/retiming.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 
 namespace holdfast {
@@ -21,26 +23,8 @@ namespace {
 // Up to this many lanes, an empty one lingers as a queue does. Most are used again soon.
 constexpr size_t kLingeringLanesMax = 1024;
 
-QueueState* FindOrCreateLane(const LaneEnds& ends, MachineParts* machine) {
-  Queues& queues = machine->tables.queues;
-  const std::string name = LaneName(ends);
-  QueueState* lane = queues.table().FindLane(name);
-  if (lane == nullptr) lane = queues.Create(machine->globals.DrawQueueId(), name, machine->now());
-  queues.MarkChanged(lane);
-  if (lane->live_jobs() == 0) lane->record.lane.Mutable().waiting_since = machine->now();
-  return lane;
-}
-
-// REQUIRES: the lane counts the job's bytes, and the job is in no set.
 void EnterLane(QueueState* lane, JobNode* node, MachineParts* machine) {
-  LogTime& last = machine->outbox.Change().last_departure;
-  last = std::max(machine->now(), last + LogDuration::Micros(1));
-  Job& job = node->job;
-  job.state = kHiddenState;
-  if (job.travel != Travel::kLetter) job.buried_reason = BuriedReason::kByWorker;
-  AsOutboxEntry(job).set_departure(last);
-  machine->lifecycle.Link(lane, node);
-  machine->outbox.Entered(lane->record, {.jobs = 1, .bytes = CountedBytesOf(job)});
+  machine->lanes.Enter(lane, &node->job, [&] { machine->lifecycle.Link(lane, node); });
 }
 
 // May remove the lane. `entry`: as it was there. `arrived`: for LaneState::arrived.
@@ -50,7 +34,8 @@ void NoteOutboxEntryGone(QueueState* lane, const Job& entry, LogTime arrived,
   LaneState& state = lane->record.lane.Mutable();
   state = {.waiting_since = machine->now(), .arrived = std::max(state.arrived, arrived)};
   BatchTable& batches = machine->tables.batches;
-  if (BatchNode* batch = batches.Find(entry.batch); batch != nullptr && batch->row.arriving > 0) {
+  BatchNode* const batch = batches.Find(BatchOf(entry));
+  if (batch != nullptr && batch->row.arriving > 0) {
     --batches.Change(batch).arriving;
     batches.Settle(batch, machine->now());
   }
@@ -89,6 +74,14 @@ ItemOutcome ArriveOversized(QueueState* queue, JobSpec spec, EnqueueTerms terms,
 }
 
 // The mutant.
+void FreeKeyOfChild(QueueState* queue, std::string_view key, MachineParts* machine) {
+  JobNode* const node = FindLiveChild(*queue, key, *machine);
+  if (node == nullptr) return;
+  machine->lifecycle.ChangeInPlace(queue, node,
+                                   [&] { machine->lifecycle.FreeKey(queue, &node->job); });
+}
+
+// The mutant.
 bool BuryLetterAgain(QueueState* lane, JobNode* node, MachineParts* machine) {
   const std::optional<LaneEnds> ends = ParseLaneName(lane->record.name);
   QueueState* const source = ends ? machine->tables.queues.Find(ends->source) : nullptr;
@@ -104,7 +97,7 @@ bool BuryLetterAgain(QueueState* lane, JobNode* node, MachineParts* machine) {
 
 void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachineParts* machine) {
   QueueState* const lane =
-      FindOrCreateLane({.target = journey.target, .source = queue->record.name}, machine);
+      machine->lanes.FindOrCreate({.target = journey.target, .source = queue->record.name});
   const Ending ending = journey.travel == Travel::kLetter ? Ending::kLetter : Ending::kMoved;
   const LogTime expires = ExpiryOf(node->job, queue->record);
   machine->lifecycle.Leave(queue, node, lane, {.ending = ending, .target = journey.target});
@@ -122,6 +115,10 @@ void SendLetters(MachineParts* machine) {
     if (node == nullptr || !IsBuried(node->job)) continue;
     QueueState* const queue = machine->tables.queues.FindOwner(node->job);
     if (node->job.awaits_outbox) continue;
+    if (IsChild(node->job)) {
+      machine->lifecycle.Finish(queue, node, {.ending = Ending::kFailed});
+      continue;
+    }
     const Journey journey = JourneyOfLetters(queue->record.options);
     const uint64_t waiting = queue->record.flow->waiting_letters;
     if (waiting == 0 && machine->outbox.HasRoom(journey.target) &&
@@ -143,7 +140,11 @@ Journey JourneyOfLetters(const QueueOptions& options) {
 }
 
 bool CanArrive(const AddressedJob& job) {
-  return IsValidQueueName(job.queue) && IsValidSpec(job.spec) && !job.spec.past.has_value();
+  const JobSpec& spec = job.spec;
+  if (!IsValidQueueName(job.queue) || !IsValidSpec(spec) || spec.past.has_value()) return false;
+  return job.role == JobRole::kPlain ||
+         (ParentInKey(spec.dedup_key) != JobId() && spec.dedup_scope == DedupScope::kDone &&
+          spec.on_repeat == OnRepeat::kKeep && !spec.buried && !job.joins_batch);
 }
 
 ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachineParts* machine) {
@@ -153,6 +154,9 @@ ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachinePa
   ItemOutcome item;
   QueueState* const queue = FindOrCreateQueue(job.queue, machine, &item.code);
   if (queue == nullptr) return item;
+  if (MutantIs(Mutant::kChildAddedTwice) && job.role != JobRole::kPlain) {
+    FreeKeyOfChild(queue, job.spec.dedup_key, machine);
+  }
   item = EnqueueOne(queue, job.spec, machine, terms);
   if (item.code == OutcomeCode::kInOtherBatch) {
     item = DropMember(terms.batch, MemberEnd::kFailed, machine);
@@ -166,27 +170,37 @@ ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachinePa
   return item;
 }
 
+EnqueueTerms TermsOfChild(const AddressedJob& job, uint32_t depth) {
+  return {.caps = MutantIs(Mutant::kChildObeysCap) ? Caps::kAll : Caps::kNone,
+          .kin = {.depth = depth, .stays_buried = job.role == JobRole::kWaitingChild}};
+}
+
 ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
                         MachineParts* machine) {
-  const auto [source, batch, predecessor] = terms;
+  const auto [source, batch, predecessor, depth] = terms;
   const Outbox& outbox = machine->outbox;
+  const bool is_plain = job.role == JobRole::kPlain;
+  const std::string own_target = is_plain ? "" : ChildrenTarget(job.queue);
+  const std::string_view target = is_plain ? job.queue : own_target;
   ItemOutcome item;
   if (ShardOfQueue(job.queue, outbox.shards()) == outbox.shard()) {
     // It must not pass earlier jobs that are still on their way.
-    if (!outbox.HasOutboxEntriesFor(job.queue)) {
-      const ItemOutcome arrived = Arrive(job, {.batch = batch}, machine);
+    if (job.role != JobRole::kCancel && !outbox.HasOutboxEntriesFor(target)) {
+      const ItemOutcome arrived =
+          Arrive(job, is_plain ? EnqueueTerms{.batch = batch} : TermsOfChild(job, depth), machine);
       if (arrived.code == OutcomeCode::kOk) return arrived;
     }
   } else if (MutantIs(Mutant::kCompleteHalfTheTargets)) {
     item.deduplicated = true;
     return item;
   }
-  QueueState* const lane = FindOrCreateLane({.target = job.queue, .source = source}, machine);
+  QueueState* const lane = machine->lanes.FindOrCreate({.target = target, .source = source});
   Job entry;
   entry.id = machine->globals.DrawJobId();
   entry.queue = lane->record.id;
   entry.travel = Travel::kFollowUp;
   AsOutboxEntry(entry).set_predecessor(predecessor);
+  entry.kin.depth = depth;
   entry.created = machine->now();
   entry.expires = LogTime::Never();
   entry.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
@@ -219,6 +233,23 @@ void RemoveOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine) {
   NoteOutboxEntryGone(lane, entry, AsOutboxEntry(entry).departure(), machine);
 }
 
+void ReleaseEndedParent(QueueState* lane, JobNode* node, MachineParts* machine) {
+  Job& job = node->job;
+  machine->lifecycle.ChangeInPlace(lane, node,
+                                   [&] { job.kin.open_children = job.kin.has_strays = 0; });
+  if (!IsChild(job)) return RemoveOutboxEntry(lane, node, machine);
+  const Job entry = job;
+  // The new departure must not make a later queue of that name the source.
+  const QueueState* const source = FindSourceOf(entry, *lane, machine->tables.queues);
+  QueueState* const results = machine->lanes.FindOrCreate(
+      {.target = machine->lanes.ShardOfParent(ParentOf(job)),
+       .source = source == nullptr ? machine->lanes.ThisShard() : source->record.name});
+  machine->lifecycle.Transfer(lane, node, results);
+  job.travel = Travel::kResult;
+  EnterLane(results, node, machine);
+  NoteOutboxEntryGone(lane, entry, AsOutboxEntry(entry).departure(), machine);
+}
+
 // It leaves no record, because that would say that it has gone to its target.
 void DiscardOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine) {
   const Job entry = node->job;
@@ -236,7 +267,7 @@ void TurnOutboxEntryBack(QueueState* lane, JobNode* node, MachineParts* machine)
     return RemoveOutboxEntry(lane, node, machine);
   }
   const std::string& name = source->record.name;
-  QueueState* const back = FindOrCreateLane({.target = name, .source = name}, machine);
+  QueueState* const back = machine->lanes.FindOrCreate({.target = name, .source = name});
   if (back == lane) return;
   machine->lifecycle.Transfer(lane, node, back);
   AsOutboxEntry(node->job).DeductElapsedDelay(machine->now());

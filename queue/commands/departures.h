@@ -8,6 +8,7 @@
 #ifndef HOLDFAST_QUEUE_COMMANDS_DEPARTURES_H_
 #define HOLDFAST_QUEUE_COMMANDS_DEPARTURES_H_
 
+#include <cstdint>
 #include <string_view>
 
 #include "queue/commands/commands.h"
@@ -33,8 +34,8 @@ struct Journey {
 void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachineParts* machine);
 
 // Turns the jobs that the current command has buried into dead letters, as far as there is room
-// and it is their turn (letter_order.h). It comes last, so that no command has to plan for a job
-// that leaves.
+// and it is their turn (letter_order.h). Children end as failed instead. It comes last, so that no
+// command has to plan for a job that leaves.
 void SendLetters(MachineParts* machine);
 
 // The journey of the queue's dead letters.
@@ -45,10 +46,12 @@ bool CanArrive(const AddressedJob& job);
 // as cancelled there. So does one that a strict batch cannot adopt, but as failed.
 // REQUIRES: CanArrive(job).
 ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachineParts* machine);
+EnqueueTerms TermsOfChild(const AddressedJob& job, uint32_t depth);
 struct FollowUpTerms {
   std::string_view source = {};
   BatchNode* batch = nullptr;
   JobId predecessor = {};  // see AsOutboxEntry::predecessor
+  uint32_t depth = 0;      // of a child
 };
 // Enqueues a follow-up at once if it can, and otherwise makes it an outbox entry from the source.
 // REQUIRES: CanArrive(job).
@@ -57,6 +60,8 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms, Mac
 void DiscardOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine);
 // An outbox entry has arrived.
 void RemoveOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine);
+// The cancels of a job with Travel::kEnding are sent. It goes on to its parent or its history.
+void ReleaseEndedParent(QueueState* lane, JobNode* node, MachineParts* machine);
 // The target that an outbox entry needs is missing: it heads for its source, or ends if that is
 // gone.
 void TurnOutboxEntryBack(QueueState* lane, JobNode* node, MachineParts* machine);

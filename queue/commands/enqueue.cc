@@ -7,6 +7,7 @@
 #include "queue/commands/commands.h"
 #include "queue/model/caps.h"
 #include "queue/model/history.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/dedup_table.h"
 
 namespace holdfast {
@@ -50,6 +51,7 @@ KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, const BatchNode* b
 
 bool ReplacesOwner(const JobSpec& spec, const KeyOwner& owner) {
   if (spec.on_repeat != OnRepeat::kReplace || owner.node == nullptr) return false;
+  if (IsInWorkflow(owner.node->job)) return false;
   const JobState state = owner.node->job.state;
   if (state == JobState::kReserved) return MutantIs(Mutant::kReplaceTakesReserved);
   return state != JobState::kBuried;
@@ -281,7 +283,7 @@ bool IsValidSpec(const JobSpec& spec) {
 
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms) {
-  const auto [batch, arrival, caps] = terms;
+  const auto& [batch, arrival, caps, kin] = terms;
   ItemOutcome item;
   if (!IsValidSpec(spec)) {
     item.code = OutcomeCode::kInvalidArgument;
@@ -303,6 +305,10 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
   Job job = NewJob(queue->record, spec, id, now);
   job.has_own_ttl = spec.ttl != LogDuration() && machine->globals.level() >= kLevelOfRetiming;
   job.is_oversized = caps == Caps::kJobsOnly;
+  if (!kin.empty()) {
+    job.kin = kin;
+    job.batch = BatchId(ParentInKey(spec.dedup_key).value());
+  }
   LogTime due = now + spec.delay;
   if (spec.max_delay != LogDuration()) {
     due = LimitDelay(spec, item.replaced ? owner.node->job.created : job.created, now, &job);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/mutant.h"
+#include "queue/commands/children.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
 #include "queue/model/history.h"
@@ -81,8 +82,12 @@ void ListFollowUpsInRecord(JobId id, JobNote note, MachineParts* machine) {
   JobNode* const node = machine->tables.jobs.Find(id);
   if (node == nullptr || note.follow_ups.empty()) return;
   QueueState* const history = machine->tables.queues.FindOwner(node->job);
+  const uint64_t bytes = CountedBytesOf(node->job);
   machine->lifecycle.ChangeInPlace(
       history, node, [&] { machine->lifecycle.SetNote(history, &node->job, std::move(note)); });
+  if (IsOutboxEntry(node->job)) {  // of a workflow, and not in its history yet
+    return machine->outbox.Entered(history->record, {.bytes = CountedBytesOf(node->job) - bytes});
+  }
   machine->lifecycle.PlanTrim(machine->tables.queues.Find(OwnerNameOf(history->record)));
 }
 
@@ -130,24 +135,34 @@ OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineP
   if (jobs.size() > kFollowUpsMax) return OutcomeCode::kInvalidArgument;
   OutcomeCode code = OutcomeCode::kOk;
   for (const AddressedJob& job : jobs) {
-    if (!CanArrive(job)) return OutcomeCode::kInvalidArgument;
+    if (!CanArrive(job) || job.role != JobRole::kPlain) return OutcomeCode::kInvalidArgument;
     if (job.queue != exempt && !machine.outbox.HasRoom(job.queue)) code = OutcomeCode::kOutboxFull;
   }
   return code;
 }
 
 Outcome Execute(const CompleteCommand& command, MachineParts* machine) {
-  OutcomeCode room = CheckFollowUps(command.follow_ups, *machine);
+  const bool suspends = command.mode == CompleteMode::kSuspend;
+  OutcomeCode room =
+      suspends ? CheckChildren(command, *machine) : CheckFollowUps(command.follow_ups, *machine);
   if (room == OutcomeCode::kInvalidArgument || !command.failure.fits() || !command.result.fits() ||
-      command.worker.size() > kWorkerNameBytesMax ||
+      !AreValidSteps(command) || command.worker.size() > kWorkerNameBytesMax ||
       command.delay.value_or(LogDuration()) < LogDuration()) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
   QueueState* queue = nullptr;
   JobNode* node = nullptr;
   const OutcomeCode lease = FindLease(command.held, *machine, &queue, &node);
+  if (command.mode == CompleteMode::kContinue &&
+      (lease == OutcomeCode::kOk ||
+       (lease == OutcomeCode::kLeaseInvalid && MutantIs(Mutant::kExpiredLeaseAddsStep)))) {
+    return AddSteps(command, queue, node, machine);
+  }
   if (lease != OutcomeCode::kOk) return RefuseHeldLease(command, lease, machine);
   if (node->job.is_cancelled) return EndHeldLease(command, machine);
+  if (suspends) {
+    return room == OutcomeCode::kOk ? Suspend(command, queue, node, machine) : Refused(room);
+  }
   const std::string_view source = queue->record.name;
   BatchNode* const batch =
       IsAwaitedByBatch(node->job) ? machine->tables.FindBatchOf(node->job) : nullptr;
@@ -163,6 +178,10 @@ Outcome Execute(const CompleteCommand& command, MachineParts* machine) {
   if (room != OutcomeCode::kOk) {
     return MutantIs(Mutant::kCompleteIgnoresFullOutbox) ? EndHeldLease(command, machine)
                                                         : Refused(room);
+  }
+  if (!command.steps.empty()) {
+    Outcome added = AddSteps(command, queue, node, machine);
+    if (added.code != OutcomeCode::kOk) return added;
   }
   return CompleteHeld(command, queue->record, node->job, batch, machine);
 }

@@ -5,6 +5,7 @@
 #include "queue/commands/commands.h"
 #include "queue/model/history.h"
 #include "queue/model/retiming.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 namespace {
@@ -60,7 +61,9 @@ Outcome Execute(const KickCommand& command, MachineParts* machine) {
   for (; outcome.count < bound; ++outcome.count) {
     const SetKey* first = set.First();
     CHECK(first != nullptr);
-    KickOne(queue, machine->tables.jobs.Find(JobId(first->id)), machine);
+    JobNode* const node = machine->tables.jobs.Find(JobId(first->id));
+    if (IsSuspended(node->job) && !MutantIs(Mutant::kBulkKickWakesParent)) break;
+    KickOne(queue, node, machine);
   }
   return outcome;
 }

@@ -10,6 +10,7 @@
 #include "queue/model/lost_jobs.h"
 #include "queue/model/retiming.h"
 #include "queue/model/retry_delay.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 
@@ -54,6 +55,7 @@ void Lifecycle::Unlink(QueueState* queue, JobNode* node) {
     if (queue->record.options.max_reserved > 0) tables_->queues.Wake(queue);
   }
   if (queue->groups != nullptr) groups_->Leave(queue, job);
+  if (IsSuspended(job)) --queue->record.flow.Mutable().suspended;
   if (job.awaits_outbox) {  // last, because the job's places depend on it
     node->job.awaits_outbox = false;
     tables_->queues.SetWaitingLetters(queue, queue->record.flow->waiting_letters - 1);
@@ -79,6 +81,7 @@ void Lifecycle::Link(QueueState* queue, JobNode* node) {
   }
   if (job.state == JobState::kReserved || job.state == JobState::kDelayed) {
     tables_->queues.LowerDeadline(queue, job.due);
+    if (IsSuspended(job)) ++queue->record.flow.Mutable().suspended;
   }
   if (job.state == JobState::kReady) tables_->queues.Wake(queue);
   if (queue->groups != nullptr) groups_->Enter(queue, job);
@@ -145,7 +148,7 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   SetUnreserved(JobState::kBuried, reason, globals_->now(), &node->job);
   ++node->job.buries;
   if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
-  FreeKey(queue, &node->job);
+  if (!IsChild(node->job)) FreeKey(queue, &node->job);
   if (globals_->level() < kLevelOfBatchTies) {
     LeaveBatch(&node->job, MemberEnd::kFailed);
   } else if (const BatchNode* const batch = tables_->FindBatchOf(node->job)) {
@@ -156,6 +159,11 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   }
   Link(queue, node);
   notices_->Tell(node->job.id, JobNews::Kind::kBuried);
+  if (IsInWorkflow(node->job)) {
+    const bool ends = IsChild(node->job) && !StaysBuried(node->job, queue->record.options);
+    if (ends && !MutantIs(Mutant::kFailedChildSilent)) notices_->NoteLetter(node->job.id);
+    return;
+  }
   if (reason == BuriedReason::kByWorker || queue->record.options.dead_letter_queue.empty()) return;
   if (reason == BuriedReason::kExpired && MutantIs(Mutant::kLetterForgetsExpiry)) return;
   // A ttl alone never passes a letter on, so only workers can keep one going in a circle.
@@ -276,7 +284,7 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
 void Lifecycle::ExpireJob(QueueState* queue, JobNode* node) {
   if (IsFinished(node->job)) return Delete(queue, node, MemberEnd::kDone);
   if (globals_->level() >= kLevelOfDraining) ++queue->record.flow.Mutable().total_expired;
-  if (queue->record.options.on_expiry == ExpiryAction::kDelete) {
+  if (queue->record.options.on_expiry == ExpiryAction::kDelete || IsChild(node->job)) {
     return Finish(queue, node, {.ending = Ending::kExpired});
   }
   Unlink(queue, node);
@@ -302,6 +310,10 @@ void Lifecycle::Delete(QueueState* queue, JobNode* node, MemberEnd end) {
 
 void Lifecycle::Transfer(QueueState* queue, JobNode* node, QueueState* to, MemberEnd end) {
   TakeOut(queue, node, end);
+  TakeIn(to, node);
+}
+
+void Lifecycle::TakeIn(QueueState* to, JobNode* node) {
   tables_->queues.MarkChanged(to);
   node->job.queue = to->record.id;
   node->job.group = GroupId();
@@ -333,7 +345,7 @@ JobNode* Lifecycle::BringUpToDate(JobNode* node) {
   const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
   if (waits && ExpiryOf(job, queue->record) <= now) ExpireJob(queue, node);
   node = tables_->jobs.Find(id);
-  return node == nullptr || IsFinished(node->job) ? nullptr : node;
+  return node == nullptr || IsHidden(node->job) ? nullptr : node;
 }
 
 void Lifecycle::EndAll(QueueState* queue, JobState state) {
@@ -376,7 +388,15 @@ void Lifecycle::DeletePurged(JobNode* node) {
     notices_->NoteEnded(job, EndedLease::Why::kPurged);
   }
   if (!MutantIs(Mutant::kPurgedMembersHang)) LeaveBatch(&node->job, MemberEnd::kCancelled);
-  Forget(node);
+  const bool tells_parent = IsChild(job) && !MutantIs(Mutant::kPurgedChildSilent);
+  const bool cancels = MayHaveChildren(job) && !MutantIs(Mutant::kPurgedParentKeepsChildren);
+  if (IsFinished(job) || (!tells_parent && !cancels)) return Forget(node);
+  tables_->jobs.ForgetPlace(job);
+  node->job.key_scope = DedupScope::kWindow;  // the keys of a deleted queue are collected apart
+  node->job.ending = Ending::kPurged;
+  QueueState* const lane = LaneToRelatives(job, lanes_->ThisShard());
+  TakeIn(lane, node);
+  EnterLaneToRelatives(lane, node);
 }
 
 void Lifecycle::Forget(JobNode* node) {

@@ -7,7 +7,8 @@
 //     reserved                 lost client                     ready, delayed, buried (lost_jobs.h)
 //     reserved                 failed release, expired lease   ready, delayed, buried (Retry)
 //     reserved                 bury                            buried
-//     delayed                  its delay has ended             ready
+//     reserved                 suspension (workflow.h)         delayed, ready
+//     delayed                  its delay or last child ends    ready
 //     delayed, buried          kick                            ready
 //     ready, delayed           its ttl has ended               buried, or finished
 //     reserved and cancelled   any end of its lease            finished
@@ -30,6 +31,7 @@
 
 #include "base/types.h"
 #include "queue/commands/job_groups.h"
+#include "queue/commands/lanes.h"
 #include "queue/model/command.h"
 #include "queue/model/failure_record.h"
 #include "queue/model/job.h"
@@ -63,15 +65,23 @@ std::optional<JobNote> NoteOfExit(const Job& job, const JobExit& exit, const Tab
 // The job is about to leave the buried ones, and stays in its queue. REQUIRES: it is unlinked.
 void RetieUnburied(Job* job, Tables* tables, LogTime now);
 
+// Adds to the bytes that the queue counts for the job. `bytes` may be negative.
+inline void AddBytes(QueueState* queue, const Job& job, int64_t bytes) {
+  queue->record.bytes += static_cast<uint64_t>(bytes);
+  if (job.is_oversized)
+    queue->record.flow.Mutable().oversized_bytes += static_cast<uint64_t>(bytes);
+}
+
 class Lifecycle {
  public:
   Lifecycle(Globals* globals, Tables* tables, DedupKeys* dedups, Windows* windows,
-            JobGroups* groups, Notices* notices)
+            JobGroups* groups, Lanes* lanes, Notices* notices)
       : globals_(globals),
         tables_(tables),
         dedups_(dedups),
         windows_(windows),
         groups_(groups),
+        lanes_(lanes),
         notices_(notices) {}
 
   // A new job, in no set yet.
@@ -122,7 +132,8 @@ class Lifecycle {
   void ReturnFromClosedHolder(QueueState* queue, JobNode* node);
   // Its ttl has ended: finished or buried, as the queue's options say. A record is deleted.
   void ExpireJob(QueueState* queue, JobNode* node);
-  // It enters the queue's history, or is deleted if it keeps no record.
+  // It enters the queue's history, or is deleted if it keeps no record. A child, and a parent whose
+  // children may exist, become outbox entries first.
   void Finish(QueueState* queue, JobNode* node, const JobExit& exit);
   // As Transfer. If it keeps a record, it gets its ending and its note.
   void Leave(QueueState* queue, JobNode* node, QueueState* to, const JobExit& exit);
@@ -170,12 +181,12 @@ class Lifecycle {
   void LeaveBatch(Job* job, MemberEnd end) {
     if (IsInBatch(*job)) tables_->batches.Leave(job, end, globals_->now());
   }
-  // Adds to the bytes that the queue counts for the job. `bytes` may be negative.
-  static void AddBytes(QueueState* queue, const Job& job, int64_t bytes) {
-    queue->record.bytes += static_cast<uint64_t>(bytes);
-    if (job.is_oversized)
-      queue->record.flow.Mutable().oversized_bytes += static_cast<uint64_t>(bytes);
-  }
+  // A job that no queue has becomes an unlinked job of `to`.
+  void TakeIn(QueueState* to, JobNode* node);
+  // For a job that ends with a parent, or with children that may exist. `source` as in LaneEnds.
+  QueueState* LaneToRelatives(const Job& job, std::string_view source);
+  // REQUIRES: the job is an unlinked one of that lane.
+  void EnterLaneToRelatives(QueueState* lane, JobNode* node);
   // The history, if it has room for another record; else nullptr. It is made if need be.
   QueueState* HistoryWithRoom(QueueState* queue);
   // REQUIRES: the job is unlinked, has an ending, and belongs to the queue's history.
@@ -188,6 +199,7 @@ class Lifecycle {
   DedupKeys* const dedups_;
   Windows* const windows_;
   JobGroups* const groups_;
+  Lanes* const lanes_;
   Notices* const notices_;
   JobChanges changes_;
 };

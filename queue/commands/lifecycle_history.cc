@@ -4,12 +4,14 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/mutant.h"
 #include "queue/commands/lifecycle.h"
 #include "queue/model/history.h"
 #include "queue/model/job_views.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 namespace {
@@ -32,8 +34,10 @@ std::optional<JobNote> NoteOfExit(const Job& job, const JobExit& exit, const Tab
       exit.successor == JobId() && exit.statuses.empty() && !HasGroup(job) && batch == nullptr) {
     return std::nullopt;
   }
-  return JobNote{.result = exit.result.kind,
-                 .value = std::string(exit.result.value),
+  const ResultView& result =
+      exit.result.only_for_parent && !IsChild(job) ? kResultLostToFullDisk : exit.result;
+  return JobNote{.result = result.kind,
+                 .value = std::string(result.value),
                  .worker = std::string(exit.worker),
                  .target = std::string(exit.target),
                  .group = HasGroup(job) ? tables.groups.Find(job.group)->record.name : "",
@@ -50,6 +54,11 @@ void Lifecycle::SetNote(QueueState* queue, Job* job, std::optional<JobNote> note
 }
 
 void Lifecycle::Finish(QueueState* queue, JobNode* node, const JobExit& exit) {
+  if (IsInWorkflow(node->job) && (IsChild(node->job) || MayHaveChildren(node->job))) {
+    QueueState* const lane = LaneToRelatives(node->job, queue->record.name);
+    Leave(queue, node, lane, exit);
+    return EnterLaneToRelatives(lane, node);
+  }
   QueueState* const history =
       LeavesRecord(node->job, *queue, exit) ? HistoryWithRoom(queue) : nullptr;
   if (history == nullptr) {
@@ -60,10 +69,24 @@ void Lifecycle::Finish(QueueState* queue, JobNode* node, const JobExit& exit) {
   EnterHistory(queue, node, globals_->now());
 }
 
+QueueState* Lifecycle::LaneToRelatives(const Job& job, std::string_view source) {
+  const std::string target =
+      MayHaveChildren(job) ? std::string(kEndingTarget) : lanes_->ShardOfParent(ParentOf(job));
+  return lanes_->FindOrCreate({.target = target, .source = source});
+}
+
+void Lifecycle::EnterLaneToRelatives(QueueState* lane, JobNode* node) {
+  Job& job = node->job;
+  SetUnreserved(kHiddenState, BuriedReason::kByWorker, LogTime(), &job);
+  job.travel = MayHaveChildren(job) ? Travel::kEnding : Travel::kResult;
+  lanes_->Enter(lane, &job, [&] { Link(lane, node); });
+}
+
 void Lifecycle::Leave(QueueState* queue, JobNode* node, QueueState* to, const JobExit& exit) {
   Job& job = node->job;
   notices_->Tell(job.id, JobNews::Kind::kLeft, exit.ending, exit.successor);
-  const bool leaves_record = LeavesRecord(job, *queue, exit);
+  // A child's ending and result go to its parent.
+  const bool leaves_record = LeavesRecord(job, *queue, exit) || IsChild(job);
   std::optional<JobNote> note = leaves_record ? NoteOfExit(job, exit, *tables_) : std::nullopt;
   Transfer(queue, node, to, MemberEndOf(exit.ending));
   SetNote(to, &job, std::move(note));

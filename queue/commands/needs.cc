@@ -174,7 +174,13 @@ void NeedFor(const FinishBatchCommand& command, LogTime, const MachineParts& mac
 void NeedFor(const DeliverCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
   for (const Arrival& arrival : command.arrivals) {
     NeedKeyAndGroup(arrival.job, machine, needs, arrival.batch);
+    if (arrival.parent != JobId()) NeedJob(arrival.parent, machine, needs);
   }
+}
+
+void NeedFor(const CancelChildrenCommand& command, LogTime, const MachineParts& machine,
+             Needs* needs) {
+  for (const JobId parent : command.parents) NeedJob(parent, machine, needs);
 }
 
 void NeedFor(const MoveCommand& command, LogTime, const MachineParts& machine, Needs* needs) {

@@ -10,10 +10,12 @@
 #include "absl/container/flat_hash_set.h"
 #include "base/mutant.h"
 #include "base/string_hash.h"
+#include "queue/commands/children.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
 #include "queue/commands/letter_order.h"
 #include "queue/model/job_views.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 
 namespace holdfast {
@@ -32,12 +34,14 @@ bool AreKeptFailures(const std::vector<FailureRecord>& records) {
 
 ItemOutcome DeliverOne(const Arrival& arrival, ShardId from, MachineParts* machine) {
   const Outbox& outbox = machine->outbox;
+  if (arrival.parent != JobId()) return DeliverToWorkflow(arrival, machine);
   if (!CanArrive(arrival.job) || !AreKeptFailures(arrival.failures) ||
       ShardOfQueue(arrival.job.queue, outbox.shards()) != outbox.shard()) {
     ItemOutcome item;
     item.code = OutcomeCode::kInvalidArgument;
     return item;
   }
+  if (arrival.job.role != JobRole::kPlain) return DeliverToWorkflow(arrival, machine);
   if (arrival.existence == Existence::kRequire && !MutantIs(Mutant::kOutboxEntryCreatesTarget) &&
       machine->tables.queues.Find(arrival.job.queue) == nullptr) {
     ItemOutcome item;
@@ -74,7 +78,9 @@ OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move, Q
     return waits ? SendWaitingLetter(queue, node, machine) : OutcomeCode::kJobNotFound;
   }
   node = machine->lifecycle.BringUpToDate(node);
-  if (node == nullptr || node->job.state != command.state) return OutcomeCode::kJobNotFound;
+  if (node == nullptr || node->job.state != command.state || IsInWorkflow(node->job)) {
+    return OutcomeCode::kJobNotFound;
+  }
   if (!machine->outbox.HasRoom(move.target)) return OutcomeCode::kOutboxFull;
   const Journey journey = {.target = move.target,
                            .needs_target = command.existence == Existence::kRequire,
@@ -122,8 +128,9 @@ Outcome Execute(const DeliverCommand& command, MachineParts* machine) {
   if (command.transfer <= channel.received.count) return channel.received;
   Outcome outcome;
   outcome.count = command.transfer;
-  absl::flat_hash_set<std::string_view, StringHash, StringEqual> refusing;
+  absl::flat_hash_set<std::string_view, StringHash, StringEqual> refusing_jobs, refusing_children;
   for (const Arrival& arrival : command.arrivals) {
+    auto& refusing = arrival.job.role == JobRole::kPlain ? refusing_jobs : refusing_children;
     JobId& made = machine->last_arrivals.emplace_back();
     if (refusing.contains(arrival.job.queue) && !MutantIs(Mutant::kOutboxEntryPassesRefused))
       continue;
@@ -154,7 +161,7 @@ Outcome Execute(const AcknowledgeCommand& command, MachineParts* machine) {
   outbox.PutChannel(command.to, {.acknowledged = command.answered, .received = channel.received});
   for (const AcknowledgeCommand::Receipt& receipt : command.receipts) {
     JobNode* const node = machine->tables.jobs.Find(receipt.entry.job);
-    if (node == nullptr || !IsOutboxEntry(node->job) ||
+    if (node == nullptr || !IsOutboxEntry(node->job) || node->job.travel == Travel::kEnding ||
         AsOutboxEntry(node->job).departure() != receipt.entry.departure) {
       continue;
     }
@@ -176,7 +183,10 @@ Outcome Execute(const DiscardCommand& command, MachineParts* machine) {
   Queues& queues = machine->tables.queues;
   QueueState* const lane =
       queues.table().FindLane(LaneName({.target = command.target, .source = command.queue}));
-  if (lane == nullptr) return Refused(OutcomeCode::kQueueNotFound);
+  // A parent would wait forever for what is deleted from a workflow's lane.
+  if (lane == nullptr || !IsValidQueueName(command.target)) {
+    return Refused(OutcomeCode::kQueueNotFound);
+  }
   // The dispatcher sends no transfer for an empty lane, so its fence would never be passed.
   if (lane->live_jobs() == 0 && !command.jobs.empty()) return Refused(OutcomeCode::kQueueNotFound);
   queues.MarkChanged(lane);

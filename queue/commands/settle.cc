@@ -262,7 +262,9 @@ Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) 
 }
 
 Outcome Execute(const DeleteJobCommand& command, MachineParts* machine) {
-  if (command.jobs.size() > kItemsPerCommandMax || !IsValidKeep(command.keep_seconds)) {
+  if (command.jobs.size() > kItemsPerCommandMax || !IsValidKeep(command.keep_seconds) ||
+      (command.result.has_value() &&
+       (!command.result->fits() || command.reserved != ReservedJobs::kRefuse))) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
   Lifecycle& lifecycle = machine->lifecycle;
@@ -278,6 +280,10 @@ Outcome Execute(const DeleteJobCommand& command, MachineParts* machine) {
                command.reserved == ReservedJobs::kRefuse) {
       item.code = OutcomeCode::kReserved;
       item.state = node->job.state;
+    } else if (command.result.has_value()) {
+      QueueState* const queue = machine->tables.queues.FindOwner(node->job);
+      ++queue->done_jobs;
+      lifecycle.Finish(queue, node, {.ending = Ending::kDone, .result = *command.result});
     } else {
       QueueState* const queue = machine->tables.queues.FindOwner(node->job);
       item.is_cancelled = !lifecycle.Cancel(queue, node, command.keep_seconds);

@@ -12,6 +12,7 @@
 #include "queue/model/group_record.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/retiming.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/group_table.h"
 #include "queue/tables/paged_set.h"
 
@@ -237,7 +238,7 @@ class TurnPlanner {
     if (kind == TurnStep::Kind::kHandOut) {
       TakeGroupToken(options_, now_, &state);
       job.state = JobState::kReserved;
-    } else if (options_.on_expiry == ExpiryAction::kBury) {
+    } else if (options_.on_expiry == ExpiryAction::kBury && !IsChild(job)) {
       job.state = JobState::kBuried;
     }
     if (job.state != JobState::kReady) AddToGroup(job, options_, &state);

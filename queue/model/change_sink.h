@@ -12,6 +12,7 @@
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
 #include "queue/model/records.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 
@@ -27,6 +28,9 @@ class ChangeSink {
   virtual void FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) = 0;
   // A job's note; nullptr: gone. Called as FailureChanged is, and only with nullptr if it had one.
   virtual void NoteChanged(JobId id, const JobNote* after) = 0;
+  // A job has a further step, or has gone with its `count` steps. Called as FailureChanged is.
+  virtual void StepAdded(JobId /*id*/, uint32_t /*number*/, const StepRow& /*row*/) {}
+  virtual void StepsGone(JobId /*id*/, uint32_t /*count*/) {}
   // nullptr: gone. Counters and options; written whole.
   virtual void QueueChanged(QueueId id, const QueueRecord* after) = 0;
   virtual void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,

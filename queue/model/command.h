@@ -144,6 +144,15 @@ enum class LeaseRule : uint8_t {
   kIssued = 2,
 };
 
+// What an AddressedJob is (workflow.h). The numbers are stored. All but the first have a ChildKey
+// as their dedup key, with the scope kDone.
+enum class JobRole : uint8_t {
+  kPlain = 0,
+  kChild = 1,
+  kWaitingChild = 2,  // Kinship::stays_buried
+  kCancel = 3,        // no job: it cancels the child that has its key
+};
+
 // A new job together with its queue. The codec makes these (addressed_job_codec.h).
 struct AddressedJob {
   std::string_view queue = {};
@@ -152,6 +161,7 @@ struct AddressedJob {
   std::string_view payload = {};  // encoded; the machine does not read it
   std::string_view bytes = {};    // all of the above, encoded: the payload of its outbox entry
   uint64_t digest = 0;            // of `bytes`
+  JobRole role = JobRole::kPlain;
 };
 
 // The batch that the jobs of an enqueue join. It is opened if there is none of that name.
@@ -246,6 +256,8 @@ struct DeleteJobCommand {
   absl::InlinedVector<JobId, 1> jobs;
   ReservedJobs reserved = ReservedJobs::kRefuse;
   uint32_t keep_seconds = 0;  // raises that of the deleted jobs to this; at most kKeepFinishedMax
+  // The jobs are done, with this result. REQUIRES: kRefuse, and no keep_seconds.
+  std::optional<ResultView> result = std::nullopt;
 };
 
 enum class ReleaseMode : uint8_t {
@@ -305,7 +317,7 @@ enum class KickFrom : uint8_t {
 };
 
 // Makes up to `bound` (capped at kKickMax a command; the outcome's count tells) jobs ready,
-// oldest buried or soonest due first.
+// oldest buried or soonest due first. It stops at the first suspended job.
 struct KickCommand {
   std::string_view queue;
   uint32_t bound = 0;
@@ -494,12 +506,23 @@ inline constexpr size_t kFollowUpsMax = 10'000;
 // Below kLevelOfFollowUpLists, and in commands other than a Complete.
 inline constexpr size_t kFewFollowUpsMax = 100;
 
-enum class CompleteMode : uint8_t { kDelete = 0, kFail = 1, kBury = 2 };
+enum class CompleteMode : uint8_t {
+  kDelete = 0,
+  kFail = 1,
+  kBury = 2,
+  // The follow-ups are the job's children, at most kChildrenMax, and become its open ones. It is
+  // suspended, or without any delayed for `delay`. Its attempts, failures and losses become 0. If
+  // it does not have exactly `seen_steps`, it becomes ready and nothing is added: the children then
+  // count as deduplicated.
+  kSuspend = 3,
+  kContinue = 4,  // the lease stays as it is, and there are no follow-ups
+};
 
 // Ends a lease as a delete, a failed release or a bury does, and adds the follow-ups: all or
 // nothing. The outcome's first item is the lease's, and its code is the outcome's. If that is kOk,
 // an item for each follow-up comes after it. Codes without items: kOutboxFull, and
 // kInvalidArgument, also for a follow-up that would join the batch from another queue.
+// Further codes of the first item, tested after the room: kTooManySteps, kChildWouldDeadlock.
 struct CompleteCommand {
   LeaseRef held = {};
   CompleteMode mode = CompleteMode::kDelete;
@@ -508,11 +531,14 @@ struct CompleteCommand {
   std::vector<AddressedJob> follow_ups = {};
   ResultView result = {};  // both count only with kDelete, as in a DeleteCommand
   std::string_view worker = {};
+  std::vector<std::string_view> steps = {};  // encoded, and appended first. Not with kDelete
+  uint32_t seen_steps = 0;
 };
 
 // Turns jobs of one queue into outbox entries, in the order given. Item codes: kJobNotFound unless
-// the job is in that queue and state, and kOutboxFull for the first job without room and all after
-// it. REQUIRES: the state is not kReserved, and each target is a valid name; else kInvalidArgument.
+// the job is in that queue and state and in no workflow, and kOutboxFull for the first job without
+// room and all after it.
+// REQUIRES: the state is not kReserved, and each target is a valid name; else kInvalidArgument.
 struct MoveCommand {
   struct Move {
     JobId job;
@@ -546,6 +572,12 @@ struct Arrival {
   std::vector<FailureRecord> failures = {};  // a job's kept records, oldest first
   Existence existence = Existence::kCreate;  // kRequire: else kQueueNotFound
   bool is_retry = false;  // it counts as handed out once, so that WaitsForRetry stays true
+  uint32_t depth = 0;     // of a child: 1 to kDepthMax
+  // Not 0: a child's end, in place of a job. The step is appended to this job, which becomes ready
+  // if it is suspended and that was its last open child. It is never refused, but dropped if the
+  // job has left its queue.
+  JobId parent = {};
+  std::string_view step = {};  // encoded
 };
 
 // Enqueues a transfer from the shard `from`, unless this shard has had one with that number or a
@@ -692,6 +724,14 @@ struct UpdateGroupCommand {
   uint64_t groups_max = kOverriddenGroupsMax;  // of the queue that have overrides
 };
 
+// Sends the cancels for parents that have ended (Travel::kEnding), whatever the outbox's limits.
+// The parents then go on as other jobs that end. The outcome has an item for each cancel. Codes:
+// kRecordChanged unless all parents are still waiting for this, and kInvalidArgument.
+struct CancelChildrenCommand {
+  std::vector<JobId> parents = {};            // distinct
+  std::vector<AddressedJob> follow_ups = {};  // JobRole::kCancel; at most kFollowUpsMax
+};
+
 // Each of them has a row in command_traits.h.
 using CommandBody =
     std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
@@ -703,7 +743,8 @@ using CommandBody =
                  PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
                  DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
                  AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
-                 ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand>;
+                 ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand,
+                 CancelChildrenCommand>;
 
 inline constexpr size_t kScopeBytesMax = 2048;
 // A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty

@@ -25,8 +25,12 @@ AddedJobs CountAddedJobs(const Body& command) {
   return added;
 }
 AddedJobs CountAddedJobs(const DeliverCommand& deliver) {
-  AddedJobs added = {.count = static_cast<uint32_t>(deliver.arrivals.size())};
-  for (const Arrival& arrival : deliver.arrivals) added.bytes += arrival.job.payload.size();
+  AddedJobs added;
+  for (const Arrival& arrival : deliver.arrivals) {
+    if (arrival.parent != JobId() || arrival.job.role == JobRole::kCancel) continue;
+    ++added.count;
+    added.bytes += arrival.job.payload.size();
+  }
   return added;
 }
 

@@ -107,6 +107,7 @@ inline constexpr std::tuple kRows = {
     Row<SettlePushCommand>(kByHeld, kLevelOfPush, kJobs, kCaller, "other"),
     Row<DiscardCommand>(kByQueue, kLevelOfDiscards, kNoJobs, kCaller, "other"),
     Row<UpdateGroupCommand>(kByQueue, kLevelOfGroupOverrides, kNoJobs, kCaller, "other"),
+    Row<CancelChildrenCommand>(kNotRouted, kLevelOfWorkflows, kJobs, kCaller, "other"),
 };
 static_assert(std::tuple_size_v<decltype(kRows)> == std::variant_size_v<CommandBody>,
               "each command needs a row");

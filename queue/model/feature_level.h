@@ -137,6 +137,8 @@ inline constexpr FeatureLevel kLevelOfRequestSlots(7);
 inline constexpr FeatureLevel kLevelOfGroupOverrides(7);
 // A subscriber can have a filter on attributes.
 inline constexpr FeatureLevel kLevelOfPushFilters(7);
+// A job can have steps, and wait for its children (workflow.h).
+inline constexpr FeatureLevel kLevelOfWorkflows(7);
 
 }  // namespace holdfast
 

@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_QUEUE_MODEL_JOB_H_
 #define HOLDFAST_QUEUE_MODEL_JOB_H_
 
+#include <bit>
 #include <cstdint>
 
 #include "base/types.h"
@@ -85,6 +86,8 @@ enum class Travel : uint8_t {
   kFollowUp = 1,  // it has never been in one. Its payload is an encoded AddressedJob
   kMove = 2,      // a job from another queue
   kLetter = 3,    // a dead letter
+  kResult = 4,    // a child that has ended, on its way to its parent (workflow.h)
+  kEnding = 5,    // a parent that has ended, until its children's cancels are sent
 };
 
 // How a job left its queue. The numbers are stored.
@@ -96,9 +99,10 @@ enum class Ending : uint8_t {
   kLetter = 4,
   kMoved = 5,
   kReplaced = 6,
-  // No job has these, because they leave no record.
+  // These two leave no record.
   kPurged = 7,   // or its queue was deleted
   kUnknown = 8,  // a waiter has found the job gone
+  kFailed = 9,   // a child, in place of a burial
 };
 
 // How a job belongs to its batch. The numbers are stored. A *member* is in the batch's set, so a
@@ -109,6 +113,34 @@ enum class BatchTie : uint8_t {
   kNamed = 2,     // it has counted as failed, and only names the batch
   kStopping = 3,  // the batch waits for it, but it is cancelled already (Job::is_cancelled)
 };
+
+// A job's part in a workflow (workflow.h). All 0 for most jobs, and then not stored or hashed.
+struct Kinship {
+  uint32_t steps : 16 = 0;  // rows
+  uint32_t open_children : 10 = 0;
+  uint32_t depth : 4 = 0;         // below its root; 0: it is no child
+  uint32_t has_strays : 1 = 0;    // children may exist that open_children does not count
+  uint32_t stays_buried : 1 = 0;  // a child that does not end when it fails
+  uint32_t step_bytes = 0;
+
+  bool empty() const { return std::bit_cast<uint64_t>(*this) == 0; }
+  bool operator==(const Kinship&) const = default;
+};
+// As it is stored and hashed.
+inline uint64_t PackKinship(const Kinship& kin) {
+  return uint64_t{kin.steps} | uint64_t{kin.open_children} << 16 | uint64_t{kin.depth} << 26 |
+         uint64_t{kin.has_strays} << 30 | uint64_t{kin.stays_buried} << 31 |
+         uint64_t{kin.step_bytes} << 32;
+}
+inline Kinship UnpackKinship(uint64_t bits) {
+  const auto low = static_cast<uint32_t>(bits);
+  return {.steps = low & 0xffff,
+          .open_children = (low >> 16) & 0x3ff,
+          .depth = (low >> 26) & 0xf,
+          .has_strays = (low >> 30) & 1,
+          .stays_buried = low >> 31,
+          .step_bytes = static_cast<uint32_t>(bits >> 32)};
+}
 
 // Plain data, trivially copyable; its stored form is server/engine/codec/row_codec.h.
 // The comments describe a job in its queue. job_views.h has the other meanings of the fields.
@@ -157,7 +189,7 @@ struct Job {
   LogTime charged = {};
   GroupId group = {};
   // See `tie`. The batch may be gone, unless it waits for the job. An outbox entry joins it on
-  // arrival.
+  // arrival. A child has no batch, and keeps its parent's id here (ParentOf).
   BatchId batch = {};
   // See history.h for most of the rest. ReserveCommand::notes_start also sets the two times.
   uint32_t keep_seconds : 24 = 0;  // that the job itself asks for
@@ -170,6 +202,7 @@ struct Job {
   LogTime first_started = {};     // its first hand-out, if it kept a record then; else 0
   // Its last hand-out, if it kept a record then or that lease was renewed; else 0.
   LogTime started = {};
+  Kinship kin = {};
 };
 
 inline constexpr uint8_t kUndeliveredMax = 7;
@@ -228,7 +261,11 @@ inline bool HasHistoryFields(const Job& job) {
 inline LogTime StartOfLease(const Job& job) {
   return job.started != LogTime() ? job.started : job.due + (LogDuration() - job.current_lease);
 }
-inline bool IsInBatch(const Job& job) { return job.batch != BatchId() && !IsOutboxEntry(job); }
+// Job::batch, unless that names a parent.
+inline BatchId BatchOf(const Job& job) { return job.kin.depth == 0 ? job.batch : BatchId(); }
+inline bool IsInBatch(const Job& job) {
+  return job.batch != BatchId() && !IsOutboxEntry(job) && job.kin.depth == 0;
+}
 
 inline bool IsBatchMember(const Job& job) { return IsInBatch(job) && job.tie <= BatchTie::kFailed; }
 inline bool IsAwaitedByBatch(const Job& job) {
@@ -247,7 +284,8 @@ inline bool HoldsKeyInReserve(const Job& job) {
 
 // What the job adds to its queue's bytes.
 inline uint64_t CountedBytesOf(const Job& job) {
-  return uint64_t{job.payload_size_bytes} + job.failure_records.bytes() + job.note_bytes;
+  return uint64_t{job.payload_size_bytes} + job.failure_records.bytes() + job.note_bytes +
+         job.kin.step_bytes;
 }
 
 // A place in one of the machine's ordered sets: sorts by (key, id).

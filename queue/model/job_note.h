@@ -30,10 +30,15 @@ enum class ResultKind : uint8_t { kNone = 0, kBytes = 1, kText = 2, kJson = 3, k
 struct ResultView {
   ResultKind kind = ResultKind::kNone;
   std::string_view value = {};
+  // A disk is nearly full, so the result is kResultLostToFullDisk unless the job is a child.
+  bool only_for_parent = false;
 
   bool fits() const { return value.size() <= (kind == ResultKind::kNone ? 0 : kResultBytesMax); }
   bool operator==(const ResultView&) const = default;
 };
+inline constexpr ResultView kResultLostToFullDisk = {
+    .kind = ResultKind::kLost, .value = "the result was not stored because a disk was nearly full"};
+
 struct ProgressView {
   uint32_t millionths = kNoFraction;  // at most kWholeProgress, or kNoFraction
   std::string_view text = {};

@@ -48,6 +48,9 @@ enum class OutcomeCode : uint8_t {
   kQueueChanged = 29,  // the queue is gone, or has another revision: nothing was done
   kInOtherBatch = 30,  // a duplicate that a strict batch cannot adopt
   kTooManyOverrides = 31,
+  // With these two, the job is buried and nothing is added (workflow.h).
+  kTooManySteps = 32,
+  kChildWouldDeadlock = 33,
 };
 
 // The result for one job, lease or id of a command, in the order given.

@@ -54,6 +54,7 @@ struct QueueFlow {
   uint64_t oversized_bytes = 0;  // the part of QueueRecord::bytes from jobs with Job::is_oversized
   // Of a lane that is held: the last transfer that may carry its outbox entries (DiscardCommand).
   uint64_t fence = 0;
+  uint64_t suspended = 0;  // live jobs that IsSuspended
   bool operator==(const QueueFlow&) const = default;
 };
 

@@ -1,5 +1,6 @@
 #include "queue/model/state_hash.h"
 
+#include <bit>
 #include <cstring>
 #include <string>
 #include <type_traits>
@@ -104,6 +105,7 @@ void AddRetiming(const Retiming& retiming, RecordHash* hash) {
   if (job.losses != 0 || job.last_try) hash.Add(job.losses, job.last_try);
   if (job.charged != LogTime()) hash.Add(Bits(job.charged), 0);
   if (HasGroup(job)) hash.Add(0, job.group.value());
+  if (!job.kin.empty()) hash.Add(PackKinship(job.kin), 1);
   if (job.batch != BatchId() || IsOutboxEntry(job) || MarksOf(job) != 0) {
     hash.Add(job.batch.value(), Pair(static_cast<uint32_t>(job.travel), 2u + MarksOf(job)));
   }
@@ -145,7 +147,8 @@ uint64_t HashOf(const Job& job) {
   // Most jobs have none of the later fields, and one test is cheaper than one for each.
   const uint64_t later = job.losses | job.failure_records.count | Bits(job.charged) |
                          job.group.value() | job.batch.value() | static_cast<uint8_t>(job.travel) |
-                         MarksOf(job) | static_cast<uint8_t>(job.last_try);
+                         MarksOf(job) | static_cast<uint8_t>(job.last_try) |
+                         std::bit_cast<uint64_t>(job.kin);
   return later == 0 && !HasHistoryFields(job) ? hash.Finish() : FinishWithLaterFields(job, hash);
 }
 
@@ -173,6 +176,7 @@ uint64_t HashOf(const QueueRecord& record) {
   if (HasFlow(record)) {
     const QueueFlow& flow = *record.flow;
     hash.Add(flow.total_expired, flow.waiting_letters).Add(flow.oversized_bytes, flow.fence);
+    if (flow.suspended != 0) hash.Add(flow.suspended, 0);
   }
   if (!record.retiming.empty()) AddRetiming(*record.retiming, &hash);
   if (!record.lane.empty()) {

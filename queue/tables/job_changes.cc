@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 namespace holdfast {
 
@@ -13,6 +14,9 @@ void JobChanges::Removed(JobNode* node) {
     slot_changes_.push_back({node->job.id, slot, std::nullopt});
   }
   if (node->job.note_bytes != 0) Noted(node->job.id, std::nullopt);
+  if (node->job.kin.steps != 0 && !MutantIs(Mutant::kStepsLeak)) {
+    steps_.push_back({node->job.id, node->job.kin.steps, std::nullopt});
+  }
 }
 
 void JobChanges::Recorded(JobId id, FailureRecord record) {
@@ -38,6 +42,10 @@ void JobChanges::Drain(ChangeSink* sink) {
     sink->NoteChanged(change.id, change.note ? &*change.note : nullptr);
   }
   notes_.clear();
+  for (const StepChange& change : std::exchange(steps_, {})) {
+    change.row.has_value() ? sink->StepAdded(change.id, change.number, *change.row)
+                           : sink->StepsGone(change.id, change.number);
+  }
   if (notes_.capacity() > 10'000) notes_.shrink_to_fit();
   // The memory that a burst took is given back.
   if (changes_.capacity() > 100'000) changes_.shrink_to_fit();

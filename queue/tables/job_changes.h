@@ -16,6 +16,7 @@
 #include "queue/model/failure_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/job_table.h"
 
 namespace holdfast {
@@ -37,8 +38,11 @@ class JobChanges {
   void Recorded(JobId id, FailureRecord record);
   // nullopt: its note is gone.
   void Noted(JobId id, std::optional<JobNote> note) { notes_.push_back({id, std::move(note)}); }
+  void Stepped(JobId id, uint32_t number, StepRow row) {
+    steps_.push_back({id, number, std::move(row)});
+  }
 
-  // Reports each changed job with its latest state, then the changes of failure records and notes.
+  // Reports each changed job with its latest state, then the changes of the rows beside the jobs.
   void Drain(ChangeSink* sink);
   // CHECKs that a node that counts as changed has its entry here.
   void CheckNode(const JobNode& node) const;
@@ -62,6 +66,12 @@ class JobChanges {
     std::optional<JobNote> note;
   };
 
+  struct StepChange {
+    JobId id;
+    uint32_t number = 0;
+    std::optional<StepRow> row;  // nullopt: all rows below `number` are gone
+  };
+
   Change& Add(JobNode* node) {
     Change& change = changes_.emplace_back();
     change.id = node->job.id;
@@ -73,6 +83,7 @@ class JobChanges {
   std::vector<Change> changes_;
   std::vector<SlotChange> slot_changes_;
   std::vector<NoteChange> notes_;
+  std::vector<StepChange> steps_;
 };
 
 }  // namespace holdfast

@@ -32,7 +32,7 @@ class Notices {
   // Leases that have expired since this object was made.
   uint64_t timeouts() const { return timeouts_; }
 
-  // --- Jobs that were buried, and that may become dead letters.
+  // --- Jobs that were buried, and that may become dead letters or end as failed children.
   void NoteLetter(JobId job) { letters_.push_back(job); }
   bool has_letters() const { return !letters_.empty(); }
   std::vector<JobId> TakeLetters() { return std::exchange(letters_, {}); }

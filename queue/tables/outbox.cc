@@ -1,6 +1,8 @@
 #include "queue/tables/outbox.h"
 
+#include <charconv>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,7 +20,47 @@ std::string_view TargetOfLane(const QueueRecord& lane) {
   return std::string_view(lane.name).substr(1, lane.name.find(' ') - 1);
 }
 
+std::optional<ShardId> ShardInLaneEnd(std::string_view end) {
+  uint32_t shard = 0;
+  if (!end.starts_with('#')) return std::nullopt;
+  std::from_chars(end.data() + 1, end.data() + end.size(), shard);
+  return end == ShardEnd(ShardId(shard)) ? std::optional(ShardId(shard)) : std::nullopt;
+}
+
+bool AreValidEnds(const LaneEnds& ends) {
+  const bool is_from_shard = ShardInLaneEnd(ends.source).has_value();
+  if (!is_from_shard && !IsValidQueueName(ends.source)) return false;
+  const LaneKind kind = ends.kind();
+  if (kind == LaneKind::kEnding) return true;
+  if (kind == LaneKind::kResults) return ShardInLaneEnd(ends.target).has_value();
+  return IsValidQueueName(ends.target_queue()) && is_from_shard == (kind == LaneKind::kChildren);
+}
+
 }  // namespace
+
+LaneKind LaneEnds::kind() const {
+  if (target.starts_with('*')) return LaneKind::kChildren;
+  if (target.starts_with('#')) return LaneKind::kResults;
+  return target == kEndingTarget ? LaneKind::kEnding : LaneKind::kJobs;
+}
+
+std::string_view LaneEnds::target_queue() const {
+  if (kind() == LaneKind::kJobs) return target;
+  return kind() == LaneKind::kChildren ? target.substr(1) : std::string_view();
+}
+
+std::string ChildrenTarget(std::string_view queue) { return std::string(1, '*').append(queue); }
+
+std::string ShardEnd(ShardId shard) {
+  return std::string(1, '#').append(std::to_string(shard.value()));
+}
+
+ShardId ShardOfLaneEnd(std::string_view end, uint32_t shards) {
+  if (const std::optional<ShardId> shard = ShardInLaneEnd(end)) {
+    return ShardId(shard->value() % shards);
+  }
+  return ShardOfQueue(end.substr(end.starts_with('*') ? 1 : 0), shards);
+}
 
 std::string LaneName(const LaneEnds& ends) {
   std::string name(1, kLaneMark);
@@ -31,8 +73,7 @@ std::optional<LaneEnds> ParseLaneName(std::string_view name) {
   const size_t space = name.find(' ');
   if (space == std::string_view::npos) return std::nullopt;
   const LaneEnds ends = {.target = name.substr(1, space - 1), .source = name.substr(space + 1)};
-  if (!IsValidQueueName(ends.target) || !IsValidQueueName(ends.source)) return std::nullopt;
-  return ends;
+  return AreValidEnds(ends) ? std::optional(ends) : std::nullopt;
 }
 
 bool Outbox::HasRoom(std::string_view target) const {
@@ -75,8 +116,9 @@ void Outbox::Entered(const QueueRecord& lane, const Load& load) {
     sum->jobs += load.jobs;
     sum->bytes += load.bytes;
   }
-  if (OutboxEntriesIn(lane) == load.jobs)
-    busy_lanes_[ShardOfQueue(target, shards_)].insert(lane.name);
+  if (OutboxEntriesIn(lane) != load.jobs) return;
+  (target == kEndingTarget ? ending_lanes_ : busy_lanes_[ShardOfLaneEnd(target, shards_)])
+      .insert(lane.name);
 }
 
 void Outbox::Left(const QueueRecord& lane, const Load& load) {
@@ -89,7 +131,8 @@ void Outbox::Left(const QueueRecord& lane, const Load& load) {
   }
   if (own->second.jobs == 0) by_target_.erase(own);
   if (OutboxEntriesIn(lane) > 0) return;
-  const auto lanes = busy_lanes_.find(ShardOfQueue(target, shards_));
+  if (ending_lanes_.erase(lane.name) > 0) return;
+  const auto lanes = busy_lanes_.find(ShardOfLaneEnd(target, shards_));
   lanes->second.erase(lane.name);
   if (lanes->second.empty()) busy_lanes_.erase(lanes);
 }

@@ -17,6 +17,16 @@
 // turns back and arrives in its source as it would have in the target. If the source has been
 // deleted too, the outbox entry ends, as the other jobs of that queue have.
 //
+// Workflows (workflow.h) have lanes of their own, so they never wait behind a full queue. Their
+// ends include names that no queue can have:
+//
+//   target       source                   outbox entries
+//   "*QUEUE"     "#SHARD", this one       children for that queue, and their cancels
+//   "#SHARD"     the child's queue        results for the parents in that shard
+//   "!"          the parent's queue       parents that have ended. No transfer carries them
+//
+// The last two have the source "#SHARD" for jobs that were purged.
+//
 // Bounds: HasRoom.
 // Thread-safety: thread-compatible.
 
@@ -44,13 +54,26 @@ namespace holdfast {
 // No valid queue name begins with it.
 inline constexpr char kLaneMark = '>';
 
+enum class LaneKind : uint8_t { kJobs, kChildren, kResults, kEnding };
+
 struct LaneEnds {
   std::string_view target;
   std::string_view source;
+
+  LaneKind kind() const;
+  // The queue that the outbox entries enter; empty with kResults and kEnding.
+  std::string_view target_queue() const;
+  // The queue that they have left; empty if the source is a shard.
+  std::string_view source_queue() const { return source.starts_with('#') ? "" : source; }
 };
+inline constexpr std::string_view kEndingTarget = "!";
+std::string ChildrenTarget(std::string_view queue);
+std::string ShardEnd(ShardId shard);
+// For a source or a target. REQUIRES: it is not kEndingTarget.
+ShardId ShardOfLaneEnd(std::string_view end, uint32_t shards);
 // ">TARGET SOURCE".
 std::string LaneName(const LaneEnds& ends);
-// nullopt unless this is a lane's name, with two valid queue names.
+// nullopt unless this is a lane's name.
 std::optional<LaneEnds> ParseLaneName(std::string_view name);
 inline uint64_t OutboxEntriesIn(const QueueRecord& lane) {
   return lane.counts[static_cast<int>(kHiddenState)];
@@ -73,11 +96,17 @@ class Outbox {
   bool paused(LogTime now) const { return now < row_.paused_until; }
   const Load& load() const { return load_; }
   const BusyLanes& busy_lanes() const { return busy_lanes_; }
+  // The lanes of kEnding that have outbox entries. They are not among the busy ones.
+  const absl::btree_set<std::string, std::less<>>& ending_lanes() const { return ending_lanes_; }
   bool HasOutboxEntriesFor(std::string_view target) const { return by_target_.contains(target); }
   // A target may take a quarter of the room that the others leave, and one command may exceed that.
   // A target without outbox entries has room up to twice the limit, so blocked ones do not shut it
   // out.
   bool HasRoom(std::string_view target) const;
+  // Children have their own share, so follow-ups that wait for a full queue do not stop them.
+  bool HasRoomForChild(std::string_view queue) const {
+    return HasRoomForAll() || HasRoom(ChildrenTarget(queue));
+  }
   // True only if every target has room.
   bool HasRoomForAll() const {
     return 4 * load_.jobs < row_.jobs_max && 4 * load_.bytes < row_.bytes_max;
@@ -109,6 +138,7 @@ class Outbox {
   Load load_;
   absl::btree_map<std::string, Load, std::less<>> by_target_;
   BusyLanes busy_lanes_;
+  absl::btree_set<std::string, std::less<>> ending_lanes_;
   std::map<ShardId, ChannelRow> channels_;
   ChangedKeys<ShardId> changed_channels_;
   uint64_t channels_hash_ = 0;

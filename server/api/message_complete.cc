@@ -20,7 +20,8 @@
 namespace holdfast {
 namespace {
 
-Violation ReadCompletedLease(const v1::CompleteRequest& request, CompleteCommand* out) {
+template <class Request>
+Violation ReadCompletedLease(const Request& request, CompleteCommand* out) {
   if (!request.has_lease()) return MakeViolation("lease", "is required");
   const v1::Lease& lease = request.lease();
   if (Violation violation = CheckJobId("lease.job_id", lease.job_id())) return violation;
@@ -31,13 +32,16 @@ Violation ReadCompletedLease(const v1::CompleteRequest& request, CompleteCommand
 
 Violation ReadCompleteMode(const v1::CompleteRequest& request, CompleteCommand* out) {
   if (!v1::CompleteMode_IsValid(request.mode())) {
-    return MakeViolation("mode", absl::StrCat(static_cast<int>(request.mode()),
-                                              " is not a CompleteMode (DELETE, FAIL, BURY)"));
+    return MakeViolation("mode",
+                         absl::StrCat(static_cast<int>(request.mode()),
+                                      " is not a CompleteMode (DELETE, FAIL, BURY, SUSPEND)"));
   }
   if (request.mode() == v1::COMPLETE_MODE_FAIL) out->mode = CompleteMode::kFail;
   if (request.mode() == v1::COMPLETE_MODE_BURY) out->mode = CompleteMode::kBury;
+  const bool suspends = request.mode() == v1::COMPLETE_MODE_SUSPEND;
+  if (suspends) out->mode = CompleteMode::kSuspend;
   out->failure = ToFailureText(request.failure(), 1);
-  if (!out->failure.empty() && out->mode == CompleteMode::kDelete) {
+  if (!out->failure.empty() && (out->mode == CompleteMode::kDelete || suspends)) {
     return MakeViolation("failure", "requires the mode COMPLETE_MODE_FAIL or COMPLETE_MODE_BURY");
   }
   if (out->mode == CompleteMode::kDelete) {
@@ -47,31 +51,52 @@ Violation ReadCompleteMode(const v1::CompleteRequest& request, CompleteCommand* 
     return MakeViolation("result", "requires the mode COMPLETE_MODE_DELETE");
   }
   if (!request.has_delay()) return nullptr;
-  if (out->mode != CompleteMode::kFail) {
-    return MakeViolation("delay", "requires the mode COMPLETE_MODE_FAIL");
+  if (out->mode != CompleteMode::kFail && !(suspends && request.children().empty())) {
+    return MakeViolation(
+        "delay", "requires the mode COMPLETE_MODE_FAIL, or COMPLETE_MODE_SUSPEND without children");
   }
   return CheckSpan("delay", request.delay(), kDelayRange, &out->delay.emplace());
 }
 
+// REQUIRES: `out` has its lease and its mode.
+Violation ReadStepsAndChildren(const v1::CompleteRequest& request, size_t body_bytes_max,
+                               EncodedParts* parts, CompleteCommand* out) {
+  if (out->mode == CompleteMode::kDelete && !request.steps().empty()) {
+    return MakeViolation("steps", "cannot be combined with the mode COMPLETE_MODE_DELETE");
+  }
+  if (Violation violation = ReadSteps(request.steps(), parts, out)) return violation;
+  if (out->mode != CompleteMode::kSuspend) {
+    if (request.children().empty()) return nullptr;
+    return MakeViolation("children", "requires the mode COMPLETE_MODE_SUSPEND");
+  }
+  if (!request.follow_ups().empty()) {
+    return MakeViolation("follow_ups", "cannot be combined with the mode COMPLETE_MODE_SUSPEND");
+  }
+  out->seen_steps = request.seen_steps();
+  return ReadChildren(request.children(), body_bytes_max, parts, out);
+}
+
 }  // namespace
 
-Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max,
-                    std::vector<std::string>* follow_ups, Command* out) {
+Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max, EncodedParts* parts,
+                    Command* out) {
   auto& command = out->body.emplace<CompleteCommand>();
   if (Violation violation = ReadRequestIdentity("Complete", "", request, &out->request)) {
     return violation;
   }
   if (Violation violation = ReadCompletedLease(request, &command)) return violation;
   if (Violation violation = ReadCompleteMode(request, &command)) return violation;
+  if (Violation violation = ReadStepsAndChildren(request, body_bytes_max, parts, &command)) {
+    return violation;
+  }
   const auto count = static_cast<size_t>(request.follow_ups_size());
   if (count > kFollowUpsMax) {
     return MakeViolation("follow_ups",
                          absl::StrCat("has ", count, " items, more than ", kFollowUpsMax));
   }
-  follow_ups->resize(count);
   command.follow_ups.reserve(count);
   for (size_t i = 0; i < count; ++i) {
-    std::string& bytes = (*follow_ups)[i];
+    std::string& bytes = parts->emplace_back();
     if (Violation violation =
             EncodeFollowUp(request.follow_ups(static_cast<int>(i)), body_bytes_max, &bytes)) {
       violation->field = absl::StrCat("follow_ups[", i, "].", violation->field);
@@ -84,8 +109,21 @@ Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max,
   return nullptr;
 }
 
+Violation ToCommand(const v1::AddStepsRequest& request, EncodedParts* parts, Command* out) {
+  auto& command = out->body.emplace<CompleteCommand>();
+  command.mode = CompleteMode::kContinue;
+  if (Violation violation = ReadRequestIdentity("AddSteps", "", request, &out->request)) {
+    return violation;
+  }
+  if (Violation violation = ReadCompletedLease(request, &command)) return violation;
+  if (request.steps().empty()) return MakeViolation("steps", "must not be empty");
+  return ReadSteps(request.steps(), parts, &command);
+}
+
 SettleKind SettleKindOf(v1::CompleteMode mode) {
-  if (mode == v1::COMPLETE_MODE_FAIL) return SettleKind::kRelease;
+  if (mode == v1::COMPLETE_MODE_FAIL || mode == v1::COMPLETE_MODE_SUSPEND) {
+    return SettleKind::kRelease;
+  }
   return mode == v1::COMPLETE_MODE_BURY ? SettleKind::kBury : SettleKind::kDelete;
 }
 

@@ -8,20 +8,20 @@
 
 #include <cstddef>
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "proto/holdfast/v1/settle.pb.h"
 #include "queue/model/command.h"
 #include "server/api/failure.h"
 #include "server/api/message_settle.h"
+#include "server/api/message_step.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {
 
-// The command points into `request` and into `follow_ups`, which gets their encoded bytes.
-Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max,
-                    std::vector<std::string>* follow_ups, Command* out);
+// Both make a CompleteCommand, which points into `request` and into `parts`.
+Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max, EncodedParts* parts,
+                    Command* out);
+Violation ToCommand(const v1::AddStepsRequest& request, EncodedParts* parts, Command* out);
 
 // The settlement that ends a lease in the same way.
 SettleKind SettleKindOf(v1::CompleteMode mode);

@@ -93,16 +93,6 @@ Violation CheckSimpleJobFields(const v1::JobSpec& job, JobSpec* spec) {
   // End of generated code.
   return nullptr;
 }
-
-Violation CheckJobWithEnvelope(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
-                               PayloadView* payload, std::string* buffer) {
-  Violation violation = CheckJob(job, body_bytes_max, spec, payload);
-  if (violation == nullptr && job.has_envelope()) {
-    violation = ReadJobEnvelope(job.envelope(), buffer, payload);
-  }
-  return violation;
-}
-
 // Request: EnqueueRequest or EnqueueStreamRequest.
 // `sequence`: the number of the request in its series, or 0.
 template <class Request>
@@ -199,6 +189,15 @@ Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
   const bool is_plain = job.dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED &&
                         job.on_repeat() == v1::ON_REPEAT_UNSPECIFIED;
   return is_plain ? nullptr : CheckUniqueness(job, spec);
+}
+
+Violation CheckJobWithEnvelope(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
+                               PayloadView* payload, std::string* buffer) {
+  Violation violation = CheckJob(job, body_bytes_max, spec, payload);
+  if (violation == nullptr && job.has_envelope()) {
+    violation = ReadJobEnvelope(job.envelope(), buffer, payload);
+  }
+  return violation;
 }
 
 Violation EncodeFollowUp(const v1::FollowUp& follow_up, size_t body_bytes_max, std::string* out) {

@@ -23,6 +23,9 @@ namespace holdfast {
 // The results point into `job`. Leaves out its envelope.
 Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
                    PayloadView* payload);
+// The same with its envelope, whose bytes `buffer` keeps.
+Violation CheckJobWithEnvelope(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
+                               PayloadView* payload, std::string* buffer);
 
 // Checks a follow-up as a job of an enqueue is checked. `out` gets the bytes of an AddressedJob.
 Violation EncodeFollowUp(const v1::FollowUp& follow_up, size_t body_bytes_max, std::string* out);

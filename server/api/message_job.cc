@@ -12,6 +12,7 @@
 #include "base/skipped_time.h"
 #include "queue/model/command.h"
 #include "queue/model/group_rules.h"
+#include "queue/model/workflow.h"
 #include "server/api/message_attributes.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_options.h"
@@ -88,6 +89,7 @@ absl::Status FillProvenance(const Job& job, std::string_view bytes, LogDuration 
   const auto provenance = DecodeProvenance(bytes);
   if (!provenance.ok()) return DamagedPayloadError(job, provenance.status());
   if (const auto& origin = provenance->origin) FillOrigin(*origin, shift, out->mutable_origin());
+  if (IsChild(job)) out->set_step(provenance->step.data(), provenance->step.size());
   if (provenance->envelope != Envelope()) {
     FillJobEnvelope(provenance->envelope, out->mutable_envelope());
   }
@@ -154,7 +156,14 @@ bool IsPlainGrant(const Grant& grant, const PayloadView& payload) {
     bytes += each->name.size() + each->value.size() + 3 * WireFields::kFieldBytesMax;
   }
   return bytes <= kPlainGrantTextBytesMax && payload.provenance.empty() &&
-         grant.job.state == JobState::kReserved;
+         grant.job.state == JobState::kReserved && !IsInWorkflow(grant.job);
+}
+
+void FillKinship(const Job& job, LogDuration shift, v1::Job* out) {
+  out->set_step_count(job.kin.steps);
+  out->set_open_children(job.kin.open_children);
+  out->set_parent_id(ParentOf(job).value());
+  if (IsSuspended(job)) FillTime(SuspendedSince(job), shift, out->mutable_suspend_time());
 }
 
 // Must match FillGrant.
@@ -217,6 +226,7 @@ absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& p
   out->set_failures(job.failures);
   out->set_losses(job.losses);
   out->set_payload_bytes(job.payload_size_bytes);
+  if (IsInWorkflow(job)) FillKinship(job, shift, out);
   if (parts != JobParts::kHandOut) {
     auto* counters = out->mutable_counters();
     counters->set_reserves(job.reserves);
@@ -232,7 +242,7 @@ absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& p
 absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime now,
                        LogDuration shift, v1::Job* out) {
   if (!grant.batch.empty()) out->set_batch(grant.batch);
-  if (grant.job.started != LogTime()) out->set_keeps_record(true);
+  if (grant.job.started != LogTime() || IsChild(grant.job)) out->set_keeps_record(true);
   return FillJob(grant.job, grant.queue, payload, JobParts::kHandOut, now, shift, out);
 }
 
@@ -300,6 +310,7 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   counts->set_total_buried(record.total_buried);
   counts->set_total_expired(record.flow->total_expired);
   counts->set_waiting_dead_letters(record.flow->waiting_letters);
+  counts->set_suspended(record.flow->suspended);
   counts->set_groups(record.groups->groups);
   counts->set_waiting_groups(WaitingGroups(*record.groups));
   counts->set_stopped_groups(record.groups->waiting[static_cast<size_t>(GroupWait::kBuried)]);

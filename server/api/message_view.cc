@@ -26,6 +26,7 @@ static_assert(v1::JOB_OUTCOME_MOVED == static_cast<int>(Ending::kMoved));
 static_assert(v1::JOB_OUTCOME_REPLACED == static_cast<int>(Ending::kReplaced));
 static_assert(v1::JOB_OUTCOME_PURGED == static_cast<int>(Ending::kPurged));
 static_assert(v1::JOB_OUTCOME_UNKNOWN == static_cast<int>(Ending::kUnknown));
+static_assert(v1::JOB_OUTCOME_FAILED == static_cast<int>(Ending::kFailed));
 
 // The row of a record looks like a buried job whose ttl is the end of the record.
 void FillJobEnd(const JobView& view, size_t result_bytes_max, LogDuration shift, v1::Job* out) {

@@ -86,8 +86,14 @@ constexpr Answer kOutcomes[] = {
      "it."},
     {Code::kResourceExhausted, "TOO_MANY_OVERRIDES", "-", 507,
      "100000 groups of the queue have their own limits or a pause; nothing was done. Remove some."},
+    {Code::kFailedPrecondition, "TOO_MANY_STEPS", "-", 409,
+     "The job would have too many steps, or is too deep to have children, so it was buried. Nest "
+     "the work, or continue in a follow-up."},
+    {Code::kFailedPrecondition, "CHILD_WOULD_DEADLOCK", "-", 409,
+     "A child would wait behind its parent in an ordered group, so the job was buried. Give the "
+     "child another queue or group."},
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kTooManyOverrides) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kChildWouldDeadlock) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {

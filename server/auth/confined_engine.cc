@@ -20,8 +20,8 @@
 #include "server/auth/queue_lister.h"
 #include "server/auth/secret.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/engine/engine.h"
 #include "server/engine/exchange.h"
-#include "server/engine/failed_result.h"
 
 namespace holdfast::auth {
 namespace {
@@ -37,10 +37,21 @@ uint64_t NotedBytesOf(const CommandBody& body) {
     for (const ResultView& result : deletion->results) bytes += result.value.size();
   } else if (const auto* const complete = std::get_if<CompleteCommand>(&body)) {
     bytes = complete->result.value.size();
+    for (const std::string_view step : complete->steps) bytes += step.size();
   } else if (const auto* const touch = std::get_if<TouchCommand>(&body)) {
     bytes = touch->progress.value_or(ProgressView()).text.size();
   }
   return bytes;
+}
+
+// Empty if there is neither for any queue. Do not use that as a scope: it would cover all queues.
+std::string ScopeOfEither(const Permissions& permissions, Permission first, Permission second) {
+  std::vector<std::string> scopes;
+  for (const Permission permission : {first, second}) {
+    if (!permissions.MayAny(permission)) continue;
+    scopes.push_back(permissions.MayAll(permission) ? "*" : permissions.ScopeOf(permission));
+  }
+  return absl::StrJoin(scopes, ",");
 }
 
 void BindDigestToCaller(const Caller& caller, uint64_t* high, uint64_t* low) {
@@ -233,12 +244,22 @@ void ConfinedEngine::Ask(Query query, QueryDone done) {
                                caller().permissions().PatternsOf(Permission::kInspect),
                                std::move(*list), std::move(done));
   }
-  if (!std::holds_alternative<JobQuery>(query) && !std::holds_alternative<JobKeyQuery>(query))
+  std::string scope(options_.scope);
+  if (std::holds_alternative<StepListQuery>(query)) {
+    scope = ScopeOfEither(caller().permissions(), Permission::kWork, Permission::kInspect);
+    if (scope.empty()) {
+      return std::move(done)(FailedQuery(absl::PermissionDeniedError(absl::StrCat(
+          "'", caller().name(), "' needs the permission work or inspect to read steps."))));
+    }
+  } else if (!std::holds_alternative<JobQuery>(query) &&
+             !std::holds_alternative<JobKeyQuery>(query)) {
     return options_.engine->Ask(std::move(query), std::move(done));
-  options_.engine->Ask(std::move(query), [scope = std::string(options_.scope),
+  }
+  options_.engine->Ask(std::move(query), [scope = std::move(scope),
                                           done = std::move(done)](QueryResult result) mutable {
     if (!result.jobs.empty() && !IsInScope(result.jobs.front().queue, scope)) {
       result.jobs.clear();
+      result.step_rows.clear();
       result.code = OutcomeCode::kJobNotFound;
     }
     std::move(done)(std::move(result));
@@ -246,19 +267,12 @@ void ConfinedEngine::Ask(Query query, QueryDone done) {
 }
 
 WaitId ConfinedEngine::WaitForJob(JobWait wait, QueryDone done) {
-  const Permissions& permissions = caller().permissions();
-  std::vector<std::string> scopes;
-  for (const Permission permission : {Permission::kEnqueue, Permission::kInspect}) {
-    if (!permissions.MayAny(permission)) continue;
-    scopes.push_back(permissions.MayAll(permission) ? "*" : permissions.ScopeOf(permission));
-  }
-  // An empty scope would cover all queues.
-  if (scopes.empty()) {
+  wait.scope = ScopeOfEither(caller().permissions(), Permission::kEnqueue, Permission::kInspect);
+  if (wait.scope.empty()) {
     std::move(done)(FailedQuery(absl::PermissionDeniedError(absl::StrCat(
         "'", caller().name(), "' needs the permission enqueue or inspect to wait for a job."))));
     return WaitId();
   }
-  wait.scope = absl::StrJoin(scopes, ",");
   Usage::Seat seat;
   if (wait.wait > absl::ZeroDuration()) {
     if (const auto excess = caller().usage().TakeWaiter(caller().limits(), &seat)) {

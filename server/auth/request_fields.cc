@@ -162,6 +162,7 @@ const holdfast::v1::JobKey* JobKeyIn(const rpc::Message& request) {
   CollectJobKey<holdfast::v1::PeekRequest>(request, &key);
   CollectJobKey<holdfast::v1::WaitForJobRequest>(request, &key);
   CollectJobKey<holdfast::v1::DeleteJobsRequest>(request, &key);
+  CollectJobKey<holdfast::v1::FinishJobRequest>(request, &key);
   return key;
 }
 

@@ -53,6 +53,7 @@ constexpr Rule kRulesByKey[] = {
     {"/holdfast.v1.Holdfast/Peek", Permission::kInspect, "key.queue"},
     {"/holdfast.v1.Holdfast/WaitForJob", Permission::kInspect, "key.queue", kOrEnqueue},
     {"/holdfast.v1.Holdfast/DeleteJobs", Permission::kManage, "key.queue", kOrEnqueue},
+    {"/holdfast.v1.Holdfast/FinishJob", Permission::kWork, "key.queue"},
 };
 
 std::optional<Permission> PermissionFor(methods::Access access) {

@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "server/auth/calendar.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 
 namespace holdfast::auth {
 namespace {

@@ -8,6 +8,7 @@
 #include "base/skipped_time.h"
 #include "base/status_macros.h"
 #include "queue/machine.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/schedule_table.h"
 #include "queue/travel_queries.h"
 #include "server/engine/node/system_clocks.h"
@@ -64,7 +65,10 @@ void TestClock::LookAtQueue(const QueueRecord& queue, LogTime now, Look* look) {
   look->progress.left += waiting + count(JobState::kReserved);
   look->progress.buried += count(JobState::kBuried);
   if (count(JobState::kReserved) > 0) look->needs_worker = true;
-  if (waiting > 0 && queue.paused_until != LogTime::Never() && queue.deadline != LogTime::Never()) {
+  // Time does not end a suspension, so the test can answer an approval first.
+  const bool ends_by_time =
+      queue.deadline < now + LogDuration::Micros(kSuspensionSpan.micros() / 4 * 3);
+  if (waiting > queue.flow->suspended && queue.paused_until != LogTime::Never() && ends_by_time) {
     look->until_deadline = std::min(look->until_deadline, std::max(queue.deadline, now) - now);
   }
 }
@@ -77,7 +81,8 @@ void TestClock::LookAtShard(ShardId shard, Look* look) {
   look->applied += replica->applied().index.value();
   if (machine.NextDeadline() <= now || machine.HasGarbage()) look->has_due = true;
   if (machine.schedules().Earliest() <= now || !travel.outbox().busy_lanes().empty() ||
-      !travel.letter_queues().empty() || !travel.batches().ended().empty()) {
+      !travel.outbox().ending_lanes().empty() || !travel.letter_queues().empty() ||
+      !travel.batches().ended().empty()) {
     look->has_transfers = true;
   }
   for (const auto& schedule : machine.schedules().by_time()) {

@@ -69,6 +69,14 @@ struct ExecuteResult {
   // Log time at the answer, in the shard of the item or grant at `place`.
   LogTime TimeOf(size_t place) const { return times.empty() ? now : times[place]; }
 };
+// For a command that was not executed, or whose outcome is unknown. `why` says which of the two.
+// Where a limit is reached, the client is asked to wait a little.
+inline ExecuteResult FailedResult(absl::Status why) {
+  ExecuteResult result;
+  if (absl::IsResourceExhausted(why)) result.retry_after = absl::Milliseconds(200);
+  result.status = std::move(why);
+  return result;
+}
 using ExecuteDone = absl::AnyInvocable<void(ExecuteResult) &&>;
 
 // The connection that a request came from, for its share of the node's limits. Any number that no
@@ -137,6 +145,7 @@ struct JobView {
   std::optional<JobNote> note = std::nullopt;
   bool keeps_record = false;
 };
+// `target` and `source` are as in LaneEnds (queue/tables/outbox.h), so they may name no queue.
 struct LaneView {
   std::string target = {};
   std::string source = {};
@@ -233,6 +242,10 @@ struct LanesPart {
   LogTime last_departure;
 };
 
+struct StepsPart {
+  std::vector<std::string> step_rows;  // codec/step_codec.h decodes them
+};
+
 template <class... Parts>
 struct ResultWith : Parts... {};
 
@@ -249,18 +262,24 @@ using ScheduleResult = ResultWith<QueryStatus, SchedulesPart>;
 using ScheduleListResult = ResultWith<ScheduleResult, PagePart, MissingShardsPart>;
 using BatchListResult = ResultWith<QueryStatus, BatchesPart, PagePart, MissingShardsPart>;
 using LaneListResult = ResultWith<QueryStatus, LanesPart, PagePart>;
+using StepListResult = ResultWith<JobResult, StepsPart>;
 
 // The result of any query, for code that passes queries on or chooses one at run time.
 struct QueryResult
     : ResultWith<QueryStatus, PagePart, MissingShardsPart, JobsPart, JobPagePart, QueuesPart,
                  DefaultRetryPart, TotalsPart, ReplicasPart, ClusterRecordPart, SchedulesPart,
-                 CatalogPart, GroupsPart, BatchesPart, LanesPart> {
+                 CatalogPart, GroupsPart, BatchesPart, LanesPart, StepsPart> {
   // Moves out the parts of one query's result.
   template <class... Parts>
   operator ResultWith<Parts...>() && {  // NOLINT(google-explicit-constructor)
     return {Parts(static_cast<QueryResult&&>(*this))...};
   }
 };
+inline QueryResult FailedQuery(absl::Status why) {
+  QueryResult result;
+  result.status = std::move(why);
+  return result;
+}
 using QueryDone = absl::AnyInvocable<void(QueryResult) &&>;
 
 // `stale`, in each query: answered from this node's replica as it is, whoever leads.
@@ -292,6 +311,15 @@ struct JobKeyQuery {
   bool with_finished = false;
   bool with_note = false;
   bool with_payload = true;
+};
+// A job or its record without the payload, and its steps from the row `first` on: at most 1000 and
+// about 3 MiB, but at least one if there is any. Kinship::steps tells whether more follow.
+struct StepListQuery {
+  using Result = StepListResult;
+  JobId job = {};
+  uint32_t first = 0;
+  bool stale = false;
+  bool with_outbox_entry = false;  // as in a JobQuery
 };
 // The jobs of one queue in one state, in their set's order, after `after` (exclusive).
 // Default-constructed `after`: from the first.
@@ -408,7 +436,7 @@ struct LaneListQuery {
 using Query =
     std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery, ReplicasQuery,
                  ClusterRecordQuery, CatalogQuery, ScheduleQuery, ScheduleListQuery, GroupListQuery,
-                 BatchListQuery, LaneListQuery, JobKeyQuery>;
+                 BatchListQuery, LaneListQuery, JobKeyQuery, StepListQuery>;
 
 // Waits until a job is finished or buried. The answer is that of a JobQuery with_finished and
 // with_note, with one failure record and no payload, as of a moment within the call. If the job has

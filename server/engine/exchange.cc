@@ -10,7 +10,6 @@
 #include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
-#include "server/engine/failed_result.h"
 
 namespace holdfast {
 namespace {

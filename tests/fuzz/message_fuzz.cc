@@ -47,9 +47,9 @@ void FuzzEnqueue(const std::string& bytes) {
 
 void FuzzComplete(const std::string& bytes) {
   v1::CompleteRequest request;
-  std::vector<std::string> follow_ups;
+  EncodedParts parts;
   Command command;
-  if (!request.ParseFromString(bytes) || ToCommand(request, 1024, &follow_ups, &command) != nullptr)
+  if (!request.ParseFromString(bytes) || ToCommand(request, 1024, &parts, &command) != nullptr)
     return;
   CHECK(DecodeCommand(EncodeCommand(command)).ok());
 }

@@ -20,6 +20,7 @@ SIZES = {
     "ATTRIBUTE_TYPE_BYTES": "kAttributeTypeBytesMax",
     "BATCH_JOB_BYTES": "kBatchJobBytesMax",
     "BODY_BYTES": "kBodyBytesMax",
+    "CHILDREN": "kChildrenMax",
     "CREDITS": "kCreditsMax",
     "DEDUP_KEY_BYTES": "kDedupKeyBytesMax",
     "FAILURE_MESSAGE_BYTES": "kFailureMessageBytesMax",

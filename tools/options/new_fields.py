@@ -30,6 +30,7 @@ LEVELS = {
     "JobFilter.group": "kLevelOfGroups",
     "JobFilter.batch": "kLevelOfBatchTies",
     "JobFilter.follows": "kLevelOfFollowUpLists",
+    "JobFilter.suspended": "kLevelOfWorkflows",
     "PushSettings.send_attributes": "kLevelOfPushOptions",
     "PushSettings.no_retry_statuses": "kLevelOfPushOptions",
     "PushSettings.secret_per_subscriber": "kLevelOfPushOptions",

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "queue/model/command.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/payload_codec.h"
@@ -23,9 +24,10 @@ constexpr size_t kAddressedHeadBytes = 128;
 // The whole is bounded like a payload, since it becomes one in an outbox entry.
 bool ReadAddressedJob(std::string_view bytes, AddressedJob* job) {
   ByteReader in(bytes);
-  uint8_t joins = 0;
-  if (bytes.size() > kPayloadBytesMax || !field_codec::ReadFlags(&in, 1, &joins)) return false;
-  job->joins_batch = joins != 0;
+  uint8_t flags = 0;
+  if (bytes.size() > kPayloadBytesMax || !field_codec::ReadFlags(&in, 7, &flags)) return false;
+  job->joins_batch = (flags & 1) != 0;
+  job->role = static_cast<JobRole>(flags >> 1);
   job->bytes = bytes;
   return in.Bytes(&job->queue) && IsValidQueueName(job->queue) &&
          ReadJobSpec(&in, &job->spec, &job->payload) && in.Done() &&
@@ -50,6 +52,16 @@ std::string EncodeAddressedJob(std::string_view queue, const JobSpec& spec,
   AppendPayload(&out, payload);
   field_codec::WriteFixed64(&out[digest_offset],
                             PayloadDigest(std::string_view(out).substr(payload_offset)));
+  return out;
+}
+
+std::string EncodeChild(JobRole role, std::string_view queue, JobId parent, std::string_view step,
+                        JobSpec spec, const PayloadView& payload) {
+  const std::string key = ChildKey(parent, step);
+  spec.dedup_key = key;
+  spec.dedup_scope = DedupScope::kDone;
+  std::string out = EncodeAddressedJob(queue, spec, payload);
+  out[0] = static_cast<char>(static_cast<int>(role) << 1);
   return out;
 }
 

@@ -22,6 +22,10 @@ enum class JoinsBatch : uint8_t { kNo, kYes };
 // REQUIRES: a valid queue name, and CheckPayload(payload).ok().
 std::string EncodeAddressedJob(std::string_view queue, const JobSpec& spec,
                                const PayloadView& payload, JoinsBatch joins = JoinsBatch::kNo);
+// The same for a child or its cancel. It sets the spec's dedup key and scope.
+// REQUIRES: the role is not kPlain, and `step` has 1 to kStepNameBytesMax bytes.
+std::string EncodeChild(JobRole role, std::string_view queue, JobId parent, std::string_view step,
+                        JobSpec spec = {}, const PayloadView& payload = {});
 
 // The result points into `bytes`. DataLoss if they are not exactly one such job.
 absl::StatusOr<AddressedJob> DecodeAddressedJob(std::string_view bytes);

@@ -27,7 +27,8 @@ using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kUpdateGroup));
+static_assert(std::variant_size_v<CommandBody> ==
+              static_cast<size_t>(CommandKind::kCancelChildren));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 
@@ -250,15 +251,11 @@ bool ReadBody(ByteReader* in, DeleteCommand* body) {
 void PutBody(std::string* out, const DeleteJobCommand& body) {
   PutEnum(out, body.reserved);
   PutJobs(out, body.jobs);
-  if (body.keep_seconds == 0) return;
-  PutFixed8(out, 0);  // which is no level, so that no part of the command is a whole one
-  Put(out, uint64_t{body.keep_seconds});
+  PutDeleteJobTerms(out, body);
 }
 bool ReadBody(ByteReader* in, DeleteJobCommand* body) {
-  uint8_t zero = 0;
   return ReadEnum(in, ReservedJobs::kCancel, &body->reserved) && ReadJobs(in, &body->jobs) &&
-         (in->remaining() == 0 ||
-          (ReadFlags(in, 0, &zero) && Read(in, &body->keep_seconds) && body->keep_seconds != 0));
+         (in->remaining() == 0 || ReadDeleteJobTerms(in, body));
 }
 
 bool ReadFailure(ByteReader* in, FailureText* text) {

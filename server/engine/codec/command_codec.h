@@ -71,6 +71,7 @@ enum class CommandKind : uint8_t {
   kSettlePush = 38,
   kDiscard = 39,
   kUpdateGroup = 40,
+  kCancelChildren = 41,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.
@@ -139,6 +140,11 @@ FeatureLevel LevelOf(std::string_view command);
 // release or bury, a delete's results, worker and keep, a touch's progress, a pause's reason, and
 // newer options at their defaults. So new clients work before the cluster is upgraded.
 void FitToLevel(FeatureLevel level, std::string* command);
+inline bool MayHaveResults(std::string_view command) {
+  const auto kind = static_cast<CommandKind>(command[0]);
+  return kind == CommandKind::kDelete || kind == CommandKind::kComplete ||
+         kind == CommandKind::kSettlePush;
+}
 
 // FitToLevel keeps a RequestSlot. A sender's replica may be behind, and a copy without its slot
 // would not find the answer to a copy with it. So drop it only for the leader's level or version,

@@ -29,12 +29,23 @@ FeatureLevel LevelOfBody(const ReserveCommand& body) {
   return body.revision != QueueRevision() ? kLevelOfRevisions : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const CompleteCommand& body) {
+  if (body.mode >= CompleteMode::kSuspend || !body.steps.empty() || body.seen_steps != 0 ||
+      body.result.only_for_parent) {
+    return kLevelOfWorkflows;
+  }
   return body.follow_ups.size() > kFewFollowUpsMax ? kLevelOfFollowUpLists : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const SettlePushCommand& body) {
+  return body.result.only_for_parent ? kLevelOfWorkflows : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const MoveCommand& body) {
   return body.as_letters ? kLevelOfDraining : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const DeliverCommand& body) {
+  const auto is_of_workflow = [](const Arrival& arrival) {
+    return arrival.parent != JobId() || arrival.depth != 0 || arrival.job.role != JobRole::kPlain;
+  };
+  if (std::ranges::any_of(body.arrivals, is_of_workflow)) return kLevelOfWorkflows;
   return std::ranges::any_of(body.arrivals, &Arrival::is_retry) ? kLevelOfDraining : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const TickCommand& body) {
@@ -42,10 +53,12 @@ FeatureLevel LevelOfBody(const TickCommand& body) {
 }
 FeatureLevel LevelOfBody(const DeleteCommand& body) {
   if (body.rule == LeaseRule::kIssued) return kLevelOfIssuedTokens;
+  if (std::ranges::any_of(body.results, &ResultView::only_for_parent)) return kLevelOfWorkflows;
   if (body.rule == LeaseRule::kLatest) return kLevelOfLateLeases;
   return HasDeleteReport(body) ? kLevelOfHistory : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const DeleteJobCommand& body) {
+  if (body.result.has_value()) return kLevelOfWorkflows;
   return body.keep_seconds != 0 ? kLevelOfHistory : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const TouchCommand& body) {
@@ -101,6 +114,11 @@ void DropUnknownDefaults(FeatureLevel level, Body* body) {
   if (NonDefaultOptions(body->options, ~known) == 0) body->fields &= known;
 }
 
+// Below that level, no job is a child.
+void DropResultForParent(FeatureLevel level, ResultView* result) {
+  if (result->only_for_parent && level < kLevelOfWorkflows) *result = kResultLostToFullDisk;
+}
+
 }  // namespace
 
 FeatureLevel LevelNeededBy(const Command& command) {
@@ -120,6 +138,11 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
     if (level < kLevelOfFailureRecords) bury->failure = {};
   } else if (auto* done = std::get_if<DeleteCommand>(body)) {
     if (level < kLevelOfHistory) *done = {.leases = std::move(done->leases), .rule = done->rule};
+    for (ResultView& result : done->results) DropResultForParent(level, &result);
+  } else if (auto* complete = std::get_if<CompleteCommand>(body)) {
+    DropResultForParent(level, &complete->result);
+  } else if (auto* pushed = std::get_if<SettlePushCommand>(body)) {
+    DropResultForParent(level, &pushed->result);
   } else if (auto* by_id = std::get_if<DeleteJobCommand>(body)) {
     if (level < kLevelOfHistory) by_id->keep_seconds = 0;
   } else if (auto* touch = std::get_if<TouchCommand>(body)) {

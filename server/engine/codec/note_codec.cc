@@ -21,6 +21,7 @@ namespace {
 constexpr uint8_t kNoteRowVersion = 1;
 constexpr uint8_t kNoteRowWithStatuses = 2;
 constexpr uint8_t kNoteRowWithFollowUps = 3;
+constexpr uint8_t kResultOnlyForParent = 128;  // shares a byte with the kind
 
 uint8_t NoteRowVersionOf(const JobNote& note) {
   if (!note.follow_ups.empty()) return kNoteRowWithFollowUps;
@@ -104,12 +105,16 @@ absl::StatusOr<JobNote> DecodeNoteRow(std::string_view value) {
 
 void PutJobResult(std::string* out, const ResultView& result) {
   CHECK(result.fits());
-  field_codec::PutEnum(out, result.kind);
+  PutFixed8(out, static_cast<uint8_t>(static_cast<uint8_t>(result.kind) |
+                                      (result.only_for_parent ? kResultOnlyForParent : 0)));
   PutBytes(out, result.value);
 }
 bool ReadJobResult(ByteReader* in, ResultView* result) {
-  return field_codec::ReadEnum(in, ResultKind::kLost, &result->kind) && in->Bytes(&result->value) &&
-         result->fits();
+  uint8_t kind = 0;
+  if (!in->Fixed8(&kind)) return false;
+  result->only_for_parent = kind >= kResultOnlyForParent;
+  result->kind = static_cast<ResultKind>(kind % kResultOnlyForParent);
+  return result->kind <= ResultKind::kLost && in->Bytes(&result->value) && result->fits();
 }
 
 void PutWorkerName(std::string* out, std::string_view worker) {
@@ -137,6 +142,24 @@ bool ReadDeleteReport(ByteReader* in, DeleteCommand* body) {
   return !body->results.empty() &&
          std::all_of(body->results.begin(), body->results.end(),
                      [in](ResultView& result) { return ReadJobResult(in, &result); });
+}
+
+// Neither first byte is a level, so no part of the command is a whole one.
+void PutDeleteJobTerms(std::string* out, const DeleteJobCommand& body) {
+  if (body.result.has_value()) {
+    CHECK_EQ(body.keep_seconds, 0U);
+    PutFixed8(out, 1);
+    PutJobResult(out, *body.result);
+  } else if (body.keep_seconds != 0) {
+    PutFixed8(out, 0);
+    field_codec::Put(out, uint64_t{body.keep_seconds});
+  }
+}
+bool ReadDeleteJobTerms(ByteReader* in, DeleteJobCommand* body) {
+  uint8_t has_result = 0;
+  if (!field_codec::ReadFlags(in, 1, &has_result)) return false;
+  if (has_result != 0) return ReadJobResult(in, &body->result.emplace());
+  return field_codec::Read(in, &body->keep_seconds) && body->keep_seconds != 0;
 }
 
 void PutTouchProgress(std::string* out, const ProgressView& progress) {

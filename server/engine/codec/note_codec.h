@@ -38,6 +38,10 @@ inline bool HasDeleteReport(const DeleteCommand& body) {
 void PutDeleteReport(std::string* out, const DeleteCommand& body);
 bool ReadDeleteReport(ByteReader* in, DeleteCommand* body);
 
+// The end of a delete by id: its result, or else its keep_seconds. It may be empty.
+void PutDeleteJobTerms(std::string* out, const DeleteJobCommand& body);
+bool ReadDeleteJobTerms(ByteReader* in, DeleteJobCommand* body);
+
 // The end of a touch that has progress.
 void PutTouchProgress(std::string* out, const ProgressView& progress);
 bool ReadTouchProgress(ByteReader* in, ProgressView* progress);

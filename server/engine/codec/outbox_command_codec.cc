@@ -17,11 +17,13 @@
 #include "queue/model/failure_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/note_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 #include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/step_codec.h"
 
 namespace holdfast {
 namespace {
@@ -37,9 +39,12 @@ using field_codec::ReadFlags;
 constexpr uint8_t kCompleteHasDelay = 1;
 constexpr uint8_t kCompleteHasFailure = 2;
 constexpr uint8_t kCompleteHasReport = 4;
+constexpr uint8_t kCompleteHasSteps = 8;
 constexpr uint8_t kArrivalIsLetter = 1;
 constexpr uint8_t kArrivalNeedsQueue = 2;
 constexpr uint8_t kArrivalIsRetry = 4;
+constexpr uint8_t kArrivalHasDepth = 8;
+constexpr uint8_t kArrivalIsResult = 16;  // excludes the other flags
 constexpr uint8_t kMoveStateBits = 3;
 constexpr uint8_t kMoveRenews = 4;
 constexpr uint8_t kMoveNeedsTargets = 8;
@@ -47,6 +52,18 @@ constexpr uint8_t kMoveAsLetters = 16;
 
 bool HasCompleteReport(const CompleteCommand& body) {
   return body.result != ResultView() || !body.worker.empty();
+}
+
+bool HasCompleteSteps(const CompleteCommand& body) {
+  return !body.steps.empty() || body.seen_steps != 0;
+}
+
+void PutListItem(std::string* out, std::string_view step) {
+  CHECK(DecodeStep(step).ok());
+  PutBytes(out, step);
+}
+bool ReadListItem(ByteReader* in, std::string_view* step) {
+  return in->Bytes(step) && DecodeStep(*step).ok();
 }
 
 void PutListItem(std::string* out, const AddressedJob& job) {
@@ -111,17 +128,31 @@ bool ReadItemList(ByteReader* in, size_t bound, std::vector<Item>* items) {
 
 void PutListItem(std::string* out, const Arrival& arrival) {
   PutEach(out, arrival.entry.job, arrival.entry.departure, arrival.batch);
+  if (arrival.parent != JobId()) {
+    PutFixed8(out, kArrivalIsResult);
+    Put(out, arrival.parent);
+    return PutListItem(out, arrival.step);
+  }
   PutFixed8(out, static_cast<uint8_t>(
+                     (arrival.depth == 0 ? 0 : kArrivalHasDepth) |
                      (arrival.is_letter ? kArrivalIsLetter : 0) |
                      (arrival.is_retry ? kArrivalIsRetry : 0) |
                      (arrival.existence == Existence::kRequire ? kArrivalNeedsQueue : 0)));
+  if (arrival.depth != 0) Put(out, uint64_t{arrival.depth});
   PutItemList(out, arrival.failures, kFailureSlots);
   PutListItem(out, arrival.job);
 }
 bool ReadListItem(ByteReader* in, Arrival* arrival) {
   uint8_t flags = 0;
   if (!ReadEach(in, &arrival->entry.job, &arrival->entry.departure, &arrival->batch) ||
-      !ReadFlags(in, kArrivalIsLetter | kArrivalNeedsQueue | kArrivalIsRetry, &flags)) {
+      !in->Fixed8(&flags) || flags > kArrivalIsResult) {
+    return false;
+  }
+  if (flags == kArrivalIsResult) {
+    return Read(in, &arrival->parent) && arrival->parent != JobId() &&
+           ReadListItem(in, &arrival->step);
+  }
+  if ((flags & kArrivalHasDepth) != 0 && (!Read(in, &arrival->depth) || arrival->depth == 0)) {
     return false;
   }
   arrival->is_letter = (flags & kArrivalIsLetter) != 0;
@@ -174,6 +205,7 @@ void PutBody(std::string* out, const CompleteCommand& body) {
   PutEnum(out, body.mode);
   PutFixed8(out, static_cast<uint8_t>((body.delay.has_value() ? kCompleteHasDelay : 0) |
                                       (body.failure.empty() ? 0 : kCompleteHasFailure) |
+                                      (HasCompleteSteps(body) ? kCompleteHasSteps : 0) |
                                       (HasCompleteReport(body) ? kCompleteHasReport : 0)));
   if (body.delay.has_value()) Put(out, *body.delay);
   if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
@@ -181,19 +213,26 @@ void PutBody(std::string* out, const CompleteCommand& body) {
     PutJobResult(out, body.result);
     PutWorkerName(out, body.worker);
   }
+  if (HasCompleteSteps(body)) {
+    Put(out, uint64_t{body.seen_steps});
+    PutItemList(out, body.steps, kStepRowsMax);
+  }
   PutItemList(out, body.follow_ups, kFollowUpsMax);
 }
 bool ReadBody(ByteReader* in, CompleteCommand* body) {
   uint8_t flags = 0;
   return ReadEach(in, &body->held.job, &body->held.token) &&
-         ReadEnum(in, CompleteMode::kBury, &body->mode) &&
-         ReadFlags(in, kCompleteHasDelay | kCompleteHasFailure | kCompleteHasReport, &flags) &&
+         ReadEnum(in, CompleteMode::kContinue, &body->mode) &&
+         ReadFlags(in, 2 * kCompleteHasSteps - 1, &flags) &&
          ((flags & kCompleteHasDelay) == 0 || Read(in, &body->delay.emplace())) &&
          ((flags & kCompleteHasFailure) == 0 ||
           (field_codec::ReadFailureText(in, &body->failure) && !body->failure.empty())) &&
          ((flags & kCompleteHasReport) == 0 ||
           (ReadJobResult(in, &body->result) && ReadWorkerName(in, &body->worker) &&
            HasCompleteReport(*body))) &&
+         ((flags & kCompleteHasSteps) == 0 ||
+          (Read(in, &body->seen_steps) && ReadItemList(in, kStepRowsMax, &body->steps) &&
+           HasCompleteSteps(*body))) &&
          ReadItemList(in, kFollowUpsMax, &body->follow_ups);
 }
 
@@ -280,6 +319,20 @@ void PutBody(std::string* out, const FinishBatchCommand& body) {
 }
 bool ReadBody(ByteReader* in, FinishBatchCommand* body) {
   return Read(in, &body->batch) && ReadItemList(in, kFewFollowUpsMax, &body->follow_ups);
+}
+
+void PutBody(std::string* out, const CancelChildrenCommand& body) {
+  CHECK_LE(body.parents.size(), kItemsPerCommandMax);
+  Put(out, body.parents.size());
+  for (const JobId parent : body.parents) Put(out, parent);
+  PutItemList(out, body.follow_ups, kFollowUpsMax);
+}
+bool ReadBody(ByteReader* in, CancelChildrenCommand* body) {
+  uint64_t count = 0;
+  if (!field_codec::ReadCount(in, kItemsPerCommandMax, 1, &count)) return false;
+  body->parents.resize(count);
+  return std::ranges::all_of(body->parents, [in](JobId& parent) { return Read(in, &parent); }) &&
+         ReadItemList(in, kFollowUpsMax, &body->follow_ups);
 }
 
 }  // namespace holdfast

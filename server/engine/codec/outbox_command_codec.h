@@ -31,6 +31,8 @@ void PutBody(std::string* out, const CancelBatchCommand& body);
 bool ReadBody(ByteReader* in, CancelBatchCommand* body);
 void PutBody(std::string* out, const FinishBatchCommand& body);
 bool ReadBody(ByteReader* in, FinishBatchCommand* body);
+void PutBody(std::string* out, const CancelChildrenCommand& body);
+bool ReadBody(ByteReader* in, CancelChildrenCommand* body);
 
 }  // namespace holdfast
 

@@ -21,12 +21,27 @@ constexpr uint8_t kBatchIsCancelled = 1;
 constexpr uint8_t kBatchIsStrict = 2;
 constexpr uint8_t kBatchHasTies = 4;
 
+char* WriteKinship(char* out, const Job& job) {
+  out = field_codec::WriteVarint(out, PackKinship(job.kin));
+  *out++ = static_cast<char>(static_cast<int>(job.travel) >> kTravelBits);
+  return out;
+}
+bool ReadKinship(ByteReader* in, Job* job) {
+  uint64_t kin = 0;
+  uint8_t high = 0;
+  if (!field_codec::Read(in, &kin) || !field_codec::ReadFlags(in, 1, &high)) return false;
+  job->kin = UnpackKinship(kin);
+  job->travel = static_cast<Travel>(static_cast<int>(job->travel) | high << kTravelBits);
+  return job->travel <= Travel::kEnding;
+}
+
 void PutQueueFlow(std::string* out, const QueueFlow& flow) {
-  PutEach(out, flow.total_expired, flow.waiting_letters, flow.oversized_bytes, flow.fence);
+  PutEach(out, flow.total_expired, flow.waiting_letters, flow.oversized_bytes, flow.fence,
+          flow.suspended);
 }
 bool ReadQueueFlow(ByteReader* in, QueueFlow* flow) {
   return ReadEach(in, &flow->total_expired, &flow->waiting_letters, &flow->oversized_bytes,
-                  &flow->fence);
+                  &flow->fence, &flow->suspended);
 }
 
 void PutLaneState(std::string* out, const LaneState& lane) {

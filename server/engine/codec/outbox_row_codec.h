@@ -13,6 +13,12 @@
 namespace holdfast {
 
 // Parts at the end of a queue's row.
+// In a job's row, its marks share a byte with the low bits of its Travel.
+inline constexpr int kTravelBits = 2;
+// The job's Kinship, and the higher bit of its Travel. The writer returns the end of its bytes.
+char* WriteKinship(char* out, const Job& job);
+bool ReadKinship(ByteReader* in, Job* job);
+
 void PutQueueFlow(std::string* out, const QueueFlow& flow);
 bool ReadQueueFlow(ByteReader* in, QueueFlow* flow);
 void PutLaneState(std::string* out, const LaneState& lane);

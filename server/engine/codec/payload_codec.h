@@ -91,6 +91,9 @@ struct Provenance {
   std::optional<EndedBatch> ended_batch = std::nullopt;
   Envelope envelope = {};  // stays with the job wherever it goes
   JobId predecessor = {};  // of a follow-up that was an outbox entry: see job_views.h
+  // Of a child: its parent's name for it, at most kStepNameBytesMax. A copy of the payload keeps
+  // it, so it counts only if the job IsChild.
+  std::string_view step = {};
 
   bool operator==(const Provenance&) const = default;
 };

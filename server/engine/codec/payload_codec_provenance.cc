@@ -11,6 +11,7 @@
 #include "queue/model/batch_record.h"
 #include "queue/model/command.h"
 #include "queue/model/job.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -22,6 +23,7 @@ constexpr uint8_t kProvenanceHasBatch = 2;
 constexpr uint8_t kProvenanceHasLineage = 4;
 constexpr uint8_t kProvenanceHasEnvelope = 8;
 constexpr uint8_t kProvenanceHasPredecessor = 16;
+constexpr uint8_t kProvenanceHasStep = 32;
 
 uint8_t PartsOfProvenance(const Provenance& provenance) {
   const std::optional<JobOrigin>& origin = provenance.origin;
@@ -32,7 +34,8 @@ uint8_t PartsOfProvenance(const Provenance& provenance) {
                               (provenance.ended_batch.has_value() ? kProvenanceHasBatch : 0) |
                               (has_lineage ? kProvenanceHasLineage : 0) |
                               (provenance.envelope == Envelope() ? 0 : kProvenanceHasEnvelope) |
-                              (provenance.predecessor == JobId() ? 0 : kProvenanceHasPredecessor));
+                              (provenance.predecessor == JobId() ? 0 : kProvenanceHasPredecessor) |
+                              (provenance.step.empty() ? 0 : kProvenanceHasStep));
 }
 
 void PutJobOrigin(std::string* out, uint8_t parts, const JobOrigin& origin) {
@@ -98,6 +101,7 @@ std::string EncodeProvenance(const Provenance& provenance) {
   if (provenance.ended_batch.has_value()) PutEndedBatch(&out, *provenance.ended_batch);
   if ((parts & kProvenanceHasEnvelope) != 0) PutEnvelope(&out, provenance.envelope);
   if ((parts & kProvenanceHasPredecessor) != 0) field_codec::Put(&out, provenance.predecessor);
+  if ((parts & kProvenanceHasStep) != 0) PutBytes(&out, provenance.step);
   return out;
 }
 
@@ -113,7 +117,10 @@ absl::StatusOr<Provenance> DecodeProvenance(std::string_view bytes) {
       ((parts & kProvenanceHasBatch) == 0 ||
        ReadEndedBatch(&in, &provenance.ended_batch.emplace())) &&
       ((parts & kProvenanceHasEnvelope) == 0 || ReadEnvelope(&in, &provenance.envelope)) &&
-      ((parts & kProvenanceHasPredecessor) == 0 || field_codec::Read(&in, &provenance.predecessor));
+      ((parts & kProvenanceHasPredecessor) == 0 ||
+       field_codec::Read(&in, &provenance.predecessor)) &&
+      ((parts & kProvenanceHasStep) == 0 ||
+       (in.Bytes(&provenance.step) && provenance.step.size() <= kStepNameBytesMax));
   if (ok && parts == PartsOfProvenance(provenance) && in.Done()) return provenance;
   return absl::DataLossError("provenance of " + std::to_string(bytes.size()) +
                              " bytes: malformed at byte " +

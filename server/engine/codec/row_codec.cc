@@ -42,6 +42,8 @@ constexpr uint8_t kJobRowVersion6 = 6;
 constexpr uint8_t kJobRowVersion7 = 7;
 // A job that HasHistoryFields.
 constexpr uint8_t kJobRowVersion8 = 8;
+// A job of a workflow.
+constexpr uint8_t kJobRowVersion9 = 9;
 // A queue whose retiming is under way.
 constexpr uint8_t kQueueRowVersion2 = 2;
 // A request with its share.
@@ -117,9 +119,6 @@ bool ReadTally(ByteReader* in, FailureTally* tally) {
   return true;
 }
 
-// In rows of version 7, the job's marks share a byte with its Travel.
-constexpr int kTravelBits = 2;
-
 bool ReadTravel(ByteReader* in, Job* job) {
   uint8_t flags = 0;
   if (!Read(in, &job->batch) || !in->Fixed8(&flags)) return false;
@@ -137,7 +136,7 @@ bool ReadHistoryFields(ByteReader* in, Job* job) {
   }
   job->keep_seconds = keep_seconds % kKeepSecondsEnd;
   SetEndingByte(ending, job);
-  return job->ending <= Ending::kReplaced &&
+  return job->ending <= Ending::kFailed && job->ending != Ending::kUnknown &&
          ReadEach(in, &job->note_bytes, &job->first_started, &job->started);
 }
 
@@ -151,6 +150,7 @@ char* WriteHistoryFields(char* out, const Job& job) {
 
 // The oldest version that can hold the job.
 uint8_t RowVersionOf(const Job& job) {
+  if (!job.kin.empty()) return kJobRowVersion9;
   if (HasHistoryFields(job)) return kJobRowVersion8;
   if (job.batch != BatchId() || IsOutboxEntry(job) || MarksOf(job) != 0) return kJobRowVersion7;
   if (HasGroup(job)) return kJobRowVersion6;
@@ -165,7 +165,7 @@ bool ReadJob(ByteReader* in, Job* job) {
   uint8_t state = 0;
   uint8_t low = 0;
   uint8_t high = 0;
-  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion8 || !in->Fixed8(&state)) {
+  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion9 || !in->Fixed8(&state)) {
     return false;
   }
   job->has_own_ttl = (state & kHasOwnTtl) != 0;
@@ -196,6 +196,7 @@ bool ReadJob(ByteReader* in, Job* job) {
          (version < kJobRowVersion6 || Read(in, &job->group)) &&
          (version < kJobRowVersion7 || ReadTravel(in, job)) &&
          (version < kJobRowVersion8 || ReadHistoryFields(in, job)) &&
+         (version < kJobRowVersion9 ? job->ending <= Ending::kReplaced : ReadKinship(in, job)) &&
          version == RowVersionOf(*job) && in->Done();
 }
 
@@ -537,8 +538,10 @@ absl::StatusOr<SmallRow> DecodeAs(const char* what, std::string_view value) {
   if (version >= kJobRowVersion6) p = WriteVarint(p, job.group.value());
   if (version >= kJobRowVersion7) {
     p = WriteVarint(p, job.batch.value());
-    *p++ = static_cast<char>(static_cast<uint8_t>(job.travel) | MarksOf(job) << kTravelBits);
+    const auto travel = static_cast<uint8_t>(job.travel);
+    *p++ = static_cast<char>(travel % (1 << kTravelBits) | MarksOf(job) << kTravelBits);
     if (version >= kJobRowVersion8) p = WriteHistoryFields(p, job);
+    if (version >= kJobRowVersion9) p = WriteKinship(p, job);
   }
   out[0] = static_cast<char>(version);
   out[1] = static_cast<char>(static_cast<uint8_t>(job.state) |
@@ -558,7 +561,7 @@ absl::StatusOr<Job> DecodeJobRow(JobId id, std::string_view value) {
   ByteReader in(value);
   Job job;
   job.id = id;
-  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion8);
+  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion9);
   if (MutantIs(Mutant::kDelayIgnoredAfterRestart) && job.state == JobState::kDelayed) {
     job.due = job.created;
   }

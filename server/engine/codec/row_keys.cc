@@ -131,6 +131,7 @@ bool ReadSmallRowKey(ByteReader* in, MetaKind kind, SmallRowKey* out) {
     case MetaKind::kFailure:
     case MetaKind::kGroup:
     case MetaKind::kGroupByName:
+    case MetaKind::kStep:
       return false;
   }
   return false;
@@ -192,6 +193,13 @@ std::string DedupRowKey(ShardId shard, QueueId queue, std::string_view dedup_key
   std::string key = MetaKeyPrefix(shard, MetaKind::kDedupByKey, 8 + dedup_key.size());
   PutBigEndian64(&key, queue.value());
   key.append(dedup_key);
+  return key;
+}
+
+std::string StepRowKey(ShardId shard, JobId job, uint32_t number) {
+  std::string key = MetaKeyPrefix(shard, MetaKind::kStep, 8 + 4);
+  PutBigEndian64(&key, job.value());
+  PutBigEndian32(&key, number);
   return key;
 }
 

@@ -52,6 +52,7 @@ enum class MetaKind : uint8_t {
   kFailure = 65,      // job id u64, slot u8
   kGroup = 66,        // group id u64
   kGroupByName = 67,  // queue id u64, then the name's bytes
+  kStep = 68,         // job id u64, number u32
 };
 
 // --- Ranges: [begin, end).
@@ -82,6 +83,7 @@ std::string FirstPartsKey(ShardId shard);
 std::string QueueRowKey(ShardId shard, QueueId queue);
 std::string DedupRowKey(ShardId shard, QueueId queue, std::string_view key);
 std::string FailureRowKey(ShardId shard, JobId job, uint32_t slot);
+std::string StepRowKey(ShardId shard, JobId job, uint32_t number);
 std::string SmallRowKeyBytes(ShardId shard, const SmallRowKey& key);
 // The same into a string that is used again.
 void SmallRowKeyBytes(ShardId shard, const SmallRowKey& key, std::string* out);

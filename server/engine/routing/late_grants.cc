@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/mutant.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
 
 namespace holdfast {

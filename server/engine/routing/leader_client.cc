@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "server/engine/codec/command_codec.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/routing/forward/forward_codec.h"
 #include "server/engine/routing/late_grants.h"
 #include "server/engine/shard/answers.h"
@@ -53,8 +53,11 @@ FeatureLevel LeaderClient::level() const {
 
 void LeaderClient::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
-  // A leader of an older version might not decode it. That of a placed shard fits it itself.
-  if (!role_.is_placed) FitToLevel(parts_.shard->machine().level(), &submission.command);
+  // A leader of an older version might not decode it. That of a placed shard fits it itself,
+  // except for ResultView::only_for_parent.
+  if (!role_.is_placed || (level() < kLevelOfWorkflows && MayHaveResults(submission.command))) {
+    FitToLevel(level(), &submission.command);
+  }
   submission.ticket = ++calls_made_;
   if (parts_.shard->leading() && calls_.empty()) return parts_.shard->Submit(std::move(submission));
   Begin(std::move(submission));

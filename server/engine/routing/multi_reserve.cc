@@ -7,7 +7,7 @@
 #include "absl/time/time.h"
 #include "base/mutant.h"
 #include "server/engine/codec/command_codec.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
 #include "server/engine/routing/late_grants.h"
 #include "server/engine/routing/multi_reserve_answers.h"

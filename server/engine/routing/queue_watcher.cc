@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutant.h"
 #include "queue/model/command.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/shard/answers.h"
 
 namespace holdfast {

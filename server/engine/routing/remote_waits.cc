@@ -6,7 +6,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/routing/forward/wait_server.h"
 
 namespace holdfast {

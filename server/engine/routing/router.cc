@@ -14,8 +14,8 @@
 #include "queue/model/command_traits.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/engine.h"
 #include "server/engine/exchange.h"
-#include "server/engine/failed_result.h"
 #include "server/engine/hand_out.h"
 #include "server/engine/routing/late_grants.h"
 #include "server/engine/routing/router_gathering.h"
@@ -176,6 +176,7 @@ void Router::SubmitAdding(uint32_t shard, const Command& command, std::string_vi
   };
   const absl::Status full =
       queue.empty() ? gate_->CheckStartedWork(ShardId(shard)) : gate_->Check(ShardId(shard));
+  if (!full.ok() && AddsLongSteps(command.body)) return std::move(done)(FailedResult(full));
   const DiskPass pass = full.ok() || JobsAddedBy(command.body).count == 0
                             ? DiskPass::kYes
                             : DiskPassOf(command.body, *gate_);
@@ -247,11 +248,13 @@ void Router::ToShardsOf(const Command& command, const Body& body, Refs Body::*re
 
 template <class Body>
 bool Router::IsAnyShardFull(const Body& body) const {
-  const auto is_full = [this](const LeaseRef& lease) {
-    return !gate_->CheckStartedWork(ShardId(ShardOf(lease))).ok();
+  const auto is_full = [this](const auto& job_or_lease) {
+    return !gate_->CheckStartedWork(ShardId(ShardOf(job_or_lease))).ok();
   };
   if constexpr (kTraitsOf<Body>.route == CommandRoute::kByHeld) {
     return is_full(body.held);
+  } else if constexpr (kTraitsOf<Body>.route == CommandRoute::kByJobIds) {
+    return std::any_of(body.jobs.begin(), body.jobs.end(), is_full);
   } else {
     return std::any_of(body.leases.begin(), body.leases.end(), is_full);
   }
@@ -415,11 +418,15 @@ void Router::Ask(Query query, QueryDone done) {
   uint32_t shard = 0;
   if (const auto* job = std::get_if<JobQuery>(&query)) {
     shard = ShardOf(job->job);
+  } else if (const auto* steps = std::get_if<StepListQuery>(&query)) {
+    shard = ShardOf(steps->job);
   } else if (const auto* key = std::get_if<JobKeyQuery>(&query)) {
     shard = ShardOfQueue(key->queue);
   } else if (const auto* list = std::get_if<JobListQuery>(&query)) {
     const std::optional<LaneEnds> lane = ParseLaneName(list->queue);
-    shard = ShardOfQueue(lane.has_value() ? lane->source : list->queue);
+    const auto shards = static_cast<uint32_t>(shards_.size());
+    shard =
+        lane.has_value() ? ShardOfLaneEnd(lane->source, shards).value() : ShardOfQueue(list->queue);
   } else if (const auto* groups = std::get_if<GroupListQuery>(&query)) {
     shard = ShardOfQueue(groups->queue);
   } else if (const auto* queue = std::get_if<QueueQuery>(&query)) {

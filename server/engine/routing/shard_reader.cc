@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/routing/forward/read_codec.h"
 #include "server/engine/shard/job_waits.h"
 
@@ -17,6 +17,10 @@ using RemoteReadReply = absl::StatusOr<std::shared_ptr<const std::string>>;
 
 // An older node rejects a query that it does not know as malformed.
 QueryResult FailedRemoteQuery(const Query& query, const absl::Status& why) {
+  if (absl::IsInvalidArgument(why) && std::holds_alternative<StepListQuery>(query)) {
+    return FailedQuery(absl::UnimplementedError(
+        "the node that has the job is too old for workflows; upgrade all nodes"));
+  }
   if (!absl::IsInvalidArgument(why) || !std::holds_alternative<JobKeyQuery>(query)) {
     return FailedQuery(why);
   }

@@ -7,22 +7,41 @@
 #include <algorithm>
 #include <cstddef>
 #include <string_view>
+#include <variant>
 
 #include "queue/model/command.h"
 #include "queue/model/job_note.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 
 // A value of this size stays: the reason for its loss would take about as much room.
 inline constexpr size_t kShortNoteBytesMax = 64;
-inline constexpr ResultView kResultLostToFullDisk = {
-    .kind = ResultKind::kLost, .value = "the result was not stored because a disk was nearly full"};
 static_assert(kResultLostToFullDisk.value.size() <= kShortNoteBytesMax);
+// A workflow cannot go on without its results, so these may be longer.
+inline constexpr size_t kShortStepBytesMax = 4 << 10;
 
 inline bool IsLongResult(const ResultView& result) {
-  return result.value.size() > kShortNoteBytesMax;
+  return result.value.size() > kShortNoteBytesMax && !result.only_for_parent;
+}
+// Only the shard knows whether the job is a child.
+inline void ShortenResult(ResultView* result) {
+  if (!IsLongResult(*result)) return;
+  result->only_for_parent = true;
+  if (result->value.size() > kShortStepBytesMax) *result = kResultLostToFullDisk;
+}
+// True of steps that wait for room. Those that end a lease never do.
+inline bool AddsLongSteps(const CommandBody& body) {
+  const auto* const complete = std::get_if<CompleteCommand>(&body);
+  if (complete == nullptr || complete->mode != CompleteMode::kContinue) return false;
+  size_t bytes = 0;
+  for (const std::string_view step : complete->steps) bytes += step.size();
+  return bytes > kShortStepBytesMax + kStepNameBytesMax + kShortNoteBytesMax;
 }
 
+inline bool HasLongNote(const DeleteJobCommand& command) {
+  return IsLongResult(command.result.value_or(ResultView()));
+}
 inline bool HasLongNote(const DeleteCommand& command) {
   return std::ranges::any_of(command.results, IsLongResult);
 }
@@ -32,17 +51,21 @@ inline bool HasLongNote(const TouchCommand& command) {
   return command.progress.has_value() && command.progress->text.size() > kShortNoteBytesMax;
 }
 
-// Long results become lost ones, and progress keeps only its fraction. REQUIRES: HasLongNote.
+// Long results are shortened, and progress keeps only its fraction. REQUIRES: HasLongNote.
 inline DeleteCommand WithoutLongNotes(DeleteCommand command) {
-  std::ranges::replace_if(command.results, IsLongResult, kResultLostToFullDisk);
+  for (ResultView& result : command.results) ShortenResult(&result);
+  return command;
+}
+inline DeleteJobCommand WithoutLongNotes(DeleteJobCommand command) {
+  if (command.result.has_value()) ShortenResult(&*command.result);
   return command;
 }
 inline CompleteCommand WithoutLongNotes(CompleteCommand command) {
-  command.result = kResultLostToFullDisk;
+  ShortenResult(&command.result);
   return command;
 }
 inline SettlePushCommand WithoutLongNotes(SettlePushCommand command) {
-  command.result = kResultLostToFullDisk;
+  ShortenResult(&command.result);
   return command;
 }
 inline TouchCommand WithoutLongNotes(TouchCommand command) {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 
 namespace holdfast {
 namespace {

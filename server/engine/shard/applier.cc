@@ -235,6 +235,8 @@ void Applier::KeepNewPayloads(const Outcome& outcome) {
     keep_follow_ups(pushed->follow_ups, 1);
   } else if (const auto* finish = std::get_if<FinishBatchCommand>(&body)) {
     keep_follow_ups(finish->follow_ups, 0);
+  } else if (const auto* cancel = std::get_if<CancelChildrenCommand>(&body)) {
+    keep_follow_ups(cancel->follow_ups, 0);
   } else if (outcome.code == OutcomeCode::kOk) {
     // The outcome names outbox entries, and may be that of an earlier transfer. After a refusal,
     // such as that of an ended session, the last arrivals may be those of an earlier command.

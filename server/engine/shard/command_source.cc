@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "base/check.h"
 #include "server/engine/codec/entry_codec.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/shard/answers.h"
 
 namespace holdfast {

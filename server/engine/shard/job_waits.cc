@@ -12,7 +12,7 @@
 #include "queue/model/job_news.h"
 #include "queue/model/job_views.h"
 #include "queue/model/outcome.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 
 namespace holdfast {
 namespace {

@@ -33,6 +33,7 @@ bool LacksOutboxRoom(const Machine& machine, std::string_view command) {
   const std::string_view source = machine.FindQueue(job->queue)->name;
   if (!IsInScope(source, decoded.command.scope)) return false;
   return std::ranges::any_of(complete.follow_ups, [&](const AddressedJob& next) {
+    if (next.role != JobRole::kPlain) return !outbox.HasRoomForChild(next.queue);
     const bool is_exempt = next.queue == source && machine.level() >= kLevelOfDraining;
     return !is_exempt && !outbox.HasRoom(next.queue);
   });

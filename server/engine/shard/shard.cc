@@ -13,7 +13,7 @@
 #include "queue/model/feature_level.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/row_keys.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
 #include "server/engine/shard/answer_size.h"
 #include "server/engine/shard/offer.h"

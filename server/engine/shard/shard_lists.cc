@@ -16,7 +16,7 @@
 #include "queue/model/group_rules.h"
 #include "queue/model/history.h"
 #include "queue/travel_queries.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 
 namespace holdfast {

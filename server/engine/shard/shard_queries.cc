@@ -14,14 +14,16 @@
 #include "queue/model/history.h"
 #include "queue/model/job_views.h"
 #include "queue/model/retiming.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/catalog.h"
 #include "queue/tables/outbox.h"
 #include "queue/tables/schedule_table.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/shard/answers.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 #include "server/engine/shard/overlay/failure_reader.h"
 #include "server/engine/shard/overlay/note_reader.h"
+#include "server/engine/shard/overlay/step_reader.h"
 #include "server/engine/shard/travel_lists.h"
 
 namespace holdfast {
@@ -55,7 +57,7 @@ bool ShowAsFinished(const Machine& machine, LogTime now, JobView* view) {
   if (!IsOutboxEntry(job)) return now < AsFinished(job).record_expiry();
   const LogTime end = std::max(now, AsOutboxEntry(job).departure());
   job.travel = Travel::kNone;
-  job.batch = {};
+  if (!IsChild(job)) job.batch = {};
   AsFinished(job).set_record_expiry(EndOfRecord(end, KeepOf(job, queue->options)));
   view->queue = queue->name;
   view->keeps_record = true;
@@ -86,7 +88,7 @@ void CutJobPage(const JobListQuery& query, QueryResult* result) {
   uint64_t bytes = 0;
   for (size_t i = 0; i < result->jobs.size(); ++i) {
     const Job& job = result->jobs[i].job;
-    if (has_payloads) bytes += CountedBytesOf(job) - job.note_bytes;
+    if (has_payloads) bytes += CountedBytesOf(job) - job.note_bytes - job.kin.step_bytes;
     if (query.with_notes) bytes += job.note_bytes;
     if (i > 0 && bytes > bytes_max) {
       result->more = true;
@@ -280,6 +282,33 @@ void ShardQueries::AnswerJob(const JobQuery& query, JobView job, QueryDone done)
   QueryDone finish = AddSideRows(
       &result, {.failures_max = query.failures_max, .notes = query.with_note}, std::move(done));
   AddPayloads(std::move(result), query.with_payload ? UINT64_MAX : 0, std::move(finish));
+}
+
+void ShardQueries::Answer(const StepListQuery& query, QueryDone done) {
+  FindJob(query, query.job, std::move(done));
+}
+
+void ShardQueries::AnswerJob(const StepListQuery& query, JobView job, QueryDone done) {
+  QueryResult result = ResultNow();
+  if (!machine_->IsAlive(job.job) && !(query.with_outbox_entry && IsOutboxEntry(job.job)) &&
+      !ShowAsFinished(*machine_, result.now, &job)) {
+    return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
+  }
+  parts_.applier->Drain();
+  StepReader steps(parts_.shard, job.job, query.first, *parts_.overlay);
+  result.jobs.push_back(std::move(job));
+  if (steps.complete()) {
+    result.step_rows = steps.TakeRows();
+    return std::move(done)(std::move(result));
+  }
+  parts_.reader->Post([steps = std::move(steps), snapshot = parts_.applier->snapshot(),
+                       result = std::move(result), done = std::move(done)]() mutable {
+    const absl::Status status = steps.ReadStored(*snapshot);
+    snapshot.reset();
+    if (!status.ok()) return std::move(done)(FailedQuery(status));
+    result.step_rows = steps.TakeRows();
+    std::move(done)(std::move(result));
+  });
 }
 
 void ShardQueries::Answer(const JobListQuery& query, QueryDone done) {

@@ -101,6 +101,7 @@ class ShardQueries {
   void Answer(const BatchListQuery& query, QueryDone done);
   void Answer(const LaneListQuery& query, QueryDone done);
   void Answer(const JobKeyQuery& query, QueryDone done);
+  void Answer(const StepListQuery& query, QueryDone done);
   // Starts `query` again if the job changes while its stored row is read.
   template <class Asked>
   void FindJob(const Asked& query, JobId id, QueryDone done);
@@ -110,6 +111,7 @@ class ShardQueries {
   void ReadCold(Needs needs, QueryDone done, RowsRead then);
   void AnswerJob(const JobQuery& query, JobView job, QueryDone done);
   void AnswerJob(const JobKeyQuery& query, JobView job, QueryDone done);
+  void AnswerJob(const StepListQuery& query, JobView job, QueryDone done);
   // `loads_left`: how often it may still fetch rows before it answers as a list.
   void AnswerInTurn(JobListQuery query, int loads_left, QueryDone done);
   void FinishList(const JobListQuery& query, QueryResult result, QueryDone done);

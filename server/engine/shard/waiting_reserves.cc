@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/shard/answers.h"
 #include "server/engine/shard/offer.h"
 #include "server/engine/shard/pacing/fair_share.h"

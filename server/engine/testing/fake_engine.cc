@@ -9,7 +9,7 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "server/engine/codec/payload_codec.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 
 namespace holdfast {
 namespace {

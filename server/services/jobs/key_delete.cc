@@ -2,14 +2,15 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 #include <variant>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/time.h"
 #include "base/types.h"
 #include "queue/model/outcome.h"
+#include "server/api/message_key.h"
 #include "server/api/request_identity.h"
 #include "server/engine/hand_out.h"
 
@@ -18,7 +19,7 @@ namespace {
 
 struct KeyDelete {
   Engine* engine = nullptr;
-  const v1::DeleteJobsRequest* request = nullptr;
+  KeyRequest request = {};
   Command command = {};
   ExecuteDone done = nullptr;
   ClientKey client = {};
@@ -26,13 +27,6 @@ struct KeyDelete {
   int rounds = 0;     // that found their job gone, including the replayed ones
   int replays = 0;
 };
-
-void FailKeyDelete(const std::shared_ptr<KeyDelete>& state, absl::Status why) {
-  ExecuteResult result;
-  if (absl::IsResourceExhausted(why)) result.retry_after = absl::Milliseconds(200);
-  result.status = std::move(why);
-  std::move(state->done)(std::move(result));
-}
 
 void BeginKeyRound(const std::shared_ptr<KeyDelete>& state);
 
@@ -50,13 +44,13 @@ void EndKeyRound(const std::shared_ptr<KeyDelete>& state, ExecuteResult result) 
       state->replays < kKeyDeleteReplaysMax) {
     return BeginKeyRound(state);
   }
-  FailKeyDelete(state, absl::ResourceExhaustedError(
-                           absl::StrCat("the job with this dedup key was replaced ", state->rounds,
-                                        " times before it could be deleted; nothing was done")));
+  std::move(state->done)(FailedResult(absl::ResourceExhaustedError(
+      absl::StrCat("the job with this dedup key was replaced ", state->rounds,
+                   " times before it could be deleted; nothing was done"))));
 }
 
 void DeleteFoundJob(const std::shared_ptr<KeyDelete>& state, const JobResult& found) {
-  if (!found.status.ok()) return FailKeyDelete(state, found.status);
+  if (!found.status.ok()) return std::move(state->done)(FailedResult(found.status));
   // A copy, because the next round may begin before Execute returns.
   Command command = state->command;
   if (found.jobs.empty() && !command.request.has_digest()) {
@@ -69,8 +63,8 @@ void DeleteFoundJob(const std::shared_ptr<KeyDelete>& state, const JobResult& fo
   if (state->rounds > 0) {
     // The digest is in the log, so this text must never change.
     command.request =
-        MakeRequestIdentity(absl::StrCat("DeleteJobs ", state->rounds),
-                            state->request->key().queue(), state->request->request_id());
+        MakeRequestIdentity(absl::StrCat(std::string(state->request.method), " ", state->rounds),
+                            state->request.key->queue(), state->request.request_id);
     command.request.lifetime = state->command.request.lifetime;
   }
   state->engine->Execute(
@@ -79,24 +73,24 @@ void DeleteFoundJob(const std::shared_ptr<KeyDelete>& state, const JobResult& fo
 }
 
 void BeginKeyRound(const std::shared_ptr<KeyDelete>& state) {
-  const v1::JobKey& key = state->request->key();
+  const v1::JobKey& key = *state->request.key;
   state->engine->Ask(
-      JobKeyQuery{.queue = key.queue(), .dedup_key = key.dedup_key(), .with_payload = false},
+      JobKeyQuery{.queue = key.queue(), .dedup_key = DedupKeyOf(key), .with_payload = false},
       [state](const JobResult& found) { DeleteFoundJob(state, found); });
 }
 
 }  // namespace
 
-void DeleteByKey(Engine* engine, const v1::DeleteJobsRequest& request, Command command,
-                 ExecuteDone done, ClientKey client) {
+void DeleteByKey(Engine* engine, const KeyRequest& request, Command command, ExecuteDone done,
+                 ClientKey client) {
   const uint32_t shards = engine->Info().shards;
   BeginKeyRound(std::make_shared<KeyDelete>(
       KeyDelete{.engine = engine,
-                .request = &request,
+                .request = request,
                 .command = std::move(command),
                 .done = std::move(done),
                 .client = client,
-                .no_job = UnreachedJobId(ShardOfQueue(request.key().queue(), shards), shards)}));
+                .no_job = UnreachedJobId(ShardOfQueue(request.key->queue(), shards), shards)}));
 }
 
 }  // namespace holdfast

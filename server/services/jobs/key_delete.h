@@ -11,7 +11,9 @@
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_KEY_DELETE_H_
 #define HOLDFAST_SERVER_SERVICES_JOBS_KEY_DELETE_H_
 
-#include "proto/holdfast/v1/holdfast.pb.h"
+#include <string_view>
+
+#include "proto/holdfast/v1/job.pb.h"
 #include "queue/model/command.h"
 #include "server/engine/engine.h"
 
@@ -20,12 +22,18 @@ namespace holdfast {
 inline constexpr int kKeyDeleteRoundsMax = 8;
 inline constexpr int kKeyDeleteReplaysMax = 64;
 
+struct KeyRequest {
+  std::string_view method = {};
+  const v1::JobKey* key = nullptr;
+  std::string_view request_id = {};
+};
+
 // `done` gets the result of a DeleteJobCommand with one item. Its job is meaningless with
 // kJobNotFound. RESOURCE_EXHAUSTED: the key's job changed in every round, and nothing was deleted.
-// REQUIRES: `command` is what ToCommand made of `request`, which has a key. The engine and the
-// request live until `done` is called.
-void DeleteByKey(Engine* engine, const v1::DeleteJobsRequest& request, Command command,
-                 ExecuteDone done, ClientKey client);
+// REQUIRES: `command` is what ToCommand made of a request with a key. The engine and that request
+// live until `done` is called.
+void DeleteByKey(Engine* engine, const KeyRequest& request, Command command, ExecuteDone done,
+                 ClientKey client);
 
 }  // namespace holdfast
 

@@ -46,6 +46,9 @@ class HoldfastService final : public rpc::Service {
   void Touch(rpc::Call*, const v1::TouchRequest*, v1::TouchResponse*);
   void Bury(rpc::Call*, const v1::BuryRequest*, v1::BuryResponse*);
   void Complete(rpc::Call*, const v1::CompleteRequest*, v1::CompleteResponse*);
+  void AddSteps(rpc::Call*, const v1::AddStepsRequest*, v1::AddStepsResponse*);
+  void ListSteps(rpc::Call*, const v1::ListStepsRequest*, v1::ListStepsResponse*);
+  void FinishJob(rpc::Call*, const v1::FinishJobRequest*, v1::FinishJobResponse*);
   void Kick(rpc::Call*, const v1::KickRequest*, v1::KickResponse*);
   void KickJobs(rpc::Call*, const v1::KickJobsRequest*, v1::KickJobsResponse*);
   void Peek(rpc::Call*, const v1::PeekRequest*, v1::PeekResponse*);

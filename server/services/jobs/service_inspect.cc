@@ -8,6 +8,7 @@
 #include "server/api/message_job.h"
 #include "server/api/message_key.h"
 #include "server/api/message_queue.h"
+#include "server/api/message_step.h"
 #include "server/api/message_view.h"
 #include "server/api/validation.h"
 #include "server/services/jobs/service.h"
@@ -73,7 +74,7 @@ Violation ToQuery(const v1::PeekRequest& request, Query* out) {
   }
   if (request.target_case() == v1::PeekRequest::kKey) {
     out->emplace<JobKeyQuery>() = {.queue = request.key().queue(),
-                                   .dedup_key = request.key().dedup_key(),
+                                   .dedup_key = DedupKeyOf(request.key()),
                                    .stale = request.stale(),
                                    .failures_max = failures_max,
                                    .with_finished = request.with_finished(),
@@ -116,13 +117,34 @@ void HoldfastService::Peek(rpc::Call* call, const v1::PeekRequest* request,
   if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
   EngineOf(call)->Ask(std::move(query), [this, call, request, response](JobResult result) {
     if (request->has_key() && result.code == OutcomeCode::kJobNotFound) {
-      return call->Finish(UnknownKeyFailure().ToGrpc());
+      return call->Finish(UnknownKeyFailure(request->key()).ToGrpc());
     }
     if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
     if (result.jobs.empty()) return call->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
     result.jobs.resize(1);
     AnswerWithJobs(call, *request, result, PartsOf(request->view()), environment_,
                    [response] { return response->mutable_job(); });
+  });
+}
+
+void HoldfastService::ListSteps(rpc::Call* call, const v1::ListStepsRequest* request,
+                                v1::ListStepsResponse* response) {
+  if (const Violation violation = CheckJobId("job_id", request->job_id())) {
+    return Refuse(call, *violation);
+  }
+  const StepListQuery query = {
+      .job = JobId(request->job_id()), .first = request->offset(), .stale = request->stale()};
+  const size_t bytes_max =
+      request->result_bytes_max() == 0 ? SIZE_MAX : request->result_bytes_max();
+  EngineOf(call)->Ask(query, [call, response, bytes_max,
+                              shift = environment_.wall_shift.Now()](const StepListResult& result) {
+    if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
+    response->set_step_count(result.jobs.front().job.kin.steps);
+    for (const std::string& row : result.step_rows) {
+      const absl::Status status = FillStep(row, bytes_max, shift, response->add_steps());
+      if (!status.ok()) return call->Finish(FailureOf(status).ToGrpc());
+    }
+    call->Finish(grpc::Status::OK);
   });
 }
 

@@ -1,11 +1,11 @@
-#include <string>
 #include <utility>
-#include <vector>
+#include <variant>
 
 #include "server/api/message_complete.h"
 #include "server/api/message_key.h"
 #include "server/api/message_queue.h"
 #include "server/api/message_settle.h"
+#include "server/api/message_step.h"
 #include "server/services/jobs/complete.h"
 #include "server/services/jobs/key_delete.h"
 #include "server/services/jobs/service.h"
@@ -48,13 +48,28 @@ void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response
                       });
 }
 
-void FinishKeyDelete(rpc::Call* call, const ExecuteResult& result,
+template <class Response>
+void CompleteUnary(const CallEnvironment& environment, rpc::Call* call, const Command& command,
+                   SettleKind kind, Response* response) {
+  auto answer =
+      [call, response, kind, shift = environment.wall_shift.Now(),
+       count = std::get<CompleteCommand>(command.body).follow_ups.size()](ExecuteResult result) {
+        if (const auto failure = ReduceToLease(count, &result))
+          return call->Finish(failure->ToGrpc());
+        FillLeaseResults(kind, result, shift, response->mutable_results());
+        response->set_replayed(result.outcome.replayed);
+        call->Finish(grpc::Status::OK);
+      };
+  ExecuteComplete(environment, command, answer, ClientOf(call));
+}
+
+void FinishKeyDelete(rpc::Call* call, const v1::JobKey& key, const ExecuteResult& result,
                      v1::DeleteJobsResponse* response) {
   if (const auto failure = WholeFailure(result, 1)) return call->Finish(failure->ToGrpc());
   const ItemOutcome& item = result.outcome.items.front();
   v1::JobResult* const told = response->add_results();
   if (item.code == OutcomeCode::kJobNotFound) {
-    UnknownKeyFailure().Fill(told->mutable_error());
+    UnknownKeyFailure(key).Fill(told->mutable_error());
   } else {
     told->set_job_id(item.job.value());
     told->set_lease_continues(item.is_cancelled);
@@ -93,19 +108,44 @@ void HoldfastService::Bury(rpc::Call* call, const v1::BuryRequest* request,
 void HoldfastService::Complete(rpc::Call* call, const v1::CompleteRequest* request,
                                v1::CompleteResponse* response) {
   Command command;
-  std::vector<std::string> follow_ups;
+  EncodedParts parts;
   if (const Violation violation =
-          ToCommand(*request, environment_.body_bytes_max, &follow_ups, &command)) {
+          ToCommand(*request, environment_.body_bytes_max, &parts, &command)) {
     return Refuse(call, *violation);
   }
-  auto answer = [call, response, count = follow_ups.size(), kind = SettleKindOf(request->mode()),
-                 shift = environment_.wall_shift.Now()](ExecuteResult result) {
-    if (const auto failure = ReduceToLease(count, &result)) return call->Finish(failure->ToGrpc());
-    FillLeaseResults(kind, result, shift, response->mutable_results());
+  CompleteUnary(EnvironmentOf(call), call, command, SettleKindOf(request->mode()), response);
+}
+
+void HoldfastService::AddSteps(rpc::Call* call, const v1::AddStepsRequest* request,
+                               v1::AddStepsResponse* response) {
+  Command command;
+  EncodedParts parts;
+  if (const Violation violation = ToCommand(*request, &parts, &command)) {
+    return Refuse(call, *violation);
+  }
+  CompleteUnary(EnvironmentOf(call), call, command, SettleKind::kTouch, response);
+}
+
+void HoldfastService::FinishJob(rpc::Call* call, const v1::FinishJobRequest* request,
+                                v1::FinishJobResponse* response) {
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  const auto answer = [call, request, response](const ExecuteResult& result) {
+    if (const auto failure = WholeFailure(result, 1)) return call->Finish(failure->ToGrpc());
+    const ItemOutcome& item = result.outcome.items.front();
+    if (item.code != OutcomeCode::kOk) {
+      const bool lacks_key = item.code == OutcomeCode::kJobNotFound && request->has_key();
+      Failure failure = lacks_key ? UnknownKeyFailure(request->key()) : FailureOf(item.code);
+      failure.replayed = result.outcome.replayed;
+      return call->Finish(failure.ToGrpc());
+    }
+    response->set_job_id(item.job.value());
     response->set_replayed(result.outcome.replayed);
     call->Finish(grpc::Status::OK);
   };
-  ExecuteComplete(EnvironmentOf(call), command, answer, ClientOf(call));
+  if (!request->has_key()) return EngineOf(call)->Execute(command, answer, ClientOf(call));
+  DeleteByKey(EngineOf(call), {"FinishJob", &request->key(), request->request_id()},
+              std::move(command), answer, ClientOf(call));
 }
 
 void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* request,
@@ -119,8 +159,10 @@ void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* r
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
   DeleteByKey(
-      EngineOf(call), *request, std::move(command),
-      [call, response](const ExecuteResult& result) { FinishKeyDelete(call, result, response); },
+      EngineOf(call), {"DeleteJobs", &request->key(), request->request_id()}, std::move(command),
+      [call, request, response](const ExecuteResult& result) {
+        FinishKeyDelete(call, request->key(), result, response);
+      },
       ClientOf(call));
 }
 

@@ -117,7 +117,7 @@ class WaitCall final : private rpc::Observer, private LastingCall {
   // Its result has the parts of a wait's result, so it can be the response.
   void LookUp() {
     JobKeyQuery query = {.queue = key_->queue(),
-                         .dedup_key = key_->dedup_key(),
+                         .dedup_key = DedupKeyOf(*key_),
                          .failures_max = 1,
                          .with_finished = true,
                          .with_note = true,
@@ -148,7 +148,7 @@ class WaitCall final : private rpc::Observer, private LastingCall {
     if (!result.status.ok()) return call_->Finish(FailureOfWait(result.status).ToGrpc());
     if (result.jobs.empty() && if_gone_ == nullptr) {
       const Failure missing =
-          key_ == nullptr ? FailureOf(OutcomeCode::kJobNotFound) : UnknownKeyFailure();
+          key_ == nullptr ? FailureOf(OutcomeCode::kJobNotFound) : UnknownKeyFailure(*key_);
       return call_->Finish(missing.ToGrpc());
     }
     JobView& view = result.jobs.empty() ? *if_gone_ : result.jobs.front();

@@ -265,9 +265,8 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
 
 void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& request) {
   Command command;
-  std::vector<std::string> follow_ups;
-  const Violation violation =
-      ToCommand(request, environment_.body_bytes_max, &follow_ups, &command);
+  EncodedParts parts;
+  const Violation violation = ToCommand(request, environment_.body_bytes_max, &parts, &command);
   const v1::Lease& lease = request.lease();
   Settling settling{.sequence = sequence, .kind = SettleKindOf(request.mode()), .leases = 1};
   if (held_jobs_max_ > 0 && violation == nullptr) {
@@ -286,7 +285,7 @@ void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& requ
   if (violation != nullptr) {
     return Answer(number, {.settling = std::move(settling), .refused = FailureOf(*violation)});
   }
-  auto answer = [this, number, count = follow_ups.size(),
+  auto answer = [this, number, count = std::get<CompleteCommand>(command.body).follow_ups.size(),
                  settling = std::move(settling)](ExecuteResult&& result) mutable {
     std::optional<Failure> refused = ReduceToLease(count, &result);
     Answer(number, {.settling = std::move(settling),

@@ -7,12 +7,14 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "base/mutant.h"
 #include "base/status_macros.h"
 #include "queue/model/command.h"
 #include "queue/model/job_views.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/step_codec.h"
 
 namespace holdfast {
 namespace {
@@ -85,6 +87,29 @@ absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& 
     if (is_home || (!has_turned_back && moved.is_renewed())) provenance.origin.reset();
   }
   return AddressWith(provenance, lane.target, spec, view);
+}
+
+absl::StatusOr<std::string> EncodeEndOfChild(const JobView& child) {
+  ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(child.payload.bytes));
+  ASSIGN_OR_RETURN(const Provenance provenance, ProvenanceIn(payload));
+  if (provenance.step.empty()) {
+    return absl::DataLossError("the payload of child " + std::to_string(child.job.id.value()) +
+                               " names no step");
+  }
+  StepView end = {.kind = StepKind::kEnd,
+                  .name = provenance.step,
+                  .child = child.job.id,
+                  .ending = child.job.ending};
+  if (end.ending == Ending::kPurged) end.ending = Ending::kCancelled;
+  if (end.ending == Ending::kLetter) end.ending = Ending::kFailed;  // a push that was discarded
+  if (end.ending == Ending::kDone && child.note.has_value()) end.result = child.note->as_result();
+  if (end.ending != Ending::kDone && !child.failures.empty()) {
+    const FailureRecord& newest = child.failures.back();
+    end.failure = newest.text();
+    if (newest.cause == FailureCause::kLeaseExpired) end.failure.message = "its lease expired";
+    if (newest.cause == FailureCause::kWorkerLost) end.failure.message = "its worker was lost";
+  }
+  return EncodeStep(end);
 }
 
 absl::StatusOr<std::vector<std::string>> EncodeFollowUpsOf(const BatchRow& batch) {

@@ -14,6 +14,7 @@
 #include "queue/model/batch_record.h"
 #include "queue/model/job.h"
 #include "queue/tables/outbox.h"
+#include "server/engine/engine.h"
 
 namespace holdfast {
 
@@ -21,6 +22,11 @@ namespace holdfast {
 // its own shard. `payload` is the outbox entry's. DataLoss if that is malformed.
 absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& lane,
                                               std::string_view payload, LogTime now);
+
+// The step that tells a parent of its child's end. DataLoss if the payload names no step.
+// REQUIRES: the view is of an outbox entry with Travel::kResult, with its payload, note and newest
+// failure record.
+absl::StatusOr<std::string> EncodeEndOfChild(const JobView& child);
 
 // The bytes of each AddressedJob that follows a batch, with the counts in its payload.
 // REQUIRES: the batch has ended. DataLoss if its row is malformed.

@@ -19,10 +19,12 @@
 #include "queue/model/caps.h"
 #include "queue/model/feature_level.h"
 #include "queue/model/job_views.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/batch_table.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/services/outbox/arrivals.h"
 
 namespace holdfast {
@@ -60,6 +62,16 @@ LaneEnds EndsOfLane(std::string_view name) {
   return ends.value_or(LaneEnds());
 }
 
+// False, and nothing changes, if there is no such lane.
+bool KeepLanesOfWorkflows(std::deque<std::string>* lanes) {
+  const auto has_jobs = [](const std::string& lane) {
+    return EndsOfLane(lane).kind() == LaneKind::kJobs;
+  };
+  if (std::ranges::all_of(*lanes, has_jobs)) return false;
+  std::erase_if(*lanes, has_jobs);
+  return true;
+}
+
 }  // namespace
 
 struct OutboxDispatcher::Transfer {
@@ -74,30 +86,68 @@ struct OutboxDispatcher::Transfer {
   bool is_full = false;
   bool passes_fence = false;  // a held lane waits for this transfer, even if it is empty
   bool has_left_out = false;  // a lane whose target has no room
+  bool only_ends = false;     // as in Channel
 
   // Adds the page's outbox entries, as many as fit.
   absl::Status Pack(const LaneEnds& lane, JobListResult page) {
+    const size_t before = command.arrivals.size();
     for (JobView& view : page.jobs) {
       const Job& outbox_entry = view.job;
-      is_full = !jobs.empty() && bytes + CountedBytesOf(outbox_entry) > kTransferBytesMax;
+      // Only a child's outbox entry has a depth and no parent.
+      if (only_ends && outbox_entry.kin.depth != 0 && !IsChild(outbox_entry)) break;
+      const uint64_t size = CountedBytesOf(outbox_entry) - outbox_entry.kin.step_bytes;
+      is_full = !jobs.empty() && bytes + size > kTransferBytesMax;
       if (is_full) break;
-      bytes += CountedBytesOf(outbox_entry);
-      ASSIGN_OR_RETURN(std::string job,
-                       EncodeArrivingJob(outbox_entry, lane, view.payload.bytes, page.now));
-      Arrival arrival = {
-          .entry = {.job = outbox_entry.id, .departure = AsOutboxEntry(outbox_entry).departure()},
-          .batch = outbox_entry.batch,
-          .is_letter = outbox_entry.travel == Travel::kLetter};
-      ASSIGN_OR_RETURN(arrival.job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
-      if (outbox_entry.needs_target) arrival.existence = Existence::kRequire;
-      arrival.is_retry = level >= kLevelOfDraining && outbox_entry.travel == Travel::kMove &&
-                         outbox_entry.reserves > 0 && arrival.job.spec.delay > LogDuration() &&
-                         !arrival.job.spec.group.empty();
-      if (arrival.is_letter) arrival.failures = std::move(view.failures);
-      command.arrivals.push_back(std::move(arrival));
+      bytes += size;
+      Arrival& arrival = command.arrivals.emplace_back();
+      arrival.entry = {.job = outbox_entry.id,
+                       .departure = AsOutboxEntry(outbox_entry).departure()};
+      RETURN_IF_ERROR(outbox_entry.travel == Travel::kResult
+                          ? PackResult(view, &arrival)
+                          : PackJob(lane, page.now, &view, &arrival));
+    }
+    if (lane.kind() == LaneKind::kChildren && MutantIs(Mutant::kCancelOvertakesChild)) {
+      std::stable_partition(command.arrivals.begin() + static_cast<std::ptrdiff_t>(before),
+                            command.arrivals.end(),
+                            [](const Arrival& each) { return each.job.role == JobRole::kCancel; });
     }
     is_full |= bytes >= kTransferBytesMax || jobs.size() == kItemsPerCommandMax;
     return absl::OkStatus();
+  }
+
+  absl::Status PackResult(const JobView& child, Arrival* arrival) {
+    ASSIGN_OR_RETURN(std::string step, EncodeEndOfChild(child));
+    if (MutantIs(Mutant::kResultUnderWrongName)) step = SwapNameWithEarlierResult(step);
+    arrival->parent = ParentOf(child.job);
+    arrival->step = jobs.emplace_back(std::move(step));
+    return absl::OkStatus();
+  }
+
+  absl::Status PackJob(const LaneEnds& lane, LogTime now, JobView* view, Arrival* arrival) {
+    const Job& outbox_entry = view->job;
+    ASSIGN_OR_RETURN(std::string job,
+                     EncodeArrivingJob(outbox_entry, lane, view->payload.bytes, now));
+    ASSIGN_OR_RETURN(arrival->job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
+    arrival->batch = outbox_entry.batch;
+    arrival->depth = outbox_entry.kin.depth;
+    arrival->is_letter = outbox_entry.travel == Travel::kLetter;
+    if (outbox_entry.needs_target) arrival->existence = Existence::kRequire;
+    arrival->is_retry = level >= kLevelOfDraining && outbox_entry.travel == Travel::kMove &&
+                        outbox_entry.reserves > 0 && arrival->job.spec.delay > LogDuration() &&
+                        !arrival->job.spec.group.empty();
+    if (arrival->is_letter) arrival->failures = std::move(view->failures);
+    return absl::OkStatus();
+  }
+
+  // The mutant.
+  std::string SwapNameWithEarlierResult(const std::string& step) {
+    if (command.arrivals.size() < 2 || command.arrivals.rbegin()[1].parent == JobId()) return step;
+    StepView own = DecodeStep(step).value();
+    StepView earlier = DecodeStep(jobs.back()).value();
+    std::swap(own.name, earlier.name);
+    const std::string renamed = EncodeStep(own);
+    command.arrivals.rbegin()[1].step = jobs.back() = EncodeStep(earlier);
+    return renamed;
   }
 
   // The mutants take this for the answer.
@@ -197,6 +247,7 @@ void OutboxDispatcher::Begin(ShardId to, Channel* channel) {
   last_lanes.resize(std::min(last_lanes.size(), kTransferLanesMax - lanes.size()));
   lanes.insert(lanes.end(), last_lanes.begin(), last_lanes.end());
   if (lanes.empty() && !passes_fence) return;
+  const bool only_ends = channel->only_ends && KeepLanesOfWorkflows(&lanes);
   // A shard with a full disk accepts only an empty transfer.
   if (passes_fence && channel->rest_micros > 0) lanes.clear();
   const auto transfer = std::make_shared<Transfer>();
@@ -204,6 +255,7 @@ void OutboxDispatcher::Begin(ShardId to, Channel* channel) {
   transfer->number = number;
   transfer->level = host_->machine().level();
   transfer->passes_fence = passes_fence;
+  transfer->only_ends = only_ends;
   transfer->lanes = std::move(lanes);
   transfer->command = {.from = outbox_->shard(), .to = to, .transfer = transfer->number};
   if (MutantIs(Mutant::kTransferNumberedAnew) && channel->last_lane.empty()) {
@@ -228,7 +280,8 @@ void OutboxDispatcher::ReadNextLane(const TransferPtr& transfer) {
   const auto backoff = backoffs.find(std::string(EndsOfLane(query.queue).target));
   if (backoff != backoffs.end()) query.limit = std::min(query.limit, backoff->second.entries_max);
   query.payload_bytes_max = kTransferBytesMax - transfer->bytes;
-  query.failures_max = kFailureSlots;
+  query.with_notes = EndsOfLane(query.queue).kind() == LaneKind::kResults;
+  query.failures_max = query.with_notes ? 1 : kFailureSlots;
   query.stale = true;
   const Rejected* const rejected = FindWaitForRoom(channels_[transfer->command.to], query.queue);
   if (rejected == nullptr) return ReadLane(transfer, query);
@@ -382,6 +435,7 @@ void OutboxDispatcher::Acknowledge(const TransferPtr& transfer, const Outcome& d
 void OutboxDispatcher::End(const Transfer& transfer, bool has_failed) {
   Channel& channel = channels_[transfer.command.to];
   channel.is_busy = false;
+  channel.only_ends = has_failed && !transfer.only_ends;
   channel.rest_micros = has_failed ? LongerRest(channel.rest_micros, kChannelRestMicrosMax) : 0;
   channel.until_micros = loop_->MonotonicMicros() + channel.rest_micros;
   absl::erase_if(channel.backoffs,

@@ -71,6 +71,8 @@ class OutboxDispatcher final : private LeaderWork {
   };
   struct Channel {
     bool is_busy = false;
+    // After a failure, every other transfer has only results and cancels, which pass a full disk.
+    bool only_ends = false;
     int64_t rest_micros = 0;                              // after a transfer has failed as a whole
     int64_t until_micros = 0;                             // monotonic
     std::string last_lane;                                // the lanes take turns

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/utf8.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
@@ -23,6 +24,10 @@
 
 namespace holdfast {
 namespace {
+
+bool WantsResult(const Job& job, const PushMoment& at) {
+  return at.keeps_record || job.keep_seconds != 0 || IsChild(job);
+}
 
 constexpr int64_t kFullTargetRestMicros = 1'000'000;
 constexpr LogDuration kUnreportedDelay = LogDuration::Seconds(5);
@@ -212,7 +217,7 @@ PushAttempt HeldJob::BeginRequest(size_t place, const PushMoment& at) {
           .payload = payload_,
           .tries = tries,
           .now = at.now,
-          .wants_result = at.keeps_record || job_.keep_seconds != 0};
+          .wants_result = WantsResult(job_, at)};
 }
 
 void HeldJob::EndRequest(size_t place, PushAnswer answer, LogDuration rest, const PushMoment& at) {
@@ -234,8 +239,7 @@ void HeldJob::EndRequest(size_t place, PushAnswer answer, LogDuration rest, cons
   finisher_ = place;
   finisher_label_ = SubscriberLabel(status.name);
   answer.is_cut |= answer.text.size() > kResultBytesMax;
-  result_kind_ =
-      at.keeps_record || job_.keep_seconds != 0 ? ResultKindOfAnswer(answer) : ResultKind::kNone;
+  result_kind_ = WantsResult(job_, at) ? ResultKindOfAnswer(answer) : ResultKind::kNone;
   result_.clear();
   if (result_kind_ == ResultKind::kLost) {
     result_ = answer.text.size() < kResultBytesMax

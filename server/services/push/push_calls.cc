@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/prng.h"
 #include "base/status_macros.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/services/push/push_filter.h"
 #include "server/services/push/push_intake.h"
 #include "server/services/push/push_plan.h"

@@ -7,7 +7,7 @@
 #include "base/status_macros.h"
 #include "queue/tables/schedule_table.h"
 #include "server/engine/codec/command_codec.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 #include "server/services/schedule/schedule_spec.h"
 

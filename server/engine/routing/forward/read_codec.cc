@@ -16,7 +16,7 @@
 #include "queue/model/sparse.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/outcome_codec.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/routing/forward/read_fields.h"
 #include "server/engine/routing/forward/request_kind.h"
 
@@ -33,7 +33,7 @@ constexpr uint64_t kReadDurationMicrosMax = uint64_t{1} << 50;
 constexpr auto LastOnWire(JobState) { return JobState::kBuried; }
 constexpr auto LastOnWire(BuriedReason) { return BuriedReason::kExpired; }
 constexpr auto LastOnWire(DedupScope) { return DedupScope::kDone; }
-constexpr auto LastOnWire(Travel) { return Travel::kLetter; }
+constexpr auto LastOnWire(Travel) { return Travel::kEnding; }
 constexpr auto LastOnWire(SetOrder) { return SetOrder::kDescending; }
 constexpr auto LastOnWire(FailureCause) { return FailureCause::kWorkerLost; }
 constexpr auto LastOnWire(BatchState) { return BatchState::kFinished; }
@@ -52,6 +52,8 @@ class ReadFieldWriter {
     (Put(values), ...);
   }
   void Require(bool) {}
+  // Whether an optional last field follows.
+  static bool Continues(bool has_field) { return has_field; }
 
   std::string Finish() && { return std::move(out_); }
 
@@ -120,6 +122,7 @@ class ReadFieldReader {
     (Get(values), ...);
   }
   void Require(bool holds) { ok_ = ok_ && holds; }
+  bool Continues(bool /*has_field*/) const { return in_.remaining() > 0; }
 
   // Reads the alternative at `index`.
   template <size_t kFrom = 0, class Variant>
@@ -243,6 +246,10 @@ bool HasShapeOfAnswer(const Query& query, const QueryResult& result) {
   if (!result.queues.empty()) return false;
   if (std::holds_alternative<JobQuery>(query) || std::holds_alternative<JobKeyQuery>(query)) {
     return result.jobs.size() == one;
+  }
+  if (const auto* steps = std::get_if<StepListQuery>(&query)) {
+    return result.jobs.size() == one &&
+           result.step_rows.empty() == (one == 0 || steps->first >= result.jobs[0].job.kin.steps);
   }
   if (std::holds_alternative<ScheduleQuery>(query)) return result.schedules.size() == one;
   if (const auto* batches = std::get_if<BatchListQuery>(&query)) {

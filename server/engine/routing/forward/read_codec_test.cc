@@ -20,7 +20,7 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "gtest/gtest.h"
-#include "server/engine/failed_result.h"
+#include "server/engine/engine.h"
 #include "server/engine/testing/random_values.h"
 
 namespace holdfast {

@@ -65,6 +65,11 @@ void Fields(auto& io, Is<JobKeyQuery> auto& value) {
   io.Require(!dedup_key.empty() && dedup_key.size() <= kDedupKeyBytesMax);
 }
 
+void Fields(auto& io, Is<StepListQuery> auto& value) {
+  auto& [job, first, stale, with_outbox_entry] = value;
+  io(job, first, stale, with_outbox_entry);
+}
+
 void Fields(auto& io, Is<SetKey> auto& value) {
   auto& [key, id] = value;
   io(key, id);
@@ -161,20 +166,25 @@ void Fields(auto& io, Is<Job> auto& value) {
          buries, kicks, payload_size_bytes, payload_digest, holder, current_lease, failure_records,
          travel, is_letter, awaits_outbox, is_oversized, is_cancelled, tie, has_own_ttl, charged,
          group, batch, keep_seconds, ending, undelivered, needs_target, note_bytes, first_started,
-         started] = value;
+         started, kin] = value;
   // No reference can bind to the bit-fields.
   uint32_t keep = keep_seconds;
   uint8_t end = EndingByteOf(value);
   constexpr uint8_t kHasOwnTtl = kMarksMax + 1;
-  auto marks = static_cast<uint8_t>(MarksOf(value) | (has_own_ttl ? kHasOwnTtl : 0));
+  constexpr uint8_t kHasKinship = 2 * kHasOwnTtl;
+  uint64_t packed_kin = PackKinship(kin);
+  auto marks = static_cast<uint8_t>(MarksOf(value) | (has_own_ttl ? kHasOwnTtl : 0) |
+                                    (packed_kin == 0 ? 0 : kHasKinship));
   io(id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due, created,
      expires, lease, delay, token, attempts, failures, reserves, timeouts, releases, buries, kicks,
      payload_size_bytes, payload_digest, holder, current_lease, failure_records, travel, marks,
      charged, group, batch, keep, end, note_bytes, first_started, started);
   constexpr uint32_t kKeepBits = (1 << 24) - 1;
-  io.Require(keep <= kKeepBits && (end & 0xf) <= static_cast<int>(Ending::kUnknown) &&
-             marks <= (kMarksMax | kHasOwnTtl));
+  if (marks >= kHasKinship) io(packed_kin);
+  io.Require(keep <= kKeepBits && (end & 0xf) <= static_cast<int>(Ending::kFailed) &&
+             (marks >= kHasKinship) == (packed_kin != 0));
   if constexpr (kIsRead<decltype(value)>) {
+    kin = UnpackKinship(packed_kin);
     SetMarks(marks & kMarksMax, &value);
     value.has_own_ttl = (marks & kHasOwnTtl) != 0;
     value.keep_seconds = keep & kKeepBits;
@@ -253,8 +263,8 @@ void Fields(auto& io, Is<HistoryTotals> auto& value) {
 }
 
 void Fields(auto& io, Is<QueueFlow> auto& value) {
-  auto& [total_expired, waiting_letters, oversized_bytes, fence] = value;
-  io(total_expired, waiting_letters, oversized_bytes, fence);
+  auto& [total_expired, waiting_letters, oversized_bytes, fence, suspended] = value;
+  io(total_expired, waiting_letters, oversized_bytes, fence, suspended);
 }
 void Fields(auto& io, Is<Retiming> auto& value) {
   auto& [ttl_end, ttl, known_ttl, known_since, delay_end, delay, earlier_delay, delay_changed,
@@ -371,7 +381,7 @@ std::conditional_t<kIsRead<Value>, Part, const Part>& PartOf(Value& value) {
 
 // The status is in the head of the reply.
 void Fields(auto& io, Is<QueryResult> auto& value) {
-  []<class... Parts>(const ResultWith<Parts...>&) { static_assert(sizeof...(Parts) == 15); }(value);
+  []<class... Parts>(const ResultWith<Parts...>&) { static_assert(sizeof...(Parts) == 16); }(value);
   auto& [status, code, now] = PartOf<QueryStatus>(value);
   auto& [more] = PartOf<PagePart>(value);
   auto& [jobs] = PartOf<JobsPart>(value);
@@ -389,6 +399,11 @@ void Fields(auto& io, Is<QueryResult> auto& value) {
   io(code, jobs, queues, more, last, totals, replicas, cluster_record, default_retry,
      defaults_differ, now, last_job, applied_time, schedules, catalog, catalog_stamp, groups,
      last_group, batches, lanes, last_departure);
+  // Only the answer to a query of level 7 has them.
+  auto& [step_rows] = PartOf<StepsPart>(value);
+  if (!io.Continues(!step_rows.empty())) return;
+  io(step_rows);
+  io.Require(!step_rows.empty());
 }
 
 // --- Prospects.

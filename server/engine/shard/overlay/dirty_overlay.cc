@@ -27,6 +27,12 @@ void DirtyOverlay::FailureChanged(JobId id, uint32_t slot, const FailureRecord* 
 
 void DirtyOverlay::NoteChanged(JobId id, const JobNote* after) { active_->NoteChanged(id, after); }
 
+void DirtyOverlay::StepAdded(JobId id, uint32_t number, const StepRow& row) {
+  active_->steps().Add(id, number, row);
+}
+
+void DirtyOverlay::StepsGone(JobId id, uint32_t count) { active_->steps().Remove(id, count); }
+
 void DirtyOverlay::QueueChanged(QueueId id, const QueueRecord* after) {
   active_->QueueChanged(id, after);
 }
@@ -73,6 +79,11 @@ std::optional<std::string_view> DirtyOverlay::FindNoteRow(JobId id) const {
   std::optional<std::string_view> row = active_->FindNoteRow(id);
   if (!row.has_value() && frozen_ != nullptr) row = frozen_->FindNoteRow(id);
   return row.has_value() && !row->empty() ? row : std::nullopt;
+}
+
+std::optional<std::string_view> DirtyOverlay::FindStepRow(JobId id, uint32_t number) const {
+  const std::optional<std::string_view> row = active_->steps().Find(id, number);
+  return row.has_value() || frozen_ == nullptr ? row : frozen_->steps().Find(id, number);
 }
 
 bool DirtyOverlay::IsDirty(JobId id) const {

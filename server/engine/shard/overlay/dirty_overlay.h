@@ -50,6 +50,8 @@ class DirtyOverlay final : public ChangeSink {
   void JobChanged(JobId id, const JobPlaces* before, const Job* after) override;
   void FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) override;
   void NoteChanged(JobId id, const JobNote* after) override;
+  void StepAdded(JobId id, uint32_t number, const StepRow& row) override;
+  void StepsGone(JobId id, uint32_t count) override;
   void QueueChanged(QueueId id, const QueueRecord* after) override;
   void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                     const DedupRecord* after) override;
@@ -69,6 +71,8 @@ class DirtyOverlay final : public ChangeSink {
   std::optional<std::string_view> FindFailureRow(JobId id, uint32_t slot) const;
   // The same for the row of its note.
   std::optional<std::string_view> FindNoteRow(JobId id) const;
+  // The same for the row of one of its steps.
+  std::optional<std::string_view> FindStepRow(JobId id, uint32_t number) const;
   // True if the durable row of the job (or dedup entry) is not the truth: it is newer here, or
   // deleted here.
   bool IsDirty(JobId id) const;

@@ -237,6 +237,7 @@ void AddToBatch(const Generation& generation, const AppliedRow& applied, StateBa
     AddDedup(generation, key, dirty, &index, batch);
   }
   AddGroups(generation, &index, batch);
+  if (!MutantIs(Mutant::kStepsNotInSnapshot)) generation.steps().AddTo(generation.shard(), batch);
   AddJobsAndNotes(generation, &index, batch);
   index.AddTo(batch);
 }

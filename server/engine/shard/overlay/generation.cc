@@ -242,12 +242,12 @@ void Generation::SetRow(const std::string& key, std::optional<std::string> value
 bool Generation::empty() const {
   return jobs_.size() == 0 && dedups_.empty() && queues_.empty() && rows_.empty() &&
          groups_.by_id().empty() && notes_.size() == 0 && !globals_.has_value() &&
-         requests_.empty();
+         requests_.empty() && steps_.empty();
 }
 
 size_t Generation::bytes() const {
   return jobs_.bytes() + arena_.bytes() + payloads_.bytes() + groups_.bytes() + notes_.bytes() +
-         requests_.bytes() + small_bytes_;
+         requests_.bytes() + steps_.bytes() + small_bytes_;
 }
 
 }  // namespace holdfast

@@ -7,7 +7,7 @@
 //
 // Invariants: (1) a job without a durable row at the start is not here once it is deleted;
 // (2) its payload is here until then; (3) with Backing::kNothing only jobs are here, for their
-// payloads, failure records and notes.
+// payloads, failure records, notes and steps.
 // Thread-safety: thread-compatible; a const Generation may be read by any number of threads.
 
 #ifndef HOLDFAST_SERVER_ENGINE_SHARD_OVERLAY_GENERATION_H_
@@ -33,6 +33,7 @@
 #include "server/engine/shard/overlay/dirty_groups.h"
 #include "server/engine/shard/overlay/dirty_notes.h"
 #include "server/engine/shard/overlay/dirty_requests.h"
+#include "server/engine/shard/overlay/dirty_steps.h"
 #include "server/engine/shard/overlay/paged_map.h"
 #include "server/engine/shard/overlay/payload_table.h"
 #include "server/engine/shard/overlay/row_arena.h"
@@ -81,6 +82,7 @@ class Generation {
   void GroupChanged(const GroupRecord& group, const GroupPlaces* before, bool exists);
   void RowChanged(const SmallRowKey& key, const SmallRow* after);
   void RequestAdded(const RequestKey& key, const RequestRow& row);
+  DirtySteps& steps() { return steps_; }
   // No more changes.
   void Finish();
 
@@ -111,6 +113,7 @@ class Generation {
   // By queue id (8 bytes, big-endian) and dedup key.
   using Dedups = absl::flat_hash_map<std::string, DirtyDedup, StringHash, StringEqual>;
   const Dedups& dedups() const { return dedups_; }
+  const DirtySteps& steps() const { return steps_; }
   const DirtyGroups& groups() const { return groups_; }
   // nullptr: gone.
   using Queues = absl::flat_hash_map<QueueId, std::unique_ptr<QueueRecord>>;
@@ -138,6 +141,7 @@ class Generation {
   PagedMap<DirtyJob> jobs_;
   PayloadTable payloads_;
   DirtyNotes notes_;
+  DirtySteps steps_;
   Dedups dedups_;
   DirtyGroups groups_;
   Queues queues_;

@@ -15,7 +15,7 @@ namespace holdfast {
 class RowArena {
  public:
   static constexpr size_t kGranule = 16;
-  static constexpr size_t kBlockBytesMax = 272;
+  static constexpr size_t kBlockBytesMax = 288;
 
   RowArena() = default;
   RowArena(const RowArena&) = delete;

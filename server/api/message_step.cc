@@ -1,0 +1,182 @@
+#include "server/api/message_step.h"
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "queue/model/workflow.h"
+#include "server/api/message_enqueue.h"
+#include "server/api/message_job.h"
+#include "server/api/message_key.h"
+#include "server/api/message_note.h"
+#include "server/api/request_identity.h"
+#include "server/api/validation.h"
+#include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/step_codec.h"
+
+namespace holdfast {
+namespace {
+
+static_assert(v1::STEP_KIND_VALUE == static_cast<int>(StepKind::kValue));
+static_assert(v1::STEP_KIND_RESET == static_cast<int>(StepKind::kReset));
+
+// Unlike a job's result, these are refused when they are too large: the caller can still react.
+Violation ReadWholeResult(const v1::WorkResult& result, ResultView* out) {
+  *out = ToResultView(result);
+  return CheckLength("result.value", result.value(), kResultBytesMax);
+}
+
+Violation ReadOneStep(const v1::Step& step, StepView* out) {
+  if (step.kind() != v1::STEP_KIND_VALUE && step.kind() != v1::STEP_KIND_SLEEP &&
+      step.kind() != v1::STEP_KIND_RESET) {
+    return MakeViolation("kind", "must be STEP_KIND_VALUE, STEP_KIND_SLEEP or STEP_KIND_RESET");
+  }
+  *out = {.kind = static_cast<StepKind>(step.kind()), .name = step.name()};
+  if (Violation violation = CheckStepName("name", step.name())) return violation;
+  if (Violation violation = CheckSpan("delay", step.delay(), kDelayRange, &out->delay)) {
+    return violation;
+  }
+  if (!step.has_result()) return nullptr;
+  if (out->kind != StepKind::kValue) return MakeViolation("result", "requires STEP_KIND_VALUE");
+  return ReadWholeResult(step.result(), &out->result);
+}
+
+Violation CheckChildJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
+                        PayloadView* payload, std::string* provenance) {
+  if (!job.dedup_key().empty()) {
+    return MakeViolation("dedup_key", "cannot be set for a child, which has only one parent");
+  }
+  if (job.buried()) return MakeViolation("buried", "cannot be set for a child");
+  return CheckJobWithEnvelope(job, body_bytes_max, spec, payload, provenance);
+}
+
+Violation EncodeChildMessage(const v1::Child& child, JobId parent, size_t body_bytes_max,
+                             std::string* out) {
+  if (Violation violation = CheckStepName("step", child.step())) return violation;
+  if (Violation violation = CheckQueueName("queue", child.queue())) return violation;
+  if (Violation violation = CheckLength("digest", child.digest(), kStepDigestBytesMax)) {
+    return violation;
+  }
+  if (!child.has_job()) return MakeViolation("job", "is required");
+  JobSpec spec;
+  PayloadView payload;
+  std::string envelope;
+  if (Violation violation =
+          CheckChildJob(child.job(), body_bytes_max, &spec, &payload, &envelope)) {
+    violation->field.insert(0, "job.");
+    return violation;
+  }
+  Provenance provenance = DecodeProvenance(payload.provenance).value();
+  provenance.step = child.step();
+  const std::string with_step = EncodeProvenance(provenance);
+  payload.provenance = with_step;
+  const JobRole role = child.wait_on_failure() ? JobRole::kWaitingChild : JobRole::kChild;
+  *out = EncodeChild(role, child.queue(), parent, child.step(), spec, payload);
+  return nullptr;
+}
+
+Violation CheckListSize(std::string_view field, int items, size_t items_max) {
+  if (static_cast<size_t>(items) <= items_max) return nullptr;
+  return MakeViolation(std::string(field),
+                       absl::StrCat("has ", items, " items, more than ", items_max));
+}
+
+}  // namespace
+
+Violation CheckStepName(std::string_view field, std::string_view name) {
+  if (name.empty()) return MakeViolation(std::string(field), "must not be empty");
+  return CheckLabel(field, name, kStepNameBytesMax);
+}
+
+Violation ReadSteps(const google::protobuf::RepeatedPtrField<v1::Step>& steps, EncodedParts* parts,
+                    CompleteCommand* out) {
+  if (Violation violation = CheckListSize("steps", steps.size(), kStepsPerCommandMax)) {
+    return violation;
+  }
+  for (int i = 0; i < steps.size(); ++i) {
+    StepView step;
+    if (Violation violation = ReadOneStep(steps[i], &step)) {
+      violation->field = absl::StrCat("steps[", i, "].", violation->field);
+      return violation;
+    }
+    out->steps.push_back(parts->emplace_back(EncodeStep(step)));
+  }
+  return nullptr;
+}
+
+Violation ReadChildren(const google::protobuf::RepeatedPtrField<v1::Child>& children,
+                       size_t body_bytes_max, EncodedParts* parts, CompleteCommand* out) {
+  if (Violation violation = CheckListSize("children", children.size(), kChildrenMax)) {
+    return violation;
+  }
+  std::set<std::string_view> names;
+  for (int i = 0; i < children.size(); ++i) {
+    const v1::Child& child = children[i];
+    std::string& bytes = parts->emplace_back();
+    Violation violation = EncodeChildMessage(child, out->held.job, body_bytes_max, &bytes);
+    if (violation == nullptr && !names.insert(child.step()).second) {
+      violation = MakeViolation("step", "is the step of an earlier child");
+    }
+    if (violation != nullptr) {
+      violation->field = absl::StrCat("children[", i, "].", violation->field);
+      return violation;
+    }
+    out->follow_ups.push_back(DecodeAddressedJob(bytes).value());
+    if (child.resend()) continue;
+    out->steps.push_back(parts->emplace_back(EncodeStep({.kind = StepKind::kCall,
+                                                         .name = child.step(),
+                                                         .queue = child.queue(),
+                                                         .digest = child.digest()})));
+  }
+  return nullptr;
+}
+
+Violation ToCommand(const v1::FinishJobRequest& request, Command* out) {
+  auto& command = out->body.emplace<DeleteJobCommand>();
+  if (!request.has_key()) {
+    if (Violation violation = CheckJobId("job_id", request.job_id())) return violation;
+    command.jobs = {JobId(request.job_id())};
+  } else if (request.job_id() != 0) {
+    return MakeViolation("key", "cannot be combined with job_id; set only one of them");
+  } else if (Violation violation = CheckJobKey(request.key())) {
+    return violation;
+  }
+  ResultView& result = command.result.emplace();
+  if (request.has_result()) {
+    if (Violation violation = ReadWholeResult(request.result(), &result)) return violation;
+  }
+  return ReadRequestIdentity("FinishJob", request.key().queue(), request, &out->request);
+}
+
+absl::Status FillStep(std::string_view row, size_t result_bytes_max, LogDuration shift,
+                      v1::Step* out) {
+  ASSIGN_OR_RETURN(const StepView step, DecodeStepRow(row));
+  out->set_kind(static_cast<v1::StepKind>(step.kind));
+  out->set_name(step.name.data(), step.name.size());
+  FillTime(step.time, shift, out->mutable_time());
+  if (step.result.kind != ResultKind::kNone) {
+    FillWorkResult(step.result, result_bytes_max, out->mutable_result());
+  }
+  if (step.kind == StepKind::kSleep) FillSpan(step.delay, out->mutable_delay());
+  if (step.kind == StepKind::kCall) {
+    out->set_queue(step.queue.data(), step.queue.size());
+    out->set_digest(step.digest.data(), step.digest.size());
+  }
+  out->set_child_id(step.child.value());
+  out->set_outcome(static_cast<v1::JobOutcome>(step.ending));
+  if (step.failure.empty()) return absl::OkStatus();
+  v1::FailureReport* const failure = out->mutable_failure();
+  failure->set_type(std::string(step.failure.type));
+  failure->set_message(std::string(step.failure.message));
+  failure->set_stack(std::string(step.failure.stack));
+  failure->set_worker(std::string(step.failure.worker));
+  return absl::OkStatus();
+}
+
+}  // namespace holdfast

@@ -1,0 +1,111 @@
+#include "server/engine/codec/step_codec.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/check.h"
+#include "base/coding.h"
+#include "queue/model/command.h"
+#include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/note_codec.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint8_t kStepRowVersion = 1;
+constexpr size_t kStepRowHeadBytes = 1 + sizeof(uint64_t);
+
+bool IsEndingOfStep(Ending ending) {
+  return ending == Ending::kDone || ending == Ending::kCancelled || ending == Ending::kExpired ||
+         ending == Ending::kFailed;
+}
+
+bool ReadStepResult(ByteReader* in, ResultView* result) {
+  return ReadJobResult(in, result) && !result->only_for_parent;
+}
+
+bool ReadStep(ByteReader* in, StepView* step) {
+  if (!field_codec::ReadEnum(in, StepKind::kReset, &step->kind) || !in->Bytes(&step->name) ||
+      step->name.empty() || step->name.size() > kStepNameBytesMax) {
+    return false;
+  }
+  switch (step->kind) {
+    case StepKind::kValue:
+      return ReadStepResult(in, &step->result);
+    case StepKind::kCall:
+      return in->Bytes(&step->queue) && IsValidQueueName(step->queue) && in->Bytes(&step->digest) &&
+             step->digest.size() <= kStepDigestBytesMax;
+    case StepKind::kEnd:
+      return field_codec::Read(in, &step->child) &&
+             field_codec::ReadEnum(in, Ending::kFailed, &step->ending) &&
+             IsEndingOfStep(step->ending) && ReadStepResult(in, &step->result) &&
+             field_codec::ReadFailureText(in, &step->failure);
+    case StepKind::kSleep:
+      return field_codec::Read(in, &step->delay);
+    case StepKind::kReset:
+      return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+std::string EncodeStep(const StepView& step) {
+  std::string out;
+  field_codec::PutEnum(&out, step.kind);
+  PutBytes(&out, step.name);
+  if (step.kind == StepKind::kCall) {
+    PutBytes(&out, step.queue);
+    PutBytes(&out, step.digest);
+  } else if (step.kind == StepKind::kEnd) {
+    field_codec::Put(&out, step.child);
+    field_codec::PutEnum(&out, step.ending);
+    PutJobResult(&out, step.result);
+    field_codec::PutFailureText(&out, step.failure);
+  } else if (step.kind == StepKind::kValue) {
+    PutJobResult(&out, step.result);
+  } else if (step.kind == StepKind::kSleep) {
+    field_codec::Put(&out, step.delay);
+  }
+  CHECK(DecodeStep(out).ok());
+  return out;
+}
+
+absl::StatusOr<StepView> DecodeStep(std::string_view bytes) {
+  ByteReader in(bytes);
+  StepView step;
+  if (ReadStep(&in, &step) && in.Done()) return step;
+  return absl::DataLossError("step of " + std::to_string(bytes.size()) +
+                             " bytes: malformed at byte " +
+                             std::to_string(bytes.size() - in.remaining()));
+}
+
+std::string EncodeStepRow(const StepRow& row) {
+  std::string out;
+  out.reserve(kStepRowHeadBytes + row.step.size());
+  PutFixed8(&out, kStepRowVersion);
+  PutFixed64(&out, row.time.micros());
+  out.append(row.step);
+  return out;
+}
+
+absl::StatusOr<StepView> DecodeStepRow(std::string_view row) {
+  ByteReader in(row);
+  uint8_t version = 0;
+  uint64_t micros = 0;
+  if (!in.Fixed8(&version) || version != kStepRowVersion || !in.Fixed64(&micros)) {
+    return absl::DataLossError("step row of " + std::to_string(row.size()) +
+                               " bytes: it is cut, or its version is not known");
+  }
+  absl::StatusOr<StepView> step = DecodeStep(StepOfRow(row));
+  if (step.ok()) step->time = LogTime::FromMicros(micros);
+  return step;
+}
+
+std::string_view StepOfRow(std::string_view row) { return row.substr(kStepRowHeadBytes); }
+
+}  // namespace holdfast
