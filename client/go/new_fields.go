@@ -150,6 +150,23 @@ func newInCompleteRequest(
 			return name, level
 		}
 	}
+	for _, one := range m.Children {
+		if name, level := newInChild(one, known); level > 0 {
+			return name, level
+		}
+	}
+	return "", 0
+}
+
+func newInChild(
+	m *holdfastv1.Child, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if name, level := newInJobSpec(m.Job, known); level > 0 {
+		return name, level
+	}
 	return "", 0
 }
 
@@ -179,6 +196,9 @@ func newInJobFilter(
 	}
 	if known < 7 && m.Follows != "" {
 		return "Follows", 7
+	}
+	if known < 7 && m.Suspended {
+		return "Suspended", 7
 	}
 	return "", 0
 }

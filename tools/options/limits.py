@@ -31,6 +31,7 @@ SIZES = {
     "ITEMS": "kItemsPerCommandMax",
     "PROGRESS_TEXT_BYTES": "kProgressTextBytesMax",
     "RESULT_BYTES": "kResultBytesMax",
+    "STEP_NAME_BYTES": "kStepNameBytesMax",
     "TRACE_HEADER_BYTES": "kTraceHeaderBytesMax",
     "TYPED_NAME_BYTES": "kTypedNameBytesMax",
 }

@@ -16,6 +16,7 @@ READ_ONLY = (
     "/holdfast.v1.Holdfast/ListGroups",
     "/holdfast.v1.Holdfast/ListJobs",
     "/holdfast.v1.Holdfast/ListQueues",
+    "/holdfast.v1.Holdfast/ListSteps",
     "/holdfast.v1.Holdfast/Peek",
     "/holdfast.v1.Holdfast/WaitForJob",
 )

@@ -64,6 +64,15 @@ def _in_complete_request(m: Any, known: int) -> tuple[str, int] | None:
     for one in m.follow_ups:
         if found := _in_follow_up(one, known):
             return found
+    for one in m.children:
+        if found := _in_child(one, known):
+            return found
+    return None
+
+
+def _in_child(m: Any, known: int) -> tuple[str, int] | None:
+    if m.HasField("job") and (found := _in_job_spec(m.job, known)):
+        return found
     return None
 
 
@@ -80,6 +89,8 @@ def _in_job_filter(m: Any, known: int) -> tuple[str, int] | None:
         return "batch", 7
     if known < 7 and m.follows:
         return "follows", 7
+    if known < 7 and m.suspended:
+        return "suspended", 7
     return None
 
 

@@ -10,6 +10,7 @@ import holdfast.push.v1.Subscriber;
 import holdfast.push.v1.UpdatePushRequest;
 import holdfast.schedule.v1.PutScheduleRequest;
 import io.holdfast.v1.BatchSpec;
+import io.holdfast.v1.Child;
 import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.FollowUp;
@@ -140,6 +141,18 @@ final class NewFields {
         return in(one, known);
       }
     }
+    for (var one : m.getChildrenList()) {
+      if (in(one, known) > 0) {
+        return in(one, known);
+      }
+    }
+    return 0;
+  }
+
+  private static int in(Child m, int known) {
+    if (m.hasJob() && in(m.getJob(), known) > 0) {
+      return in(m.getJob(), known);
+    }
     return 0;
   }
 
@@ -158,6 +171,9 @@ final class NewFields {
       return 7;
     }
     if (known < 7 && !m.getFollows().isEmpty()) {
+      return 7;
+    }
+    if (known < 7 && m.getSuspended()) {
       return 7;
     }
     return 0;

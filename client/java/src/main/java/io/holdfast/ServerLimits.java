@@ -11,6 +11,7 @@ final class ServerLimits {
   static final int ATTRIBUTE_TYPE_BYTES_MAX = 256;
   static final int BATCH_JOB_BYTES_MAX = 65_536;
   static final int BODY_BYTES_MAX = 67_108_864;
+  static final int CHILDREN_MAX = 1_000;
   static final int CREDITS_MAX = 10_000;
   static final int DEDUP_KEY_BYTES_MAX = 255;
   static final int FAILURE_MESSAGE_BYTES_MAX = 1_024;
@@ -21,6 +22,7 @@ final class ServerLimits {
   static final int ITEMS_MAX = 1_000;
   static final int PROGRESS_TEXT_BYTES_MAX = 1_024;
   static final int RESULT_BYTES_MAX = 262_144;
+  static final int STEP_NAME_BYTES_MAX = 200;
   static final int TRACE_HEADER_BYTES_MAX = 1_024;
   static final int TYPED_NAME_BYTES_MAX = 256;
   static final Duration DELAY_MAX = Duration.ofSeconds(315_360_000);
