@@ -105,6 +105,8 @@ def outcome_of(job: Json) -> str:
         return job["end"]["outcome"].removeprefix("JOB_OUTCOME_").lower()
     if job["state"] == "JOB_STATE_BURIED":
         return "buried"
+    if job["state"] == "JOB_STATE_DELAYED" and "suspend_time" in job and not job["failures"]:
+        return "suspended"
     is_later = job["state"] == "JOB_STATE_DELAYED" and is_in(HOUR_S, job["ready_time"])
     if not job["failures"] and job["state"] == "JOB_STATE_READY":
         return "returned"
@@ -199,6 +201,7 @@ class Run:
         runs = [event["n"] for worker in self.workers.values() for event in worker.events
                 if event["event"] == "work"]
         follow_ups = [data_of(job)["n"] for job in self.follow_ups()]
+        children = self.children()
         outcomes = {}
         for n, row in self.rows.items():
             outcome = outcome_of(self.stage.settled(self.ids[n]))
@@ -207,9 +210,25 @@ class Run:
             if (outcome, row.cancel) == ("timed_out", "middleware"):
                 outcome = "failed"  # Middleware words its own errors.
             outcome += f"+{follow_ups.count(n)}" if n in follow_ups else ""
+            if children.count(self.ids[n]) != (outcome == "suspended"):
+                outcome += f", with {children.count(self.ids[n])} children"
             outcome += "" if runs.count(n) in row.runs else f", after {runs.count(n)} runs"
             outcomes[n] = outcome + (", before its work had ended" if n in self.too_early else "")
         return outcomes
+
+    def children(self) -> list[int]:
+        """Returns the parent's id for each child, once all open children have arrived."""
+        parents = [self.stage.job(self.ids[n]) for n, row in self.rows.items()
+                   if row.handler.startswith("suspend")]
+        sent = sum(job["open_children"] for job in parents)
+
+        def listed() -> list[Json]:
+            names = {queue["name"] for queue in self.stage.call("ListQueues")["queues"]}
+            return [job for queue in WORKERS if f"{queue}.children" in names
+                    for job in self.stage.jobs(f"{queue}.children", "READY")]
+
+        wait_until(lambda: len(listed()) >= sent, "the children")
+        return [int(job["parent_id"]) for job in listed()]
 
     def follow_ups(self) -> list[Json]:
         """The node has one shard, whose outbox keeps its order. So a last follow-up flushes it."""
