@@ -38,7 +38,7 @@ class BackupVisitor {
   // The queue is nullptr for a purged job that waits to be collected.
   virtual absl::Status OnJob(const Job&, const QueueRecord*) { return absl::OkStatus(); }
   virtual absl::Status OnPayload(JobId, std::string_view) { return absl::OkStatus(); }
-  // Every other row, including notes and kinds that this folder does not know.
+  // Every other row, including notes, steps and kinds that this folder does not know.
   virtual absl::Status OnOtherRow(Table, std::string_view /*key*/, std::string_view /*value*/) {
     return absl::OkStatus();
   }

@@ -17,8 +17,13 @@ absl::Status OutboxCensus::OnChannel(const ChannelRow& channel) {
 
 absl::Status OutboxCensus::OnJob(const Job& job, const QueueRecord* queue) {
   if (queue == nullptr) return absl::OkStatus();
-  if (const std::optional<LaneEnds> lane = ParseLaneName(queue->name); lane.has_value()) {
-    outbox_entries_[std::string(lane->target)].emplace_back(job.id, AsOutboxEntry(job).departure());
+  const std::optional<LaneEnds> lane = ParseLaneName(queue->name);
+  if (!lane.has_value()) return absl::OkStatus();
+  // A cancel shares the lane of its child, but has no depth.
+  const bool is_child = lane->kind() == LaneKind::kChildren && job.kin.depth != 0;
+  if (is_child || lane->kind() == LaneKind::kJobs) {
+    const std::string target(lane->target_queue());
+    outbox_entries_[target].emplace_back(job.id, AsOutboxEntry(job).departure());
   }
   return absl::OkStatus();
 }

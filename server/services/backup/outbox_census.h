@@ -2,7 +2,7 @@
 //
 // An outbox entry stays in its source until its arrival is acknowledged there. If the target
 // shard's channel lists it as arrived, the job is already in its queue, and the outbox entry does
-// not count.
+// not count. Children count, but the results, cancels and ended parents of workflows do not.
 //
 // Bounds: a few words for each outbox entry, and for each item of a channel's last transfer.
 // Thread-safety: thread-compatible.

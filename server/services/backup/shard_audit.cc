@@ -16,6 +16,7 @@
 #include "queue/model/job_note.h"
 #include "queue/model/job_views.h"
 #include "queue/model/state_hash.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/note_codec.h"
@@ -78,7 +79,18 @@ std::string JobsOfRecord(const QueueRecord& queue) {
   }
   const std::optional<LaneEnds> lane = ParseLaneName(queue.name);
   if (!lane.has_value()) return absl::StrCat("the jobs of queue '", queue.name, "'");
-  return absl::StrCat("the jobs on their way to queue '", std::string(lane->target), "'");
+  if (lane->target_queue().empty()) {
+    return absl::StrCat("the ended jobs of workflows in lane '", queue.name, "'");
+  }
+  return absl::StrCat("the jobs on their way to queue '", std::string(lane->target_queue()), "'");
+}
+
+// `lane`: nullopt for a queue or a history.
+bool FitsLane(const Job& job, std::optional<LaneKind> lane) {
+  if (job.travel == Travel::kResult) return lane == LaneKind::kResults;
+  if (job.travel == Travel::kEnding) return lane == LaneKind::kEnding;
+  if (lane == LaneKind::kChildren) return job.travel == Travel::kFollowUp;
+  return IsOutboxEntry(job) ? lane == LaneKind::kJobs : !lane.has_value();
 }
 
 bool IsTravelRow(MetaKind kind) {
@@ -106,6 +118,7 @@ absl::Status ShardAudit::Add(Table table, std::string_view key, std::string_view
       if (kind == static_cast<uint8_t>(MetaKind::kQueue)) return AddQueue(key, value);
       if (kind == static_cast<uint8_t>(MetaKind::kGroup)) RETURN_IF_ERROR(AddGroup(key, value));
       if (kind == static_cast<uint8_t>(MetaKind::kGroupByName)) groups_.AddIdRow(key, value);
+      if (kind == static_cast<uint8_t>(MetaKind::kStep)) RETURN_IF_ERROR(steps_.AddRow(key, value));
       if (IsTravelRow(static_cast<MetaKind>(kind))) RETURN_IF_ERROR(AddTravelRow(key, value));
       break;
     case Table::kJob:
@@ -133,9 +146,9 @@ absl::Status ShardAudit::AddQueue(std::string_view key, std::string_view value) 
   ASSIGN_OR_RETURN(const QueueId id, ParseQueueRowKey(shard_, key));
   QueueRecord& record = queues_[id].record;
   ASSIGN_OR_RETURN(record, DecodeQueueRow(id, value));
-  const bool is_lane = ParseLaneName(record.name).has_value();
-  queues_[id].is_lane = is_lane;
-  const bool is_hidden = is_lane || IsHistory(record);
+  const std::optional<LaneEnds> lane = ParseLaneName(record.name);
+  if (lane.has_value()) queues_[id].lane = lane->kind();
+  const bool is_hidden = lane.has_value() || IsHistory(record);
   queues_[id].is_hidden = is_hidden;
   if (!is_hidden || record.counts[static_cast<int>(kHiddenState)] > 0) {
     digest_ += LastingDigest(record);
@@ -195,6 +208,7 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
         IndexMark(IndexKey(shard_, place.set, place.key), EncodeJobIndexRow(place.key, id));
   }
   if (IsInBatch(job)) CountTie(job);
+  steps_.AddJob(job);
   const int state = static_cast<int>(job.state);
   const auto found = queues_.find(job.queue);
   // A queue counts the bytes of its purged jobs, too.
@@ -205,7 +219,7 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
     return visitor_->OnJob(job, nullptr);
   }
   AuditedQueue& queue = found->second;
-  if (IsOutboxEntry(job) != queue.is_lane || IsFinished(job) != IsHistory(queue.record) ||
+  if (!FitsLane(job, queue.lane) || IsFinished(job) != IsHistory(queue.record) ||
       ((IsHidden(job) || job.awaits_outbox) && job.state != JobState::kBuried) ||
       (job.is_cancelled && job.state != JobState::kReserved)) {
     return absl::DataLossError(
@@ -214,6 +228,7 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
   ++queue.counts[state];
   queue.hashes[state] += HashOf(job);
   if (job.awaits_outbox) ++queue.waiting_letters;
+  if (IsSuspended(job)) ++queue.suspended;
   if (HasGroup(job)) groups_.AddJob(job);
   digest_ += LastingDigest(job, queue.record);
   return visitor_->OnJob(job, &queue.record);
@@ -237,7 +252,8 @@ absl::Status ShardAudit::Finish(backup::v1::ShardSummary* summary) const {
   uint64_t jobs[kJobStates] = {};
   for (const auto& [id, queue] : queues_) {
     const bool flow_differs = queue.waiting_letters != queue.record.flow->waiting_letters ||
-                              queue.oversized_bytes != queue.record.flow->oversized_bytes;
+                              queue.oversized_bytes != queue.record.flow->oversized_bytes ||
+                              queue.suspended != queue.record.flow->suspended;
     for (int state = 0; state < kJobStates; ++state) {
       if (flow_differs || queue.counts[state] != queue.record.counts[state] ||
           queue.hashes[state] != queue.record.hash_by_state[state]) {
@@ -250,6 +266,7 @@ absl::Status ShardAudit::Finish(backup::v1::ShardSummary* summary) const {
     RETURN_IF_ERROR(groups_.CheckQueue(queue.record));
   }
   RETURN_IF_ERROR(groups_.CheckBalances());
+  RETURN_IF_ERROR(steps_.Check());
   RETURN_IF_ERROR(CheckHistoriesHaveQueues());
   if (std::any_of(unseen_members_.begin(), unseen_members_.end(),
                   [](const auto& batch) { return batch.second != TiedJobs(); })) {

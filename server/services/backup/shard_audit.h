@@ -1,8 +1,8 @@
 // Decodes the rows of one shard and checks that they fit together: each queue has exactly the jobs
-// that its counts and hashes stand for, and each job has its payload, its note and its places in
-// the index. Outbox entries are in lanes and finished jobs in histories, and nowhere else. Each
-// history has its queue, and each batch has the jobs that it counts. Checksums only prove that a
-// backup is what the node sent. This checks what the node sent.
+// that its counts and hashes stand for, and each job has its payload, its note, its steps and its
+// places in the index. Outbox entries are in lanes and finished jobs in histories, and nowhere
+// else. Each history has its queue, and each batch has the jobs that it counts. Checksums only
+// prove that a backup is what the node sent. This checks what the node sent.
 //
 // Bounds: the shard's queues and three counts for each batch are in memory, its jobs and groups are
 // not. Thread-safety: thread-compatible. Ownership: the visitor outlives it.
@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -19,8 +20,10 @@
 #include "proto/holdfast/backup/v1/backup.pb.h"
 #include "queue/model/job.h"
 #include "queue/model/records.h"
+#include "queue/tables/outbox.h"
 #include "server/services/backup/backup_visitor.h"
 #include "server/services/backup/group_audit.h"
+#include "server/services/backup/step_audit.h"
 #include "storage/state_batch.h"
 
 namespace holdfast {
@@ -44,12 +47,13 @@ class ShardAudit {
  private:
   struct AuditedQueue {
     QueueRecord record;
-    bool is_lane = false;
+    std::optional<LaneKind> lane;
     bool is_hidden = false;            // a lane or a history
     uint64_t counts[kJobStates] = {};  // of the jobs seen so far
     uint64_t hashes[kJobStates] = {};
     uint64_t waiting_letters = 0;
     uint64_t oversized_bytes = 0;
+    uint64_t suspended = 0;
   };
   // A batch's jobs, by BatchTie. It does not count those that only name it.
   struct TiedJobs {
@@ -72,6 +76,7 @@ class ShardAudit {
   BackupVisitor* const visitor_;
   std::map<QueueId, AuditedQueue> queues_;
   GroupAudit groups_;
+  StepAudit steps_;
   std::map<BatchId, TiedJobs> unseen_members_;
   // A job adds the hash of each row that it needs, and the row subtracts it. All end at 0.
   uint64_t payload_balance_ = 0;

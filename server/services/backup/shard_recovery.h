@@ -13,7 +13,8 @@
 //
 // The outbox's channels need no repair: a target answers an old transfer with its last outcome,
 // from which the source learns the next number, and only outbox entries that this outcome names are
-// removed.
+// removed. That includes the lanes of workflows. A child or a result that only the lost replicas
+// had leaves its parent suspended until it is kicked (kWorkflowRepairAdvice).
 //
 // Bounds: the disk needs room for three copies of the shard. Thread-safety: functions without
 // state.
@@ -34,6 +35,11 @@
 #include "storage/state_store.h"
 
 namespace holdfast {
+
+// For shards that may not be a consistent cut, from kLevelOfWorkflows on.
+inline constexpr char kWorkflowRepairAdvice[] =
+    "a workflow may wait for a child or a result that was lost. When all shards serve again, run "
+    "this for each queue with workflows: holdfast jobs retry --queue QUEUE --state suspended";
 
 struct ShardRecovery {
   enum class Source : uint8_t { kReplica, kBackup, kNothing };

@@ -13,6 +13,7 @@
 //                                         was under way is repeated under its old number
 //   lanes that are held                   stay so, with their fence, until the hold runs out
 //   push queues with URLs                 paused, if the options say so. Statuses stay
+//   workflows                             continue, because ids and the number of shards stay
 //   every other row                       copied unchanged, whether this class knows it or not
 //
 // Bounds: one shard's queues, its reserved jobs and their groups are in memory.

@@ -12,10 +12,13 @@
 #include "base/prng.h"
 #include "base/status_macros.h"
 #include "queue/model/option_table.h"
+#include "queue/model/workflow.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/group_codec.h"
+#include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_keys.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/shard/snapshot/snapshot_pins.h"
 #include "server/engine/testing/sample_shard.h"
 #include "server/services/backup/outbox_census.h"
@@ -624,6 +627,102 @@ TEST_F(Restore, AuditNoticesAMissingOrStrayNoteAndAHistoryWithoutItsQueue) {
       audit_with(Table::kMeta, QueueRowKey(kShard, old_.machine().FindQueue("q")->id), nullptr)
           .message(),
       "queue 'q' is missing, but has a history");
+}
+
+// The parent has a value, and waits for a child in this shard and one on its way to another.
+class RestoreWorkflow : public Restore {
+ protected:
+  RestoreWorkflow() {
+    old_.Apply(RaiseLevelCommand{kLevelOfWorkflows});
+    while (ShardOfQueue(near_, kShards) != kShard) near_ += "x";
+    while (ShardOfQueue(far_, kShards) == kShard) far_ += "x";
+    old_.Enqueue("parents", {"root"});
+    const Job held = Reserve(&old_, "parents").grants.at(0).job;
+    parent_ = held.id;
+    const std::string value = EncodeStep({.kind = StepKind::kValue, .name = "value"});
+    const std::string near = EncodeStep({.kind = StepKind::kCall, .name = "near", .queue = near_});
+    const std::string far = EncodeStep({.kind = StepKind::kCall, .name = "far", .queue = far_});
+    const std::string near_key = ChildKey(parent_, "near");
+    const std::string far_key = ChildKey(parent_, "far");
+    const Outcome outcome = old_.Apply(
+        CompleteCommand{.held = {held.id, held.token},
+                        .mode = CompleteMode::kSuspend,
+                        .follow_ups = {EmptyChild(near_, near_key), EmptyChild(far_, far_key)},
+                        .steps = {value, near, far}});
+    child_ = outcome.items.at(1).job;
+    EXPECT_TRUE(old_.Flush().ok());
+    // The sample shard stores no payloads for children.
+    StateBatch batch;
+    for (const JobId job : {child_, outcome.items.at(2).job}) {
+      batch.Put(Table::kPayload, JobRowKey(kShard, job), "");
+    }
+    EXPECT_TRUE(old_store_.Flush(batch).ok());
+  }
+
+  static AddressedJob EmptyChild(const std::string& queue, std::string_view key) {
+    AddressedJob child = {.queue = queue, .digest = PayloadDigest(""), .role = JobRole::kChild};
+    child.spec.payload_digest = child.digest;
+    child.spec.dedup_key = key;
+    child.spec.dedup_scope = DedupScope::kDone;
+    return child;
+  }
+  // With this row in place of the stored one, which then comes back. Empty: no row.
+  absl::Status AuditWith(const std::string& key, const std::string& row) {
+    const auto put = [&](const std::string& value) {
+      StateBatch batch;
+      value.empty() ? batch.Delete(Table::kMeta, key) : batch.Put(Table::kMeta, key, value);
+      EXPECT_TRUE(old_store_.Flush(batch).ok());
+    };
+    const std::string before = old_store_.Snapshot()->Get(Table::kMeta, key).value().value_or("");
+    put(row);
+    absl::Status status = Audit(old_store_).status();
+    put(before);
+    return status;
+  }
+
+  std::string near_ = "near";
+  std::string far_ = "far";
+  JobId parent_;
+  JobId child_;
+};
+
+TEST_F(RestoreWorkflow, ParentStaysSuspendedAndReservedChildKeepsItsParentAndKey) {
+  Reserve(&old_, near_);
+  ASSERT_EQ(Copy(), absl::OkStatus());
+  EXPECT_EQ(Audit(new_store_).value().digest(), Audit(old_store_).value().digest());
+  SampleShard restored(&new_store_, kShard, kShards);
+  EXPECT_EQ(restored.machine().FindQueue("parents")->flow->suspended, 1U);
+  EXPECT_EQ(restored.machine().FindQueue(near_)->dedup_count, 1U);
+  EXPECT_EQ(ParentOf(Reserve(&restored, near_).grants.at(0).job), parent_);
+  restored.machine().CheckInvariants();
+}
+
+TEST_F(RestoreWorkflow, ResultsAndEndedParentsKeepTheirLanesAndAreNoJobsOnTheirWay) {
+  old_.Apply(DeleteJobCommand{{child_, parent_}});
+  ASSERT_EQ(Copy(), absl::OkStatus());
+  OutboxCensus census;
+  EXPECT_EQ(Visit(new_store_, &census).value().digest(), Audit(old_store_).value().digest());
+  EXPECT_EQ(census.ByTarget(), (std::map<std::string, uint64_t>{{far_, 1}}));
+  SampleShard restored(&new_store_, kShard, kShards);
+  const Outbox& outbox = TravelQueries(restored.machine()).outbox();
+  EXPECT_EQ(outbox.load().jobs, 3U);
+  EXPECT_EQ(outbox.ending_lanes().size(), 1U);
+  restored.machine().CheckInvariants();
+}
+
+TEST_F(RestoreWorkflow, AuditNoticesMissingChangedAndStrayStepsAndAWrongCountOfSuspendedJobs) {
+  const std::string longer = EncodeStepRow({.step = EncodeStep({.name = std::string(99, 'x')})});
+  for (const uint32_t number : {0U, 1U, 2U}) {
+    for (const std::string& row : {std::string(), longer, longer.substr(0, 20)}) {
+      EXPECT_TRUE(absl::IsDataLoss(AuditWith(StepRowKey(kShard, parent_, number), row))) << number;
+    }
+  }
+  EXPECT_TRUE(absl::IsDataLoss(AuditWith(StepRowKey(kShard, parent_, 3), longer)));
+  EXPECT_TRUE(absl::IsDataLoss(AuditWith(StepRowKey(kShard, child_, 0), longer)));
+  QueueRecord queue = *old_.machine().FindQueue("parents");
+  queue.flow.Mutable().suspended = 2;
+  EXPECT_TRUE(absl::IsDataLoss(AuditWith(QueueRowKey(kShard, queue.id), EncodeQueueRow(queue))));
+  EXPECT_EQ(Audit(old_store_).status(), absl::OkStatus());
 }
 
 TEST_F(Restore, CopiesUnknownRowsUnchanged) {
