@@ -31,11 +31,13 @@
 #include "cli/context.h"
 #include "cli/progress.h"
 #include "client/endpoint_list.h"
+#include "queue/model/feature_level.h"
 #include "server/services/backup/backup_folder.h"
 #include "server/services/backup/backup_reader.h"
 #include "server/services/backup/backup_writer.h"
 #include "server/services/backup/outbox_census.h"
 #include "server/services/backup/restore_node.h"
+#include "server/services/backup/shard_recovery.h"
 
 namespace holdfast {
 namespace {
@@ -57,6 +59,7 @@ struct BackupArguments {
   FounderFlags founders;
   std::vector<std::string> queues;
   bool resume_pushing = false;
+  bool restart_workflows = false;
 
   RestoredPushes pushes() const {
     return resume_pushing ? RestoredPushes::kResume : RestoredPushes::kPause;
@@ -87,8 +90,10 @@ void WarnOfBackup(const std::string& text) {
   std::fprintf(stderr, "holdfast: warning: %s\n", text.c_str());
 }
 
+bool IsNoCut(const backup::v1::Header& header) { return header.stale() && header.shards() != 1; }
+
 void WarnIfNoCut(const backup::v1::Header& header) {
-  if (!header.stale() || header.shards() == 1) return;
+  if (!IsNoCut(header)) return;
   WarnOfBackup(
       "with --stale, the shards are not copied at the same moment. A job that was on its way to "
       "another queue may be missing, or there twice");
@@ -234,6 +239,9 @@ absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* contex
   const auto run = [&](const BackupProgress& show) { return RestoreNode(options, &reader, show); };
   ASSIGN_OR_RETURN(const RestoredNode node, WithProgress("bytes restored", run));
   WarnIfNoCut(reader.header());
+  if (IsNoCut(reader.header()) && reader.header().feature_level() >= kLevelOfWorkflows.value()) {
+    WarnOfBackup(kWorkflowRepairAdvice);
+  }
   nlohmann::json json = BackupJson(reader.header(), node.trailer, node.on_their_way);
   if (options.founders.empty()) {
     json["restored_cluster_id"] = node.cluster_id;
@@ -322,15 +330,35 @@ void WarnOfPushLosses(const QueueRestorer::Counts& counts, const PushRestorer& p
   }
 }
 
+// Warns of each count that is not 0, and adds it to `json`.
+void ReportWorkflowLosses(const QueueRestorer::Counts& counts, nlohmann::json* json) {
+  const auto report = [json](const char* key, uint64_t count, const char* text) {
+    if (count == 0) return;
+    (*json)[key] = count;
+    WarnOfBackup(absl::StrCat(text, count, ")"));
+  };
+  report("skipped_workflows", counts.skipped_roots,
+         "workflows are left out, because they cannot continue under new ids; "
+         "--restart-workflows runs them again from the start (workflows: ");
+  report("restarted_workflows", counts.restarted_roots,
+         "restored workflows have lost their steps, and run again from the start (workflows: ");
+  report("skipped_children", counts.skipped_children,
+         "children of workflows are left out; a parent that runs again adds new ones (jobs: ");
+  report("skipped_workflow_messages", counts.skipped_messages,
+         "results and cancels that were on their way within workflows are left out (messages: ");
+}
+
 absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context) {
   QueueCatalog catalog;
   RETURN_IF_ERROR(CheckChosenQueues(arguments, &catalog));
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
   WarnIfNoCut(reader.header());
   PushRestorer pushes(&context->client(), arguments.pushes());
-  QueueRestorer restorer(&context->client(), &catalog, &pushes, reader.header().cluster_id(),
-                         LogDuration::Micros(reader.header().wall_shift_micros()),
-                         {arguments.queues.begin(), arguments.queues.end()});
+  QueueRestorer restorer(
+      &context->client(), &catalog, &pushes, reader.header().cluster_id(),
+      LogDuration::Micros(reader.header().wall_shift_micros()),
+      {arguments.queues.begin(), arguments.queues.end()},
+      arguments.restart_workflows ? RestoredRoots::kRestart : RestoredRoots::kSkip);
   absl::Status status = ReadWholeBackup(&reader, &restorer).status();
   if (status.ok()) status = restorer.Finish();
   const QueueRestorer::Counts& counts = restorer.counts();
@@ -347,6 +375,7 @@ absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context
                          {"restored_before", counts.restored_before},
                          {"still_there", counts.still_there},
                          {"expired", counts.expired}};
+  ReportWorkflowLosses(counts, &json);
   if (counts.overridden_groups > 0) json["overridden_groups"] = counts.overridden_groups;
   if (!pushes.paused_queues().empty()) json["paused_queues"] = pushes.paused_queues();
   PrintBackupResult(
@@ -406,6 +435,10 @@ void AddRestoreFlags(CLI::App* restore, BackupArguments* arguments) {
       ->excludes(data_dir);
   restore->add_flag("--resume-pushing", arguments->resume_pushing,
                     "Let push queues call their URLs at once; default: they come back paused");
+  restore
+      ->add_flag("--restart-workflows", arguments->restart_workflows,
+                 "Run workflows again from the start; default: they are left out")
+      ->needs("--queue");
 }
 
 }  // namespace

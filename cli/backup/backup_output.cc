@@ -99,6 +99,7 @@ absl::Status QueueCatalog::OnQueue(const QueueRecord& queue) {
     return absl::OkStatus();
   }
   queues_[queue.name].counts = std::to_array(queue.counts);
+  queues_[queue.name].suspended = queue.flow->suspended;
   queues_[queue.name].pushes = queue.push != nullptr;
   queues_[queue.name].overridden = queue.groups->overridden;
   return absl::OkStatus();
@@ -134,6 +135,7 @@ nlohmann::json QueueCatalog::Json() const {
                       {"delayed", delayed},
                       {"reserved", reserved},
                       {"buried", buried}});
+    if (row.suspended > 0) queues.back()["suspended"] = row.suspended;
     if (row.pushes) queues.back()["pushes"] = true;
     if (row.overridden.groups > 0) {
       queues.back()["overridden_groups"] = row.overridden.groups;
@@ -151,6 +153,7 @@ std::string QueueCatalog::Text() const {
   for (const auto& [name, row] : Rows()) {
     for (const uint64_t count : row.counts) absl::StrAppendFormat(&text, "%10d ", count);
     absl::StrAppend(&text, " ", Printable(name));
+    if (row.suspended > 0) absl::StrAppend(&text, " (", row.suspended, " suspended)");
     if (row.pushes) text += " (pushes)";
     if (row.overridden.groups > 0) {
       absl::StrAppend(&text, " (groups with overrides: ", row.overridden.groups,

@@ -42,6 +42,7 @@ class QueueCatalog final : public OutboxCensus {
   struct Row {
     std::array<uint64_t, kJobStates> counts = {};
     uint64_t on_their_way = 0;
+    uint64_t suspended = 0;
     bool pushes = false;
     OverrideTotals overridden = {};
   };

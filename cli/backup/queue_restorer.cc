@@ -16,6 +16,7 @@
 #include "queue/model/job_views.h"
 #include "queue/model/option_table.h"
 #include "queue/model/retiming.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/api/message_group.h"
 #include "server/api/message_options.h"
@@ -191,7 +192,7 @@ absl::Status QueueRestorer::OnGroup(const GroupRecord& group) {
 }
 
 RestoredBatch* QueueRestorer::BatchOf(const Job& job) const {
-  const auto found = shard_batches_.find(job.batch);
+  const auto found = shard_batches_.find(holdfast::BatchOf(job));
   return found == shard_batches_.end() ? nullptr : found->second;
 }
 
@@ -199,6 +200,11 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
   // The backup may be from the middle of a retiming.
   const Job job = queue == nullptr ? stored : Retimed(stored, *queue);
   if (IsFinished(job)) return absl::OkStatus();  // The API cannot add a record.
+  const std::optional<LaneEnds> lane = queue == nullptr ? std::nullopt : ParseLaneName(queue->name);
+  if (lane.has_value() && lane->kind() != LaneKind::kJobs) {
+    CountWorkflowEntry(job, *lane);
+    return absl::OkStatus();
+  }
   RestoredBatch* batch = BatchOf(job);
   if (queue == nullptr || job.is_cancelled) {
     // It was purged or cancelled, and its batch may not have counted that yet.
@@ -210,7 +216,7 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
     if (batch->row().cancel_requested && job.tie != BatchTie::kNamed) return absl::OkStatus();
     if (!RejoinsBatch(job, batch->row())) batch = nullptr;
   }
-  if (const std::optional<LaneEnds> lane = ParseLaneName(queue->name); lane.has_value()) {
+  if (lane.has_value()) {
     if (names_.contains(std::string(lane->target)) && !census_->HasArrived(job)) {
       outbox_entries_[job.id] = {.job = job, .lane = queue->name, .batch = batch};
     }
@@ -218,6 +224,8 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
   }
   const auto target = shard_targets_.find(job.queue);
   if (target == shard_targets_.end()) return absl::OkStatus();
+  // Such a job is left out or starts again, so its delay counts neither for it nor for its group.
+  const bool drops_delay = IsInWorkflow(job) && job.state == JobState::kDelayed;
   jobs_.push_back({.id = job.id,
                    .target = target->second,
                    .batch = batch,
@@ -228,13 +236,29 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
                    .group = job.group,
                    .priority = job.priority,
                    .keep_seconds = job.keep_seconds,
-                   .state = job.state,
-                   .holds_group = HasGroup(job) && WaitsForRetry(job) &&
+                   .state = drops_delay ? JobState::kReady : job.state,
+                   .holds_group = HasGroup(job) && WaitsForRetry(job) && !drops_delay &&
                                   target->second->queue.group_failure() > v1::GROUP_FAILURE_NEXT,
                    .has_statuses = queue->push != nullptr && job.note_bytes != 0,
                    .is_oversized = job.is_oversized,
-                   .awaits_outbox = job.awaits_outbox});
+                   .awaits_outbox = job.awaits_outbox,
+                   .is_child = IsChild(job),
+                   .is_root = IsInWorkflow(job) && !IsChild(job)});
   return absl::OkStatus();
+}
+
+void QueueRestorer::CountWorkflowEntry(const Job& entry, const LaneEnds& lane) {
+  const bool enters = lane.kind() == LaneKind::kChildren;
+  const std::string queue(enters ? lane.target_queue() : lane.source_queue());
+  if (!names_.contains(queue) || census_->HasArrived(entry)) return;
+  ++(enters && entry.kin.depth != 0 ? counts_.skipped_children : counts_.skipped_messages);
+}
+
+bool QueueRestorer::LeaveOutIfInWorkflow(const SavedJob& job) {
+  if (!job.is_child && (!job.is_root || roots_ == RestoredRoots::kRestart)) return false;
+  ++(job.is_child ? counts_.skipped_children : counts_.skipped_roots);
+  if (job.batch != nullptr) job.batch->NoteNotDone();
+  return true;
 }
 
 bool QueueRestorer::LeaveOutIfOversized(const Target& target, size_t payload_bytes) {
@@ -328,6 +352,7 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
     if (job->batch != nullptr) job->batch->NoteKnown();
     return absl::OkStatus();
   }
+  if (LeaveOutIfInWorkflow(*job)) return absl::OkStatus();
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
   v1::JobSpec spec = ToSpec(*job, view);
   if (const auto held = held_until_.find(job->group); held != held_until_.end()) {
@@ -343,7 +368,8 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
   }
   if (job->batch != nullptr && job->state == JobState::kBuried) job->batch->NoteBuried();
   if (job->has_statuses) ++counts_.statuses_lost;
-  return Add(std::move(spec), payload, job->target, job->batch, {.letter = job->awaits_outbox});
+  return Add(std::move(spec), payload, job->target, job->batch,
+             {.letter = job->awaits_outbox, .steps = job->is_root});
 }
 
 absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Target* target,
@@ -388,6 +414,7 @@ absl::Status QueueRestorer::Send(Target* target) {
     } else {
       ++counts_.restored;
       if (losses[i].origin) ++counts_.origins_lost;
+      if (losses[i].steps) ++counts_.restarted_roots;
       if (losses[i].letter) ++counts_.letters_buried;
       if (batch != nullptr) batch->NoteAdded();
     }

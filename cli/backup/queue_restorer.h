@@ -13,6 +13,9 @@
 //
 // Jobs on their way to a chosen queue follow its own jobs, in the order of their departure.
 //
+// Parents and children name each other by id, so jobs with a parent or steps are left out, and so
+// are the outbox entries of workflows. Roots can start again instead.
+//
 // Bounds: a shard's job rows come before its payloads, so one SavedJob for each chosen job of the
 // shard is in memory, and one request. So are the chosen queues' batches and outbox entries, which
 // the shards' own limits bound. Thread-safety: thread-compatible. Ownership: the client, the census
@@ -42,11 +45,18 @@
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/records.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/services/backup/backup_visitor.h"
 #include "server/services/backup/outbox_census.h"
 
 namespace holdfast {
+
+// What becomes of a job that has steps but no parent.
+enum class RestoredRoots : uint8_t {
+  kSkip,
+  kRestart,  // without its steps, and ready unless it is buried
+};
 
 // Errors of all methods: those of the calls. A refused job ends the restore.
 class QueueRestorer final : public BackupVisitor {
@@ -65,17 +75,23 @@ class QueueRestorer final : public BackupVisitor {
     uint64_t not_pushing = 0;         // push queues that keep other options and do not push
     uint64_t overridden_groups = 0;   // that got their overrides back
     uint64_t paused_groups = 0;       // among these
+    uint64_t skipped_roots = 0;
+    uint64_t skipped_children = 0;  // also those on their way
+    uint64_t skipped_messages = 0;  // results, cancels and ended parents in the outbox
+    uint64_t restarted_roots = 0;   // among the restored jobs
   };
 
   // `census` has seen the whole backup. `cluster_id` and `wall_shift`: from the backup's header.
   QueueRestorer(Client* client, const OutboxCensus* census, PushRestorer* pushes,
-                std::string cluster_id, LogDuration wall_shift, std::set<std::string> names)
+                std::string cluster_id, LogDuration wall_shift, std::set<std::string> names,
+                RestoredRoots roots)
       : client_(client),
         census_(census),
         pushes_(pushes),
         cluster_id_(std::move(cluster_id)),
         wall_shift_(wall_shift),
-        names_(std::move(names)) {}
+        names_(std::move(names)),
+        roots_(roots) {}
 
   absl::Status OnQueue(const QueueRecord& queue) override;
   absl::Status OnBatch(BatchId id, const BatchRow& row) override;
@@ -93,6 +109,7 @@ class QueueRestorer final : public BackupVisitor {
   struct Losses {
     bool origin = false;
     bool letter = false;
+    bool steps = false;
   };
   struct Target {
     v1::Queue queue;  // as the running cluster has it
@@ -124,6 +141,8 @@ class QueueRestorer final : public BackupVisitor {
     bool has_statuses = false;
     bool is_oversized = false;
     bool awaits_outbox = false;
+    bool is_child = false;
+    bool is_root = false;
     bool still_there = false;
   };
 
@@ -134,6 +153,9 @@ class QueueRestorer final : public BackupVisitor {
   RestoredBatch* BatchOf(const Job& job) const;
   // False if the running queue has room for a payload of that size while it is empty.
   bool LeaveOutIfOversized(const Target& target, size_t payload_bytes);
+  // False if the job is in no workflow, or starts again.
+  bool LeaveOutIfInWorkflow(const SavedJob& job);
+  void CountWorkflowEntry(const Job& entry, const LaneEnds& lane);
   // nullptr: the job was not chosen.
   SavedJob* Find(JobId id);
   // Marks the jobs that the running queue still has in this state.
@@ -155,6 +177,7 @@ class QueueRestorer final : public BackupVisitor {
   const std::string cluster_id_;
   const LogDuration wall_shift_;
   const std::set<std::string> names_;
+  const RestoredRoots roots_;
   Counts counts_;
   std::map<std::string, Target> targets_;
   std::deque<RestoredBatch> batches_;

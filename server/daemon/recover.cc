@@ -15,6 +15,7 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
+#include "queue/model/feature_level.h"
 #include "server/cluster/placement/placement_words.h"
 #include "server/cluster/recovery/prepared_recovery.h"
 #include "server/cluster/recovery/recovery_check.h"
@@ -103,6 +104,7 @@ class RecoverCommand {
   // Asks the members until each shard is clearly lost or not. Returns those that are not.
   std::vector<std::pair<ShardId, ShardFinding>> FindLivingShards(uint32_t generation);
   absl::Status WarnOfPreparedShards();
+  void AdviseOnWorkflows();
   absl::Status RunForNode();
   absl::Status RunForShard(ShardId shard);
   // Errors: FAILED_PRECONDITION if the shard is alive. A dry run only says so.
@@ -185,6 +187,13 @@ absl::Status RecoverCommand::WarnOfPreparedShards() {
   return absl::OkStatus();
 }
 
+// The suspended parents may be in any shard, so this node's rows cannot rule them out.
+void RecoverCommand::AdviseOnWorkflows() {
+  if (std::max(node_.members.level, survey_.members.level) < kLevelOfWorkflows) return;
+  report_.Say(absl::StrCat("After a recovery, ", kWorkflowRepairAdvice, "\n"));
+  report_.Set("workflow_advice", kWorkflowRepairAdvice);
+}
+
 absl::Status RecoverCommand::RunForNode() {
   const bool is_alone = IsAlone(node_);
   std::vector<ShardId> living;
@@ -215,6 +224,7 @@ absl::Status RecoverCommand::RunForNode() {
     }
     report_.AddLostTransfers(inventory.Lost());
     report_.Say(WhatNextForNode(node_, generation));
+    AdviseOnWorkflows();
     for (const auto& [shard, status] : unreadable) {
       report_.Warn(absl::StrCat("shard ", shard.value(),
                                 " is damaged, so its leases stay and its jobs may get tokens a "
@@ -318,6 +328,7 @@ absl::Status RecoverCommand::RunForShard(ShardId shard) {
   report_.Say(
       "Start this node as before. The cluster then copies the shard to other nodes.\n"
       "Recover this shard on no other node, and remove the lost ones: holdfast cluster remove.\n");
+  AdviseOnWorkflows();
   report_.Set("recovered_generation", std::max(has, generation));
   return absl::OkStatus();
 }

@@ -139,9 +139,11 @@ void RecoverReport::AddLostTransfers(const std::vector<LostTransfers>& lost) {
   for (const LostTransfers& gap : lost) {
     listed.push_back(
         {{"from_shard", gap.from.value()}, {"to_shard", gap.to.value()}, {"transfers", gap.count}});
-    Warn(absl::StrCat("moved jobs, dead letters or follow-ups are lost: they left shard ",
-                      gap.from.value(), ", and this node's copy of shard ", gap.to.value(),
-                      " lacks their arrival (transfers: ", gap.count, ")"));
+    Warn(
+        absl::StrCat("children, results, moved jobs, dead letters or follow-ups are lost: "
+                     "they left shard ",
+                     gap.from.value(), ", and this node's copy of shard ", gap.to.value(),
+                     " lacks their arrival (transfers: ", gap.count, ")"));
   }
   Set("lost_transfers", std::move(listed));
 }

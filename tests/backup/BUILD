@@ -53,6 +53,19 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "workflow_test",
+    size = "large",
+    srcs = [
+        "lab.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "workflow_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "options_test",
     size = "large",
     srcs = [
