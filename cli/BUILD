@@ -4,6 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = [
+        "//tests/api/cli:children_test",
         "//tests/api/cli:groups_test",
         "//tests/api/cli:history_test",
         "//tests/api/cli:keys_test",
@@ -30,11 +31,14 @@ holdfast_package(
     ],
     private = [
         "batch_commands.h",
+        "finish_command.h",
         "follow_ups.h",
         "health_command.h",
         "history_output.h",
         "label_flags.h",
+        "result_flags.h",
         "task_commands.h",
+        "tree_command.h",
         "why_output.h",
     ],
     unit = "cold",

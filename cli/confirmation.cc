@@ -32,6 +32,13 @@ std::string JobsAndRecordsText(uint64_t jobs, uint64_t records) {
 
 }  // namespace
 
+std::string SuspendedJobsNote(uint64_t jobs) {
+  if (jobs == 0) return "";
+  return absl::StrCat(" (", jobs,
+                      jobs == 1 ? " is suspended, and its" : " are suspended, and their",
+                      " children will be cancelled)");
+}
+
 void AddYesFlag(CLI::App* command, bool* yes) {
   command->add_flag("--yes", *yes, "Do not ask for confirmation on a terminal");
 }
@@ -56,8 +63,9 @@ bool ConfirmPurge(CliContext* context, const v1::PurgeQueueRequest& request) {
                         purged(v1::JOB_STATE_BURIED, counts->buried());
   const std::string what =
       JobsAndRecordsText(jobs, purged(v1::JOB_STATE_FINISHED, counts->finished()));
-  return what.empty() ||
-         AskToConfirm(context, absl::StrCat("delete ", what, " of ", Printable(request.queue())));
+  const std::string note = SuspendedJobsNote(purged(v1::JOB_STATE_DELAYED, counts->suspended()));
+  return what.empty() || AskToConfirm(context, absl::StrCat("delete ", what, " of ",
+                                                            Printable(request.queue()), note));
 }
 
 bool ConfirmQueueDeletion(CliContext* context, const std::string& queue) {
@@ -68,7 +76,8 @@ bool ConfirmQueueDeletion(CliContext* context, const std::string& queue) {
       counts->ready() + counts->delayed() + counts->reserved() + counts->buried(),
       counts->finished());
   return what.empty() ||
-         AskToConfirm(context, absl::StrCat("delete the queue ", Printable(queue), " with ", what));
+         AskToConfirm(context, absl::StrCat("delete the queue ", Printable(queue), " with ", what,
+                                            SuspendedJobsNote(counts->suspended())));
 }
 
 }  // namespace holdfast

@@ -6,6 +6,7 @@
 #define HOLDFAST_CLI_CONFIRMATION_H_
 
 #include <CLI/CLI.hpp>
+#include <cstdint>
 #include <string>
 
 #include "cli/context.h"
@@ -15,6 +16,9 @@ namespace holdfast {
 
 // Adds the flag --yes, which skips the question.
 void AddYesFlag(CLI::App* command, bool* yes);
+
+// For the end of a question about deleting jobs, of which `jobs` are suspended. Empty for 0.
+std::string SuspendedJobsNote(uint64_t jobs);
 
 // Asks on the terminal. `action` is printable. False: `context` has reported that nothing changed.
 bool AskToConfirm(CliContext* context, const std::string& action);

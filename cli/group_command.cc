@@ -158,6 +158,14 @@ bool CheckGroupFilter(CliContext* context, const std::string& queue, const v1::J
                    .c_str(),
                stderr);
   }
+  if (filter.suspended()) {
+    const absl::Status known = CheckNodeKnowsField("holdfast.v1.JobFilter.suspended",
+                                                   "--state suspended", &context->client());
+    if (!known.ok()) {
+      context->Fail(known);
+      return false;
+    }
+  }
   if (filter.group().empty()) return true;
   v1::ListGroupsRequest request;
   request.set_queue(queue);

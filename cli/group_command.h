@@ -30,7 +30,8 @@ absl::Status CheckNodeKnowsField(const char* field, const std::string& feature, 
 const char* NewerOptionOf(const v1::JobSpec& job);
 
 // Call this before a filter is used. False after a complaint: the node would ignore the filter's
-// group, and so select every job. It also gives a hint if group=ID seems to name a job's group.
+// group or `suspended`, and so select every job. It also gives a hint if group=ID seems to name a
+// job's group.
 bool CheckGroupFilter(CliContext* context, const std::string& queue, const v1::JobFilter& filter);
 
 // Call this before ready jobs are moved. It warns if one of their groups waits for a retry or a

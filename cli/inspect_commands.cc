@@ -4,6 +4,7 @@
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "cli/context.h"
+#include "cli/finish_command.h"
 #include "cli/group_command.h"
 #include "cli/history_output.h"
 #include "cli/job_key.h"
@@ -11,6 +12,7 @@
 #include "cli/push_output.h"
 #include "cli/push_requests.h"
 #include "cli/task_commands.h"
+#include "cli/tree_command.h"
 #include "cli/values.h"
 #include "cli/wait_command.h"
 #include "client/job_result.h"
@@ -133,6 +135,10 @@ std::string LastFailureText(const v1::Job& job) {
 std::string JobRemarks(const v1::Job& job) {
   std::string text = job.group().empty() ? "" : "  group " + ShellWord(job.group());
   if (!job.batch().empty()) text += "  batch " + ShellWord(job.batch());
+  if (job.parent_id() != 0) absl::StrAppend(&text, "  parent ", job.parent_id());
+  if (!job.step().empty()) text += "  step " + ShellWord(job.step());
+  if (job.has_suspend_time()) text += "  suspended since " + TimeText(job.suspend_time());
+  if (job.open_children() > 0) absl::StrAppend(&text, "  open children ", job.open_children());
   if (job.cancel_requested()) text += "  cancel requested";
   if (job.has_origin()) text += "  from " + ShellWord(job.origin().queue());
   if (job.has_progress()) text += "  progress " + ShellWord(JobProgressText(job.progress()));
@@ -156,11 +162,12 @@ void PrintJobLine(const v1::Job& job) {
 absl::StatusOr<v1::ListJobsRequest> JobSelectionOf(const InspectArguments& arguments) {
   v1::ListJobsRequest request;
   request.set_queue(arguments.queue);
-  ASSIGN_OR_RETURN(const v1::JobState state, ParseState(arguments.state));
+  ASSIGN_OR_RETURN(const v1::JobState state, ParseSelectedState(arguments.state));
   request.set_state(state);
   if (!arguments.matches.empty()) {
     ASSIGN_OR_RETURN(*request.mutable_filter(), ParseMatches(arguments.matches));
   }
+  if (MeansSuspended(arguments.state)) request.mutable_filter()->set_suspended(true);
   if (!arguments.outcome.has_value()) return request;
   if (arguments.has_state && state != v1::JOB_STATE_FINISHED) {
     return absl::InvalidArgumentError("--outcome works only with --state finished");
@@ -225,6 +232,10 @@ void ListJobs(CliContext* context, const InspectArguments& arguments) {
     request.set_page_token(response->next_page_token());
   }
   if (context->json()) return context->PrintJson(jobs);
+  if (left == arguments.limit && request.filter().outcome() == v1::JOB_OUTCOME_FAILED) {
+    std::fputs("holdfast: only children end as failed. Other failed jobs have the --state buried\n",
+               stderr);
+  }
   if (left == arguments.limit && request.state() == v1::JOB_STATE_FINISHED && !arguments.stale) {
     HintIfHistoryIsOff(context, arguments.queue);
   }
@@ -269,11 +280,16 @@ void DeleteJobWithKey(CliContext* context, const v1::DeleteJobsRequest& request,
   if (!response.ok()) return FailWithKey(context, request.key(), response.status());
   nlohmann::json results = nlohmann::json::array();
   for (const v1::JobResult& result : response->results()) {
-    results.push_back({{"dedup_key", request.key().dedup_key()}});
+    const v1::JobKey& key = request.key();
+    if (key.parent_id() == 0) {
+      results.push_back({{"dedup_key", key.dedup_key()}});
+    } else {
+      results.push_back({{"parent_id", key.parent_id()}, {"step", key.step()}});
+    }
     // The response to a retry has no id.
     if (result.job_id() != 0) results.back()["id"] = result.job_id();
-    const std::string name =
-        result.job_id() != 0 ? absl::StrCat(result.job_id()) : ShellWord(request.key().dedup_key());
+    const std::string name = result.job_id() != 0 ? absl::StrCat(result.job_id())
+                                                  : ShellWord(key.dedup_key() + key.step());
     if (!result.has_error()) {
       PrintChangedJob(*context, name, result, done, &results.back());
       continue;
@@ -336,13 +352,15 @@ void KickJobs(CliContext* context, const InspectArguments& arguments) {
 
 void AddJobSelectionFlags(CLI::App* command, InspectArguments* arguments) {
   command->add_option("queue", arguments->queue, "Queue")->required();
-  command->add_option("--state", arguments->state, "ready, delayed, reserved, buried or finished")
+  command
+      ->add_option("--state", arguments->state,
+                   "ready, delayed, suspended, reserved, buried or finished")
       ->capture_default_str()
       ->each([arguments](const std::string&) { arguments->has_state = true; });
   command->add_option_function<std::string>(
       "--outcome", [arguments](const std::string& text) { arguments->outcome = text; },
-      "Only finished jobs with this outcome: done, cancelled, expired, dead_letter, moved or "
-      "replaced");
+      "Only finished jobs with this outcome: done, cancelled, expired, dead_letter, moved, "
+      "replaced, or failed for a child");
   AddMatchOption(command, &arguments->matches);
 }
 
@@ -361,7 +379,9 @@ void AddJobHistoryCommands(CLI::App* jobs, CliContext* context) {
       ->check(CLI::Range(uint64_t{1}, UINT64_MAX));
   AddJobKeyFlags(show, &arguments->key)->excludes("id");
   AddStale(show, &arguments->stale);
+  AddJobsTreeCommand(jobs, context);
   AddJobsWaitCommand(jobs, context);
+  AddJobsFinishCommand(jobs, context);
   CLI::App* const cancel =
       add("cancel", "Removes jobs, even from workers, and keeps their records", RunJobsCancel);
   cancel->add_option("id", arguments->jobs, "Ids")->expected(1, 1000);
@@ -376,9 +396,10 @@ void AddJobHistoryCommands(CLI::App* jobs, CliContext* context) {
 absl::Status CheckFlagsBesideKey(const CLI::App& command) {
   for (const CLI::Option* const given : command.parse_order()) {
     const std::string flag = given->get_name();
-    if (flag != "--queue" && flag != "--dedup-key" && flag != "--cancel-reserved" &&
-        flag != "--yes") {
-      return absl::InvalidArgumentError("--dedup-key names one job, so it excludes " + flag);
+    if (flag != "--queue" && flag != "--dedup-key" && flag != "--parent" && flag != "--step" &&
+        flag != "--cancel-reserved" && flag != "--yes") {
+      const char* const key = command.count("--step") > 0 ? "--step" : "--dedup-key";
+      return absl::InvalidArgumentError(absl::StrCat(key, " names one job, so it excludes ", flag));
     }
   }
   return absl::OkStatus();

@@ -1,4 +1,4 @@
-// Naming a job by its queue and dedup key, in place of its id.
+// Naming a job by its queue and dedup key, or by its queue, parent and step, in place of its id.
 //
 // Thread-safety: functions without state.
 
@@ -18,7 +18,8 @@
 
 namespace holdfast {
 
-// Adds and returns --dedup-key. Also adds --queue, unless the command has it.
+// Adds and returns --dedup-key. Also adds --parent and --step, and --queue unless the command has
+// it.
 CLI::Option* AddJobKeyFlags(CLI::App* command, std::optional<v1::JobKey>* key);
 // Reports the misuse of a command that got neither an id nor a key.
 void SayJobIsNotNamed(CliContext* context);

@@ -116,6 +116,24 @@ void AddTypedPartsJson(const v1::Job& job, json* out) {
                         {"dedup_id", job.envelope().dedup_id()}};
 }
 
+void AddWorkflowPartsJson(const v1::Job& job, json* out) {
+  if (job.has_suspend_time()) (*out)["suspend_time"] = TimeText(job.suspend_time());
+  if (job.open_children() > 0) (*out)["open_children"] = job.open_children();
+  if (job.step_count() > 0) (*out)["step_count"] = job.step_count();
+  if (job.parent_id() != 0) (*out)["parent_id"] = job.parent_id();
+  if (!job.step().empty()) (*out)["step"] = job.step();
+}
+
+void AppendWorkflowParts(std::string* out, const v1::Job& job) {
+  AppendLine(out, "suspended since", TimeText(job.suspend_time()));
+  AppendLine(out, "open children", Number(job.open_children()));
+  if (job.step_count() > 0) {
+    AppendLine(out, "steps", absl::StrCat("see holdfast jobs tree ", job.id()));
+  }
+  AppendLine(out, "parent", Number(job.parent_id()));
+  AppendLine(out, "parent's step", job.step());
+}
+
 void AppendTypedParts(std::string* out, const v1::Job& job) {
   for (const v1::TypedAttribute& each : job.typed_attributes()) {
     absl::StrAppend(out, "attribute ", Printable(each.name()), " (", Printable(each.type()),
@@ -284,6 +302,7 @@ json JobJson(const v1::Job& job) {
               {"attributes", json::object()}};
   for (const auto& [name, value] : job.attributes()) out["attributes"][name] = value;
   AddTypedPartsJson(job, &out);
+  AddWorkflowPartsJson(job, &out);
   if (!job.group().empty()) out["group"] = job.group();
   if (!job.batch().empty()) out["batch"] = job.batch();
   if (job.has_origin()) out["origin"] = OriginJson(job.origin());
@@ -320,13 +339,18 @@ json JobJson(const v1::Job& job) {
   return out;
 }
 
+std::string JobStateText(const v1::Job& job) {
+  return job.has_suspend_time() ? "suspended" : StateText(job.state());
+}
+
 std::string JobText(const v1::Job& job) {
   std::string out;
   AppendLine(&out, "id", absl::StrCat(job.id()));
   AppendLine(&out, "queue", job.queue());
   AppendLine(&out, "group", job.group());
   AppendLine(&out, "batch", job.batch());
-  AppendLine(&out, "state", StateText(job.state()));
+  AppendLine(&out, "state", JobStateText(job));
+  AppendWorkflowParts(&out, job);
   if (job.state() == v1::JOB_STATE_BURIED) {
     AppendLine(&out, "reason", ReasonText(job.buried_reason()));
   }
@@ -341,7 +365,7 @@ std::string JobText(const v1::Job& job) {
   if (job.has_holder()) AppendLine(&out, "held by", HolderText(job.holder()));
   AppendLine(&out, "priority", absl::StrCat(job.priority()));
   AppendLine(&out, "created", TimeText(job.create_time()));
-  AppendLine(&out, "ready at", TimeText(job.ready_time()));
+  if (!job.has_suspend_time()) AppendLine(&out, "ready at", TimeText(job.ready_time()));
   AppendLine(&out, "expires", TimeText(job.expire_time()));
   AppendLine(&out, "buried at", TimeText(job.bury_time()));
   AppendLine(&out, "attempts", Number(job.attempts()));
@@ -396,6 +420,7 @@ json QueueJson(const v1::Queue& queue) {
                 {"total_timeouts", counts.total_timeouts()},
                 {"total_expired", counts.total_expired()},
                 {"waiting_dead_letters", counts.waiting_dead_letters()}}}};
+  if (counts.suspended() > 0) out["counts"]["suspended"] = counts.suspended();
   if (counts.groups() > 0) {
     out["counts"]["groups"] = counts.groups();
     out["counts"]["waiting_groups"] = counts.waiting_groups();
@@ -440,6 +465,7 @@ std::string QueueText(const v1::Queue& queue) {
   if (queue.has_shard()) AppendLine(&out, "shard", absl::StrCat(queue.shard()));
   AppendLine(&out, "ready", absl::StrCat(counts.ready()));
   AppendLine(&out, "delayed", absl::StrCat(counts.delayed()));
+  AppendLine(&out, "suspended", Number(counts.suspended()));
   AppendLine(&out, "reserved", absl::StrCat(counts.reserved()));
   AppendLine(&out, "buried", absl::StrCat(counts.buried()));
   AppendLine(&out, "waiting dead letters", Number(counts.waiting_dead_letters()));

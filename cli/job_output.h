@@ -23,6 +23,8 @@ nlohmann::json RateLimitJson(const v1::RateLimit& rate);
 // "10/1s, burst 3", or "none".
 std::string RateLimitText(const v1::RateLimit& rate);
 nlohmann::json QueueJson(const v1::Queue& queue);
+// As StateText, but "suspended" for a job that waits for its children.
+std::string JobStateText(const v1::Job& job);
 // Several lines, each "name: value", without the body.
 std::string JobText(const v1::Job& job);
 // "TYPE: MESSAGE", or the one that says it all.

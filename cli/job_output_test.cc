@@ -120,5 +120,21 @@ TEST(QueueOutput, SaysTheSameCountsInBothForms) {
   EXPECT_NE(QueueText(queue).find("max jobs: 99\n"), std::string::npos);
 }
 
+TEST(JobOutput, SuspendedJobShowsNoReadyTimeButKeepsItsJsonState) {
+  v1::Job job;
+  job.set_state(v1::JOB_STATE_DELAYED);
+  job.mutable_ready_time()->set_seconds(630'720'060);
+  job.mutable_suspend_time()->set_seconds(60);
+  job.set_open_children(2);
+  const std::string text = JobText(job);
+  EXPECT_NE(text.find("state: suspended\nsuspended since: 1970-01-01T00:01:00.000Z\n"
+                      "open children: 2\n"),
+            std::string::npos)
+      << text;
+  EXPECT_EQ(text.find("ready at"), std::string::npos) << text;
+  EXPECT_EQ(JobJson(job)["state"], "delayed");
+  EXPECT_EQ(JobJson(job)["open_children"], 2);
+}
+
 }  // namespace
 }  // namespace holdfast

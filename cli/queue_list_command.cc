@@ -40,6 +40,9 @@ std::string QueueRemarks(const v1::Queue& queue) {
   std::string text = queue.paused() ? "  paused" : "";
   if (queue.pushes()) text += "  pushes";
   if (queue.has_hold_end_time()) text += "  on hold";
+  if (queue.counts().suspended() > 0) {
+    absl::StrAppend(&text, "  ", queue.counts().suspended(), " suspended");
+  }
   if (const uint64_t stopped = queue.counts().stopped_groups(); stopped > 0) {
     absl::StrAppend(&text, "  ", stopped, stopped == 1 ? " group" : " groups", " stopped");
   }

@@ -3,14 +3,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/input_file.h"
-#include "base/json_syntax.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
-#include "base/utf8.h"
 #include "cli/context.h"
 #include "cli/follow_ups.h"
 #include "cli/group_command.h"
-#include "cli/line_jobs.h"
+#include "cli/result_flags.h"
 #include "client/failure_reason.h"
 #include "client/job_result.h"
 
@@ -31,8 +29,7 @@ struct SettleArguments {
   std::vector<v1::FollowUp> follow_ups;
   std::optional<std::string> follow_ups_file;
   bool join_batch = false;
-  std::optional<std::string> result;
-  std::string result_format;  // empty: text if it is UTF-8
+  ResultFlags result;
   std::optional<std::string> progress;
   std::optional<std::string> progress_text;
 };
@@ -62,40 +59,14 @@ CLI::Option* AddTextThatMayBeEmpty(CLI::App* command, const std::string& flag,
       flag, [value](const std::string& text) { *value = text; }, help);
 }
 
-CLI::Option* AddResultOptions(CLI::App* command, SettleArguments* arguments) {
-  CLI::Option* const result = AddTextThatMayBeEmpty(
-      command, "--result", &arguments->result,
-      "What the job produced, for its record; '-' reads it from standard input");
-  command
-      ->add_option("--result-format", arguments->result_format,
-                   "How libraries read the result; default: text if it is UTF-8")
-      ->check(CLI::IsMember({"text", "json", "bytes"}))
-      ->needs(result);
-  return result;
-}
-
 // REQUIRES: --result was given.
 absl::StatusOr<v1::WorkResult> ReadResultFlags(const SettleArguments& arguments) {
   if (arguments.leases.size() > 1) return absl::InvalidArgumentError("--result takes one lease");
-  std::string value = *arguments.result;
-  if (value == "-") {
-    if (arguments.follow_ups_file == "-") {
-      return absl::InvalidArgumentError(
-          "--result and --follow-ups cannot both read standard input");
-    }
-    ASSIGN_OR_RETURN(value, InputFile::StandardInput().ReadAll(kInputBytesMax));
+  if (arguments.result.value == "-" && arguments.follow_ups_file == "-") {
+    return absl::InvalidArgumentError("--result and --follow-ups cannot both read standard input");
   }
-  const std::string& word = arguments.result_format;
-  // Windows programs begin JSON with a byte-order mark, which most readers of the result reject.
-  if (word == "json" && value.starts_with("\xef\xbb\xbf")) value.erase(0, 3);
-  if ((word == "json" && !HasJsonSyntax(value)) || (word == "text" && !IsUtf8(value))) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the result is not valid ", word == "json" ? "JSON" : "UTF-8"));
-  }
-  const v1::ResultFormat format = word == "json"                      ? v1::RESULT_FORMAT_JSON
-                                  : word == "bytes" || !IsUtf8(value) ? v1::RESULT_FORMAT_BYTES
-                                                                      : v1::RESULT_FORMAT_TEXT;
-  v1::WorkResult result = MakeResult(std::move(value), format);
+  ASSIGN_OR_RETURN(const v1::WorkResult given, arguments.result.Read());
+  v1::WorkResult result = MakeResult(given.value(), given.format());
   if (result.format() == v1::RESULT_FORMAT_LOST) {
     std::fprintf(stderr, "holdfast: warning: %s, so it is lost\n", result.value().c_str());
   }
@@ -104,7 +75,7 @@ absl::StatusOr<v1::WorkResult> ReadResultFlags(const SettleArguments& arguments)
 
 // The name for the record of a done job. Without a result or --worker, it has none.
 std::string WorkerOfDoneJob(const SettleArguments& arguments) {
-  if (!arguments.result.has_value() && arguments.reason.worker.empty()) return "";
+  if (!arguments.result.value.has_value() && arguments.reason.worker.empty()) return "";
   return DescribeThisWorker(arguments.reason.worker).name();
 }
 
@@ -157,7 +128,7 @@ void Delete(CliContext* context, const SettleArguments& arguments) {
   v1::DeleteRequest request;
   request.set_allow_late(arguments.allow_late);
   if (!AddLeases(context, arguments, &request)) return;
-  if (arguments.result.has_value()) {
+  if (arguments.result.value.has_value()) {
     absl::StatusOr<v1::WorkResult> result = ReadResultFlags(arguments);
     if (!result.ok()) return context->Misuse(result.status());
     *request.add_results() = *std::move(result);
@@ -226,7 +197,7 @@ absl::StatusOr<v1::CompleteRequest> CompleteRequestOf(const SettleArguments& arg
   } else {
     return absl::InvalidArgumentError("--error and its related flags need --fail or --bury");
   }
-  if (arguments.result.has_value()) {
+  if (arguments.result.value.has_value()) {
     ASSIGN_OR_RETURN(*request.mutable_result(), ReadResultFlags(arguments));
   }
   for (v1::FollowUp follow_up : arguments.follow_ups) {
@@ -277,7 +248,7 @@ void AddCompleteCommand(CLI::App* app, CliContext* context) {
       ->excludes(fail);
   AddDuration(command, "--delay", &arguments->delay, "How long the failed job waits")->needs(fail);
   AddReasonOptions(command, &arguments->reason);
-  AddResultOptions(command, arguments.get())->excludes(fail)->excludes("--bury");
+  arguments->result.AddTo(command)->excludes(fail)->excludes("--bury");
   command->callback([context, arguments] { RunComplete(context, *arguments); });
 }
 
@@ -300,7 +271,7 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
   CLI::App* command =
       Add(app, context, "delete", "Deletes leased jobs whose work is done", Delete, done);
   AddAllowLate(command, done.get());
-  AddResultOptions(command, done.get());
+  done->result.AddTo(command);
   command->add_option("--worker", done->reason.worker, "The worker's name, for the jobs' records");
 
   AddCompleteCommand(app, context);

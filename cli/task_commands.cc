@@ -58,7 +58,8 @@ std::string TaskStateWord(const manage::v1::Task& task) {
 std::string TaskObjectText(const manage::v1::TaskSpec& spec) {
   const std::string& group = spec.filter().group();
   const std::string& batch = spec.filter().batch();
-  return Printable(absl::StrCat(StateText(spec.state()), " jobs of ", spec.queue(),
+  const std::string state = spec.filter().suspended() ? "suspended" : StateText(spec.state());
+  return Printable(absl::StrCat(state, " jobs of ", spec.queue(),
                                 group.empty() ? "" : " in group " + ShellWord(group),
                                 batch.empty() ? "" : " in batch " + ShellWord(batch),
                                 spec.target_queue().empty() ? "" : " to ", spec.target_queue(),
@@ -91,6 +92,7 @@ nlohmann::json TaskJson(const manage::v1::Task& task) {
   if (!task.warning().empty()) out["warning"] = task.warning();
   if (!spec.filter().group().empty()) out["spec"]["filter"]["group"] = spec.filter().group();
   if (!spec.filter().batch().empty()) out["spec"]["filter"]["batch"] = spec.filter().batch();
+  if (spec.filter().suspended()) out["spec"]["filter"]["suspended"] = true;
   return out;
 }
 
@@ -183,9 +185,10 @@ absl::StatusOr<manage::v1::TaskSpec> TaskSpecOf(const BulkArguments& arguments) 
   spec.set_queue(arguments.queue);
   const char* const usual = arguments.to_origin ? "ready" : "buried";  // Dead letters arrive ready.
   ASSIGN_OR_RETURN(const v1::JobState state,
-                   ParseState(arguments.state.empty() ? usual : arguments.state));
+                   ParseSelectedState(arguments.state.empty() ? usual : arguments.state));
   spec.set_state(state);
   ASSIGN_OR_RETURN(*spec.mutable_filter(), ParseMatches(arguments.matches));
+  spec.mutable_filter()->set_suspended(MeansSuspended(arguments.state));
   spec.mutable_filter()->set_bound(arguments.bound);
   spec.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
   spec.set_target_queue(arguments.target);
@@ -216,7 +219,17 @@ bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1
     }
     return false;
   }
-  return AskToConfirm(context, text);
+  const bool deletes_delayed =
+      arguments.action == BulkAction::kDelete && spec->state() == v1::JOB_STATE_DELAYED;
+  if (!deletes_delayed) return AskToConfirm(context, text);
+  v1::JobFilter parents = spec->filter();
+  parents.set_suspended(true);
+  const absl::StatusOr<v1::Queue> queue = context->client().GetQueue(spec->queue());
+  const std::optional<uint64_t> suspended =
+      queue.ok() && queue->counts().suspended() > 0
+          ? CountMatchingJobs(context, spec->queue(), spec->state(), &parents)
+          : 0;
+  return suspended.has_value() && AskToConfirm(context, text + SuspendedJobsNote(*suspended));
 }
 
 void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
@@ -301,10 +314,10 @@ std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, Bul
   }
   command
       ->add_option("--state", arguments->state,
-                   action == BulkAction::kRetry ? "buried or delayed"
+                   action == BulkAction::kRetry ? "buried, delayed or suspended"
                    : action == BulkAction::kMove
                        ? "buried, delayed or ready; with --to-origin, the default is ready"
-                       : "buried, delayed or ready")
+                       : "buried, delayed, suspended or ready")
       ->default_str("buried");
   AddMatchOption(command, &arguments->matches);
   command->add_option("--id", arguments->jobs, "Only this job; may be repeated")

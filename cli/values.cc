@@ -22,6 +22,9 @@ const char* StateHint(const std::string& word) {
   if (word == "failed" || word == "dead" || word == "discarded") {
     return ". A failed job is delayed until its retry, and buried after its last attempt";
   }
+  if (word == "suspended") {
+    return ". A suspended job is delayed. Only jobs list, count, retry and delete can select it";
+  }
   if (word == "active" || word == "running") return ". A running job is reserved";
   return "";
 }
@@ -144,18 +147,27 @@ absl::StatusOr<v1::JobState> ParseState(const std::string& text) {
   return state;
 }
 
+bool MeansSuspended(const std::string& state) {
+  return absl::AsciiStrToLower(state) == "suspended";
+}
+
+absl::StatusOr<v1::JobState> ParseSelectedState(const std::string& text) {
+  return ParseState(MeansSuspended(text) ? "delayed" : text);
+}
+
 absl::StatusOr<v1::JobOutcome> ParseJobOutcome(const std::string& text) {
   const std::string name = absl::StrReplaceAll(absl::AsciiStrToUpper(text),
                                                {{"-", "_"}, {" ", "_"}, {"CANCELED", "CANCELLED"}});
   v1::JobOutcome outcome = v1::JOB_OUTCOME_UNSPECIFIED;
   if (v1::JobOutcome_Parse("JOB_OUTCOME_" + name, &outcome) && outcome >= v1::JOB_OUTCOME_DONE &&
-      outcome <= v1::JOB_OUTCOME_REPLACED) {
+      (outcome <= v1::JOB_OUTCOME_REPLACED || outcome == v1::JOB_OUTCOME_FAILED)) {
     return outcome;
   }
   return absl::InvalidArgumentError(absl::StrCat(
       "'", text,
-      "' is not an outcome; outcomes are done, cancelled, expired, dead_letter, moved and "
-      "replaced. A job that failed for good has the --state buried, unless it became a dead "
+      "' is not an outcome; outcomes are done, cancelled, expired, dead_letter, moved, "
+      "replaced, and failed for a child. Another job that failed for good has the --state buried, "
+      "unless it became a dead "
       "letter"));
 }
 

@@ -38,6 +38,10 @@ absl::StatusOr<std::pair<std::string, std::string>> ParseAttribute(const std::st
 absl::StatusOr<v1::TypedAttribute> ParseTypedAttribute(const std::string& text);
 // "ready", "delayed", "reserved", "buried", "finished".
 absl::StatusOr<v1::JobState> ParseState(const std::string& text);
+// A suspended job is delayed, so selecting it also takes JobFilter.suspended.
+bool MeansSuspended(const std::string& state);
+// Also takes "suspended". The caller must set the filter.
+absl::StatusOr<v1::JobState> ParseSelectedState(const std::string& text);
 // The outcomes that records have, such as "done" or "dead-letter".
 absl::StatusOr<v1::JobOutcome> ParseJobOutcome(const std::string& text);
 // "0.4" or "40%".

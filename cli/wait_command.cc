@@ -109,8 +109,8 @@ void ReportJobOutcome(CliContext* context, const v1::Job& job) {
   if (result.ok()) return;
   std::string text(result.status().message());
   if (absl::IsDeadlineExceeded(result.status())) {
-    absl::StrAppend(&text, ": it is ", StateText(job.state()),
-                    ". To wait longer: holdfast jobs wait ", job.id());
+    absl::StrAppend(&text, ": it is ", JobStateText(job), ". To wait longer: holdfast jobs wait ",
+                    job.id());
   }
   std::fprintf(stderr, "holdfast: %s\n", Printable(text).c_str());
   context->SetExit(ExitCodeOfOutcome(result.status()));
@@ -183,8 +183,8 @@ void SayJobIsUnknown(CliContext* context, uint64_t id) {
 void AddJobsWaitCommand(CLI::App* jobs, CliContext* context) {
   CLI::App* const command = jobs->add_subcommand(
       "wait",
-      "Waits for a job and prints its result. Exit codes: 0 done, 8 buried or dead letter,\n"
-      "9 cancelled, expired, moved or purged, 10 not finished in time");
+      "Waits for a job and prints its result. Exit codes: 0 done, 8 buried, failed or dead\n"
+      "letter, 9 cancelled, expired, moved or purged, 10 not finished in time");
   const auto arguments = std::make_shared<JobsWaitArguments>();
   command->add_option("id", arguments->id, "The job's id");
   AddJobKeyFlags(command, &arguments->key)->excludes("id");

@@ -15,7 +15,7 @@ namespace holdfast {
 
 // They follow those of context.h and cluster_health.h. Documented in docs/cli.md.
 enum WaitExitCode : int {
-  kExitJobFailed = 8,    // it is buried, or became a dead letter
+  kExitJobFailed = 8,    // it is buried, failed as a child, or became a dead letter
   kExitJobRemoved = 9,   // it was cancelled, moved or purged, or it expired
   kExitJobPending = 10,  // the time limit passed first
 };

@@ -89,6 +89,8 @@ std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& jo
       {"HOLDFAST_JOB_ENDPOINT", endpoint},
       {"HOLDFAST_JOB_ATTEMPTS", absl::StrCat(job.attempts())},
       {"HOLDFAST_JOB_BATCH", job.batch()},
+      {"HOLDFAST_JOB_PARENT_ID", job.parent_id() != 0 ? absl::StrCat(job.parent_id()) : ""},
+      {"HOLDFAST_JOB_STEP", job.step()},
       {"HOLDFAST_ORIGIN_QUEUE", origin.queue()},
       {"HOLDFAST_ORIGIN_JOB_ID", job.has_origin() ? absl::StrCat(origin.job_id()) : ""},
       {"HOLDFAST_ORIGIN_REASON", job.has_origin() ? ReasonText(origin.reason()) : ""},
@@ -328,7 +330,8 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
       "the job. Anything else counts as a failure, and the queue's retry policy applies. The\n"
       "worker renews the lease while the command runs. After SIGINT or SIGTERM, it takes no more\n"
       "jobs and waits for the running commands. A second signal ends the commands and gives their\n"
-      "jobs back. If a job keeps a record, the end of the standard output is its result.\n"
+      "jobs back. If a job keeps a record or has a parent, the end of the standard output is its\n"
+      "result.\n"
       "holdfast work QUEUE... [FLAGS] -- COMMAND [ARGUMENT...]");
   auto arguments = std::make_shared<WorkArguments>();
   command->add_option("queue", arguments->queues, "Queues to take from")->required();

@@ -212,6 +212,7 @@ TEST(Methods, HaveARequestIdOrMayBeRepeated) {
                                           "WaitForJob",
                                           "Peek",
                                           "ListJobs",
+                                          "ListSteps",
                                           "GetQueue",
                                           "GetQueueDefaults",
                                           "ListGroups",

@@ -91,6 +91,8 @@ absl::StatusOr<std::string> ResultOf(const v1::Job& job) {
     case v1::JOB_OUTCOME_DEAD_LETTER:
       return absl::AbortedError(
           absl::StrCat(name, " became a dead letter in ", target, LatestErrorSuffix(job)));
+    case v1::JOB_OUTCOME_FAILED:
+      return absl::AbortedError(absl::StrCat(name, " failed", LatestErrorSuffix(job)));
     case v1::JOB_OUTCOME_CANCELLED:
       return absl::CancelledError(name + " was cancelled");
     case v1::JOB_OUTCOME_EXPIRED:

@@ -44,7 +44,8 @@ absl::Duration KeepFinishedForWait(absl::Duration keep_finished, absl::Duration 
 
 // The result of a job that is done; empty if it has none. Otherwise an error that says why:
 //
-//   ABORTED            it is buried, or became a dead letter. The message has its latest error
+//   ABORTED            it is buried, failed as a child, or became a dead letter. The message has
+//                      its latest error
 //   CANCELLED          it was cancelled, moved, replaced or purged, or it expired
 //   DEADLINE_EXCEEDED  it has not finished yet
 //   DATA_LOSS          it is done, but its result was not kept

@@ -106,7 +106,8 @@ void WithReport(const CallPtr& call, absl::AnyInvocable<void(const PushReport&) 
                      return call->Fail(*failure);
                    const Ending ending = report.found.jobs.front().job.ending;
                    const bool was_pushed = !report.statuses.empty() &&
-                                           (ending == Ending::kDone || ending == Ending::kLetter);
+                                           (ending == Ending::kDone || ending == Ending::kLetter ||
+                                            ending == Ending::kFailed);
                    if (ending == Ending::kNone || was_pushed) return std::move(then)(report);
                    call->Fail(FailureOf(OutcomeCode::kJobNotFound));
                  });
