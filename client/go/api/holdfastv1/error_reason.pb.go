@@ -179,6 +179,12 @@ const (
 	// RESOURCE_EXHAUSTED. 100000 groups of the queue have overrides. Nothing was done. Remove some,
 	// or put the most common limits into the queue's options.
 	ErrorReason_TOO_MANY_OVERRIDES ErrorReason = 45
+	// FAILED_PRECONDITION. The job would have more than 20000 rows of steps or 64 MiB of them, or a
+	// child would be more than 15 levels below its root. Nothing was added, and the job is buried.
+	ErrorReason_TOO_MANY_STEPS ErrorReason = 46
+	// FAILED_PRECONDITION. A child would wait behind its own parent, in the same ordered queue and
+	// group. Nothing was added, and the job is buried. Give the child another queue or group.
+	ErrorReason_CHILD_WOULD_DEADLOCK ErrorReason = 47
 )
 
 // Enum value maps for ErrorReason.
@@ -230,6 +236,8 @@ var (
 		43: "TASK_RUNNING",
 		44: "JOB_IN_OTHER_BATCH",
 		45: "TOO_MANY_OVERRIDES",
+		46: "TOO_MANY_STEPS",
+		47: "CHILD_WOULD_DEADLOCK",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED": 0,
@@ -278,6 +286,8 @@ var (
 		"TASK_RUNNING":             43,
 		"JOB_IN_OTHER_BATCH":       44,
 		"TOO_MANY_OVERRIDES":       45,
+		"TOO_MANY_STEPS":           46,
+		"CHILD_WOULD_DEADLOCK":     47,
 	}
 )
 
@@ -312,7 +322,7 @@ var File_holdfast_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\xd6\a\n" +
+	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\x84\b\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rINVALID_FIELD\x10\x01\x12\x11\n" +
@@ -361,7 +371,9 @@ const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\rQUEUE_CHANGED\x10*\x12\x10\n" +
 	"\fTASK_RUNNING\x10+\x12\x16\n" +
 	"\x12JOB_IN_OTHER_BATCH\x10,\x12\x16\n" +
-	"\x12TOO_MANY_OVERRIDES\x10-BP\n" +
+	"\x12TOO_MANY_OVERRIDES\x10-\x12\x12\n" +
+	"\x0eTOO_MANY_STEPS\x10.\x12\x18\n" +
+	"\x14CHILD_WOULD_DEADLOCK\x10/BP\n" +
 	"\x0eio.holdfast.v1B\x10ErrorReasonProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
 var (

@@ -2682,7 +2682,7 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x0fQUEUE_ORDER_AGE\x10\x04\x12\x16\n" +
 	"\x12QUEUE_ORDER_BURIED\x10\x05\x12\x18\n" +
 	"\x14QUEUE_ORDER_FAILURES\x10\x06\x12\x1a\n" +
-	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\xa4\x11\n" +
+	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\x85\x13\n" +
 	"\bHoldfast\x12D\n" +
 	"\aEnqueue\x12\x1b.holdfast.v1.EnqueueRequest\x1a\x1c.holdfast.v1.EnqueueResponse\x12D\n" +
 	"\aReserve\x12\x1b.holdfast.v1.ReserveRequest\x1a\x1c.holdfast.v1.ReserveResponse\x12A\n" +
@@ -2690,7 +2690,10 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\aRelease\x12\x1b.holdfast.v1.ReleaseRequest\x1a\x1c.holdfast.v1.ReleaseResponse\x12>\n" +
 	"\x05Touch\x12\x19.holdfast.v1.TouchRequest\x1a\x1a.holdfast.v1.TouchResponse\x12;\n" +
 	"\x04Bury\x12\x18.holdfast.v1.BuryRequest\x1a\x19.holdfast.v1.BuryResponse\x12G\n" +
-	"\bComplete\x12\x1c.holdfast.v1.CompleteRequest\x1a\x1d.holdfast.v1.CompleteResponse\x12;\n" +
+	"\bComplete\x12\x1c.holdfast.v1.CompleteRequest\x1a\x1d.holdfast.v1.CompleteResponse\x12G\n" +
+	"\bAddSteps\x12\x1c.holdfast.v1.AddStepsRequest\x1a\x1d.holdfast.v1.AddStepsResponse\x12J\n" +
+	"\tListSteps\x12\x1d.holdfast.v1.ListStepsRequest\x1a\x1e.holdfast.v1.ListStepsResponse\x12J\n" +
+	"\tFinishJob\x12\x1d.holdfast.v1.FinishJobRequest\x1a\x1e.holdfast.v1.FinishJobResponse\x12;\n" +
 	"\x04Kick\x12\x18.holdfast.v1.KickRequest\x1a\x19.holdfast.v1.KickResponse\x12G\n" +
 	"\bKickJobs\x12\x1c.holdfast.v1.KickJobsRequest\x1a\x1d.holdfast.v1.KickJobsResponse\x12;\n" +
 	"\x04Peek\x12\x18.holdfast.v1.PeekRequest\x1a\x19.holdfast.v1.PeekResponse\x12G\n" +
@@ -2789,25 +2792,31 @@ var file_holdfast_v1_holdfast_proto_goTypes = []any{
 	(*TouchRequest)(nil),               // 49: holdfast.v1.TouchRequest
 	(*BuryRequest)(nil),                // 50: holdfast.v1.BuryRequest
 	(*CompleteRequest)(nil),            // 51: holdfast.v1.CompleteRequest
-	(*WaitForJobRequest)(nil),          // 52: holdfast.v1.WaitForJobRequest
-	(*RerunJobRequest)(nil),            // 53: holdfast.v1.RerunJobRequest
-	(*ListGroupsRequest)(nil),          // 54: holdfast.v1.ListGroupsRequest
-	(*UpdateGroupRequest)(nil),         // 55: holdfast.v1.UpdateGroupRequest
-	(*EnqueueStreamRequest)(nil),       // 56: holdfast.v1.EnqueueStreamRequest
-	(*WorkRequest)(nil),                // 57: holdfast.v1.WorkRequest
-	(*EnqueueResponse)(nil),            // 58: holdfast.v1.EnqueueResponse
-	(*DeleteResponse)(nil),             // 59: holdfast.v1.DeleteResponse
-	(*ReleaseResponse)(nil),            // 60: holdfast.v1.ReleaseResponse
-	(*TouchResponse)(nil),              // 61: holdfast.v1.TouchResponse
-	(*BuryResponse)(nil),               // 62: holdfast.v1.BuryResponse
-	(*CompleteResponse)(nil),           // 63: holdfast.v1.CompleteResponse
-	(*WaitForJobResponse)(nil),         // 64: holdfast.v1.WaitForJobResponse
-	(*RerunJobResponse)(nil),           // 65: holdfast.v1.RerunJobResponse
-	(*ListGroupsResponse)(nil),         // 66: holdfast.v1.ListGroupsResponse
-	(*JobGroup)(nil),                   // 67: holdfast.v1.JobGroup
-	(*QueueDefaults)(nil),              // 68: holdfast.v1.QueueDefaults
-	(*EnqueueStreamResponse)(nil),      // 69: holdfast.v1.EnqueueStreamResponse
-	(*WorkResponse)(nil),               // 70: holdfast.v1.WorkResponse
+	(*AddStepsRequest)(nil),            // 52: holdfast.v1.AddStepsRequest
+	(*ListStepsRequest)(nil),           // 53: holdfast.v1.ListStepsRequest
+	(*FinishJobRequest)(nil),           // 54: holdfast.v1.FinishJobRequest
+	(*WaitForJobRequest)(nil),          // 55: holdfast.v1.WaitForJobRequest
+	(*RerunJobRequest)(nil),            // 56: holdfast.v1.RerunJobRequest
+	(*ListGroupsRequest)(nil),          // 57: holdfast.v1.ListGroupsRequest
+	(*UpdateGroupRequest)(nil),         // 58: holdfast.v1.UpdateGroupRequest
+	(*EnqueueStreamRequest)(nil),       // 59: holdfast.v1.EnqueueStreamRequest
+	(*WorkRequest)(nil),                // 60: holdfast.v1.WorkRequest
+	(*EnqueueResponse)(nil),            // 61: holdfast.v1.EnqueueResponse
+	(*DeleteResponse)(nil),             // 62: holdfast.v1.DeleteResponse
+	(*ReleaseResponse)(nil),            // 63: holdfast.v1.ReleaseResponse
+	(*TouchResponse)(nil),              // 64: holdfast.v1.TouchResponse
+	(*BuryResponse)(nil),               // 65: holdfast.v1.BuryResponse
+	(*CompleteResponse)(nil),           // 66: holdfast.v1.CompleteResponse
+	(*AddStepsResponse)(nil),           // 67: holdfast.v1.AddStepsResponse
+	(*ListStepsResponse)(nil),          // 68: holdfast.v1.ListStepsResponse
+	(*FinishJobResponse)(nil),          // 69: holdfast.v1.FinishJobResponse
+	(*WaitForJobResponse)(nil),         // 70: holdfast.v1.WaitForJobResponse
+	(*RerunJobResponse)(nil),           // 71: holdfast.v1.RerunJobResponse
+	(*ListGroupsResponse)(nil),         // 72: holdfast.v1.ListGroupsResponse
+	(*JobGroup)(nil),                   // 73: holdfast.v1.JobGroup
+	(*QueueDefaults)(nil),              // 74: holdfast.v1.QueueDefaults
+	(*EnqueueStreamResponse)(nil),      // 75: holdfast.v1.EnqueueStreamResponse
+	(*WorkResponse)(nil),               // 76: holdfast.v1.WorkResponse
 }
 var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	34, // 0: holdfast.v1.ReserveRequest.wait:type_name -> google.protobuf.Duration
@@ -2850,61 +2859,67 @@ var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	49, // 37: holdfast.v1.Holdfast.Touch:input_type -> holdfast.v1.TouchRequest
 	50, // 38: holdfast.v1.Holdfast.Bury:input_type -> holdfast.v1.BuryRequest
 	51, // 39: holdfast.v1.Holdfast.Complete:input_type -> holdfast.v1.CompleteRequest
-	4,  // 40: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
-	6,  // 41: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
-	9,  // 42: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
-	12, // 43: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
-	52, // 44: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
-	53, // 45: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
-	14, // 46: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
-	16, // 47: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
-	18, // 48: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
-	20, // 49: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
-	22, // 50: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
-	23, // 51: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
-	26, // 52: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
-	54, // 53: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
-	55, // 54: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
-	30, // 55: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
-	31, // 56: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
-	33, // 57: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
-	28, // 58: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
-	24, // 59: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
-	25, // 60: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
-	56, // 61: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
-	57, // 62: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
-	58, // 63: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
-	3,  // 64: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
-	59, // 65: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
-	60, // 66: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
-	61, // 67: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
-	62, // 68: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
-	63, // 69: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
-	5,  // 70: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
-	7,  // 71: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
-	11, // 72: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
-	13, // 73: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
-	64, // 74: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
-	65, // 75: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
-	15, // 76: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
-	17, // 77: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
-	19, // 78: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
-	21, // 79: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
-	42, // 80: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
-	42, // 81: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
-	27, // 82: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
-	66, // 83: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
-	67, // 84: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
-	45, // 85: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
-	32, // 86: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
-	45, // 87: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
-	29, // 88: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
-	68, // 89: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	68, // 90: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	69, // 91: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
-	70, // 92: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
-	63, // [63:93] is the sub-list for method output_type
-	33, // [33:63] is the sub-list for method input_type
+	52, // 40: holdfast.v1.Holdfast.AddSteps:input_type -> holdfast.v1.AddStepsRequest
+	53, // 41: holdfast.v1.Holdfast.ListSteps:input_type -> holdfast.v1.ListStepsRequest
+	54, // 42: holdfast.v1.Holdfast.FinishJob:input_type -> holdfast.v1.FinishJobRequest
+	4,  // 43: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
+	6,  // 44: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
+	9,  // 45: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
+	12, // 46: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
+	55, // 47: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
+	56, // 48: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
+	14, // 49: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
+	16, // 50: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
+	18, // 51: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
+	20, // 52: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
+	22, // 53: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
+	23, // 54: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
+	26, // 55: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
+	57, // 56: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
+	58, // 57: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
+	30, // 58: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
+	31, // 59: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
+	33, // 60: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
+	28, // 61: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
+	24, // 62: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
+	25, // 63: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
+	59, // 64: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
+	60, // 65: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
+	61, // 66: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
+	3,  // 67: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
+	62, // 68: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
+	63, // 69: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
+	64, // 70: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
+	65, // 71: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
+	66, // 72: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
+	67, // 73: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
+	68, // 74: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
+	69, // 75: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
+	5,  // 76: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
+	7,  // 77: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
+	11, // 78: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
+	13, // 79: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
+	70, // 80: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
+	71, // 81: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
+	15, // 82: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
+	17, // 83: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
+	19, // 84: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
+	21, // 85: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
+	42, // 86: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
+	42, // 87: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
+	27, // 88: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
+	72, // 89: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
+	73, // 90: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
+	45, // 91: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
+	32, // 92: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
+	45, // 93: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
+	29, // 94: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
+	74, // 95: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	74, // 96: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	75, // 97: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
+	76, // 98: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
+	66, // [66:99] is the sub-list for method output_type
+	33, // [33:66] is the sub-list for method input_type
 	33, // [33:33] is the sub-list for extension type_name
 	33, // [33:33] is the sub-list for extension extendee
 	0,  // [0:33] is the sub-list for field type_name

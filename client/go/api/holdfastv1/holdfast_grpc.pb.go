@@ -84,6 +84,9 @@ const (
 	Holdfast_Touch_FullMethodName               = "/holdfast.v1.Holdfast/Touch"
 	Holdfast_Bury_FullMethodName                = "/holdfast.v1.Holdfast/Bury"
 	Holdfast_Complete_FullMethodName            = "/holdfast.v1.Holdfast/Complete"
+	Holdfast_AddSteps_FullMethodName            = "/holdfast.v1.Holdfast/AddSteps"
+	Holdfast_ListSteps_FullMethodName           = "/holdfast.v1.Holdfast/ListSteps"
+	Holdfast_FinishJob_FullMethodName           = "/holdfast.v1.Holdfast/FinishJob"
 	Holdfast_Kick_FullMethodName                = "/holdfast.v1.Holdfast/Kick"
 	Holdfast_KickJobs_FullMethodName            = "/holdfast.v1.Holdfast/KickJobs"
 	Holdfast_Peek_FullMethodName                = "/holdfast.v1.Holdfast/Peek"
@@ -167,12 +170,28 @@ type HoldfastClient interface {
 	// arrives exactly once, shortly after the answer or when its queue has room. Requires feature
 	// level 6. Item errors: JOB_NOT_FOUND, LEASE_INVALID. Further codes: RESOURCE_EXHAUSTED with
 	// OUTBOX_FULL (nothing done). Idempotency: with a request_id. Without one, a repeat returns an
-	// item error and enqueues nothing.
+	// item error and enqueues nothing. COMPLETE_MODE_SUSPEND adds children instead of follow-ups.
 	// Options: permission=work
 	Complete(ctx context.Context, in *CompleteRequest, opts ...grpc.CallOption) (*CompleteResponse, error)
+	// Stores steps of a job whose lease the caller holds, and leaves the lease as it is. Requires
+	// feature level 7. Item errors: JOB_NOT_FOUND, LEASE_INVALID, TOO_MANY_STEPS. Idempotency: with a
+	// request_id. Without one, a repeat stores the steps again, and readers ignore the copies.
+	// Options: permission=work
+	AddSteps(ctx context.Context, in *AddStepsRequest, opts ...grpc.CallOption) (*AddStepsResponse, error)
+	// Lists the steps of a job or of its record, oldest first. A stored step never changes. Needs the
+	// permission to work on the job's queue or to inspect it. Further codes: NOT_FOUND with
+	// JOB_NOT_FOUND. Idempotency: a read.
+	// Options: permission=any read_only
+	ListSteps(ctx context.Context, in *ListStepsRequest, opts ...grpc.CallOption) (*ListStepsResponse, error)
+	// Finishes a job as done without a lease, for example to answer an approval. Requires feature
+	// level 7. Further codes: NOT_FOUND with JOB_NOT_FOUND, also if a child has not arrived yet, and
+	// FAILED_PRECONDITION with JOB_RESERVED. Idempotency: with a request_id. Without one, a repeat
+	// returns JOB_NOT_FOUND.
+	// Options: permission=work
+	FinishJob(ctx context.Context, in *FinishJobRequest, opts ...grpc.CallOption) (*FinishJobResponse, error)
 	// Makes buried or delayed jobs of a queue ready: oldest buried or soonest due first. Further
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat
-	// kicks more jobs.
+	// kicks more jobs. Suspended jobs are skipped; KickJobs makes them ready.
 	// Options: permission=manage queue_field=queue
 	Kick(ctx context.Context, in *KickRequest, opts ...grpc.CallOption) (*KickResponse, error)
 	// Makes 1..1000 buried or delayed jobs ready, by id. Item errors: JOB_NOT_FOUND,
@@ -372,6 +391,36 @@ func (c *holdfastClient) Complete(ctx context.Context, in *CompleteRequest, opts
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CompleteResponse)
 	err := c.cc.Invoke(ctx, Holdfast_Complete_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *holdfastClient) AddSteps(ctx context.Context, in *AddStepsRequest, opts ...grpc.CallOption) (*AddStepsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AddStepsResponse)
+	err := c.cc.Invoke(ctx, Holdfast_AddSteps_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *holdfastClient) ListSteps(ctx context.Context, in *ListStepsRequest, opts ...grpc.CallOption) (*ListStepsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListStepsResponse)
+	err := c.cc.Invoke(ctx, Holdfast_ListSteps_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *holdfastClient) FinishJob(ctx context.Context, in *FinishJobRequest, opts ...grpc.CallOption) (*FinishJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FinishJobResponse)
+	err := c.cc.Invoke(ctx, Holdfast_FinishJob_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -672,12 +721,28 @@ type HoldfastServer interface {
 	// arrives exactly once, shortly after the answer or when its queue has room. Requires feature
 	// level 6. Item errors: JOB_NOT_FOUND, LEASE_INVALID. Further codes: RESOURCE_EXHAUSTED with
 	// OUTBOX_FULL (nothing done). Idempotency: with a request_id. Without one, a repeat returns an
-	// item error and enqueues nothing.
+	// item error and enqueues nothing. COMPLETE_MODE_SUSPEND adds children instead of follow-ups.
 	// Options: permission=work
 	Complete(context.Context, *CompleteRequest) (*CompleteResponse, error)
+	// Stores steps of a job whose lease the caller holds, and leaves the lease as it is. Requires
+	// feature level 7. Item errors: JOB_NOT_FOUND, LEASE_INVALID, TOO_MANY_STEPS. Idempotency: with a
+	// request_id. Without one, a repeat stores the steps again, and readers ignore the copies.
+	// Options: permission=work
+	AddSteps(context.Context, *AddStepsRequest) (*AddStepsResponse, error)
+	// Lists the steps of a job or of its record, oldest first. A stored step never changes. Needs the
+	// permission to work on the job's queue or to inspect it. Further codes: NOT_FOUND with
+	// JOB_NOT_FOUND. Idempotency: a read.
+	// Options: permission=any read_only
+	ListSteps(context.Context, *ListStepsRequest) (*ListStepsResponse, error)
+	// Finishes a job as done without a lease, for example to answer an approval. Requires feature
+	// level 7. Further codes: NOT_FOUND with JOB_NOT_FOUND, also if a child has not arrived yet, and
+	// FAILED_PRECONDITION with JOB_RESERVED. Idempotency: with a request_id. Without one, a repeat
+	// returns JOB_NOT_FOUND.
+	// Options: permission=work
+	FinishJob(context.Context, *FinishJobRequest) (*FinishJobResponse, error)
 	// Makes buried or delayed jobs of a queue ready: oldest buried or soonest due first. Further
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat
-	// kicks more jobs.
+	// kicks more jobs. Suspended jobs are skipped; KickJobs makes them ready.
 	// Options: permission=manage queue_field=queue
 	Kick(context.Context, *KickRequest) (*KickResponse, error)
 	// Makes 1..1000 buried or delayed jobs ready, by id. Item errors: JOB_NOT_FOUND,
@@ -833,6 +898,15 @@ func (UnimplementedHoldfastServer) Bury(context.Context, *BuryRequest) (*BuryRes
 }
 func (UnimplementedHoldfastServer) Complete(context.Context, *CompleteRequest) (*CompleteResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Complete not implemented")
+}
+func (UnimplementedHoldfastServer) AddSteps(context.Context, *AddStepsRequest) (*AddStepsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AddSteps not implemented")
+}
+func (UnimplementedHoldfastServer) ListSteps(context.Context, *ListStepsRequest) (*ListStepsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListSteps not implemented")
+}
+func (UnimplementedHoldfastServer) FinishJob(context.Context, *FinishJobRequest) (*FinishJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FinishJob not implemented")
 }
 func (UnimplementedHoldfastServer) Kick(context.Context, *KickRequest) (*KickResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Kick not implemented")
@@ -1046,6 +1120,60 @@ func _Holdfast_Complete_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(HoldfastServer).Complete(ctx, req.(*CompleteRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Holdfast_AddSteps_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AddStepsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).AddSteps(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_AddSteps_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).AddSteps(ctx, req.(*AddStepsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Holdfast_ListSteps_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListStepsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).ListSteps(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_ListSteps_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).ListSteps(ctx, req.(*ListStepsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Holdfast_FinishJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FinishJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).FinishJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_FinishJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).FinishJob(ctx, req.(*FinishJobRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1476,6 +1604,18 @@ var Holdfast_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Complete",
 			Handler:    _Holdfast_Complete_Handler,
+		},
+		{
+			MethodName: "AddSteps",
+			Handler:    _Holdfast_AddSteps_Handler,
+		},
+		{
+			MethodName: "ListSteps",
+			Handler:    _Holdfast_ListSteps_Handler,
+		},
+		{
+			MethodName: "FinishJob",
+			Handler:    _Holdfast_FinishJob_Handler,
 		},
 		{
 			MethodName: "Kick",

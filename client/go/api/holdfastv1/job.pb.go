@@ -295,6 +295,8 @@ const (
 	JobOutcome_JOB_OUTCOME_PURGED JobOutcome = 7
 	// Only from WaitForJob: it has gone without a record, and the node did not see how.
 	JobOutcome_JOB_OUTCOME_UNKNOWN JobOutcome = 8
+	// It is a child, and has ended where another job would have been buried.
+	JobOutcome_JOB_OUTCOME_FAILED JobOutcome = 9
 )
 
 // Enum value maps for JobOutcome.
@@ -309,6 +311,7 @@ var (
 		6: "JOB_OUTCOME_REPLACED",
 		7: "JOB_OUTCOME_PURGED",
 		8: "JOB_OUTCOME_UNKNOWN",
+		9: "JOB_OUTCOME_FAILED",
 	}
 	JobOutcome_value = map[string]int32{
 		"JOB_OUTCOME_UNSPECIFIED": 0,
@@ -320,6 +323,7 @@ var (
 		"JOB_OUTCOME_REPLACED":    6,
 		"JOB_OUTCOME_PURGED":      7,
 		"JOB_OUTCOME_UNKNOWN":     8,
+		"JOB_OUTCOME_FAILED":      9,
 	}
 )
 
@@ -923,11 +927,9 @@ type Job struct {
 	// are limited by RetryPolicy.max_attempts.
 	Losses uint32 `protobuf:"varint,21,opt,name=losses,proto3" json:"losses,omitempty"`
 	// Why it failed: the first record and the last four, oldest first. A kick keeps them.
-	// JOB_VIEW_BASIC has only the newest, without its stack. Peek and ListJobs only; empty in Reserve
-	// and Work.
+	// JOB_VIEW_BASIC has only the newest, without its stack. Empty in Reserve and Work.
 	FailureRecords []*FailureRecord `protobuf:"bytes,22,rep,name=failure_records,json=failureRecords,proto3" json:"failure_records,omitempty"`
-	// The holder of the current lease. Set by Peek and ListJobs while the job is RESERVED, if the
-	// holder is known.
+	// The holder of the current lease, if known. Set by Peek and ListJobs while the job is RESERVED.
 	Holder *JobHolder `protobuf:"bytes,23,opt,name=holder,proto3" json:"holder,omitempty"`
 	// Bytes cut from the end of `body` because of the request's body_bytes_max. 0: none.
 	OmittedBodyBytes uint32 `protobuf:"varint,24,opt,name=omitted_body_bytes,json=omittedBodyBytes,proto3" json:"omitted_body_bytes,omitempty"`
@@ -943,7 +945,7 @@ type Job struct {
 	EndedBatch *Batch `protobuf:"bytes,28,opt,name=ended_batch,json=endedBatch,proto3" json:"ended_batch,omitempty"`
 	// True if a record will be kept when the job finishes, or is kept. Its worker should then send a
 	// result and its name. It should also do so for a job with a dedup_key, because a later enqueue
-	// may turn the record on. A hand-out may also set it after a ReserveRequest.note_start.
+	// may turn the record on. A hand-out also sets it for a child, and may after a note_start.
 	KeepsRecord bool `protobuf:"varint,29,opt,name=keeps_record,json=keepsRecord,proto3" json:"keeps_record,omitempty"`
 	// When it was first handed out. Unset: never, or it kept no record at that time. Unset in Reserve
 	// and Work. See ReserveRequest.note_start for the exception to both.
@@ -962,8 +964,18 @@ type Job struct {
 	Envelope *JobEnvelope `protobuf:"bytes,35,opt,name=envelope,proto3" json:"envelope,omitempty"`
 	// True if it was cancelled under CANCEL_MODE_WAIT, and ends with its lease.
 	CancelRequested bool `protobuf:"varint,36,opt,name=cancel_requested,json=cancelRequested,proto3" json:"cancel_requested,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Its rows in ListSteps. A worker reads them before it runs the job again. 0: none.
+	StepCount uint32 `protobuf:"varint,37,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	// Its children that have not ended yet. 0..1000.
+	OpenChildren uint32 `protobuf:"varint,38,opt,name=open_children,json=openChildren,proto3" json:"open_children,omitempty"`
+	// Since when it has waited for children, DELAYED for 20 years. Unset: it is not suspended.
+	SuspendTime *timestamppb.Timestamp `protobuf:"bytes,39,opt,name=suspend_time,json=suspendTime,proto3" json:"suspend_time,omitempty"`
+	// The job that waits for this child. 0: it is no child.
+	ParentId uint64 `protobuf:"varint,40,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
+	// The name of the parent's step. Empty: it is no child, or JOB_VIEW_BASIC.
+	Step          string `protobuf:"bytes,41,opt,name=step,proto3" json:"step,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -1246,6 +1258,41 @@ func (x *Job) GetCancelRequested() bool {
 		return x.CancelRequested
 	}
 	return false
+}
+
+func (x *Job) GetStepCount() uint32 {
+	if x != nil {
+		return x.StepCount
+	}
+	return 0
+}
+
+func (x *Job) GetOpenChildren() uint32 {
+	if x != nil {
+		return x.OpenChildren
+	}
+	return 0
+}
+
+func (x *Job) GetSuspendTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.SuspendTime
+	}
+	return nil
+}
+
+func (x *Job) GetParentId() uint64 {
+	if x != nil {
+		return x.ParentId
+	}
+	return 0
+}
+
+func (x *Job) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
 }
 
 // How far a worker has come with a job.
@@ -1846,8 +1893,12 @@ type JobKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name. Required.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The key. 1..255 bytes. Required.
-	DedupKey      string `protobuf:"bytes,2,opt,name=dedup_key,json=dedupKey,proto3" json:"dedup_key,omitempty"`
+	// The key. 1..255 bytes. Required, unless parent_id is set.
+	DedupKey string `protobuf:"bytes,2,opt,name=dedup_key,json=dedupKey,proto3" json:"dedup_key,omitempty"`
+	// In place of dedup_key: names a child of this job, for as long as the child is in `queue`.
+	ParentId uint64 `protobuf:"varint,3,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
+	// The child's Child.step. Required with parent_id.
+	Step          string `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1892,6 +1943,20 @@ func (x *JobKey) GetQueue() string {
 func (x *JobKey) GetDedupKey() string {
 	if x != nil {
 		return x.DedupKey
+	}
+	return ""
+}
+
+func (x *JobKey) GetParentId() uint64 {
+	if x != nil {
+		return x.ParentId
+	}
+	return 0
+}
+
+func (x *JobKey) GetStep() string {
+	if x != nil {
+		return x.Step
 	}
 	return ""
 }
@@ -2050,7 +2115,9 @@ type JobFilter struct {
 	// The job has this Job.batch. 0..200 bytes. Empty: any.
 	Batch string `protobuf:"bytes,10,opt,name=batch,proto3" json:"batch,omitempty"`
 	// The job is among the follow-ups with this FollowUpsInQueue.selector. Empty: any.
-	Follows       string `protobuf:"bytes,11,opt,name=follows,proto3" json:"follows,omitempty"`
+	Follows string `protobuf:"bytes,11,opt,name=follows,proto3" json:"follows,omitempty"`
+	// Only with JOB_STATE_DELAYED. True: the job waits for its children. Default: any.
+	Suspended     bool `protobuf:"varint,12,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2160,6 +2227,13 @@ func (x *JobFilter) GetFollows() string {
 		return x.Follows
 	}
 	return ""
+}
+
+func (x *JobFilter) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
 }
 
 // What a dead letter was before it left its queue. Set by the server.
@@ -2766,7 +2840,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_priority\"\xd5\r\n" +
+	"\t_priority\"\x89\x0f\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -2811,7 +2885,13 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x03end\x18! \x01(\v2\x13.holdfast.v1.JobEndR\x03end\x12F\n" +
 	"\x10typed_attributes\x18\" \x03(\v2\x1b.holdfast.v1.TypedAttributeR\x0ftypedAttributes\x124\n" +
 	"\benvelope\x18# \x01(\v2\x18.holdfast.v1.JobEnvelopeR\benvelope\x12)\n" +
-	"\x10cancel_requested\x18$ \x01(\bR\x0fcancelRequested\x1a=\n" +
+	"\x10cancel_requested\x18$ \x01(\bR\x0fcancelRequested\x12\x1d\n" +
+	"\n" +
+	"step_count\x18% \x01(\rR\tstepCount\x12#\n" +
+	"\ropen_children\x18& \x01(\rR\fopenChildren\x12=\n" +
+	"\fsuspend_time\x18' \x01(\v2\x1a.google.protobuf.TimestampR\vsuspendTime\x12\x1b\n" +
+	"\tparent_id\x18( \x01(\x04R\bparentId\x12\x12\n" +
+	"\x04step\x18) \x01(\tR\x04step\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x01\n" +
@@ -2862,10 +2942,12 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\btimeouts\x18\x02 \x01(\rR\btimeouts\x12\x1a\n" +
 	"\breleases\x18\x03 \x01(\rR\breleases\x12\x16\n" +
 	"\x06buries\x18\x04 \x01(\rR\x06buries\x12\x14\n" +
-	"\x05kicks\x18\x05 \x01(\rR\x05kicks\";\n" +
+	"\x05kicks\x18\x05 \x01(\rR\x05kicks\"l\n" +
 	"\x06JobKey\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1b\n" +
-	"\tdedup_key\x18\x02 \x01(\tR\bdedupKey\"y\n" +
+	"\tdedup_key\x18\x02 \x01(\tR\bdedupKey\x12\x1b\n" +
+	"\tparent_id\x18\x03 \x01(\x04R\bparentId\x12\x12\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"y\n" +
 	"\x0eWorkerIdentity\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x129\n" +
@@ -2874,7 +2956,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tJobHolder\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x123\n" +
 	"\x06worker\x18\x02 \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\x06worker\x12\x18\n" +
-	"\aaddress\x18\x03 \x01(\tR\aaddress\"\xd2\x03\n" +
+	"\aaddress\x18\x03 \x01(\tR\aaddress\"\xf0\x03\n" +
 	"\tJobFilter\x12F\n" +
 	"\n" +
 	"attributes\x18\x01 \x03(\v2&.holdfast.v1.JobFilter.AttributesEntryR\n" +
@@ -2891,7 +2973,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aoutcome\x18\t \x01(\x0e2\x17.holdfast.v1.JobOutcomeR\aoutcome\x12\x14\n" +
 	"\x05batch\x18\n" +
 	" \x01(\tR\x05batch\x12\x18\n" +
-	"\afollows\x18\v \x01(\tR\afollows\x1a=\n" +
+	"\afollows\x18\v \x01(\tR\afollows\x12\x1c\n" +
+	"\tsuspended\x18\f \x01(\bR\tsuspended\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x03\n" +
@@ -2968,7 +3051,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x12RESULT_FORMAT_TEXT\x10\x02\x12\x16\n" +
 	"\x12RESULT_FORMAT_JSON\x10\x03\x12\x16\n" +
 	"\x12RESULT_FORMAT_LOST\x10\x04\x12\x16\n" +
-	"\x12RESULT_FORMAT_NONE\x10\x05*\xf2\x01\n" +
+	"\x12RESULT_FORMAT_NONE\x10\x05*\x8a\x02\n" +
 	"\n" +
 	"JobOutcome\x12\x1b\n" +
 	"\x17JOB_OUTCOME_UNSPECIFIED\x10\x00\x12\x14\n" +
@@ -2979,7 +3062,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x11JOB_OUTCOME_MOVED\x10\x05\x12\x18\n" +
 	"\x14JOB_OUTCOME_REPLACED\x10\x06\x12\x16\n" +
 	"\x12JOB_OUTCOME_PURGED\x10\a\x12\x17\n" +
-	"\x13JOB_OUTCOME_UNKNOWN\x10\b*\xa1\x01\n" +
+	"\x13JOB_OUTCOME_UNKNOWN\x10\b\x12\x16\n" +
+	"\x12JOB_OUTCOME_FAILED\x10\t*\xa1\x01\n" +
 	"\fFailureCause\x12\x1d\n" +
 	"\x19FAILURE_CAUSE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14FAILURE_CAUSE_FAILED\x10\x01\x12\x18\n" +
@@ -3089,35 +3173,36 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	14, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
 	27, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
 	28, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
-	33, // 34: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
-	3,  // 35: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
-	4,  // 36: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	33, // 37: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
-	13, // 38: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	33, // 39: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
-	15, // 40: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
-	5,  // 41: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	33, // 42: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	33, // 43: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
-	20, // 44: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	31, // 45: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
-	4,  // 46: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	33, // 47: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	33, // 48: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
-	1,  // 49: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	33, // 50: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
-	10, // 51: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
-	24, // 52: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
-	24, // 53: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	32, // 54: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
-	8,  // 55: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	33, // 56: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	33, // 57: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
-	58, // [58:58] is the sub-list for method output_type
-	58, // [58:58] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	33, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
+	33, // 35: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	3,  // 36: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
+	4,  // 37: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
+	33, // 38: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	13, // 39: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
+	33, // 40: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	15, // 41: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
+	5,  // 42: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
+	33, // 43: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	33, // 44: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	20, // 45: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
+	31, // 46: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	4,  // 47: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
+	33, // 48: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	33, // 49: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	1,  // 50: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
+	33, // 51: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	10, // 52: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
+	24, // 53: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
+	24, // 54: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
+	32, // 55: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	8,  // 56: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
+	33, // 57: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	33, // 58: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	59, // [59:59] is the sub-list for method output_type
+	59, // [59:59] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }

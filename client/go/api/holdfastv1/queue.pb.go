@@ -887,7 +887,9 @@ type QueueCounts struct {
 	// Groups that have any GroupOverrides, with or without jobs. At most 100000.
 	OverriddenGroups uint64 `protobuf:"varint,20,opt,name=overridden_groups,json=overriddenGroups,proto3" json:"overridden_groups,omitempty"`
 	// Those among them that are paused.
-	PausedGroups  uint64 `protobuf:"varint,21,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`
+	PausedGroups uint64 `protobuf:"varint,21,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`
+	// Those among the delayed jobs that wait for their children.
+	Suspended     uint64 `protobuf:"varint,22,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1065,6 +1067,13 @@ func (x *QueueCounts) GetOverriddenGroups() uint64 {
 func (x *QueueCounts) GetPausedGroups() uint64 {
 	if x != nil {
 		return x.PausedGroups
+	}
+	return 0
+}
+
+func (x *QueueCounts) GetSuspended() uint64 {
+	if x != nil {
+		return x.Suspended
 	}
 	return 0
 }
@@ -1749,7 +1758,7 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x06_shard\"b\n" +
 	"\rQueueDefaults\x12;\n" +
 	"\fretry_policy\x18\x01 \x01(\v2\x18.holdfast.v1.RetryPolicyR\vretryPolicy\x12\x14\n" +
-	"\x05mixed\x18\x02 \x01(\bR\x05mixed\"\xef\x05\n" +
+	"\x05mixed\x18\x02 \x01(\bR\x05mixed\"\x8d\x06\n" +
 	"\vQueueCounts\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\x04R\x05ready\x12\x18\n" +
 	"\adelayed\x18\x02 \x01(\x04R\adelayed\x12\x1a\n" +
@@ -1772,7 +1781,8 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\rtotal_expired\x18\x12 \x01(\x04R\ftotalExpired\x120\n" +
 	"\x14waiting_dead_letters\x18\x13 \x01(\x04R\x12waitingDeadLetters\x12+\n" +
 	"\x11overridden_groups\x18\x14 \x01(\x04R\x10overriddenGroups\x12#\n" +
-	"\rpaused_groups\x18\x15 \x01(\x04R\fpausedGroups\"h\n" +
+	"\rpaused_groups\x18\x15 \x01(\x04R\fpausedGroups\x12\x1c\n" +
+	"\tsuspended\x18\x16 \x01(\x04R\tsuspended\"h\n" +
 	"\tRateLimit\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\rR\x04jobs\x121\n" +
 	"\x06period\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06period\x12\x14\n" +
