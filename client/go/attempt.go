@@ -19,6 +19,7 @@ type attempt struct {
 	place  *place          // Nil for a job without a group.
 	ticket ticket
 	tail   logTail
+	flow   workflow
 }
 
 // newAttempt starts to renew the job's lease. The caller must end the attempt with finish.
@@ -81,25 +82,40 @@ func (a *attempt) waitInLine(ahead *place) bool {
 }
 
 func (a *attempt) run(ctx context.Context) error {
-	a.job.supervised = ctx
+	a.job.supervised, a.job.attempt = ctx, a
+	if err := a.loadSteps(ctx); err != nil {
+		return err
+	}
+	defer a.flow.storing.Wait()
+	defer a.flow.close()
 	return a.w.handlers[a.job.Queue](ctx, a.job).err
 }
 
 // settle sends the verdict, and returns the one that has taken effect.
 func (a *attempt) settle(verdict Verdict) Verdict {
 	output := a.job.end()
+	verdict, request := a.flow.overrule(verdict)
+	if verdict.outcome == Done && a.endedEarly() == nil {
+		if verdict = a.complete(verdict, output); verdict.outcome == Done {
+			return verdict
+		}
+	} else if verdict.outcome == Suspended && a.endedEarly() == nil {
+		verdict, request = a.completeWorkflow("the job's suspension", verdict, request), nil
+	}
+	if verdict.settled && verdict.outcome == Buried {
+		a.warn("job buried by the server", "error", verdict.cause)
+	}
+	if verdict.settled || verdict.outcome == Lost {
+		return verdict
+	}
 	if cause := a.endedEarly(); cause != nil {
 		return Verdict{outcome: Lost, cause: cause}
 	}
-	if verdict.outcome == Done {
-		verdict = a.complete(verdict, output)
-		if verdict.outcome == Done || verdict.outcome == Lost {
-			return verdict
-		}
-		if cause := a.endedEarly(); cause != nil {
-			return Verdict{outcome: Lost, cause: cause}
-		}
-	}
+	return a.giveBack(verdict, request)
+}
+
+// giveBack buries, fails or snoozes the job. withResets is nil, or the request that buries it.
+func (a *attempt) giveBack(verdict Verdict, withResets *pb.CompleteRequest) Verdict {
 	a.w.client.warnOfMissingUnit("Snooze or After", verdict.delay.AsDuration())
 	a.w.client.warnOfMissingUnit("HoldQueue", verdict.holdQueue)
 	a.w.client.warnOfMissingUnit("HoldGroup", verdict.holdGroup)
@@ -112,6 +128,17 @@ func (a *attempt) settle(verdict Verdict) Verdict {
 		a.warn("job "+string(verdict.outcome),
 			"error", strings.TrimSpace(report.Message+"\n"+report.Stack))
 		report.Stack = a.tail.appendTo(report.Stack)
+	}
+	if withResets != nil {
+		withResets.Failure = report
+		switch sent := a.completeWorkflow("the job's resets", verdict, withResets); {
+		case sent.outcome == Failed:
+			a.warn("a kick will not repeat the failed calls", "error", sent.cause)
+		case sent.outcome == Snoozed:
+			verdict, report = sent, nil
+		default:
+			return sent
+		}
 	}
 	if err := a.w.settler.giveBack(a.lease.job, verdict, report); err != nil {
 		return Verdict{outcome: Lost, cause: err}
@@ -133,7 +160,7 @@ func (a *attempt) endedEarly() error {
 // complete returns Done or Lost, or else a verdict that the caller must still send.
 func (a *attempt) complete(verdict Verdict, output output) Verdict {
 	if output.refusal != nil {
-		return Retry(fmt.Errorf("the handler ignored an error of FollowUp: %w", output.refusal))
+		return Retry(fmt.Errorf("the handler ignored an error: %w", output.refusal))
 	}
 	job, unfinished := a.lease.job, inspect.Unfinished(output.result)
 	var result *pb.WorkResult

@@ -79,8 +79,8 @@ func routeKey(request proto.Message, shards uint64) string {
 		if len(r.Queues) == 1 {
 			return r.Queues[0]
 		}
-	case *pb.CompleteRequest:
-		return shardKey(shards, r.Lease)
+	case interface{ GetLease() *pb.Lease }:
+		return shardKey(shards, r.GetLease())
 	case interface{ GetLeases() []*pb.Lease }:
 		return shardKey(shards, r.GetLeases()...)
 	}

@@ -39,7 +39,10 @@ func (j *RawJob) FollowUpInBatch(ctx context.Context, data any, options ...JobOp
 }
 
 func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []JobOption) error {
-	var err error
+	err := j.checkOutsideStep(ctx)
+	if err != nil {
+		return err
+	}
 	if f.Job, err = j.client.JobSpec(ctx, data, options...); errors.Is(err, inspect.ErrLoss) {
 		return j.refuse(err)
 	} else if err != nil {
@@ -63,6 +66,15 @@ func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []Jo
 	}
 	j.output.followUps, j.output.followUpBytes = append(j.output.followUps, f), bytes
 	return nil
+}
+
+func (j *RawJob) checkOutsideStep(ctx context.Context) error {
+	if j.attempt == nil {
+		return nil
+	}
+	j.attempt.flow.mu.Lock()
+	defer j.attempt.flow.mu.Unlock()
+	return j.attempt.flow.refuseInsideStep(ctx, "FollowUp")
 }
 
 // refuse makes the job fail, so that an ignored error loses no follow-up.

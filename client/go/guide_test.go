@@ -77,6 +77,26 @@ func TestDrainDoesNotWaitForAFullCall(t *testing.T) {
 	equal(t, node.Drain(worker, nil), holdfasttest.DrainResult{Done: 2, Failed: 1, Buried: 1})
 }
 
+func video(ctx context.Context, job *holdfast.Job[string]) error {
+	parts, err := holdfast.Step(ctx, job, "split", func(ctx context.Context) ([]string, error) {
+		return split(ctx, job.Data)
+	})
+	if err != nil {
+		return err
+	}
+	files, err := holdfast.Map[string](ctx, job, "transcode", parts).Result()
+	if err != nil {
+		return err // ErrSuspended until all children have ended
+	}
+	url, err := holdfast.Call[string](ctx, job, "publish", files).Result()
+	job.SetResult(url)
+	return err
+}
+
+func split(_ context.Context, file string) ([]string, error) {
+	return []string{file + "1", file + "2"}, nil
+}
+
 func TestHandlerRunsWithoutANode(t *testing.T) {
 	equal(t, holdfast.OutcomeOf(render(t.Context(), holdfast.NewJob(Report{}))), holdfast.Buried)
 	job := holdfast.NewJob(Report{Pages: 1})

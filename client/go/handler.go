@@ -46,6 +46,9 @@ func decodeJob[T any](codec Codec, raw *RawJob) (*Job[T], error) {
 
 func layerOf[T any](codec Codec, handler func(context.Context, *Job[T]) error) layer {
 	return func(ctx context.Context, raw *RawJob) ending {
+		if !raw.attempt.flow.beginRun() { // Middleware has called next again.
+			return ending{err: raw.attempt.flow.conclude(ctx, nil)}
+		}
 		job, err := decodeJob[T](codec, raw)
 		if err != nil {
 			return ending{err: err, unforgivable: err}

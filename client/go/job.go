@@ -40,6 +40,8 @@ type RawJob struct {
 	Batch      string        // The batch that this job belongs to. Empty: none.
 	EndedBatch *pb.Batch     // The batch whose follow-up this job is, or nil.
 	Origin     *pb.JobOrigin // Where this dead letter came from, or nil.
+	ParentID   uint64        // The job that waits for this child. 0: none.
+	StepName   string        // The name of this child among its parent's steps.
 
 	TypedAttributes []*pb.TypedAttribute // All except short "String" text, which is in Attributes.
 	Envelope        *pb.JobEnvelope      // Of a job from SQS, or nil.
@@ -48,6 +50,7 @@ type RawJob struct {
 	lease      *lease          // Nil without a worker.
 	tail       *logTail        // Nil without a worker.
 	supervised context.Context // The context that the worker gives to the outermost layer.
+	attempt    *attempt        // Nil unless the job is in a handler of Handle.
 
 	mu     sync.Mutex
 	output output
@@ -71,6 +74,7 @@ func newRawJob(a *attempt) *RawJob {
 		Priority: m.Priority, Attempt: int(m.Attempts), Failures: int(m.Failures),
 		Token: m.Lease.GetToken(), CreatedAt: m.CreateTime.AsTime(),
 		Batch: m.Batch, EndedBatch: m.EndedBatch, Origin: m.Origin,
+		ParentID: m.ParentId, StepName: m.Step,
 		TypedAttributes: m.TypedAttributes, Envelope: m.Envelope,
 		client: a.w.client, lease: a.lease, tail: &a.tail,
 	}
@@ -167,13 +171,15 @@ func (j *RawJob) Progress(fraction float64, text string) {
 	}
 }
 
-// checkpoint returns a function that drops the result and the follow-ups that are set from now on.
+// checkpoint returns a function that drops the result, follow-ups and calls from now on.
 func (j *RawJob) checkpoint() (rollBack func()) {
+	point := j.attempt.flow.point()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	saved := j.output
 	saved.followUps = slices.Clip(saved.followUps)
 	return func() {
+		j.attempt.flow.rollBack(point)
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		j.output = saved

@@ -14,7 +14,7 @@ import (
 //
 // By returning nil, middleware forgives an ordinary error of the handler. It cannot forgive a
 // [Verdict], a cancellation, or a handler that has not run to its end. To delete such a job, return
-// [Skip].
+// [Skip]. When a workflow is suspended, next returns [ErrSuspended], which nothing can override.
 type Middleware func(ctx context.Context, job *RawJob, next func(context.Context) error) error
 
 // A layer is a handler, or middleware with everything inside it.
@@ -53,7 +53,7 @@ func surround(inner layer, middleware Middleware) layer {
 // middleware can release ctx. It drops what a failed run has produced, because that middleware may
 // hide the error or run the handler again.
 func conclude(ctx context.Context, job *RawJob, end ending, rollBack func()) ending {
-	end.err = cmp.Or(job.takeFailure(), end.err, end.unforgivable)
+	end.err = job.attempt.flow.conclude(ctx, cmp.Or(job.takeFailure(), end.err, end.unforgivable))
 	verdict, hasError := verdictIn(end.err)
 	switch {
 	case verdict.isExplicit() && (!hasError || verdict.outcome != Done):

@@ -45,6 +45,8 @@ func explainOldNode(n *node, request proto.Message, failure *Error) *Error {
 		isOld = r.Key != nil && len(r.JobIds) == 0 && failure.Field == "job_ids"
 	case *pb.UpdateGroupRequest:
 		feature, isOld = "a group's overrides", failure.Code == codes.Unimplemented
+	case *pb.AddStepsRequest, *pb.ListStepsRequest, *pb.FinishJobRequest:
+		feature, isOld = "workflows", failure.Code == codes.Unimplemented
 	case *pushv1.PutSubscriberRequest, *pushv1.DeleteSubscriberRequest:
 		feature, isOld = "changing a single subscriber", failure.Code == codes.Unimplemented
 	}

@@ -69,13 +69,36 @@ func (s *settler) complete(
 	ctx context.Context, job *pb.Job, result *pb.WorkResult, followUps []*pb.FollowUp,
 	atLimit func(*Error),
 ) Verdict {
+	if len(followUps) > 0 {
+		return sendWithRoom(ctx, "the job's follow-ups", atLimit, func() error {
+			return s.sendComplete(job, &pb.CompleteRequest{
+				Lease: job.Lease, FollowUps: followUps, Result: result, Worker: s.worker,
+			})
+		})
+	}
+	done := doneJob{job, result}
+	// Do fails only when its context ends.
+	answer, _ := s.deletes.Do(context.Background(), job.Queue, done, len(result.GetValue()))
+	if answer.err != nil {
+		return Verdict{outcome: Lost, cause: answer.err}
+	}
+	return Skip()
+}
+
+// sendWithRoom repeats a request that adds jobs or steps until it finds room. It returns Done,
+// Lost, a Retry if the request is refused, a Snooze if ctx ends, or a Bury that is settled.
+func sendWithRoom(
+	ctx context.Context, what string, atLimit func(*Error), send func() error,
+) Verdict {
 	for rounds := 1; ; rounds++ {
-		failure, failed := errors.AsType[*Error](s.sendDone(job, result, followUps))
+		failure, failed := errors.AsType[*Error](send())
 		switch {
 		case !failed:
 			return Skip()
-		case len(followUps) == 0 || leaseEnded(failure):
+		case leaseEnded(failure):
 			return Verdict{outcome: Lost, cause: failure}
+		case failure.Reason == "TOO_MANY_STEPS" || failure.Reason == "CHILD_WOULD_DEADLOCK":
+			return Verdict{outcome: Buried, cause: failure, settled: true}
 		case failure.Code == codes.ResourceExhausted && !failure.Is(ErrTooLarge):
 			if failure.isLimit() {
 				atLimit(failure)
@@ -86,21 +109,12 @@ func (s *settler) complete(
 		case failure.transient:
 			return Verdict{outcome: Lost, cause: failure}
 		default:
-			return Retry(fmt.Errorf("the server refused the job's follow-ups: %w", failure))
+			return Retry(fmt.Errorf("the server refused %s: %w", what, failure))
 		}
 	}
 }
 
-func (s *settler) sendDone(job *pb.Job, result *pb.WorkResult, followUps []*pb.FollowUp) error {
-	if len(followUps) == 0 {
-		done := doneJob{job, result}
-		// Do fails only when its context ends.
-		answer, _ := s.deletes.Do(context.Background(), job.Queue, done, len(result.GetValue()))
-		return answer.err
-	}
-	request := &pb.CompleteRequest{
-		Lease: job.Lease, FollowUps: followUps, Result: result, Worker: s.worker,
-	}
+func (s *settler) sendComplete(job *pb.Job, request *pb.CompleteRequest) error {
 	return s.settle(pb.Holdfast_Complete_FullMethodName, request, &pb.CompleteResponse{}, job)[0].err
 }
 
@@ -153,7 +167,7 @@ func (s *settler) settle(
 	defer slot.free()
 	open := func(answer leaseAnswer) bool {
 		failure, failed := errors.AsType[*Error](answer.err)
-		return failed && failure.transient && !(isComplete(request) && failure.isCertainLimit())
+		return failed && failure.transient && !(needsRoom(request) && failure.isCertainLimit())
 	}
 	for {
 		answers := s.send(ctx, method, request, response, jobs)
@@ -167,7 +181,7 @@ func (s *settler) send(
 	ctx context.Context, method string, request proto.Message, response leaseResponse, jobs []*pb.Job,
 ) []leaseAnswer {
 	call := &call{method: method, request: request, response: response, attempt: patienceFor(jobs)}
-	call.endsAtLimit = isComplete(request)
+	call.endsAtLimit = needsRoom(request)
 	err := s.cluster.invoke(ctx, call)
 	if got := len(response.GetResults()); err == nil && got != len(jobs) {
 		err = wrongCount(got, len(jobs))
@@ -183,9 +197,13 @@ func (s *settler) send(
 	return answers
 }
 
-func isComplete(request proto.Message) bool {
-	_, ok := request.(*pb.CompleteRequest)
-	return ok
+// needsRoom reports whether the request goes through sendWithRoom.
+func needsRoom(request proto.Message) bool {
+	switch request.(type) {
+	case *pb.CompleteRequest, *pb.AddStepsRequest:
+		return true
+	}
+	return false
 }
 
 func patienceFor(jobs []*pb.Job) time.Duration {

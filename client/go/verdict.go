@@ -30,6 +30,8 @@ const (
 	Snoozed Outcome = "snoozed" // The job went back without a failure.
 	Buried  Outcome = "buried"  // The job is set aside.
 	Lost    Outcome = "lost"    // The lease ended, or the server did not confirm the outcome.
+
+	Suspended Outcome = "suspended" // The job waits for its children, or sleeps.
 )
 
 // A Verdict is an error with which a handler decides what happens to its job. It may be wrapped.
@@ -43,6 +45,7 @@ type Verdict struct {
 	delay                *durationpb.Duration // Nil: as the retry policy says.
 	holdQueue, holdGroup time.Duration
 	implied              bool // The handler has returned nil or an ordinary error.
+	settled              bool // The server has applied it.
 }
 
 // Bury sets the job aside until someone kicks or deletes it. The reason stays with the job.
@@ -103,7 +106,7 @@ func verdictOf(err error) Verdict {
 }
 
 // precedence lists the weakest verdict first.
-var precedence = []Outcome{Done, Snoozed, Failed, Buried}
+var precedence = []Outcome{Done, Snoozed, Failed, Buried, Suspended}
 
 // verdictIn returns the strongest verdict in the tree of err, or the zero value. hasError reports
 // whether any branch ends without a verdict.
@@ -171,6 +174,8 @@ func failureReport(err error, worker string) *pb.FailureReport {
 	_ = catch(func() error {
 		if panicked, ok := errors.AsType[*PanicError](err); ok {
 			kind, stack = "panic", string(panicked.Stack)
+		} else if child := childFailedIn(err); child != nil {
+			kind, stack = "ChildFailed", child.Stack
 		} else if errors.Is(err, ErrJobTimeout) {
 			kind = "Timeout"
 		} else if _, ok := err.(fmt.Formatter); ok { // Some packages print a stack for %+v.

@@ -32,7 +32,7 @@ type DrainResult struct {
 	Done   int // The jobs that the worker finished.
 	Failed int // Its attempts that failed or buried their job.
 	Buried int // The buried jobs in its queues at the end.
-	Left   int // The other jobs that are still there.
+	Left   int // The other jobs that are still there, including suspended ones.
 }
 
 // StartWithClock is like [Start], but the test can advance the node's time.
@@ -56,7 +56,7 @@ func (n *Node) Advance(d time.Duration) {
 
 // Drain runs a new worker until its queues have no work left, and then stops it. Whenever their
 // jobs only wait for time to pass, it advances the clock. options may be nil. A handler of many
-// jobs does not wait for its MaxWait.
+// jobs does not wait for its MaxWait. It also returns if only jobs that wait for children are left.
 //
 // It fails the test if the worker fails, or at the Timeout or MaxFailures.
 func (n *Node) Drain(worker *holdfast.Worker, options *DrainOptions) DrainResult {

@@ -85,6 +85,9 @@ func endAs(ctx context.Context, job *holdfast.Job[row], ending string) error {
 	if inner, wrapped := strings.CutPrefix(ending, "wrapped_"); wrapped {
 		return fmt.Errorf("wrapped: %w", endAs(ctx, job, inner))
 	}
+	if strings.HasPrefix(ending, "suspend") {
+		return suspendAs(ctx, job, ending)
+	}
 	switch ending {
 	case "return":
 	case "error":
@@ -117,6 +120,27 @@ func endAs(ctx context.Context, job *holdfast.Job[row], ending string) error {
 		return holdfast.Bury(fmt.Errorf("there is no ending %q", ending))
 	}
 	return nil
+}
+
+func suspendAs(ctx context.Context, job *holdfast.Job[row], ending string) error {
+	call := func() *holdfast.Future[any] {
+		return holdfast.Call[any](ctx, job, job.Queue+".children", fields{"n": job.Data.N})
+	}
+	child := call()
+	switch ending {
+	case "suspend_pending":
+		return nil
+	case "suspend_finally":
+		defer call()
+	}
+	_, err := child.Result()
+	switch ending {
+	case "suspend_caught":
+		return nil
+	case "suspend_error":
+		return errOrdinary
+	}
+	return err
 }
 
 func surroundRow(
