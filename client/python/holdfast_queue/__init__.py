@@ -5,6 +5,7 @@ from ._attributes import JobEnvelope, TypedAttribute
 from ._batch import Batch
 from ._client import Client
 from ._codecs import Codec, TypedJson
+from ._durable import Handle
 from ._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
 from ._events import Event
 from ._failures import FailureRecord
@@ -15,7 +16,7 @@ from ._job import Job
 from ._job_info import JobInfo
 from ._matches import Prefix
 from ._options import WorkerStatus
-from ._outcomes import Bury, Retry, Return, Skip
+from ._outcomes import Bury, Retry, Return, Skip, Suspended
 from ._progress import Progress
 from ._push_commands import (
     IronMqQueue,
@@ -30,6 +31,7 @@ from ._queue_commands import QueueCounts, QueueInfo, RateLimit
 from ._retry_policy import RetryPolicy
 from ._schedule_commands import ScheduleInfo
 from ._specs import EnqueueResult, Item
+from ._step_rows import ChildFailed, StepInfo
 from ._temporary_node import TemporaryNode
 from ._test_clock import DrainError, DrainResult
 from ._tracing import trace_jobs
@@ -43,6 +45,7 @@ __all__ = [
     "Batch",
     "BatchInfo",
     "Bury",
+    "ChildFailed",
     "Client",
     "Codec",
     "DrainError",
@@ -53,6 +56,7 @@ __all__ = [
     "FakeHoldfast",
     "FollowUp",
     "GroupInfo",
+    "Handle",
     "HoldfastError",
     "IronMqQueue",
     "Item",
@@ -77,9 +81,11 @@ __all__ = [
     "Return",
     "ScheduleInfo",
     "Skip",
+    "StepInfo",
     "Subscriber",
     "SubscriberActivity",
     "Subscription",
+    "Suspended",
     "TemporaryNode",
     "TooLarge",
     "TypedAttribute",

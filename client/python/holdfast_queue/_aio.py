@@ -190,6 +190,8 @@ class AsyncClient(AsyncCalls):
         *,
         queue: str | None = None,
         dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
         timeout: Duration | None = None,
         on_progress: OnProgress | None = None,
     ) -> Any:
@@ -197,7 +199,7 @@ class AsyncClient(AsyncCalls):
 
         If the task is cancelled, the job goes on.
         """
-        name = name_job(id, queue, dedup_key)
+        name = name_job(id, queue, dedup_key, parent, step)
         return await _steps.run_async(self.sync._wait(timeout, on_progress).for_result(name))
 
     async def wait_for_progress(
@@ -206,11 +208,13 @@ class AsyncClient(AsyncCalls):
         *,
         queue: str | None = None,
         dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
         after: Progress | None = None,
         timeout: Duration | None = None,
     ) -> Progress | None:
         """See Client.wait_for_progress."""
-        name = name_job(id, queue, dedup_key)
+        name = name_job(id, queue, dedup_key, parent, step)
         return await _steps.run_async(self.sync._wait(timeout).for_progress(name, after))
 
     async def _add_and_wait(self, wait: Wait, queue: str, spec: Any, limit: float) -> Any:

@@ -11,6 +11,7 @@ from ._group_commands import GroupInfo
 from ._job_info import JobInfo
 from ._option_table import QueueInfo
 from ._schedule_commands import ScheduleInfo
+from ._step_rows import StepInfo
 from ._workflow_info import BatchInfo
 
 
@@ -27,6 +28,7 @@ class AsyncCalls(HasClient):
     resume_group = on_thread(Client.resume_group)
     get_job = on_thread(Client.get_job)
     cancel_job = on_thread(Client.cancel_job)
+    finish_job = on_thread(Client.finish_job)
     rerun_job = on_thread(Client.rerun_job)
     kick = on_thread(Client.kick)
     kick_jobs = on_thread(Client.kick_jobs)
@@ -103,6 +105,7 @@ class AsyncCalls(HasClient):
         body_contains: str | None = None,
         error_contains: str | None = None,
         batch: Group | None = None,
+        suspended: bool = False,
     ) -> AsyncIterator[JobInfo]:
         """See Client.list_jobs. Use it with `async for`."""
         items = self.sync.list_jobs(
@@ -114,6 +117,17 @@ class AsyncCalls(HasClient):
             body_contains=body_contains,
             error_contains=error_contains,
             batch=batch,
+            suspended=suspended,
+        )
+        return iterate(items)
+
+    def list_steps(
+        self,
+        id: int,
+    ) -> AsyncIterator[StepInfo]:
+        """See Client.list_steps. Use it with `async for`."""
+        items = self.sync.list_steps(
+            id,
         )
         return iterate(items)
 

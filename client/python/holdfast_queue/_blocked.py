@@ -43,8 +43,8 @@ class Blocked:
         with self._lock:
             return dict(self._limits)
 
-    def note(self, job: Job, error: HoldfastError) -> None:
-        """The server has rejected the job's Complete, and it will be sent again."""
+    def note(self, job: Job, error: HoldfastError, what: str = "follow-ups") -> None:
+        """The server has rejected the job's `what`, and they will be sent again."""
         if error.reason not in _LIMITS:
             return
         queue, now = job.queue, time.monotonic()
@@ -55,7 +55,7 @@ class Blocked:
                 return
             self._quiet_until[queue] = now + _WARN_S
             self._warned.add(queue)
-        message = f"jobs of {queue} cannot finish until their follow-ups have room: {error}"
+        message = f"jobs of {queue} cannot finish until their {what} have room: {error}"
         self._tell(Event("queue_blocked", message, error=error, queue=queue))
 
     def forget(self, job: Job) -> None:

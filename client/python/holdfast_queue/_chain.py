@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from types import CodeType
 from typing import Any, Callable, NoReturn
 
-from . import _dropped
+from . import _dropped, _steps
 from ._interruptions import Interruptions
 from ._job import Job
 from ._loop import Loop, OnResult, Task, outlast
@@ -83,6 +83,7 @@ class Chain:
         self._skipped = False  # a step has said Skip, and nothing has overruled it
         self._fault: BaseException | None = None  # fails the job, even if a middleware catches it
         self._result: Any = None
+        self._names_before: dict[int, int] = {}  # by step: the names that the workflow had used
         self.loop: Loop | None = None
 
     @property
@@ -92,9 +93,15 @@ class Chain:
 
     def run(self) -> None:
         """Blocks until the job has ended. Raises what the outermost step raises."""
-        with contextlib.suppress(Skip):
-            contextvars.copy_context().run(self._call, 0)  # The next job must not see changes.
-        self._check()
+        try:
+            with contextlib.suppress(Skip):
+                contextvars.copy_context().run(self._call, 0)  # The next job must not see changes.
+            self._check()
+        except BaseException as error:
+            flow = self._job._flow
+            if flow is None or (final := _steps.run(flow.raised(error))) is error:
+                raise
+            raise final from None
         self._keep_result()
 
     def start(self, on_result: OnResult) -> None:
@@ -102,9 +109,15 @@ class Chain:
         self._start_task(0, self.run_async(), on_result)
 
     async def run_async(self) -> None:
-        with contextlib.suppress(Skip):
-            await self._call_async(0)
-        self._check()
+        try:
+            with contextlib.suppress(Skip):
+                await self._call_async(0)
+            self._check()
+        except BaseException as error:
+            flow = self._job._flow
+            if flow is None or (final := await _steps.run_async(flow.raised(error))) is error:
+                raise
+            raise final from None
         self._keep_result()
 
     def cancel(self) -> None:
@@ -184,11 +197,15 @@ class Chain:
         """Returns the number of follow-ups that were named before the step."""
         self._interruptions.begin(index)
         self._skipped = False
+        if self._job._flow is not None:
+            self._names_before[index] = self._job._flow.used
         return len(self._job._follow_ups)
 
     def _returned(self, index: int, work: ReturnedWork) -> Any:
         """Judges the final result of a step."""
         self._end_if_forked(None)
+        if (flow := self._job._flow) is not None:
+            flow.check_signal()
         result = work.value.result if isinstance(work.value, Ended) else work.value
         if work.unfinished is not None:
             self._fault = work.unfinished
@@ -212,6 +229,9 @@ class Chain:
                 "the handler returned after it was cancelled, so its work may be unfinished; "
                 "to delete the job anyway, return Skip()"
             )
+        is_success = self._fault is None and not (self._skipped or self._dropped)
+        if flow is not None and is_success and (index == 0 or self._is_handler(index)):
+            flow.returned()
         if self._is_handler(index) or result is not None:
             self._result = result
         return result
@@ -220,6 +240,9 @@ class Chain:
         """A middleware may forgive an exception, but not an outcome or an unfinished handler."""
         self._end_if_forked(error)
         error = decisive([error])
+        if (flow := self._job._flow) is not None:
+            error = error if flow.signal is None else flow.signal()
+            flow.keep_first(self._names_before.get(index, 0))
         is_handler = self._is_handler(index)
         self._result = None
         self._skipped = isinstance(error, Skip)

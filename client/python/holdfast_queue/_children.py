@@ -5,7 +5,8 @@
 The nursery has one Python thread, so no child inherits a lock that a thread of the worker holds.
 gRPC is stopped for the first fork. If it hangs in a later one, the worker replaces the nursery.
 Each child has two connections to the worker. `jobs` carries jobs one way, and a greeting and
-then progress, log lines and outcomes the other. Its messages name a job by its place in the call.
+then progress, log lines, steps and outcomes the other. Its messages name a job by its place in the
+call. The worker stores each step, and responds with a tuple that holds the error or None.
 `life` ends in the nursery: a message on it kills the child, and the answer is the exit code.
 """
 
@@ -30,15 +31,19 @@ from . import _signals
 from ._chain import Chain
 from ._client import flush_clients
 from ._codecs import Codec
+from ._errors import HoldfastError, LeaseLost
 from ._failures import describe_error
 from ._handlers import Handlers
 from ._job import Job
 from ._job_list import JobList, jobs_of
 from ._outcomes import Bury, Retry, Return, Skip
 from ._progress import Pacer, Reported
+from ._protocol import messages
 from ._runner import Runner
 
 CANCEL = "cancel"
+# The arguments of a Job, whether it needs a result, follows another or is cancelled, and its rows.
+Described = tuple[dict[str, Any], bool, bool, bool, list[bytes]]
 _ORPHAN_CHECK_S = 1.0
 _PROGRESS_S = 0.1  # The worker thins the reports out further.
 _PR_SET_PDEATHSIG = 1
@@ -180,36 +185,56 @@ class Nursery:
                 life.send(os.waitstatus_to_exitcode(status))
 
 
+class _Notes:
+    """Tells the worker what a running handler does. Thread-safe."""
+
+    def __init__(self, jobs: Connection) -> None:
+        self._jobs = jobs
+        self._pid = os.getpid()
+        self._storing = threading.Lock()
+        self.sending = threading.RLock()
+        self.places: dict[Job, int] = {}
+        self.stored: queue.SimpleQueue[HoldfastError | None] = queue.SimpleQueue()
+
+    def send(self, kind: str, job: Job, *parts: Any) -> bool:
+        if os.getpid() != self._pid:  # A handler's fork would garble the messages.
+            return False
+        with self.sending, contextlib.suppress(OSError):
+            if not job._ended:  # Nothing may follow the outcome.
+                self._jobs.send((kind, self.places[job], *parts))
+                return True
+        return False
+
+    def send_progress(self, job: Job, progress: Reported) -> bool:
+        self.send("progress", job, progress, job._extended_until)
+        return True
+
+    def store(self, job: Job, row: Any) -> HoldfastError | None:
+        with self._storing:
+            if self.send("step", job, row.SerializeToString()):
+                return self.stored.get()
+        return LeaseLost(f"this process no longer runs {job!r}", reason="LEASE_INVALID")
+
+
 def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
     """Runs one call at a time on the main thread, until the worker closes the connection."""
     jobs = Connection(descriptor)
     runner = Runner(handlers, None, None)
     waiting: queue.SimpleQueue[tuple[Job, Chain] | None] = queue.SimpleQueue()
+    notes = _Notes(jobs)
+    sending, places = notes.sending, notes.places
+    pacer = Pacer(notes.send_progress, _PROGRESS_S)
 
-    sending, pid = threading.RLock(), os.getpid()
-    places: dict[Job, int] = {}
-
-    def send(kind: str, job: Job, *parts: Any) -> None:
-        if os.getpid() != pid:  # A handler's fork would garble the messages.
-            return
-        with sending, contextlib.suppress(OSError):
-            if not job._ended:  # Nothing may follow the outcome.
-                jobs.send((kind, places[job], *parts))
-
-    def send_progress(job: Job, progress: Reported) -> bool:
-        send("progress", job, progress, job._extended_until)
-        return True
-
-    pacer = Pacer(send_progress, _PROGRESS_S)
-
-    def unpack(described: list[tuple[dict[str, Any], bool, bool, bool]]) -> Job:
+    def unpack(described: list[Described]) -> Job:
         with sending:
             places.clear()
-            for arguments, needs_result, follows, is_cancelled in described:
+            for arguments, needs_result, follows, is_cancelled, rows in described:
                 job = Job(**arguments, codec=codec)
                 job._needs_result, job._follows, job._report = needs_result, follows, pacer.report
                 # The worker keeps the lines, because this process may crash or be killed.
-                job._forward_log = functools.partial(send, "log")
+                job._forward_log = functools.partial(notes.send, "log")
+                job._forward_ending = functools.partial(notes.send, "ending")
+                job._rows, job._store = list(map(messages.Step.FromString, rows)), notes.store
                 places[job] = len(places)
                 if is_cancelled:
                     job.cancelled.set()
@@ -225,6 +250,8 @@ def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
                     job = unpack(message)
                     chain = runner.chain(job)
                     waiting.put((job, chain))
+                elif isinstance(message, tuple):
+                    notes.stored.put(message[0])
                 elif job is not None and message != CANCEL:  # It cancels one job of a list.
                     jobs_of(job)[message].cancelled.set()
                 elif job is not None and chain is not None:

@@ -1,4 +1,4 @@
-"""Ends the jobs that have follow-ups, with one Complete for each.
+"""Ends the jobs that have follow-ups, children or steps, with one Complete for each.
 
     done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
                ▲   │ a full outbox or another limit: a pause, then a new request id
@@ -18,20 +18,28 @@ from typing import Any, Callable
 
 from ._blocked import Blocked
 from ._errors import HoldfastError, lacks_room, too_old
-from ._failures import recorded_name
+from ._failures import recorded_name, to_report
 from ._job import Job
 from ._outcomes import Verdict
 from ._protocol import messages
 from ._threads import Threads
 
 _SENDERS_MAX = 16
-_PAUSE_MIN_S = 0.1
-_PAUSE_MAX_S = 2.0
-_LEASE_ENDED = ("JOB_NOT_FOUND", "LEASE_INVALID")
+PAUSE_MIN_S = 0.1
+PAUSE_MAX_S = 2.0
+LEASE_ENDED = ("JOB_NOT_FOUND", "LEASE_INVALID")
+BURIED_BY_SERVER = ("TOO_MANY_STEPS", "CHILD_WOULD_DEADLOCK")
+DONE = Verdict("done")
 
 
-def complete_request(job: Job, worker: str) -> Any:
+def complete_request(job: Job, worker: str, verdict: Verdict = DONE) -> Any:
     lease = {"job_id": job.key[0], "token": job.key[1]}
+    if verdict.kind != "done":
+        seen = job._step_count if verdict.kind == "suspended" else 0
+        failure = to_report(verdict.error, worker, job)
+        request = messages.CompleteRequest(lease=lease, seen_steps=seen, failure=failure)
+        request.MergeFrom(job._ending)
+        return request
     return messages.CompleteRequest(
         lease=lease,
         follow_ups=job._follow_ups.messages,
@@ -40,11 +48,17 @@ def complete_request(job: Job, worker: str) -> Any:
     )
 
 
-def after_refusal(error: HoldfastError) -> Verdict:
+def _load_of(job: Job, verdict: Verdict) -> str:
+    if verdict.kind == "done":
+        return "follow-ups"
+    return "children" if job._ending.children else "steps"
+
+
+def after_refusal(error: HoldfastError, what: str = "follow-ups") -> Verdict:
     """The failure of a job whose handler has succeeded."""
     if error.code == "UNIMPLEMENTED":
-        return Verdict("failed", None, too_old("follow-ups"))
-    error.args = (f"the server refused the job's follow-ups: {error.args[0]}",)
+        return Verdict("failed", None, too_old(what))
+    error.args = (f"the server refused the job's {what}: {error.args[0]}",)
     return Verdict("failed", None, error)
 
 
@@ -57,15 +71,15 @@ class Completer:
 
     def __init__(
         self,
-        send: Callable[[Job], HoldfastError | None],
+        send: Callable[[Job, Verdict], HoldfastError | None],
         call_later: Callable[[float, Callable[[], None]], object],
-        on_end: Callable[[Job, Verdict, HoldfastError | None], None],
+        on_end: Callable[[Job, Verdict, HoldfastError | None, bool], None],
         on_wait: Callable[[], None],
         blocked: Blocked,
     ) -> None:
         """send: repeats the job's Complete until it has an answer, or gives up.
 
-        on_end: gets "done", with an error if the lease is lost, or a verdict that is still to send.
+        on_end: gets a verdict, an error if the lease is lost, and whether it is still to send.
         on_wait: called when a job has begun to wait. blocked: gets the jobs that wait.
         """
         self._send = send
@@ -75,19 +89,19 @@ class Completer:
         self._blocked = blocked
         self._lock = threading.Lock()
         self._threads = Threads()
-        self._due: deque[tuple[Job, float]] = deque()  # with the pause after the next refusal
+        self._due: deque[tuple[Job, Verdict, float]] = deque()  # with the next pause
         self._senders = 0
         self.open = 0
         self.give_up_at = float("inf")
 
-    def add(self, job: Job) -> None:
+    def add(self, job: Job, verdict: Verdict) -> None:
         with self._lock:
             self.open += 1
-        self._queue(job, _PAUSE_MIN_S)
+        self._queue(job, verdict, PAUSE_MIN_S)
 
-    def _queue(self, job: Job, pause: float) -> None:
+    def _queue(self, job: Job, verdict: Verdict, pause: float) -> None:
         with self._lock:
-            self._due.append((job, pause))
+            self._due.append((job, verdict, pause))
             if self._senders == _SENDERS_MAX:
                 return
             self._senders += 1
@@ -99,32 +113,38 @@ class Completer:
                 if not self._due:
                     self._senders -= 1
                     return
-                job, pause = self._due.popleft()
-            self._complete(job, pause)
+                due = self._due.popleft()
+            self._complete(*due)
 
-    def _complete(self, job: Job, pause: float) -> None:
+    def _complete(self, job: Job, verdict: Verdict, pause: float) -> None:
         if job._cancel_requested:  # It adds no follow-ups, so it need not wait for room.
-            self._end(job, Verdict("returned", 0.0))
+            self._end(job, Verdict("returned", 0.0), unsent=True)
             return
-        error = self._send(job)
+        error = job._buried_by or self._send(job, verdict)
         left = self.give_up_at - time.monotonic()
         if error is not None and lacks_room(error) and left > 0:
-            longer = min(2 * pause, _PAUSE_MAX_S)
+            longer = min(2 * pause, PAUSE_MAX_S)
             wait = min(max(pause, error.retry_after) * random.uniform(1, 1.25), left)
             is_new = not self._blocked.has(job)
-            self._blocked.note(job, error)
-            self._call_later(wait, lambda: self._queue(job, longer))
+            self._blocked.note(job, error, _load_of(job, verdict))
+            self._call_later(wait, lambda: self._queue(job, verdict, longer))
             if is_new:
                 self._on_wait()
         elif error is not None and lacks_room(error):
-            self._end(job, Verdict("returned", 0.0))
-        elif error is None or error.retryable or error.reason in _LEASE_ENDED:
-            self._end(job, Verdict("done"), error)
+            self._end(job, Verdict("returned", 0.0), unsent=True)
+        elif error is None or error.retryable or error.reason in LEASE_ENDED:
+            self._end(job, verdict, error)
+        elif error.reason in BURIED_BY_SERVER:
+            self._end(job, Verdict("buried", None, error))
+        elif verdict.kind == "buried":  # It can do without its steps.
+            self._end(job, verdict, unsent=True)
         else:
-            self._end(job, after_refusal(error))
+            self._end(job, after_refusal(error, _load_of(job, verdict)), unsent=True)
 
-    def _end(self, job: Job, verdict: Verdict, error: HoldfastError | None = None) -> None:
+    def _end(
+        self, job: Job, verdict: Verdict, error: HoldfastError | None = None, unsent: bool = False
+    ) -> None:
         self._blocked.forget(job)
         with self._lock:
             self.open -= 1
-        self._on_end(job, verdict, error)
+        self._on_end(job, verdict, error, unsent)

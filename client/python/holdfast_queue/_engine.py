@@ -29,18 +29,20 @@ from ._identity import identity
 from ._job import Job, from_message
 from ._leases import Leases
 from ._options import OUTCOMES, Options, WorkerStatus
-from ._outcomes import Bury, HandlerCancelled, JobTimeout, Outcome, Verdict, verdict_of
+from ._outcomes import Bury, HandlerCancelled, JobTimeout, Outcome, Return, Verdict, verdict_of
 from ._processes import Processes
-from ._protocol import DISCONNECT_RELEASE
+from ._protocol import COMPLETE_SUSPEND, DISCONNECT_RELEASE
 from ._runner import Runner
 from ._runs import Runs
 from ._settler import Settler
+from ._step_store import StepStore
 
 log = logging.getLogger("holdfast_queue")
 
 # So many abandoned handlers give their slots back, or `concurrency` if that is more.
 _ABANDONED_MIN = 10
 _SETTLE_S = 5.0
+_UNREAD_STEPS_DELAY_S = 5.0
 # Jobs that wait for room cost credits only beyond this. It takes many blocked queues to reach it.
 _BLOCKED_MAX = 100_000
 _WARNINGS = ("disconnected", "blocked", "stuck", "queue_blocked", "queue_unblocked")
@@ -84,6 +86,8 @@ class Engine:
         self._blocked = Blocked(self.tell)
         self._settlers: list[Settler] = []
         self._settler = self._add_settler(client)
+        self._steps = StepStore(client._calls, self._settler, self._leases, self._blocked)
+        self._store_step = self._steps.add
         # Unsettled jobs beyond this cost credits, so that a slow server is not swamped.
         self._slack = 100 + 4 * options.concurrency
         subscribe: dict[str, Any] = {"queues": handlers.queues, "worker": identity(options.name)}
@@ -178,6 +182,7 @@ class Engine:
     def take(self, jobs: list[Any]) -> None:
         for message in jobs:
             job = from_message(message, self._codec, self._report_progress)
+            job._store = self._store_step
             with self._changed:
                 self._leases.add(job, message)
                 late = self._closed is not None or self.slots == 0
@@ -226,14 +231,31 @@ class Engine:
             if attempts_max and run.job.failures >= attempts_max:
                 # It has ended its workers, so that none could bury it. GetQueue may take a while.
                 threading.Thread(target=self._judge, args=(run,), daemon=True).start()
+            elif run.job._step_count:
+                threading.Thread(target=self._resume, args=(run,), daemon=True).start()
             else:
                 self._launch(run)
 
     def _judge(self, run: Run) -> None:
         if self._settler.policies.decide(run.job.queue):
-            self._launch(run)
+            self._resume(run)
         else:
             self._on_end(run.job, Bury(f"its {run.job.failures} attempts did not end"))
+
+    def _resume(self, run: Run) -> None:
+        """Reads the job's steps, if it has any, and then starts its handler."""
+        job = run.job
+        try:
+            if job._step_count:
+                self._steps.load(job)
+        except HoldfastError as error:
+            log.warning("could not read the steps of %r, so it goes back: %s", job, error)
+            self._on_end(job, Return(str(error), delay=_UNREAD_STEPS_DELAY_S))
+            return
+        if job.cancelled.is_set():
+            self._on_end(job, Return())
+        else:
+            self._launch(run)
 
     def _launch(self, run: Run) -> None:
         if isinstance(self._runner, Processes):
@@ -339,6 +361,11 @@ class Engine:
 
     def _verdict(self, run: Run, error: BaseException | None) -> Verdict:
         job = run.job
+        if job._buried_by is not None:
+            return Verdict("buried", None, job._buried_by)
+        if job._ending is not None:
+            is_suspended = job._ending.mode == COMPLETE_SUSPEND
+            return Verdict("suspended") if is_suspended else Verdict("buried", None, error)
         if error is None or isinstance(error, Outcome):
             return verdict_of(error, stopping=False)
         if run.why == "timeout":

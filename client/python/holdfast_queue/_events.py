@@ -23,6 +23,7 @@ class Event:
       "failed"        the handler of `job` raised `error`, or took too long
       "buried"        `job` was set aside: no more attempts
       "returned"      `job` was given back without a failure
+      "suspended"     `job` waits for its children, or sleeps
       "lease_lost"    the lease of `job` has ended: it was removed, or another worker may run it
       "cancelled"     `job` was cancelled in a queue with cancel_mode="wait", and has now ended
       "queue_blocked"    jobs of `queue` wait, because the limit in `error` rejects their follow-ups

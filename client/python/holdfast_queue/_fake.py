@@ -114,7 +114,9 @@ class FakeHoldfast(Client):
             facts["group"] = _checks.group_name(facts["group"], "group")
         if (typed := facts.get("typed_attributes")) is not None:
             facts["typed_attributes"] = to_typed_attributes(typed, "typed_attributes")
-        return Job(0, queue, encode(self.codec, data), codec=self.codec, **facts)
+        job = Job(0, queue, encode(self.codec, data), codec=self.codec, **facts)
+        job._no_workflow = not_modelled("workflows")
+        return job
 
     def advance(self, duration: Duration) -> None:
         """Moves the clock: delays, leases, ttls, retries and schedules with `every` become due."""
@@ -136,9 +138,17 @@ class FakeHoldfast(Client):
         return info
 
     def cancel_job(
-        self, id: int | None = None, *, queue: str | None = None, dedup_key: str | None = None
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
     ) -> bool:
-        cancelled = super().cancel_job(id, queue=queue, dedup_key=dedup_key)
+        cancelled = super().cancel_job(
+            id, queue=queue, dedup_key=dedup_key, parent=parent, step=step
+        )
         self._tell_deleted()
         return cancelled
 
@@ -194,6 +204,7 @@ class FakeHoldfast(Client):
             if taken[0].queue in worker.handlers.collected:
                 raise not_modelled("a handler for many jobs")
             job = from_message(taken[0], self.codec, self._report_progress)
+            job._no_workflow = not_modelled("workflows")
             self._in_hand[job.id] = job
             self._state.jobs[job.id].lease_ends = ENDLESS  # renewed while the handler runs
             yield job

@@ -278,6 +278,8 @@ class FakeServer:
         return {"job_id": result["job_id"], "queue": job.queue}
 
     def _ListJobs(self, request: Any) -> dict[str, Any]:
+        if request.filter.suspended:
+            raise not_modelled("workflows")
         self._info(request.queue)
         if request.state == STATE_FINISHED:
             jobs = self._state.history.of(request.queue)

@@ -8,16 +8,18 @@ from typing import Any
 
 from . import _steps
 from ._attributes import to_attributes
-from ._checks import UINT64_MAX, Group, flag, group_name, one_of, plain_function, text, whole
+from ._checks import UINT64_MAX, Group, flag, group_name, plain_function, text, whole
 from ._codecs import Codec
 from ._durations import Duration, to_proto
 from ._errors import HoldfastError, add_history_hint, from_status, too_old
 from ._group_commands import GroupCommands
-from ._job_info import RECORDED_OUTCOMES, JobInfo, to_info
+from ._job_info import JobInfo, outcome_number, to_info
 from ._job_names import check_knows_keys, name_job
 from ._progress import Progress
 from ._protocol import VIEW_FULL
 from ._queue_commands import state_number
+from ._results import LOST, encode_result
+from ._step_rows import StepInfo, read_rows, to_step_info
 from ._wait import OnProgress, Wait
 
 KEEP_S = 300.0  # A wait or a cancel keeps the job's record for at least this long.
@@ -38,6 +40,8 @@ class HistoryCommands(GroupCommands):
         *,
         queue: str | None = None,
         dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
         with_finished: bool = False,
     ) -> JobInfo:
         """A finished job is not found, unless you ask for its record with with_finished.
@@ -45,8 +49,10 @@ class HistoryCommands(GroupCommands):
         queue, dedup_key: name the job in place of its id, for as long as the queue remembers the
         key. With dedup_scope="done", that is until the job has finished or is buried. Version 0.2
         fails with the reason SERVER_TOO_OLD.
+        queue, parent, step: name a child in a workflow, for as long as it is in that queue.
         """
-        name, finished = name_job(id, queue, dedup_key, 0), flag(with_finished, "with_finished")
+        name = name_job(id, queue, dedup_key, parent, step, least=0)
+        finished = flag(with_finished, "with_finished")
         try:
             answer = self.call("Peek", view=VIEW_FULL, with_finished=finished, **name)
         except HoldfastError as error:
@@ -66,21 +72,24 @@ class HistoryCommands(GroupCommands):
         body_contains: str | None = None,
         error_contains: str | None = None,
         batch: Group | None = None,
+        suspended: bool = False,
     ) -> Iterator[JobInfo]:
         """The jobs of one state, the next one first. "finished": records, in the order of ends.
 
         A job must match all filters. group: it was enqueued with this group. outcome: for
         "finished"; see JobInfo. attributes: it has these. error_contains: in the type or the
-        message of its last failure. batch: it belongs to the batch of this name.
+        message of its last failure. batch: it belongs to the batch of this name. suspended: for
+        "delayed": it waits for its children.
         """
         fields: dict[str, Any] = {"queue": text(queue, "queue"), "state": state_number(state)}
         filters: dict[str, tuple[Any, Any]] = {
             "group": (group, group_name),
-            "outcome": (outcome, lambda value, name: one_of(value, name, RECORDED_OUTCOMES)),
+            "outcome": (outcome, outcome_number),
             "attributes": (attributes, to_attributes),
             "body_contains": (body_contains, lambda value, name: text(value, name).encode()),
             "error_contains": (error_contains, text),
             "batch": (batch, lambda value, name: group_name(value, name, "batch")),
+            "suspended": (flag(suspended, "suspended") or None, flag),
         }
         given = {name: to(one, name) for name, (one, to) in filters.items() if one is not None}
         token = ""
@@ -99,6 +108,8 @@ class HistoryCommands(GroupCommands):
         *,
         queue: str | None = None,
         dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
         timeout: Duration | None = None,
         on_progress: OnProgress | None = None,
     ) -> Any:
@@ -106,7 +117,8 @@ class HistoryCommands(GroupCommands):
 
         The job needs a record: see keep_finished. timeout: by default, none.
         on_progress: gets each new Progress, on the caller's thread. What it raises ends the wait.
-        queue, dedup_key: as for get_job. The wait stays with the job after the key is free again.
+        queue, dedup_key, parent, step: as for get_job. The wait stays with the job after the key is
+        free again.
 
         Raises JobFailed, ResultLost, WaitTimeout and other HoldfastErrors. If the job finished
         without a record before the wait began, the reason is JOB_NOT_FOUND. Closing the client
@@ -116,7 +128,7 @@ class HistoryCommands(GroupCommands):
         none. A client can have 100,000 waits, which use separate connections.
         """
         plain_function(on_progress, "on_progress")
-        name = name_job(id, queue, dedup_key)
+        name = name_job(id, queue, dedup_key, parent, step)
         return _steps.run(self._wait(timeout, on_progress).for_result(name))
 
     def wait_for_progress(
@@ -125,26 +137,35 @@ class HistoryCommands(GroupCommands):
         *,
         queue: str | None = None,
         dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
         after: Progress | None = None,
         timeout: Duration | None = None,
     ) -> Progress | None:
         """Returns the job's progress when it differs from `after`, or raises WaitTimeout.
 
-        None: the job is finished or buried. queue, dedup_key: as for get_job.
+        None: the job is finished or buried. queue, dedup_key, parent, step: as for get_job.
         """
-        return _steps.run(self._wait(timeout).for_progress(name_job(id, queue, dedup_key), after))
+        name = name_job(id, queue, dedup_key, parent, step)
+        return _steps.run(self._wait(timeout).for_progress(name, after))
 
     def cancel_job(
-        self, id: int | None = None, *, queue: str | None = None, dedup_key: str | None = None
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
     ) -> bool:
         """Removes a job in any state, and keeps its record for at least 5 minutes.
 
         A handler that runs it sees job.cancelled. False: there is no such job, or it has finished.
 
-        queue, dedup_key: as for get_job. The permission enqueue is then enough. The client's
-        retries never remove a later job with the same key.
+        queue, dedup_key, parent, step: as for get_job. With a dedup key, the permission enqueue is
+        enough. The client's retries never remove a later job with the same key.
         """
-        name, keep = name_job(id, queue, dedup_key), to_proto(KEEP_S)
+        name, keep = name_job(id, queue, dedup_key, parent, step), to_proto(KEEP_S)
         jobs = name if "key" in name else {"job_ids": [name["job_id"]]}
         try:
             answer = self.call("DeleteJobs", cancel_reserved=True, keep_finished=keep, **jobs)
@@ -157,6 +178,48 @@ class HistoryCommands(GroupCommands):
                 raise
             return False
         return True
+
+    def finish_job(
+        self,
+        job: int | str,
+        /,
+        *,
+        parent: int | None = None,
+        step: str | None = None,
+        dedup_key: str | None = None,
+        result: Any = None,
+    ) -> int:
+        """Finishes a job as done without a worker, as to answer an approval. Returns its id.
+
+            hf.finish_job("approvals", parent=root, step="manager", result="yes")
+
+        job: its id, or its queue together with parent and step, or with dedup_key.
+        result: as a handler would return it. Raises a ValueError if it cannot be encoded or has
+        more than 256 KiB.
+
+        It needs the permission work. It fails with JOB_RESERVED while a worker has the job, and
+        with JOB_NOT_FOUND if the job has ended or has not arrived yet. You can repeat it later.
+        """
+        id, queue = (None, job) if isinstance(job, str) else (job, None)
+        name = name_job(id, queue, dedup_key, parent, step)
+        encoded = None if result is None else encode_result(self.codec, result)
+        if encoded is not None and encoded["format"] == LOST:
+            raise ValueError(encoded["value"].decode())
+        return int(self._call_for_workflows("FinishJob", result=encoded, **name).job_id)
+
+    def list_steps(self, id: int) -> Iterator[StepInfo]:
+        """The stored steps of a job or of its record, oldest first."""
+        job_id = whole(id, "id", 1, UINT64_MAX)
+        rows = read_rows(lambda at: self._call_for_workflows("ListSteps", job_id=job_id, offset=at))
+        yield from (to_step_info(row, self.codec) for row in rows)
+
+    def _call_for_workflows(self, method: str, **fields: Any) -> Any:
+        try:
+            return self.call(method, **fields)
+        except HoldfastError as error:
+            if error.code == "UNIMPLEMENTED":
+                raise too_old("workflows") from None
+            raise
 
     def rerun_job(self, id: int) -> int:
         """Enqueues a copy of a finished job from its record, and returns the copy's id."""

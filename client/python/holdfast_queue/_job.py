@@ -5,21 +5,26 @@ from __future__ import annotations
 import copy
 import logging
 import threading
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Callable
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Literal
 
 from ._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
 from ._checks import wrong_type
 from ._codecs import PLAIN_JSON, Codec
-from ._durations import from_proto
+from ._durable import Flow, Handle
+from ._durations import Duration, from_proto, seconds
+from ._errors import HoldfastError
 from ._failures import message_of
 from ._follow_ups import FollowUp, FollowUps, to_message
 from ._job_fields import JobOptions
 from ._job_rules import check_job, check_queue
+from ._limits import DELAY_MAX_S
 from ._log_tail import LOG_BYTES_MAX, LogTail
 from ._outcomes import as_outcome, decisive
 from ._progress import Reported, to_reported
 from ._results import NO_RESULT
+from ._specs import make_spec, make_specs
+from ._tracing import trace_attributes
 from ._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
 
 if TYPE_CHECKING:
@@ -38,10 +43,11 @@ class Job:
     id: its number, the same for every attempt. queue: where it came from.
     body: the bytes as enqueued. data: the body as the client's codec reads it; default: JSON.
     attempt: 1 for the first. failures: how many attempts failed before.
-    attributes, group: as enqueued. The group is None if the job has none.
+    attributes, priority, group: as enqueued. The group is None if the job has none.
     typed_attributes: those that are not plain text. envelope: of a job from SQS, or None.
     batch: the name of the batch that it belongs to. origin: where a dead letter came from.
     ended_batch: for the on_success or on_end job of a batch, its final counts. Otherwise None.
+    parent_id, step_name: for a child in a workflow, its parent and the name of the call, or None.
     token: rises with every attempt. If your store refuses tokens smaller than the largest one it
     has seen for this id, a worker that wakes up late cannot overwrite newer results.
     cancelled: a threading.Event. It is set when the work should stop: the lease has ended, so that
@@ -56,12 +62,21 @@ class Job:
 
     # Most jobs never set these, so they cost a new job nothing.
     _log: LogTail | None = None
-    _forward_log: Callable[[Job, bytes], None] | None = None  # from a child process
+    _forward_log: Callable[[Job, bytes], object] | None = None  # from a child process
     _progress: Reported | None = None
     _in_list = False
     _follows = False  # In its list, an earlier job belongs to its run.
     _failure: BaseException | None = None
     _expires_at = float("inf")  # by time.monotonic; set only for a handler of many jobs
+    # For workflows. _durable.py describes them.
+    _flow: Flow | None = None
+    _rows: Sequence[Any] = ()
+    _step_count = 0  # the rows that the server has, as far as the worker knows
+    _store: Callable[[Job, Any], HoldfastError | None] | None = None
+    _ending: Any = None
+    _forward_ending: Callable[[Job, bytes], object] | None = None  # from a child process
+    _buried_by: HoldfastError | None = None  # The server has buried it at a step.
+    _no_workflow: Exception | None = None  # why it cannot be one
 
     def __init__(
         self,
@@ -80,6 +95,9 @@ class Job:
         ended_batch: BatchInfo | None = None,
         typed_attributes: Mapping[str, TypedAttribute] | None = None,
         envelope: JobEnvelope | None = None,
+        priority: int | None = None,
+        parent_id: int | None = None,
+        step_name: str | None = None,
     ) -> None:
         self.id = id
         self.queue = queue
@@ -90,6 +108,9 @@ class Job:
         self.attributes = dict(attributes or {})
         self.typed_attributes = dict(typed_attributes or {})
         self.envelope = envelope
+        self.priority = priority
+        self.parent_id = parent_id
+        self.step_name = step_name
         self.group = group
         self.batch = batch
         self.origin = origin
@@ -137,6 +158,8 @@ class Job:
         """
         if self._ended:
             raise RuntimeError(f"the handler of {self!r} has ended: it is too late for a follow-up")
+        if self._flow is not None:
+            self._flow.check_outside_step("follow_up")
         follow_up = FollowUp(queue, data, join_batch=join_batch, **options)
         if follow_up.join_batch and self.batch and follow_up.queue != self.queue:
             raise ValueError(f"join_batch: the batch is in {self.queue}, not in {follow_up.queue}")
@@ -144,6 +167,96 @@ class Job:
         check_queue(message.queue)
         check_job(message.job)
         self._follow_ups.append(message)
+
+    def call(
+        self,
+        queue: str,
+        data: Any,
+        *,
+        name: str | None = None,
+        on_failure: Literal["fail", "wait"] = "fail",
+        **options: Unpack[JobOptions],
+    ) -> Handle:
+        """Notes a child job, and returns a Handle for its result at once. See docs/workflows.md.
+
+        Asking for an unfinished result suspends this job, and adds all children called so far. So
+        does returning. When they have ended, the handler runs again from the top, and finished
+        calls return their stored results. Code outside steps therefore repeats.
+
+        name: identifies the call in later runs; default: the queue. A repeated name gets a counter.
+        Without a name, the attempt fails if `data` differs from that of an earlier run.
+        on_failure: with "fail", a failed child raises ChildFailed. With "wait", it stays buried,
+        and this job waits until someone kicks or cancels it.
+        options: those of Client.enqueue, except for deduplication. The child inherits this job's
+        group and priority. Pass None for no group, or for the default priority.
+
+        If the handler returns without asking for the result of a failed call, the job is buried.
+        If it raises an error or an outcome, the calls that were not sent yet are dropped.
+        """
+        flow = self._workflow("call")
+        spec = make_spec(self._codec, data, self._inherited(options), trace_attributes())
+        return flow.call(queue, [spec], name, on_failure, is_map=False)
+
+    def map(
+        self,
+        queue: str,
+        items: Iterable[Any],
+        *,
+        name: str | None = None,
+        on_failure: Literal["fail", "wait"] = "fail",
+        **options: Unpack[JobOptions],
+    ) -> Handle:
+        """Like call, with a child for each item. An Item has its own options.
+
+        The result is a list in the order of the items, once all have ended. ChildFailed then names
+        the first failed item, and lists all. The steps are named NAME[0], NAME[1] and so on.
+        Children are added in rounds of up to 1,000 and 15 MiB.
+        """
+        flow = self._workflow("map")
+        specs = make_specs(self._codec, items, self._inherited(options), trace_attributes())
+        return flow.call(queue, specs, name, on_failure, is_map=True)
+
+    def step(self, name: str, function: Callable[[], Any]) -> Any:
+        """Runs `function` at least once, stores its value, and returns that value in later runs.
+
+        In a `def` handler it blocks. In an `async def` handler, await it: `function` then runs on
+        the event loop, and may return an awaitable, such as that of asyncio.to_thread.
+
+        The value is encoded and decoded as a result is, also in the first run, so a tuple becomes a
+        list. If that fails or gives more than 256 KiB, the job is buried. If `function` raises,
+        nothing is stored. It must not call step, call, map, sleep or follow_up. Steps may run
+        concurrently. No further step starts once job.cancelled is set.
+        """
+        return self._workflow("step").step(name, function)
+
+    def sleep(self, duration: Duration, *, name: str = "sleep") -> Any:
+        """Waits for the unfinished calls, and then delays the job without holding a worker.
+
+        In an `async def` handler, await it. A kick ends the sleep early.
+        """
+        flow = self._workflow("sleep")
+        if (length := seconds(duration, "duration")) > DELAY_MAX_S:
+            raise ValueError(f"duration: {duration!r} is more than {DELAY_MAX_S // 86400} days")
+        return flow.sleep(length, name)
+
+    def _inherited(self, options: JobOptions) -> JobOptions:
+        return {"group": self.group, "priority": self.priority, **options}
+
+    def _workflow(self, method: str) -> Flow:
+        if self._no_workflow is not None:
+            raise self._no_workflow
+        if self._in_list or self._store is None:
+            where = "a handler for many jobs" if self._in_list else "a job outside a worker"
+            raise RuntimeError(f"job.{method} needs a handler of Worker.job, not {where}")
+        flow: Flow = self._flow or vars(self).setdefault("_flow", Flow(self))
+        flow.check_signal()
+        flow.check_outside_step(method)
+        return flow
+
+    def _end_with(self, ending: Any) -> None:
+        self._ending = ending
+        if self._forward_ending is not None:
+            self._forward_ending(self, ending.SerializeToString())
 
     def progress(self, fraction: float | None = None, text: str | None = None) -> None:
         """Says how far the job has come: a fraction from 0 to 1, a text of up to 1 KiB, or both.
@@ -223,7 +336,11 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
         ended_batch=ended_batch_of(message),
         typed_attributes=typed_attributes_of(message),
         envelope=envelope_of(message),
+        priority=message.priority,
+        parent_id=message.parent_id or None,
+        step_name=message.step or None,
     )
+    job._step_count = message.step_count
     job._needs_result = bool(message.keeps_record or message.dedup_key)
     job._lease = from_proto(message.lease_duration)
     job._report = report

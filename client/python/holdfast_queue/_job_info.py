@@ -7,16 +7,18 @@ from datetime import datetime
 from typing import Any
 
 from ._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
+from ._checks import one_of
 from ._codecs import PLAIN_JSON, Codec
 from ._durations import time_of
 from ._failures import FailureRecord, to_record
 from ._progress import Progress, progress_of
+from ._protocol import OUTCOME_FAILED
 from ._queue_commands import STATES
 from ._results import decode_result
 from ._workflow_info import BURIED_REASONS, BatchInfo, JobOrigin, ended_batch_of, origin_of
 
-RECORDED_OUTCOMES = ("done", "cancelled", "expired", "dead_letter", "moved", "replaced")
-_OUTCOME_NAMES = dict(enumerate((*RECORDED_OUTCOMES, "purged"), 1))
+_OUTCOMES = ("done", "cancelled", "expired", "dead_letter", "moved", "replaced")
+_OUTCOME_NAMES = {**dict(enumerate((*_OUTCOMES, "purged"), 1)), OUTCOME_FAILED: "failed"}
 _STATE_NAMES = {number: name for name, number in STATES.items()}
 
 
@@ -32,10 +34,13 @@ class JobInfo:
     progress: the latest of its latest attempt, until it has finished.
     first_started_at, started_at: its first and its last hand-out, if it keeps a record.
     cancel_requested: it was cancelled under cancel_mode="wait", and ends with its lease.
+    parent_id, step_name: see Job. step_count: its rows in Client.list_steps.
+    open_children: those that have not ended. suspended_at: since when it has waited for them. A
+    suspended job is delayed, with a ready_at 20 years ahead.
 
     Only a finished job has the other fields.
-    outcome: "done", "cancelled", "expired", "dead_letter", "moved" or "replaced". A wait can also
-    end with "purged" or "unknown".
+    outcome: "done", "cancelled", "expired", "dead_letter", "moved", "replaced", or "failed" for a
+    child that would otherwise be buried. A wait can also end with "purged" or "unknown".
     kept_until: when the record expires. worker: the name of the one that did it.
     result: what its handler returned. result_lost: why that could not be kept or read.
     target_queue: where a dead letter or a moved job went. successor_id: the job that replaced it.
@@ -74,6 +79,11 @@ class JobInfo:
     typed_attributes: dict[str, TypedAttribute] = field(default_factory=dict, repr=False)
     envelope: JobEnvelope | None = None
     cancel_requested: bool = False
+    parent_id: int | None = None
+    step_name: str | None = None
+    step_count: int = 0
+    open_children: int = 0
+    suspended_at: datetime | None = None
 
     def __post_init__(self, _codec: Codec) -> None:
         vars(self)["_codec"] = _codec  # not a field, so that asdict() and == leave it out
@@ -82,6 +92,12 @@ class JobInfo:
     def data(self) -> Any:
         """The body as the client's codec reads it. Raises an error if it cannot."""
         return vars(self)["_codec"].decode(self.body)
+
+
+def outcome_number(outcome: object, name: str) -> int:
+    """For the outcomes that a record can have."""
+    number = one_of(outcome, name, (*_OUTCOMES, "failed"))
+    return OUTCOME_FAILED if outcome == "failed" else number
 
 
 def _end_fields(end: Any, codec: Codec) -> dict[str, Any]:
@@ -115,6 +131,11 @@ def to_info(job: Any, codec: Codec) -> JobInfo:
         typed_attributes=typed_attributes_of(job),
         envelope=envelope_of(job),
         cancel_requested=job.cancel_requested,
+        parent_id=job.parent_id or None,
+        step_name=job.step or None,
+        step_count=job.step_count,
+        open_children=job.open_children,
+        suspended_at=time_of(job, "suspend_time"),
         body=job.body,
         failure_records=tuple(map(to_record, job.failure_records)),
         _codec=codec,

@@ -1,4 +1,4 @@
-"""The two ways to name a job in a call: by its id, or by its queue and its dedup key."""
+"""The ways to name a job in a call: by its id, by its dedup key, or by its parent and step."""
 
 from __future__ import annotations
 
@@ -11,8 +11,15 @@ from ._errors import HoldfastError, too_old
 _ID_FIELDS = ("job_id", "job_ids", "target")
 
 
-def name_job(id: object, queue: object, dedup_key: object, least: int = 1) -> dict[str, Any]:
+def name_job(
+    id: object, queue: object, dedup_key: object, parent: object, step: object, *, least: int = 1
+) -> dict[str, Any]:
     """Returns the field `job_id` or `key` of a request. least: the smallest id."""
+    if parent is not None or step is not None:
+        if id is not None or dedup_key is not None or None in (queue, parent, step):
+            raise TypeError("name a child by its queue, parent and step, without id or dedup_key")
+        child = {"parent_id": whole(parent, "parent", 1, UINT64_MAX), "step": text(step, "step")}
+        return {"key": {"queue": text(queue, "queue"), **child}}
     if queue is None and dedup_key is None:
         return {"job_id": whole(id, "id", least, UINT64_MAX)}
     if id is not None or queue is None or dedup_key is None:

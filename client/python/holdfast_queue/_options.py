@@ -9,7 +9,7 @@ from ._errors import HoldfastError
 from ._events import Listener
 from ._outcomes import Backoff
 
-OUTCOMES = ("done", "failed", "returned", "buried", "lost")
+OUTCOMES = ("done", "failed", "returned", "buried", "lost", "suspended")
 
 
 @dataclass(frozen=True)
@@ -37,11 +37,12 @@ class WorkerStatus:
     handlers are abandoned, or no slot is left; "failed" if the server refuses the worker;
     "blocked" while `blocked` is not empty. A blocked worker is alive, and a restart does not help.
     node: the node that sends jobs; "" if there is none.
-    running: handlers. counts: of jobs since the start: "done", "failed", "returned", "buried", and
-    "lost" for those that were cancelled, or whose lease ended before they were settled.
+    running: handlers. counts: of jobs since the start: "done", "failed", "returned", "buried",
+    "suspended", and "lost" for those that were cancelled, or whose lease ended before they were
+    settled.
     abandoned: how many of the running handlers did not stop when they were asked to.
-    blocked: the queues whose jobs wait for room for their follow-ups, each with its limit:
-    "OUTBOX_FULL", "DISK_FULL" or "IDENTITY_LIMIT".
+    blocked: the queues whose jobs wait for room for their follow-ups, children or steps, each with
+    its limit: "OUTBOX_FULL", "DISK_FULL" or "IDENTITY_LIMIT".
     """
 
     state: str = "connecting"

@@ -89,6 +89,14 @@ class Skip(Outcome):
     """
 
 
+class Suspended(BaseException):
+    """Unwinds a handler whose job waits for its children, or sleeps. It is no failure.
+
+    Catching it changes nothing: the job is suspended, whatever the handler returns or raises.
+    `finally` blocks run at each suspension, so do not undo work in them.
+    """
+
+
 class JobTimeout(Exception):
     """Recorded as the failure of a job whose handler took too long."""
 
@@ -162,7 +170,10 @@ def decisive(errors: Sequence[BaseException]) -> BaseException:
 
 @dataclass(frozen=True)
 class Verdict:
-    """kind: "done", "failed", "returned" or "buried". delay: None leaves it to the policy."""
+    """kind: "done", "failed", "returned", "buried" or "suspended".
+
+    delay: None leaves it to the policy.
+    """
 
     kind: str
     delay: float | None = None

@@ -14,7 +14,7 @@ import time
 from multiprocessing.connection import Connection, Pipe, wait
 from typing import Any, Callable, Literal
 
-from ._children import CANCEL, Nursery, fork, serve_jobs
+from ._children import CANCEL, Described, Nursery, fork, serve_jobs
 from ._codecs import Codec
 from ._failures import attach_report
 from ._grpc_use import grpc_stopped, restart_grpc
@@ -34,6 +34,7 @@ _START_S = 10.0
 _STARTS_MAX = 3
 _JOB_FIELDS = ("id", "queue", "body", "attempt", "failures", "token", "attributes", "group")
 _OPTIONAL_FIELDS = ("batch", "origin", "ended_batch", "typed_attributes", "envelope")
+_WORKFLOW_FIELDS = ("priority", "parent_id", "step_name")
 
 
 class ProcessEnded(Exception):
@@ -68,9 +69,11 @@ def _unpack(outcome: dict[str, Any]) -> BaseException:
     return error  # type: ignore[no-any-return]
 
 
-def _describe(job: Job, call: Job) -> tuple[dict[str, Any], bool, bool, bool]:
-    arguments = {name: getattr(job, name) for name in _JOB_FIELDS + _OPTIONAL_FIELDS}
-    return arguments, job._needs_result, job._follows, is_cancelled_alone(job, call)
+def _describe(job: Job, call: Job) -> Described:
+    names = _JOB_FIELDS + _OPTIONAL_FIELDS + _WORKFLOW_FIELDS
+    arguments = {name: getattr(job, name) for name in names}
+    rows = [row.SerializeToString() for row in job._rows]
+    return arguments, job._needs_result, job._follows, is_cancelled_alone(job, call), rows
 
 
 def _apply(jobs: list[Job], raised: Any, ends: list[Any]) -> BaseException | None:
@@ -116,12 +119,7 @@ class _Child:
                     kind, *parts = self._jobs.recv()
                     if kind == "end":
                         return _apply(jobs, *parts)
-                    one = jobs[parts[0]]
-                    if kind == "log":
-                        one._keep_line(parts[1])
-                    else:
-                        one._extended_until = parts[2]
-                        one.progress(*parts[1])
+                    self._take_note(kind, jobs[parts[0]], *parts[1:])
                 elif ready:
                     break
                 if time.monotonic() >= check_at:
@@ -136,6 +134,18 @@ class _Child:
                     self.kill()
                     return ProcessEnded("the handler was cancelled, did not stop, and was killed")
         return ProcessEnded(_describe_exit(self.kill()))
+
+    def _take_note(self, kind: str, job: Job, *parts: Any) -> None:
+        if kind == "log":
+            job._keep_line(parts[0])
+        elif kind == "ending":
+            job._ending = messages.CompleteRequest.FromString(parts[0])
+        elif kind == "step":
+            assert job._store is not None
+            self._jobs.send((job._store(job, messages.Step.FromString(parts[0])),))
+        else:
+            job._extended_until = parts[1]
+            job.progress(*parts[0])
 
     def request_kill(self) -> None:
         with contextlib.suppress(OSError):

@@ -28,6 +28,7 @@ class QueueCounts:
     waiting_dead_letters: int = 0  # buried jobs that wait for room in the outbox
     overridden_groups: int = 0  # they have their own limits or are paused, with or without jobs
     paused_groups: int = 0
+    suspended: int = 0  # those among the delayed jobs that wait for their children
 
 
 def counts_from_proto(counts: Any) -> QueueCounts:

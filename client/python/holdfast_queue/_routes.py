@@ -26,7 +26,9 @@ if TYPE_CHECKING:
 
 KEYS_MAX = 10_000
 NODES_MAX = 32
-ROUTED = frozenset(("Enqueue", "Reserve", "Delete", "Release", "Touch", "Bury", "Complete"))
+ROUTED = frozenset(
+    ("Enqueue", "Reserve", "Delete", "Release", "Touch", "Bury", "Complete", "AddSteps")
+)
 _AVOID_S = 30.0
 _IDLE_S = 60.0  # Then a node's connection is closed.
 _ASK_S = 5.0
@@ -77,7 +79,7 @@ def key_of(name: str, request: Any, shards: int) -> str:
         return str(request.queue)
     if name == "Reserve":
         return str(request.queues[0]) if len(request.queues) == 1 else ""
-    leases = [request.lease] if name == "Complete" else request.leases
+    leases = [request.lease] if name in ("Complete", "AddSteps") else request.leases
     found = {lease.job_id % shards for lease in leases}
     return f"#{found.pop()}" if len(found) == 1 else ""
 

@@ -128,8 +128,11 @@ class Settler:
         """Returns at once. on_settled follows, from a thread of this."""
         with self._changed:
             self._open += 1
-            if job._follow_ups and verdict.kind == "done":
-                self.completer.add(job)
+            is_workflow = job._ending is not None or job._buried_by is not None
+            if (job._follow_ups and verdict.kind == "done") or (
+                is_workflow and verdict.kind in ("suspended", "buried")
+            ):
+                self.completer.add(job, verdict)
                 return
             key = (verdict.kind, verdict.delay)
             self._waiting.setdefault(key, []).append(_Finished(job, verdict))
@@ -171,15 +174,18 @@ class Settler:
                 self._changed.notify_all()
             self._on_progress()
 
-    def _complete(self, job: Job) -> HoldfastError | None:
-        (error,), unsure = self._call("Complete", complete_request(job, self._name), 1)
+    def _complete(self, job: Job, verdict: Verdict) -> HoldfastError | None:
+        (error,), unsure = self.call("Complete", complete_request(job, self._name, verdict), 1)
         return None if unsure and error and error.reason == "JOB_NOT_FOUND" else error
 
-    def _completed(self, job: Job, verdict: Verdict, error: HoldfastError | None) -> None:
-        if verdict.kind == "done":
-            self._on_settled(job, verdict, error)
-        else:
+    def _completed(
+        self, job: Job, verdict: Verdict, error: HoldfastError | None, unsent: bool
+    ) -> None:
+        if unsent:
+            job._ending = None
             self.settle(job, verdict)
+        else:
+            self._on_settled(job, verdict, error)
         with self._changed:
             self._open -= 1
             self._changed.notify_all()
@@ -201,15 +207,13 @@ class Settler:
     def _send(self, batch: list[_Finished]) -> None:
         kind = batch[0].verdict.kind
         method, request = settlement(batch[0].verdict, [one.job for one in batch], self._name)
-        errors, unsure = self._call(method, request, len(batch))
+        errors, unsure = self.call(method, request, len(batch))
         for one, error in zip(batch, errors):
             # A delete whose first answer was lost for long finds nothing to delete.
             done_before = unsure and kind == "done" and error and error.reason == "JOB_NOT_FOUND"
             self._on_settled(one.job, one.verdict, None if done_before else error)
 
-    def _call(
-        self, method: str, request: Any, jobs: int
-    ) -> tuple[list[HoldfastError | None], bool]:
+    def call(self, method: str, request: Any, jobs: int) -> tuple[list[HoldfastError | None], bool]:
         """Returns an error or None for each lease, and whether an attempt's answer was lost."""
         slot = identify(method, request, _CALL_S)
         outcome = self._repeat(method, request, jobs)
@@ -222,7 +226,7 @@ class Settler:
     ) -> tuple[list[HoldfastError | None], bool]:
         give_up = time.monotonic() + _PATIENCE_S
         unsure = False
-        waits = method != "Complete"  # The completer waits for room, without a time limit.
+        waits = method not in ("Complete", "AddSteps")  # Their callers wait without a time limit.
         while True:
             errors: list[HoldfastError | None]
             try:

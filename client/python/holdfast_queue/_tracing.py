@@ -7,7 +7,7 @@ import importlib
 from collections.abc import Iterator
 from typing import Any, Callable
 
-from ._outcomes import Return, Skip
+from ._outcomes import Return, Skip, Suspended
 
 
 def _optional(name: str) -> Any:
@@ -37,7 +37,7 @@ def trace_jobs(job: Any, run: Callable[[], Any]) -> Any:
 
     A call for many jobs has one span, which is linked to the span of each producer.
 
-    Any exception but Return and Skip marks the span as an error.
+    Any exception but Return, Skip and Suspended marks the span as an error.
     """
     with _span(job):
         return run()
@@ -76,7 +76,7 @@ def _span(job: Any) -> Iterator[None]:
         with _trace.use_span(span, end_on_exit=True):
             try:
                 yield
-            except (Return, Skip) as outcome:  # They must not mark the span as an error.
+            except (Return, Skip, Suspended) as outcome:  # They must not mark the span as an error.
                 harmless = outcome
     finally:
         _context.detach(token)

@@ -79,6 +79,8 @@ class Wait:
         """The job, for messages."""
         if self.job_id or self.key is None:
             return f"job {self.job_id}"
+        if "step" in self.key:
+            return f"the step {self.key['step']!r} of job {self.key['parent_id']}"
         return f"the job with the key {self.key['dedup_key']!r} in {self.key['queue']}"
 
     def for_result(self, name: dict[str, Any], *, enqueued: bool = False) -> Steps[Any]:

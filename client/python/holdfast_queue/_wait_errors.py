@@ -10,6 +10,7 @@ from ._job_info import JobInfo
 _ENDINGS = {
     "buried": "is buried",
     "dead_letter": "became a dead letter",
+    "failed": "has failed",
     "cancelled": "was cancelled",
     "expired": "has expired",
     "moved": "was moved",
@@ -20,7 +21,8 @@ _ENDINGS = {
 class JobFailed(HoldfastError):
     """The job was not done: it is buried, or has left its queue in another way.
 
-    outcome: "buried", "dead_letter", "cancelled", "expired", "moved" or "purged".
+    outcome: "buried", "dead_letter", "cancelled", "expired", "moved", "purged", or "failed" for a
+    child in a workflow.
     failure: its last failure, without the stack; None: none is known.
     job: as it ended, without its body and attributes.
     """
@@ -54,7 +56,7 @@ def job_failed(job: JobInfo) -> JobFailed:
         message += f" (now in {job.target_queue})"
     if job.buried_reason == "expired":
         message += ", because its ttl has ended"
-    if failure is not None and outcome in ("buried", "dead_letter"):
+    if failure is not None and outcome in ("buried", "dead_letter", "failed"):
         message = ": ".join(filter(None, (message, failure.type, failure.message)))
     error = JobFailed(message, reason=f"JOB_{outcome.upper()}", code="ABORTED", outcome_known=True)
     error.job_id, error.outcome, error.failure, error.job = job.id, outcome, failure, job

@@ -102,6 +102,7 @@ class Worker:
     - Returning None keeps the handler's result. Any other value replaces it.
     - Catching the handler's exception makes the job succeed, unless it was an outcome such as
       Retry, or the handler had been cancelled. The follow-ups of the failed run are dropped.
+    - When a workflow is suspended, run() raises Suspended. Catching it changes nothing.
     - Returning before run() has ended fails the job. So does not calling run(), unless the
       middleware returns or raises Skip.
     - Cancelling run(), as asyncio.wait_for and asyncio.timeout do, fails the job unless the handler

@@ -13,12 +13,13 @@ import signal
 import sys
 import threading
 import time
+from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Callable
 
 from conformance_features import say
 
-from holdfast_queue import Bury, Client, Job, Retry, Return, Skip, Worker
+from holdfast_queue import Bury, Client, Handle, Job, Retry, Return, Skip, Worker
 
 FORM = os.environ.get("ENDINGS_FORM", "def")
 LIMIT_S = 0.3
@@ -84,6 +85,28 @@ def fail_once(job: Job) -> None:
         throw("error")
 
 
+def call(job: Job) -> Handle:
+    return job.call(f"{job.queue}.children", {"n": job.data["n"]})
+
+
+@contextlib.contextmanager
+def around_wait(job: Job) -> Iterator[None]:
+    name = job.data["handler"]
+    try:
+        yield
+    except BaseException:
+        if name not in ("suspend_caught", "suspend_error"):
+            raise
+        throw("error" if name == "suspend_error" else None)
+    finally:
+        if name == "suspend_finally":
+            call(job)
+
+
+def waits_for_child(job: Job) -> bool:
+    return job.data["handler"].startswith("suspend") and job.data["handler"] not in ENDINGS
+
+
 ENDINGS: dict[str, Callable[[Job], Any]] = {
     "return": lambda job: None,
     "error_once": fail_once,
@@ -97,6 +120,7 @@ ENDINGS: dict[str, Callable[[Job], Any]] = {
     "futures": lambda job: [start(""), start(job.data["gate"])],
     "failing_futures": lambda job: [start("", "error"), start(job.data["gate"])],
     "nested_futures": lambda job: {"parts": [start(job.data["gate"], "error")]},
+    "suspend_pending": lambda job: call(job) and None,
     "generator": lambda job: (yield),
     "generators": lambda job: [ENDINGS["generator"](job)],
 }
@@ -126,6 +150,10 @@ def handle(job: Job) -> Any:
         say("cancelled", n=job.data["n"])
     if job.data["middleware"] == "detach":
         work(job.data["gate"], None)
+    if waits_for_child(job):
+        with around_wait(job):
+            call(job).result()
+        return None
     return end(job)
 
 
@@ -136,6 +164,10 @@ async def handle_async(job: Job) -> Any:
         say("cancelled", n=job.data["n"])
     if job.data["middleware"] == "detach":
         await work_async(job.data["gate"], None)
+    if waits_for_child(job):
+        with around_wait(job):
+            await call(job)
+        return None
     return end(job)
 
 

@@ -100,6 +100,7 @@ class ExamplesTest(unittest.TestCase):
                     getattr(one.counts, state) for one in hf.list_queues() if one.name == queue
                 )
 
+            self.run_example("video.py", cluster.endpoints, "cats-480.mp4 cats-1080.mp4")
             printed = self.run_example("pipeline.py", cluster.endpoints, "shipped 17")
             self.assertEqual(printed, "charged 17\nshipped 17\n")
             wait_until(lambda: count("surveys", "delayed") == 1)

@@ -45,10 +45,26 @@ def rows_of(spans):
 
 
 class TracingTest(NodeTest):
-    def test_a_trace_continues_from_producer_to_handler(self):
-        exporter, provider = InMemorySpanExporter(), TracerProvider()
-        provider.add_span_processor(SimpleSpanProcessor(exporter))
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.exporter, provider = InMemorySpanExporter(), TracerProvider()
+        provider.add_span_processor(SimpleSpanProcessor(cls.exporter))
         trace.set_tracer_provider(provider)
+
+    def test_a_suspension_is_no_error_and_its_child_joins_the_trace(self):
+        self.exporter.clear()
+        worker = self.worker(middleware=[trace_jobs])
+        worker.job("parent")(lambda job: job.call("child", 0).result())
+        worker.job("child")(lambda job: None)
+        with worker:
+            self.hf.enqueue_and_wait("parent", 0, timeout=60)
+        parent = ("process parent", None, [], "UNSET")
+        child = ("process child", "process parent", [], "UNSET")
+        self.assertCountEqual(rows_of(self.exporter.get_finished_spans()), [parent, child, parent])
+
+    def test_a_trace_continues_from_producer_to_handler(self):
+        exporter = self.exporter
         for handler, outer in ((handle, [in_other_span]), (handle_async, [])):
             exporter.clear()
             token = context.attach(baggage.set_baggage("user", "anna"))

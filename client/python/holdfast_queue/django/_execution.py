@@ -37,6 +37,7 @@ def run_job(backend: HoldfastBackend, worker_name: str, job: Job) -> Any:
         message = Message.decode(job.body)
     except ValueError as error:
         raise Bury(f"the job is not a Django task: {error}") from error
+    job._no_workflow = RuntimeError("a Django task cannot be a workflow; use Worker.job for it")
     has_receipt = message.in_outbox and backend.settings.database
     with job_scope():
         if has_receipt:
