@@ -32,7 +32,24 @@ async function afterGate({ data: { gate } }, thrown) {
   if (thrown) throw THROWN[thrown]();
 }
 
+const callChild = (job) => job.call(`${job.queue}.children`, { n: job.data.n });
+
 const ENDINGS = {
+  suspend: async (job) => await callChild(job),
+  suspend_caught: (job) => callChild(job).catch(() => {}),
+  // A `catch` block never runs at a suspension, so this handler starts its wait and then throws.
+  suspend_error(job) {
+    callChild(job).catch(() => {});
+    throw THROWN.error();
+  },
+  suspend_finally(job) {
+    try {
+      return callChild(job).catch(() => {});
+    } finally {
+      callChild(job);
+    }
+  },
+  suspend_pending: (job) => void callChild(job),
   return: () => {},
   // A file, because the second run may be in another process.
   error_once({ data: { gate, n } }) {

@@ -16,10 +16,11 @@ import { describeError } from './error_text';
 import { append } from './follow_ups';
 import { CHILD_MAIN } from './generated/child_main_source';
 import type { WorkResult } from './generated/holdfast/v1/job';
+import type { Step } from './generated/holdfast/v1/settle';
 import type { Job } from './job';
 import { checkNewJob } from './job_rules';
 import { toAttributes } from './job_spec';
-import { Unfinished } from './verdicts';
+import { type Suspension, Unfinished } from './verdicts';
 
 /** A child has so long to stop after its job's signal. */
 const KILL_AFTER_MS = 1_000;
@@ -72,6 +73,24 @@ function adopt(job: Job, { followUps, serialized }: FollowUps): void {
   }
 }
 
+function adoptSuspension(job: Job, suspension: Suspension): void {
+  const { inject } = job.encoder;
+  for (const { job: spec = {} } of (inject && suspension.children) ?? []) {
+    inject?.((spec.attributes ??= {}));
+    spec.attributes = toAttributes(spec.attributes);
+  }
+  job.suspension = suspension;
+}
+
+/** Returns the error's message instead, so that only a handler that needs steps gets it. */
+function stepsOf({ keeper }: Job): readonly Step[] | string {
+  try {
+    return keeper?.storedSteps() ?? [];
+  } catch (error) {
+    return describeError(error).message;
+  }
+}
+
 export class Child {
   /** Resolves when the module is loaded. */
   readonly ready: Promise<unknown>;
@@ -83,6 +102,7 @@ export class Child {
   private waiter: { resolve(result: unknown): void; reject(error: Error): void } | undefined;
   private killedBecause: string | undefined;
   private followUps: FollowUps | undefined;
+  private suspension: Suspension | undefined;
   private job: Job | undefined;
   private encoded: WorkResult | undefined;
   private crash: Error | undefined;
@@ -128,6 +148,7 @@ export class Child {
       facts: { origin: job.origin, endedBatch: job.endedBatch, needsResult: job.needsResult },
       codec: kindOf(job.encoder.codec),
       decoded: decode(job),
+      steps: stepsOf(job),
     });
     signal.addEventListener('abort', cancel);
     try {
@@ -137,9 +158,10 @@ export class Child {
     } finally {
       this.job = undefined;
       signal.removeEventListener('abort', cancel);
-      const { followUps } = this;
-      this.followUps = undefined;
-      if (followUps !== undefined) adopt(job, followUps);
+      const { followUps, suspension } = this;
+      this.followUps = this.suspension = undefined;
+      if (suspension !== undefined) adoptSuspension(job, suspension);
+      else if (followUps !== undefined) adopt(job, followUps);
     }
   }
 
@@ -172,10 +194,19 @@ export class Child {
     if (message?.holdfast === 'returned') this.encoded = message.encoded;
     if (message?.holdfast === 'ready') this.take()?.resolve(undefined);
     else if (message?.holdfast === 'followUps') this.followUps = message;
+    else if (message?.holdfast === 'suspended') this.suspension = message.suspension;
+    else if (message?.holdfast === 'step') this.store(message.id, message.step);
     else if (message?.holdfast === 'report') this.job?.note(message.relayed);
     else if (message?.holdfast === 'returned') this.take()?.resolve(message.result);
     else if (message?.holdfast === 'threw') this.take()?.reject(unpackError(message.error));
     else if (message?.holdfast === 'crashing') this.crash = unpackError(message.error);
+  }
+
+  private store(id: number, step: Step): void {
+    this.job?.keeper?.storeStep(step).then(
+      () => this.send({ holdfast: 'stored', id, error: undefined }),
+      (error: unknown) => this.send({ holdfast: 'stored', id, error: packError(error) }),
+    );
   }
 
   private take(): typeof this.waiter {

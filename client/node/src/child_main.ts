@@ -4,8 +4,16 @@
 
 import { Worker as Thread } from 'node:worker_threads';
 import { Cancellation } from './cancellation';
-import { type FromChild, IN_CHILD, LIFELINE_FD, type ToChild, packError } from './child_messages';
+import {
+  type FromChild,
+  IN_CHILD,
+  LIFELINE_FD,
+  type ToChild,
+  packError,
+  unpackError,
+} from './child_messages';
 import { type Codec, PLAIN_JSON, TypedJson } from './codec';
+import type { StepKeeper } from './durable';
 import { type Report, logEvent } from './events';
 import { serializeExactly } from './exact_copy';
 import type { WorkResult } from './generated/holdfast/v1/job';
@@ -41,6 +49,28 @@ function standInCodec({ decoded, codec }: ToChild & { holdfast: 'job' }): Codec 
   if (codec === 'plain') return { ...PLAIN_JSON, decode };
   if (codec === 'typed') return Object.assign(new TypedJson(), { decode });
   return { encode: serializeExactly, decode };
+}
+
+/** The steps that wait for the worker's response, by id. */
+const storing = new Map<number, (error: Error | undefined) => void>();
+let lastStepId = 0;
+
+function keeperFor({ encoder }: Job, { steps }: ToChild & { holdfast: 'job' }): StepKeeper {
+  return {
+    storedSteps() {
+      if (typeof steps === 'string') throw new Error(steps);
+      if (encoder.codec.encode !== serializeExactly) return steps;
+      throw new TypeError(
+        "a workflow in a child process needs the worker's codec; export it as `codec` from the handler's module",
+      );
+    },
+    storeStep: (step) =>
+      new Promise((resolve, reject) => {
+        storing.set(++lastStepId, (error) => (error ? reject(error) : resolve()));
+        send({ holdfast: 'step', id: lastStepId, step });
+      }),
+    marked: (suspension) => send({ holdfast: 'suspended', suspension }),
+  };
 }
 
 function encode({ needsResult, encoder }: Job, result: unknown): WorkResult | undefined {
@@ -103,7 +133,11 @@ function serve(handler: Handler, codec: Codec | undefined): void {
       job.reporter = new Relay((relayed) => {
         if (!job.ended) send({ holdfast: 'report', relayed });
       });
+      job.keeper = keeperFor(job, message);
       void run(handler, Object.assign(job, message.facts));
+    } else if (message.holdfast === 'stored') {
+      storing.get(message.id)?.(message.error && unpackError(message.error));
+      storing.delete(message.id);
     } else {
       cancellation.cancel(Object.assign(new Error(), message.reason.fields));
     }

@@ -2,6 +2,7 @@
 
 import { describeError, isError } from './error_text';
 import type { FollowUp, Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
+import type { Step } from './generated/holdfast/v1/settle';
 import type { Job } from './job';
 import type { Relayed } from './progress';
 import {
@@ -9,8 +10,10 @@ import {
   Retry,
   Return,
   Skip,
+  type Suspension,
   Unfinished,
   type Verdict,
+  asBurial,
   leavesWork,
   verdictIn,
 } from './verdicts';
@@ -26,7 +29,14 @@ export interface PackedError {
   fields: Record<string, unknown>;
   unfinished: boolean;
   verdict:
-    { kind: Verdict['kind']; delayMs?: number; holdMs?: number; groupHoldMs?: number } | undefined;
+    | {
+        kind: Verdict['kind'];
+        delayMs?: number;
+        holdMs?: number;
+        groupHoldMs?: number;
+        resets?: string[] | undefined;
+      }
+    | undefined;
 }
 
 export type ToChild =
@@ -38,7 +48,10 @@ export type ToChild =
       codec: 'plain' | 'typed' | 'other';
       /** Undefined: the body is plain JSON that nobody has read. */
       decoded: { data: unknown } | { error: PackedError } | undefined;
+      /** A text: why workflows cannot run. */
+      steps: readonly Step[] | string;
     }
+  | { holdfast: 'stored'; id: number; error: PackedError | undefined }
   | { holdfast: 'cancel'; reason: PackedError }
   | { holdfast: 'stop' };
 
@@ -51,6 +64,9 @@ export type FromChild =
       /** Each body is the data as V8 serializes it, for the worker's codec. */
       serialized: boolean;
     }
+  /** The worker responds with `stored`. */
+  | { holdfast: 'step'; id: number; step: Step }
+  | { holdfast: 'suspended'; suspension: Suspension }
   | { holdfast: 'report'; relayed: Relayed }
   | {
       holdfast: 'returned';
@@ -84,7 +100,7 @@ function emptyError({ fields, unfinished, verdict }: PackedError): Error {
   };
   if (verdict?.kind === 'fail') return new Retry(options);
   if (verdict?.kind === 'return') return new Return(options);
-  if (verdict?.kind === 'bury') return new Bury('');
+  if (verdict?.kind === 'bury') return asBurial(new Bury(''), verdict.resets);
   if (verdict?.kind === 'done') return new Skip();
   if (unfinished) return new Unfinished();
   return new (BUILT_IN.find(({ name }) => name === fields.name) ?? Error)();

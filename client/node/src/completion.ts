@@ -1,4 +1,4 @@
-// Ends a job that has follow-ups.
+// Ends a job that has follow-ups, suspends a job, or stores its steps.
 //
 //   done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
 //              ▲   │ OUTBOX_FULL: a pause, then a new request id
@@ -10,25 +10,43 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from './errors';
 import { resultBeside } from './follow_ups';
-import type { WorkResult } from './generated/holdfast/v1/job';
-import type { CompleteRequest } from './generated/holdfast/v1/settle';
+import { toReport } from './failures';
+import {
+  CompleteMode,
+  type CompleteRequest,
+  type Step,
+  StepKind,
+} from './generated/holdfast/v1/settle';
 import type { Job } from './job';
 import type { Service } from './nodes';
 import { RequestSlot } from './request_slot';
-import type { Verdict } from './verdicts';
+import type { Suspension, Verdict } from './verdicts';
 
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 2_000;
 const LEASE_ENDED = ['JOB_NOT_FOUND', 'LEASE_INVALID'];
+const BURIED = ['TOO_MANY_STEPS', 'CHILD_WOULD_DEADLOCK'];
+
+/** `subject` names the request's contents in errors. */
+interface Sending {
+  method: 'complete' | 'addSteps';
+  subject: 'follow-ups' | 'suspension' | 'steps';
+  request: CompleteRequest;
+}
+
+/** `bury`: the server has buried the job. Any other verdict is still to be sent. */
+export type End = 'done' | 'lost' | Exclude<Verdict, Suspension | { kind: 'done' }>;
+/** Gets each error that a retry may cure. */
+export type GoOn = (error: HoldfastError) => boolean;
 
 async function attempt(
   service: Service,
-  request: CompleteRequest,
+  { method, request }: Sending,
   requestId: string,
 ): Promise<unknown> {
   try {
     const options = { requestId, inSlot: true, waitForRoom: false };
-    const { results } = await service.call('complete', request, options);
+    const { results } = await service.call(method, request, options);
     const error = results?.[0]?.error;
     return error && fromStatus(error);
   } catch (error) {
@@ -37,35 +55,71 @@ async function attempt(
 }
 
 /** The failure of a job whose handler has succeeded. */
-function afterRefusal(error: unknown): Verdict {
+function afterRefusal(error: unknown, { subject }: Sending): End {
   if (!(error instanceof HoldfastError)) return { kind: 'fail', error };
-  if (error.code === 'UNIMPLEMENTED') return { kind: 'fail', error: tooOld('follow-ups') };
+  if (BURIED.includes(error.reason)) return { kind: 'bury', error };
+  if (error.code === 'UNIMPLEMENTED') {
+    return { kind: 'fail', error: tooOld(subject === 'follow-ups' ? subject : 'workflows') };
+  }
   const { reason, code, outcomeKnown, field } = error;
-  const message = `the server refused the job's follow-ups: ${error.message} (${reason})`;
+  const message = `the server refused the job's ${subject}: ${error.message} (${reason})`;
   const Kind = error instanceof TooLarge ? TooLarge : HoldfastError;
   return { kind: 'fail', error: new Kind(message, { reason, code, outcomeKnown, field }) };
 }
 
-/**
- * Tries for as long as `goOn` says so, while the caller renews the lease. Resolves with the job's
- * end, or with a verdict that is still to be sent. Never rejects. `goOn` gets each error that a
- * retry may cure.
- */
-export async function sendFollowUps(
-  service: Service,
-  job: Job,
-  goOn: (error: HoldfastError) => boolean,
-  result?: WorkResult,
-  worker?: string,
-): Promise<'done' | 'lost' | Verdict> {
+/** Whether the verdict needs a Complete, because a settlement cannot carry it. */
+export function needsComplete(job: Job, verdict: Verdict): boolean {
+  if (verdict.kind === 'bury') return Boolean(verdict.resets?.length);
+  return verdict.kind === 'done' ? job.followUps.length > 0 : verdict.kind === 'suspend';
+}
+
+function toSending(job: Job, verdict: Verdict, worker: string): Sending {
+  const lease = { jobId: BigInt(job.id), token: job.token };
+  if (verdict.kind === 'suspend') {
+    const { children, steps, delay } = verdict;
+    const seenSteps = job.keeper?.storedSteps().length;
+    const request = { lease, mode: CompleteMode.SUSPEND, children, steps, delay, seenSteps };
+    return { method: 'complete', subject: 'suspension', request };
+  }
+  if (verdict.kind === 'bury') {
+    const steps = verdict.resets?.map((name) => ({ kind: StepKind.RESET, name }));
+    const failure = toReport(verdict.error, job.notes, worker);
+    const request = { lease, mode: CompleteMode.BURY, steps, failure };
+    return { method: 'complete', subject: 'steps', request };
+  }
+  const result = verdict.kind === 'done' ? verdict.result : undefined;
   const request = {
-    lease: { jobId: BigInt(job.id), token: job.token },
+    lease,
     followUps: job.followUps,
     ...(result && { result: resultBeside(job.followUps, result), worker }),
   };
+  return { method: 'complete', subject: 'follow-ups', request };
+}
+
+/**
+ * Tries for as long as `goOn` says so, while the caller renews the lease. Never rejects.
+ * REQUIRES: `needsComplete(job, verdict)`.
+ */
+export function sendComplete(
+  service: Service,
+  job: Job,
+  verdict: Verdict,
+  worker: string,
+  goOn: GoOn,
+): Promise<End> {
+  return send(service, toSending(job, verdict, worker), goOn);
+}
+
+/** Tries as `sendComplete` does. */
+export function sendStep(service: Service, job: Job, step: Step, goOn: GoOn): Promise<End> {
+  const request = { lease: { jobId: BigInt(job.id), token: job.token }, steps: [step] };
+  return send(service, { method: 'addSteps', subject: 'steps', request }, goOn);
+}
+
+async function send(service: Service, sending: Sending, goOn: GoOn): Promise<End> {
   const slot = RequestSlot.take();
   try {
-    return await repeat(service, request, slot, goOn);
+    return await repeat(service, sending, slot, goOn);
   } finally {
     slot.free();
   }
@@ -73,20 +127,21 @@ export async function sendFollowUps(
 
 async function repeat(
   service: Service,
-  request: CompleteRequest,
+  sending: Sending,
   slot: RequestSlot,
-  goOn: (error: HoldfastError) => boolean,
-): Promise<'done' | 'lost' | Verdict> {
+  goOn: GoOn,
+): Promise<End> {
   let requestId = slot.nextId();
   let perhapsDone = false;
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-    const error = await attempt(service, request, requestId);
+    const error = await attempt(service, sending, requestId);
     if (error === undefined) return 'done';
-    if (!(error instanceof HoldfastError)) return afterRefusal(error);
+    if (!(error instanceof HoldfastError)) return afterRefusal(error, sending);
     // A repeat finds no job if the cluster has forgotten the request id.
-    if (perhapsDone && error.reason === 'JOB_NOT_FOUND') return 'done';
+    const deletes = sending.subject === 'follow-ups';
+    if (perhapsDone && deletes && error.reason === 'JOB_NOT_FOUND') return 'done';
     if (LEASE_ENDED.includes(error.reason) || error.reason === 'CLIENT_CLOSED') return 'lost';
-    if (!error.retryable) return afterRefusal(error);
+    if (!error.retryable) return afterRefusal(error, sending);
     perhapsDone ||= !error.outcomeKnown;
     // The cluster remembers this answer for the request id.
     if (error instanceof QueueFull) requestId = slot.nextId();

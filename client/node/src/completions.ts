@@ -1,14 +1,15 @@
-// The jobs of a worker whose follow-ups have no answer yet, and what they cost it in credits.
+// The jobs of a worker whose Completes have no answer yet, and what they cost it in credits.
 
 import { Blocked } from './blocked';
-import { sendFollowUps } from './completion';
-import type { HoldfastError } from './errors';
-import type { WorkResult } from './generated/holdfast/v1/job';
+import { type End, sendComplete, sendStep } from './completion';
+import { describeError } from './error_text';
+import type { Step } from './generated/holdfast/v1/settle';
 import type { HeldJob } from './held_job';
 import type { LoopSetup } from './loop_setup';
 import type { Service } from './nodes';
 import type { Runs } from './runs';
-import type { Verdict } from './verdicts';
+import { Return, Unfinished, type Verdict } from './verdicts';
+import { leaseLost } from './work_reports';
 
 /** Jobs that wait for room cost credits only beyond this. It takes many blocked queues to reach it. */
 const BLOCKED_MAX = 100_000;
@@ -28,18 +29,34 @@ export class Completions {
     this.blocked = new Blocked(options.report);
   }
 
-  /** Resolves as `sendFollowUps` does. */
-  async send(held: HeldJob, result: WorkResult | undefined): Promise<'done' | 'lost' | Verdict> {
+  /** Resolves as `sendComplete` does. */
+  async send(held: HeldJob, verdict: Verdict): Promise<End> {
     this.jobs.add(held);
-    const goOn = (error: HoldfastError): boolean => {
-      if (!this.mayWait() || held.leaseEnded || held.cancelRequested) return false;
+    const end = await sendComplete(this.service, held.job, verdict, this.options.name, (error) => {
+      if (!this.mayRepeat(held)) return false;
       this.blocked.note(held, error);
       this.onWait();
       return true;
-    };
-    const end = await sendFollowUps(this.service, held.job, goOn, result, this.options.name);
+    });
     this.blocked.forget(held);
     return end;
+  }
+
+  /** The job keeps its slot while it waits. Rejects with the error that must end the attempt. */
+  async storeStep(held: HeldJob, step: Step): Promise<void> {
+    const goOn = (): boolean => !held.decided && this.mayRepeat(held);
+    const end = await sendStep(this.service, held.job, step, goOn);
+    if (end === 'done') return;
+    if (end === 'lost') {
+      const why = 'its step could not be stored';
+      // If the worker itself has stopped the retries, the lease may still be valid.
+      if (goOn()) held.lost('its lease had ended before its step arrived', true);
+      else held.cancel(this.mayWait() ? 'lease' : 'close', leaseLost(held, why));
+      throw held.job.cancellation.reason ?? leaseLost(held, why);
+    }
+    if (end.kind === 'return') throw new Return();
+    if (end.kind === 'bury') held.burial = end;
+    throw new Unfinished(describeError(end.error).message, { cause: end.error });
   }
 
   /** How many credits these jobs and those that wait in runs take, and the queues to skip. */
@@ -56,5 +73,9 @@ export class Completions {
       skipped = this.blocked.queuesWith(2 * running + prefetch, behind);
     }
     return { jobs: inRuns + Math.max(0, completing - running), skipped };
+  }
+
+  private mayRepeat(held: HeldJob): boolean {
+    return this.mayWait() && !held.leaseEnded && !held.cancelRequested;
   }
 }

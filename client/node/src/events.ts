@@ -15,6 +15,7 @@ export interface HoldfastEvent {
    * - `call_failed`: a call of `Worker.jobs` threw `error`, and its jobs run again alone
    * - `buried`: `job` was set aside: no more attempts
    * - `returned`: `job` was given back without a failure
+   * - `suspended`: `job` waits for its children or sleeps, and will run again
    * - `lease_lost`: the lease of `job` has ended: it was deleted, or another worker may run it
    * - `cancelled`: `job` was cancelled in a queue with `cancelMode: 'wait'`, and has now ended
    * - `queue_blocked`: jobs of `queue` wait, because the limit in `error` rejects their follow-ups
@@ -22,6 +23,7 @@ export interface HoldfastEvent {
    * - `blocked`: a handler blocked the event loop; its leases were still renewed
    * - `stuck`: the handler of `job` did not stop after its timeout or the end of its lease
    * - `no_child`: no child process could be started for `job`, which is given back
+   * - `no_steps`: the steps of `job` could not be read because of `error`, so it is given back
    * - `exit`: the process exits while handlers run
    * - `log`: the handler of `job` has called `job.log`; this is information, not a problem
    * - `refused`: the worker ends because of `error`, which a retry cannot cure
@@ -45,7 +47,9 @@ export interface HoldfastEvent {
     | 'queue_blocked'
     | 'queue_unblocked'
     | 'log'
-    | 'call_failed';
+    | 'call_failed'
+    | 'suspended'
+    | 'no_steps';
   /** A line for a log. */
   message: string;
   node?: string;
@@ -67,6 +71,7 @@ const LOGGED = new Set<HoldfastEvent['kind']>([
   'blocked',
   'stuck',
   'no_child',
+  'no_steps',
   'exit',
   'refused',
   'queue_blocked',

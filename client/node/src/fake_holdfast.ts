@@ -3,7 +3,8 @@
 import { Cancellation } from './cancellation';
 import { Client } from './client';
 import type { ClientOptions } from './client_options';
-import { sendFollowUps } from './completion';
+import { sendComplete } from './completion';
+import type { StepKeeper } from './durable';
 import { type Span, toDuration, toMs } from './duration';
 import { attributeFields } from './fake_attributes';
 import { LeaseLost } from './errors';
@@ -15,7 +16,7 @@ import { JobState } from './generated/holdfast/v1/job';
 import { runHandler } from './handler';
 import { Job } from './job';
 import { type JobInfo, toJobInfo } from './job_info';
-import type { JobKey } from './job_key';
+import type { ChildKey, JobKey } from './job_key';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, toJobSpec } from './job_spec';
 import type { Service } from './nodes';
 import { OptionNames } from './options';
@@ -50,6 +51,12 @@ const MADE_JOB_OPTIONS = new OptionNames<MadeJobOptions>('makeJob', [
   'endedBatch',
   'envelope',
 ]);
+
+function refuseWorkflows(): never {
+  throw notModelled('workflows');
+}
+
+const NO_WORKFLOWS: StepKeeper = { storedSteps: refuseWorkflows, storeStep: refuseWorkflows };
 
 /**
  * Replaces a `Client` in tests. Its workers do not start by themselves: `drain` runs their
@@ -95,18 +102,21 @@ export class FakeHoldfast extends Client {
       const cancellation = new Cancellation();
       const job = new Job(toJobMessage(this.state, stored), cancellation, host);
       job.reporter = this.reporterOf(job);
+      job.keeper = NO_WORKFLOWS;
       this.running.set(job.id, cancellation);
       let verdict = await runHandler(calls.handler, job);
       job.ended = true;
       this.running.delete(job.id);
       if (verdict.kind === 'done' && job.followUps.length > 0) {
-        const end = await sendFollowUps(this.fake, job, () => false, verdict.result, name);
+        const end = await sendComplete(this.fake, job, verdict, name, () => false);
         if (typeof end === 'string') continue;
         verdict = end;
       }
+      const decided = await rules.apply(job, verdict);
+      if (decided.kind === 'suspend') return refuseWorkflows();
       await settleAlone(this.fake, {
         lease: { jobId: BigInt(job.id), token: job.token },
-        verdict: await rules.apply(job, verdict),
+        verdict: decided,
         worker: name,
         notes: job.notes,
         settled: () => undefined,
@@ -169,7 +179,7 @@ export class FakeHoldfast extends Client {
       ...attempts,
     };
     const job = new Job<T>(message, new Cancellation(), this);
-    return Object.assign(job, { batch, origin, endedBatch, envelope });
+    return Object.assign(job, { batch, origin, endedBatch, envelope, keeper: NO_WORKFLOWS });
   }
 
   /** Ends the lease of a job while its handler runs, as if the worker had lost its connection. */
@@ -196,7 +206,7 @@ export class FakeHoldfast extends Client {
     return info;
   }
 
-  override async cancelJob(id: number | JobKey): Promise<boolean> {
+  override async cancelJob(id: number | JobKey | ChildKey): Promise<boolean> {
     const cancelled = await super.cancelJob(id);
     this.loseDeleted();
     return cancelled;

@@ -93,11 +93,30 @@ function unlessCancelled(result: unknown, { cancellation: { reason } }: Job): un
 }
 
 /**
- * Resolves with the handler's result when its work is done.
+ * Resolves with the handler's result when its work is done, or with undefined at a suspension.
  * @internal
  */
 export async function callHandler(handler: Handler, job: Job): Promise<unknown> {
-  return unlessCancelled(await awaitWork(handler(job)), job);
+  // Middleware may call the handler again. That is a new run, unless the job is suspended.
+  if (job.suspension !== undefined) return undefined;
+  job.forgetRun();
+  try {
+    let result: unknown;
+    try {
+      result = await new Promise((resolve, reject) => {
+        job.unwind = resolve;
+        awaitWork(handler(job)).then(resolve, reject);
+      });
+      unlessCancelled(result, job);
+    } catch (error) {
+      if (job.durable !== undefined) return await job.durable.threw(error);
+      // A child process may have suspended the job.
+      if (!job.suspended) throw error;
+    }
+    return job.durable === undefined ? result : await job.durable.returned(result);
+  } finally {
+    job.unwind = undefined;
+  }
 }
 
 /** For an error that is not a verdict. */
@@ -134,6 +153,7 @@ export async function runHandler(handler: Handler, job: Job): Promise<Verdict> {
   } catch (error) {
     verdict = verdictAfter(error, job);
   }
+  if (job.suspension !== undefined) return job.suspension;
   if (verdict !== undefined && verdict.kind !== 'done') return verdict;
   return { kind: 'done', result: job.toResult(verdict === undefined ? value : undefined) };
 }

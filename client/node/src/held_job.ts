@@ -6,13 +6,18 @@
 // verdict.
 
 import { Cancellation, type CancelledBy } from './cancellation';
+import type { StepKeeper } from './durable';
 import { fromDuration } from './duration';
 import type { Job as JobMessage, Lease } from './generated/holdfast/v1/job';
+import type { Step } from './generated/holdfast/v1/settle';
 import { CancelReason, type CancelledLease } from './generated/holdfast/v1/work';
 import { Job, type JobHost } from './job';
 import type { HeldLease } from './lease_table';
 import type { Leases } from './leases';
+import type { Service } from './nodes';
 import { Relay } from './progress';
+import { readSteps } from './step_commands';
+import type { Verdict } from './verdicts';
 
 const CANCEL_REASONS: Readonly<Record<CancelReason, string>> = {
   [CancelReason.UNSPECIFIED]: 'its lease has ended',
@@ -29,9 +34,13 @@ export interface Holder {
   readonly host: JobHost;
   readonly onLost: (held: HeldJob, why: string) => void;
   readonly onCancel: (held: HeldJob) => void;
+  readonly service: Service;
+  readonly storeStep: (held: HeldJob, step: Step) => Promise<void>;
 }
 
-export class HeldJob {
+const NO_STEPS: readonly Step[] = [];
+
+export class HeldJob implements StepKeeper {
   job: Job;
   readonly lease: Lease;
   /** The lease seems to be over. */
@@ -52,6 +61,9 @@ export class HeldJob {
   arrivedAt = 0;
   /** It may be the job that fails a call, so a handler of many jobs gets it alone. */
   runsAlone: boolean;
+  /** The server has buried it, because it has broken a limit of workflows. */
+  burial: Verdict | undefined;
+  private steps: Step[] | undefined;
   private readonly renewed: HeldLease;
 
   constructor(
@@ -109,6 +121,23 @@ export class HeldJob {
   /** The renewal thread has failed or returned the job while the event loop was blocked. */
   get wasTaken(): boolean {
     return this.holder.leases.table.wasTaken(this.renewed);
+  }
+
+  get hasSteps(): boolean {
+    return Boolean(this.message.stepCount);
+  }
+
+  async loadSteps(): Promise<void> {
+    this.steps = await readSteps(this.holder.service, BigInt(this.job.id));
+  }
+
+  storedSteps(): readonly Step[] {
+    return this.steps ?? NO_STEPS;
+  }
+
+  async storeStep(step: Step): Promise<void> {
+    await this.holder.storeStep(this, step);
+    (this.steps ??= []).push(step);
   }
 
   start(): void {

@@ -14,11 +14,12 @@ export interface Hint {
 interface Routed {
   queue?: string;
   queues?: string[];
+  jobId?: bigint;
   lease?: Lease;
   leases?: Lease[];
 }
 
-const SETTLING = new Set(['delete', 'release', 'touch', 'bury', 'complete']);
+const SETTLING = new Set(['delete', 'release', 'touch', 'bury', 'complete', 'addSteps']);
 
 function toLeader(address: string): Endpoint | undefined {
   try {
@@ -40,10 +41,11 @@ export function readHint(headers: Metadata): Hint | undefined {
 
 /** The request's only queue, or the only shard of its leases. Undefined: it is not routed. */
 export function keyOf(method: string, request: object, shards: number): string | undefined {
-  const { queue, queues = [], lease, leases = lease ? [lease] : [] } = request as Routed;
+  const { jobId = 0, queue, queues = [], lease, leases = lease ? [lease] : [] } = request as Routed;
   if (method === 'enqueue') return queue;
   if (method === 'reserve') return queues.length === 1 ? queues[0] : undefined;
+  if (method === 'listSteps') return `#${BigInt(jobId) % BigInt(shards)}`;
   if (!SETTLING.has(method)) return undefined;
-  const found = new Set(leases.map(({ jobId = 0 }) => BigInt(jobId) % BigInt(shards)));
+  const found = new Set(leases.map((one) => BigInt(one.jobId ?? 0) % BigInt(shards)));
   return found.size === 1 ? `#${[...found].join()}` : undefined;
 }

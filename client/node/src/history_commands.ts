@@ -6,7 +6,7 @@ import { toDuration } from './duration';
 import { type JobFilter, JobView } from './generated/holdfast/v1/job';
 import { GroupCommands } from './group_commands';
 import { type JobInfo, type JobOutcome, OUTCOMES, type Progress, toJobInfo } from './job_info';
-import { type JobKey, asKey, ifKeyIgnored } from './job_key';
+import { type ChildKey, type JobKey, asKey, ifKeyIgnored } from './job_key';
 import { toAttributes } from './job_spec';
 import { OptionNames } from './options';
 import { type JobState, toState } from './queue_commands';
@@ -26,6 +26,8 @@ export interface ListJobsOptions {
   errorContains?: string;
   /** Only the jobs that belong to the batch of this name. */
   batch?: string;
+  /** With the state `delayed`: only the jobs that wait for their children. */
+  suspended?: boolean;
 }
 
 /**
@@ -41,6 +43,7 @@ const LIST_OPTIONS = new OptionNames<ListJobsOptions>('listJobs', [
   'bodyContains',
   'errorContains',
   'batch',
+  'suspended',
 ]);
 const WAIT_OPTIONS = new OptionNames<WaitOptions>('waitForJob', [
   'timeout',
@@ -74,6 +77,7 @@ function toFilter(options: ListJobsOptions): JobFilter | undefined {
     bodyContains: Buffer.from(optional(toText, bodyContains, 'bodyContains') ?? ''),
     errorContains: optional(toText, errorContains, 'errorContains'),
     batch: optional(toBatchName, batch, 'batch'),
+    suspended: optional(toFlag, options.suspended, 'suspended'),
   };
 }
 
@@ -84,10 +88,13 @@ export abstract class HistoryCommands extends GroupCommands {
   protected abstract readonly waits: Waits;
 
   /**
-   * Finds a job by its id, or by `{ queue, dedupKey }`. A finished job is not found, unless you ask
-   * for its record with `withFinished`.
+   * Finds a job by its id, by `{ queue, dedupKey }`, or by `{ queue, parentId, step }`. A finished
+   * job is not found, unless you ask for its record with `withFinished`.
    */
-  async getJob(id: number | JobKey, options?: { withFinished?: boolean }): Promise<JobInfo> {
+  async getJob(
+    id: number | JobKey | ChildKey,
+    options?: { withFinished?: boolean },
+  ): Promise<JobInfo> {
     // As a callback of `map`, it gets an index.
     const { withFinished } = GET_OPTIONS.read(typeof options === 'object' ? options : undefined);
     const key = asKey(id);
@@ -130,14 +137,14 @@ export abstract class HistoryCommands extends GroupCommands {
    * If no node answers, the wait ends up to 2 s after its timeout, or after 5 minutes if it has
    * none. A client can have 100,000 waits, which use separate connections.
    */
-  async waitForJob<R = unknown>(id: number | JobKey, options?: WaitOptions): Promise<R> {
+  async waitForJob<R = unknown>(id: number | JobKey | ChildKey, options?: WaitOptions): Promise<R> {
     const set = WAIT_OPTIONS.read(options);
     return resultOf(await this.waits.run({ ...set, job: asKey(id) ?? toId(id) })) as R;
   }
 
   /** Resolves with the job's progress when it is new. Undefined: the job is finished or buried. */
   async waitForProgress(
-    id: number | JobKey,
+    id: number | JobKey | ChildKey,
     options?: WaitForProgressOptions,
   ): Promise<Progress | undefined> {
     const { after, ...set } = PROGRESS_OPTIONS.read(options);
@@ -154,7 +161,7 @@ export abstract class HistoryCommands extends GroupCommands {
    * With `{ queue, dedupKey }`, the permission `enqueue` is enough. A retry of the call never
    * removes a later job with that key.
    */
-  async cancelJob(id: number | JobKey): Promise<boolean> {
+  async cancelJob(id: number | JobKey | ChildKey): Promise<boolean> {
     const key = asKey(id);
     const jobIds = key ? [] : [BigInt(toId(id))];
     const request = { jobIds, key, cancelReserved: true, keepFinished: toDuration(KEEP_MS) };

@@ -2,6 +2,8 @@
 
 export type { Batch } from './batch';
 export type { BatchOptions } from './batch_commands';
+export type { CallOptions } from './calls';
+export { ChildFailed } from './child_failed';
 export { Client } from './client';
 export type { ClientOptions } from './client_options';
 export { type Codec, TypedJson } from './codec';
@@ -20,13 +22,14 @@ export type { FailureRecord } from './failures';
 export { FakeHoldfast, type DrainOptions } from './fake_holdfast';
 export type { FollowUp, FollowUpOptions } from './follow_ups';
 export type { GroupInfo, ListGroupsOptions, UpdateGroupOptions } from './group_commands';
+export type { Handle } from './handle';
 export type { Handler } from './handler';
 export type { ListJobsOptions } from './history_commands';
 export { Item } from './item';
 export type { Job } from './job';
 export type { CompleteOptions, ReleaseOptions, ReserveOptions } from './job_commands';
 export type { JobInfo, JobOutcome, Progress } from './job_info';
-export type { JobKey } from './job_key';
+export type { ChildKey, JobKey } from './job_key';
 export type { EnqueueOptions } from './job_spec';
 export type { JobsHandler, JobsWorkerOptions } from './jobs_handler';
 export type { Lease } from './lease_argument';
@@ -54,6 +57,7 @@ export type {
 } from './queue_commands';
 export type { RetryPolicy } from './retry_policy';
 export type { ScheduleInfo, ScheduleOptions, Timing } from './schedule_commands';
+export type { StepInfo } from './step_commands';
 export type { Match, MatchValue, Subscriber, SubscriberInfo } from './subscribers';
 export {
   type TemporaryNode,

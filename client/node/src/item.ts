@@ -26,6 +26,18 @@ function isItem(value: unknown): value is Item {
   return typeof value === 'object' && value !== null && ITEM in value;
 }
 
+/** @internal */
+export function dataOf(item: unknown): unknown {
+  return isItem(item) ? item.data : item;
+}
+
+/** @internal */
+export function toItems(items: unknown): Iterable<unknown> {
+  const isList = typeof items === 'object' && items !== null && Symbol.iterator in items;
+  if (isList && !(items instanceof Uint8Array)) return items as Iterable<unknown>;
+  throw new TypeError(`items: ${show(items)} is not an array or another iterable of jobs`);
+}
+
 /** The data and the options of an Item or of plain data. Attributes are merged. */
 function unwrap(item: unknown, shared: EnqueueOptions): [unknown, EnqueueOptions] {
   if (!isItem(item)) return [item, shared];
@@ -75,16 +87,12 @@ export function encodeItems<T>(
   shared: EnqueueOptions,
   encode: (item: unknown) => T,
 ): T[] {
-  const isList = typeof items === 'object' && items !== null && Symbol.iterator in items;
-  if (!isList || items instanceof Uint8Array) {
-    throw new TypeError(`items: ${show(items)} is not an array or another iterable of jobs`);
-  }
   // With `replace`, the caller asks for the last item to win.
   const drops = (shared.dedupKey ?? '') !== '' && shared.onRepeat !== 'replace';
   const encoded: T[] = [];
   let [count, sharingKey] = [0, 0];
   let error: TypeError | undefined;
-  for (const item of items as Iterable<unknown>) {
+  for (const item of toItems(items)) {
     if (drops && sharesKey(item) && ++sharingKey > 1) {
       throw new TypeError(
         'dedupKey: one key would turn all items into one job; ' +

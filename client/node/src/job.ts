@@ -4,6 +4,7 @@ import { format } from 'node:util';
 import { AttemptNotes } from './attempt_notes';
 import type { Cancellation } from './cancellation';
 import { PLAIN_JSON } from './codec';
+import { DurableJob } from './durable_job';
 import { fromDuration, fromTimestamp, toDuration, toTimestamp } from './duration';
 import type { Report } from './events';
 import { type FollowUpOptions, append, encodeFollowUp } from './follow_ups';
@@ -27,7 +28,7 @@ import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from './workflo
  */
 export type JobHost = Encoder & { readonly report?: Report };
 
-export class Job<T = unknown> {
+export class Job<T = unknown> extends DurableJob {
   /** Below 2^53. */
   readonly id: number;
   readonly queue: string;
@@ -49,6 +50,9 @@ export class Job<T = unknown> {
   readonly group: string | undefined;
   /** The name of the batch that it belongs to. Undefined: none. */
   readonly batch: string | undefined;
+  /** The job that waits for this child, and the name of its step. Undefined: it is not a child. */
+  readonly parentId: number | undefined;
+  readonly stepName: string | undefined;
   /** Where a dead letter came from. Undefined: it is not one. */
   readonly origin: JobOrigin | undefined;
   /** For the `onSuccess` or `onEnd` job of a batch: its final counts. */
@@ -100,6 +104,7 @@ export class Job<T = unknown> {
 
   /** @internal */
   constructor(message: JobMessage, cancellation: Cancellation, { codec, inject, report }: JobHost) {
+    super();
     this.id = Number(message.id);
     this.queue = message.queue ?? '';
     this.attempt = message.attempts ?? 1;
@@ -110,6 +115,8 @@ export class Job<T = unknown> {
     this.envelope = envelopeOf(message);
     this.group = message.group || undefined;
     this.batch = message.batch || undefined;
+    this.parentId = message.parentId ? Number(message.parentId) : undefined;
+    this.stepName = message.step || undefined;
     this.origin = message.origin && toOrigin(message.origin);
     this.endedBatch = message.endedBatch && toBatchInfo(message.endedBatch);
     this.body = message.body ?? Buffer.alloc(0);
@@ -150,6 +157,7 @@ export class Job<T = unknown> {
    * body between that limit and 64 MiB fails the job after the handler has ended.
    */
   followUp(queue: string, data?: unknown, options?: FollowUpOptions): void {
+    this.durable?.refuseInStep('job.followUp');
     this.refuseIfEnded('a follow-up');
     const next = encodeFollowUp(queue, data, options, this.encoder);
     if (next.joinBatch && this.batch !== undefined && next.queue !== this.queue) {
@@ -257,6 +265,8 @@ export class Job<T = unknown> {
       envelope: this.envelope,
       group: this.group,
       batch: this.batch,
+      parentId: BigInt(this.parentId ?? 0),
+      step: this.stepName,
       body,
       lease: { token },
       ...times,

@@ -6,7 +6,6 @@ import { type HoldfastError, fromStatus } from './errors';
 import { type FollowUp, append, resultBeside, toFollowUp } from './follow_ups';
 import type { Status } from './generated/google/rpc/status';
 import { CompleteMode, ReleaseMode } from './generated/holdfast/v1/settle';
-import { HistoryCommands } from './history_commands';
 import { identity } from './identity';
 import type { Inject } from './item';
 import { Job } from './job';
@@ -15,6 +14,7 @@ import { LEASE_MS_MAX } from './limits';
 import { OptionNames } from './options';
 import { Pacer, type Reporter } from './progress';
 import { encodeResult } from './results';
+import { StepCommands } from './step_commands';
 import { numeric, oneOf, optional, toFlag, toList, toText, toUint32, toUint64 } from './values';
 
 export interface ReserveOptions {
@@ -95,7 +95,7 @@ function errorsOf(results: { error?: Status | undefined }[] = []): (HoldfastErro
 
 const KICKED_PER_CALL = 1_000;
 
-export abstract class JobCommands extends HistoryCommands {
+export abstract class JobCommands extends StepCommands {
   /** @internal */
   abstract readonly inject: Inject | undefined;
 

@@ -20,9 +20,20 @@ import {
 } from './typed_attributes';
 import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from './workflow_info';
 
-/** How a job left its queue. Only a wait can end with `purged` or `unknown`. */
+/**
+ * How a job left its queue.
+ * Only a wait can end with `purged` or `unknown`, and only a child with `failed`.
+ */
 export type JobOutcome =
-  'done' | 'cancelled' | 'expired' | 'dead_letter' | 'moved' | 'replaced' | 'purged' | 'unknown';
+  | 'done'
+  | 'cancelled'
+  | 'expired'
+  | 'dead_letter'
+  | 'moved'
+  | 'replaced'
+  | 'failed'
+  | 'purged'
+  | 'unknown';
 
 /** How far a worker has come with a job. */
 export interface Progress {
@@ -61,6 +72,15 @@ export interface JobInfo {
   endedBatch?: BatchInfo | undefined;
   /** It was cancelled under `cancelMode: 'wait'`, and ends with its lease. */
   cancelRequested?: boolean;
+  /** These two are as in `Job`. */
+  parentId?: number | undefined;
+  stepName?: string | undefined;
+  /** Its rows in `listSteps`. */
+  stepCount?: number;
+  /** Its children that have not ended yet. */
+  openChildren?: number;
+  /** Since when it has waited for its children, in the state `delayed`. */
+  suspendedAt?: Date | undefined;
   /** The latest of its latest attempt, until it has finished. */
   progress?: Progress | undefined;
   /** Its first and its last hand-out. They are kept if the job keeps a record. */
@@ -94,6 +114,7 @@ export const OUTCOMES = {
   dead_letter: OutcomeMessage.DEAD_LETTER,
   moved: OutcomeMessage.MOVED,
   replaced: OutcomeMessage.REPLACED,
+  failed: OutcomeMessage.FAILED,
 };
 const OUTCOME_NAMES = new Map(
   Object.entries({ ...OUTCOMES, purged: OutcomeMessage.PURGED }).map(([name, number]) => [
@@ -118,9 +139,14 @@ const BURIED_REASONS: Readonly<Record<BuriedReason, JobInfo['buriedReason']>> = 
   [BuriedReason.EXPIRED]: 'expired',
 };
 
+/** @internal */
+export function toOutcome(outcome = OutcomeMessage.UNKNOWN): JobOutcome {
+  return OUTCOME_NAMES.get(outcome) ?? 'unknown';
+}
+
 function fromEnd(end: JobEnd, codec: Codec): Partial<JobInfo> {
   return {
-    outcome: OUTCOME_NAMES.get(end.outcome ?? OutcomeMessage.UNKNOWN) ?? 'unknown',
+    outcome: toOutcome(end.outcome),
     finishedAt: fromTimestamp(end.time),
     keptUntil: fromTimestamp(end.expireTime),
     worker: end.worker || undefined,
@@ -155,6 +181,11 @@ export function toJobInfo(job: JobMessage, codec: Codec): JobInfo {
     origin: job.origin && toOrigin(job.origin),
     endedBatch: job.endedBatch && toBatchInfo(job.endedBatch),
     cancelRequested: job.cancelRequested ?? false,
+    parentId: Number(job.parentId ?? 0) || undefined,
+    stepName: job.step || undefined,
+    stepCount: job.stepCount ?? 0,
+    openChildren: job.openChildren ?? 0,
+    suspendedAt: fromTimestamp(job.suspendTime),
     progress: progress && {
       fraction: progress.fraction,
       text: progress.text ?? '',

@@ -1,8 +1,9 @@
-// Names a job by its queue and its dedup key, in place of its id.
+// Names a job by its queue and its dedup key, or by its parent and step, in place of its id.
 
 import { HoldfastError, tooOld } from './errors';
+import type { JobKey as KeyMessage } from './generated/holdfast/v1/job';
 import { OptionNames } from './options';
-import { toText } from './values';
+import { toText, toUint64 } from './values';
 
 /**
  * Names a job for as long as its queue remembers the key. With `dedupScope: 'done'`, that is until
@@ -13,10 +14,23 @@ export interface JobKey {
   dedupKey: string;
 }
 
-const NAMES = new OptionNames<JobKey>("a job's key", ['queue', 'dedupKey'], {
-  'key jobId singletonKey': "use 'dedupKey'",
-  'withFinished timeout signal onProgress after': 'pass it in the second argument',
-});
+/** Names a child by its parent's step, for as long as the child is in `queue`. */
+export interface ChildKey {
+  queue: string;
+  parentId: number;
+  step: string;
+}
+
+const NAMES = new OptionNames<JobKey & ChildKey>(
+  "a job's key",
+  ['queue', 'dedupKey', 'parentId', 'step'],
+  {
+    parent: "use 'parentId'",
+    stepName: "use 'step'",
+    'key jobId singletonKey': "use 'dedupKey'",
+    'withFinished timeout signal onProgress after result': 'pass it in the second argument',
+  },
+);
 /** Version 0.2 ignores the key, and reports that one of these is missing. */
 const ID_FIELDS = ['target', 'job_id', 'job_ids'];
 
@@ -25,10 +39,14 @@ const ID_FIELDS = ['target', 'job_id', 'job_ids'];
  * its key may belong to a later job by now.
  * @internal
  */
-export function asKey(job: unknown): JobKey | undefined {
+export function asKey(job: unknown): KeyMessage | undefined {
   if (typeof job !== 'object' || job === null || 'id' in job) return undefined;
   if (!('queue' in job || 'dedupKey' in job)) return undefined;
-  const { queue, dedupKey } = NAMES.read(job as JobKey);
+  const { queue, dedupKey, parentId, step } = NAMES.read(job as JobKey & ChildKey);
+  if (dedupKey === undefined && (parentId ?? step) !== undefined) {
+    const parent = toUint64(parentId, 'parentId');
+    return { queue: toText(queue, 'queue'), parentId: parent, step: toText(step, 'step') };
+  }
   return { queue: toText(queue, 'queue'), dedupKey: toText(dedupKey, 'dedupKey') };
 }
 
@@ -36,7 +54,9 @@ export function asKey(job: unknown): JobKey | undefined {
  * For the error of a call with `key`. Other errors stay as they are.
  * @internal
  */
-export function ifKeyIgnored(error: unknown, key: JobKey | undefined): unknown {
+export function ifKeyIgnored(error: unknown, key: KeyMessage | undefined): unknown {
   const lacksId = error instanceof HoldfastError && ID_FIELDS.includes(error.field ?? '');
+  const lacksKey = error instanceof HoldfastError && error.field === 'key.dedup_key';
+  if (key?.parentId && (lacksId || lacksKey)) return tooOld('workflows');
   return key !== undefined && lacksId ? tooOld('finding a job by its dedup key') : error;
 }

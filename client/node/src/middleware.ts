@@ -18,6 +18,7 @@ import { Unfinished, leavesWork, verdictIn } from './verdicts';
  *
  * - `next` resolves with the handler's result. Returning undefined keeps that result, and any other
  *   value replaces it.
+ * - If the job is being suspended, `next` resolves with undefined, and `job.suspended` is true.
  * - If the handler returns after its signal, `next` rejects with the signal's reason.
  * - Catching the handler's error makes the job succeed, unless it was an outcome such as Retry, the
  *   signal had fired, or the handler's process had died.

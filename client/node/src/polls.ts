@@ -133,7 +133,7 @@ function unanswered(
   cause: HoldfastError,
 ): HoldfastError {
   const span = seen ? ` for ${describe(OUTAGE_MS)}` : '';
-  const job = key ? `the job ${show(key.dedupKey)} of ${key.queue}` : `job ${id}`;
+  const job = key ? `the job ${show(key.dedupKey ?? key.step)} of ${key.queue ?? ''}` : `job ${id}`;
   const message = `no node has answered the wait for ${job}${span}: ${cause.message}`;
   const { reason, code } = last;
   return new Unavailable(message, { reason, code, retryable: true, outcomeKnown: false, cause });

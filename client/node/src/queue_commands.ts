@@ -40,6 +40,8 @@ export interface QueueCounts {
   /** Groups that have their own limits or are paused, with or without jobs. */
   overriddenGroups?: number;
   pausedGroups?: number;
+  /** Those among the delayed jobs that wait for their children. */
+  suspended?: number;
 }
 
 export interface UpdateQueueOptions extends QueueOptions {
@@ -117,6 +119,7 @@ function fromCounts(counts: CountsMessage = {}): QueueCounts {
     waitingDeadLetters: Number(counts.waitingDeadLetters ?? 0),
     overriddenGroups: Number(counts.overriddenGroups ?? 0),
     pausedGroups: Number(counts.pausedGroups ?? 0),
+    suspended: Number(counts.suspended ?? 0),
   };
 }
 

@@ -16,13 +16,13 @@ import type { Lease, WorkResult } from './generated/holdfast/v1/job';
 import { ITEMS_MAX } from './limits';
 import type { Service } from './nodes';
 import { NO_RESULT } from './results';
-import type { Verdict } from './verdicts';
+import type { Suspension, Verdict } from './verdicts';
 import type { WorkStream } from './work_stream';
 
 /** A verdict that has no answer yet. */
 export interface Unsettled {
   readonly lease: Lease;
-  readonly verdict: Verdict;
+  readonly verdict: Exclude<Verdict, Suspension>;
   /** The worker's name, for the records of the job. */
   readonly worker: string;
   /** For the record of a failure. */

@@ -1,12 +1,17 @@
 // The slots of a worker whose handler gets one job at a time.
 
 import { AsyncResource } from 'node:async_hooks';
+import { describeError } from './error_text';
 import { isNoChild, runHandler } from './handler';
 import type { HeldJob } from './held_job';
 import type { OneJob } from './loop_setup';
 import { RunningJobs } from './running_jobs';
 import type { Loop, Slots } from './slots';
+import type { Verdict } from './verdicts';
 import { reportLost } from './work_reports';
+
+/** A job whose steps cannot be read is handed out again after this delay. */
+const NO_STEPS_MS = 1_000;
 
 export class SingleSlots implements Slots {
   readonly running: RunningJobs<HeldJob>;
@@ -63,7 +68,8 @@ export class SingleSlots implements Slots {
 
   tick(blockedMs: number): void {
     for (const held of this.running.tick(blockedMs)) {
-      void this.loop.conclude(held, { kind: 'fail', error: held.job.signal.reason });
+      const { suspension, signal } = held.job;
+      void this.loop.conclude(held, suspension ?? { kind: 'fail', error: signal.reason });
     }
   }
 
@@ -71,15 +77,31 @@ export class SingleSlots implements Slots {
     for (const held of this.waiting.splice(0)) this.loop.giveBack(held);
   }
 
+  /** Returns a verdict if the handler must not start. */
+  private async loadSteps(held: HeldJob): Promise<Verdict | undefined> {
+    const { job } = held;
+    try {
+      await held.loadSteps();
+    } catch (error) {
+      const why = `its steps could not be read: ${describeError(error).message}`;
+      const message = `${held.describe()} is given back, because ${why}`;
+      this.loop.options.report({ kind: 'no_steps', message, job, error });
+      return { kind: 'return', delayMs: NO_STEPS_MS };
+    }
+    return job.cancellation.reason === undefined ? undefined : { kind: 'return' };
+  }
+
   private async run(held: HeldJob): Promise<void> {
     const { pool, report } = this.loop.options;
     this.running.add(held);
     // The start of a child does not count toward the timeout. If it fails, the pool tries again.
     if (pool !== undefined) await pool.grow(this.running.active.size).catch(() => undefined);
-    held.start();
-    let verdict = await this.context.runInAsyncScope(() =>
-      runHandler(this.calls.handler, held.job),
-    );
+    let verdict = held.hasSteps ? await this.loadSteps(held) : undefined;
+    if (verdict === undefined) {
+      held.job.keeper = held;
+      held.start();
+      verdict = await this.context.runInAsyncScope(() => runHandler(this.calls.handler, held.job));
+    }
     if (verdict.kind === 'fail' && isNoChild(verdict.error)) {
       const message = `${held.describe()} is given back: ${verdict.error.message}`;
       report({ kind: 'no_child', message, job: held.job });

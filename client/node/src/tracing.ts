@@ -99,7 +99,10 @@ function traceJobs(api: OpenTelemetryApi): Middleware {
   return async (job, next) => {
     // The active context is that of the code that created the worker.
     const parent = api.propagation.extract(api.ROOT_CONTEXT, job.attributes);
-    await runIn(api, startSpan(api, job, parent), parent, next);
+    const unlessSuspended = (error: unknown): void => {
+      if (!job.suspended) throw error;
+    };
+    await runIn(api, startSpan(api, job, parent), parent, () => next().catch(unlessSuspended));
   };
 }
 

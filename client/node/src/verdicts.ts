@@ -10,6 +10,7 @@
 import { type Span, toMs, toWaitMs } from './duration';
 import { isError, toMessage } from './error_text';
 import type { WorkResult } from './generated/holdfast/v1/job';
+import type { CompleteRequest } from './generated/holdfast/v1/settle';
 import { HOLD_MS_MAX } from './limits';
 import { OptionNames } from './options';
 import { optional } from './values';
@@ -21,12 +22,19 @@ export interface Holds {
 }
 
 /** @internal */
+export interface Suspension extends Pick<CompleteRequest, 'children' | 'steps' | 'delay'> {
+  kind: 'suspend';
+}
+
+/** @internal */
 export type Verdict =
   // With a result, even with none, the server also needs the worker's name.
   | { kind: 'done'; result?: WorkResult | undefined }
   | ({ kind: 'fail'; error: unknown; delayMs?: number | undefined } & Holds)
   | ({ kind: 'return'; delayMs?: number | undefined } & Holds)
-  | { kind: 'bury'; error: unknown };
+  // `resets`: the steps that are to run again after a kick.
+  | { kind: 'bury'; error: unknown; resets?: string[] | undefined }
+  | Suspension;
 
 /** Found on the objects of every copy of this package. */
 const VERDICT = Symbol.for('holdfast.verdict');
@@ -145,6 +153,15 @@ export class Unfinished extends Error {
   override name = 'Unfinished';
 }
 
+/**
+ * Makes the error bury its job, with these `resets`.
+ * @internal
+ */
+export function asBurial(error: Error, resets: string[] | undefined): Error {
+  const value: Verdict = { kind: 'bury', error, resets };
+  return Object.defineProperty(error, VERDICT, { value, enumerable: false, configurable: true });
+}
+
 /** Among several verdicts, the one that comes first here counts. */
 const STRONGEST_FIRST = ['bury', 'fail', 'return', 'done'] as const;
 const ERRORS_MAX = 1_000_000;
@@ -157,8 +174,11 @@ function membersOf(error: unknown): unknown[] {
   return isGroup && 'errors' in error && Array.isArray(error.errors) ? error.errors : [];
 }
 
-/** The value itself, or the members of its nested groups. */
-function singleErrors(value: unknown): unknown[] {
+/**
+ * The value itself, or the members of its nested groups.
+ * @internal
+ */
+export function singleErrors(value: unknown): unknown[] {
   const all = new Set([value]);
   const singles = [];
   for (const one of all) {

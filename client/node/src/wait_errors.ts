@@ -8,6 +8,7 @@ import type { JobInfo, JobOutcome } from './job_info';
 const ENDINGS: Readonly<Partial<Record<JobOutcome | 'buried', string>>> = {
   buried: 'is buried',
   dead_letter: 'became a dead letter',
+  failed: 'has failed',
   cancelled: 'was cancelled',
   expired: 'has expired',
   moved: 'was moved',
@@ -18,7 +19,7 @@ function explain(job: JobInfo, outcome: JobFailed['outcome']): string {
   const target = job.targetQueue === undefined ? '' : ` (now in ${job.targetQueue})`;
   const ttl = job.buriedReason === 'expired' ? ', because its ttl has ended' : '';
   const { type, message } = job.failureRecords.at(-1) ?? {};
-  const failed = outcome === 'buried' || outcome === 'dead_letter';
+  const failed = outcome === 'buried' || outcome === 'dead_letter' || outcome === 'failed';
   const what = `job ${job.id} of ${job.queue} ${ENDINGS[outcome] ?? outcome}${target}${ttl}`;
   return [what, ...(failed ? [type, message] : [])].filter(Boolean).join(': ');
 }
@@ -26,7 +27,7 @@ function explain(job: JobInfo, outcome: JobFailed['outcome']): string {
 /** The job was not done: it is buried, or has left its queue in another way. */
 export class JobFailed extends HoldfastError {
   override name = 'JobFailed';
-  /** `buried`, `dead_letter`, `cancelled`, `expired`, `moved` or `purged`. */
+  /** `buried`, `dead_letter`, `cancelled`, `expired`, `moved`, `purged`, or `failed` for a child. */
   readonly outcome: JobOutcome | 'buried';
   /** Its last failure, without the stack. Undefined: none is known. */
   readonly failure: FailureRecord | undefined;

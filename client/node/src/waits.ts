@@ -8,9 +8,10 @@ import {
   type Job as JobMessage,
   JobOutcome as OutcomeMessage,
   JobState,
+  type JobKey,
 } from './generated/holdfast/v1/job';
 import { type JobInfo, type Progress, toJobInfo } from './job_info';
-import { type JobKey, ifKeyIgnored } from './job_key';
+import { ifKeyIgnored } from './job_key';
 import { ENQUEUE_OPTIONS, type EnqueueOptions } from './job_spec';
 import { OptionNames } from './options';
 import { optional, show, toFunction } from './values';

@@ -1,13 +1,14 @@
 // The inside of a worker: takes jobs, runs handlers, settles verdicts, and ends in order.
 
 import { Arrivals, TICK_MS } from './arrivals';
+import { needsComplete } from './completion';
 import { Completions } from './completions';
 import { Connection, type Conversation } from './connection';
 import type { HoldfastError } from './errors';
 import type { Report } from './events';
 import { followerOf } from './follower';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
-import type { Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
+import type { Job as JobMessage } from './generated/holdfast/v1/job';
 import { HeldJob, type Holder, notify } from './held_job';
 import type { Leases } from './leases';
 import type { LoopSetup } from './loop_setup';
@@ -21,7 +22,7 @@ import type { Loop, Slots } from './slots';
 import { healthNews, ownerOf, skipNews, subscribeMessage } from './subscription';
 import type { Verdict } from './verdicts';
 import type { WorkStream } from './work_stream';
-import { COUNTS, failed, leaseLost, reportFailure, reportSettled } from './work_reports';
+import { COUNTS, NO_COUNTS, failed, leaseLost, reportFailure, reportSettled } from './work_reports';
 
 /** A handler has so long to react to its signal. */
 const AFTER_STOP_MS = 3_000;
@@ -34,7 +35,7 @@ const UNSETTLED_MAX = 2_000;
 export class WorkLoop implements Conversation, Loop {
   readonly running: RunningJobs;
   readonly completions: Completions;
-  readonly counts = { done: 0, failed: 0, returned: 0, buried: 0, lost: 0 };
+  readonly counts = { ...NO_COUNTS };
   /** Why the worker ended by itself. */
   failure: HoldfastError | undefined;
   readonly connection: Connection;
@@ -71,7 +72,15 @@ export class WorkLoop implements Conversation, Loop {
     this.completions = new Completions(nodes, options, mayWait, () => this.connection.flush());
     const onLost = (held: HeldJob, why: string): void => this.lost(held, why);
     const onCancel = (held: HeldJob): void => this.cancelled(held);
-    this.holder = { leases, owner: leases.newOwner(), host: options.host, onLost, onCancel };
+    this.holder = {
+      leases,
+      owner: leases.newOwner(),
+      host: options.host,
+      onLost,
+      onCancel,
+      service: nodes,
+      storeStep: (held, step) => this.completions.storeStep(held, step),
+    };
     this.watchForBlocks('keep');
     this.connection = new Connection(nodes, this, options.report, followerOf(nodes, options));
     this.arrivals = new Arrivals(nodes, (job, remainingMs) => this.accept(job, remainingMs));
@@ -105,7 +114,9 @@ export class WorkLoop implements Conversation, Loop {
   async conclude(held: HeldJob, verdict: Verdict): Promise<void> {
     held.decide();
     let complete = verdict;
-    if (held.cancelRequested) {
+    if (held.burial !== undefined) {
+      complete = held.burial;
+    } else if (held.cancelRequested) {
       complete = { kind: 'return' };
     } else if (held.wasTaken) {
       complete = { kind: 'fail', error: this.running.timeoutError() };
@@ -179,11 +190,12 @@ export class WorkLoop implements Conversation, Loop {
   }
 
   private settle(held: HeldJob, verdict: Verdict): void {
+    if (held.burial !== undefined) return this.settled(held, verdict, 'done');
     if (held.wasTaken)
       return this.settled(held, verdict, verdict.kind === 'done' ? 'lost' : 'done');
     if (held.leaseEnded) return this.settled(held, verdict, 'lost');
-    if (verdict.kind === 'done' && held.job.followUps.length > 0)
-      return void this.complete(held, verdict.result);
+    if (verdict.kind === 'suspend' || needsComplete(held.job, verdict))
+      return void this.complete(held, verdict);
     const settled = (outcome: 'done' | 'lost'): void => this.settled(held, verdict, outcome);
     const { notes } = held.job;
     const unsettled = { lease: held.lease, verdict, worker: this.options.name, notes, settled };
@@ -191,9 +203,10 @@ export class WorkLoop implements Conversation, Loop {
     else this.settlements.add(unsettled);
   }
 
-  private async complete(held: HeldJob, result: WorkResult | undefined): Promise<void> {
-    const end = await this.completions.send(held, result);
-    if (typeof end === 'string') this.settled(held, { kind: 'done' }, end);
+  private async complete(held: HeldJob, verdict: Verdict): Promise<void> {
+    const end = await this.completions.send(held, verdict);
+    if (typeof end !== 'string' && end.kind === 'bury') held.burial = end;
+    if (typeof end === 'string') this.settled(held, verdict, end);
     else await this.conclude(held, end);
     this.completions.jobs.delete(held);
     this.changed();

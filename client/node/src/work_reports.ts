@@ -7,7 +7,15 @@ import { CancelReason } from './generated/holdfast/v1/work';
 import type { HeldJob } from './held_job';
 import type { Verdict } from './verdicts';
 
-export const COUNTS = { done: 'done', fail: 'failed', return: 'returned', bury: 'buried' } as const;
+export const COUNTS = {
+  done: 'done',
+  fail: 'failed',
+  return: 'returned',
+  bury: 'buried',
+  suspend: 'suspended',
+} as const;
+
+export const NO_COUNTS = { done: 0, failed: 0, returned: 0, buried: 0, lost: 0, suspended: 0 };
 
 /** What follows the end of a lease. A failed renewal or settlement does not tell the reason. */
 const AFTER_LOSS: Readonly<Record<CancelReason, string>> = {
@@ -35,7 +43,7 @@ export function reportSettled(
     report({ kind: 'cancelled', message: `${held.job.describe()} is cancelled`, job: held.job });
   } else if (outcome === 'lost') {
     reportLost(report, held, 'its lease had ended before the verdict arrived');
-  } else if (verdict.kind === 'done' || verdict.kind === 'return') {
+  } else if (verdict.kind !== 'fail' && verdict.kind !== 'bury') {
     const kind = COUNTS[verdict.kind];
     report({ kind, message: `${held.job.describe()} is ${kind}`, job: held.job });
   }

@@ -7,6 +7,7 @@ import type { Handler } from './handler';
 import { ForManyJobs, type JobsHandler, type JobsWorkerOptions } from './jobs_handler';
 import type { LoopSetup } from './loop_setup';
 import type { WorkLoop } from './work_loop';
+import { NO_COUNTS } from './work_reports';
 import { type WorkerOptions, toSetup } from './worker_options';
 
 export interface WorkerStatus {
@@ -26,7 +27,14 @@ export interface WorkerStatus {
    */
   blocked?: Record<string, string>;
   /** Since the start. `lost`: the job was cancelled, or its lease ended before it was settled. */
-  counts: { done: number; failed: number; returned: number; buried: number; lost: number };
+  counts: {
+    done: number;
+    failed: number;
+    returned: number;
+    buried: number;
+    lost: number;
+    suspended: number;
+  };
   error: HoldfastError | undefined;
 }
 
@@ -128,7 +136,7 @@ export class Worker<T = unknown> {
       running: this.loop?.running.active.size ?? 0,
       abandoned: this.loop?.running.abandoned.size ?? 0,
       ...(blocked && { blocked }),
-      counts: { ...(this.loop?.counts ?? { done: 0, failed: 0, returned: 0, buried: 0, lost: 0 }) },
+      counts: { ...(this.loop?.counts ?? NO_COUNTS) },
       error,
     };
   }

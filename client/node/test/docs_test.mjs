@@ -124,6 +124,10 @@ test('controls.mjs cancels its job, and keeps the limit of one tenant', async ()
   assert.deepEqual(await run('controls.mjs', () => false), ['delayed true', 'tenant-42 20']);
 });
 
+test('video.mjs publishes both sizes', async () => {
+  assert.deepEqual(await run('video.mjs', () => false), ['published 480-cat.mp4 and 720-cat.mp4']);
+});
+
 test('sign_up_test.mjs passes', async () => {
   const lines = await run('sign_up_test.mjs', () => false, ['--test-reporter=tap']);
   assert.ok(lines.includes('# pass 2'));

@@ -307,7 +307,14 @@ test('a run stops at refused follow-ups', async () => {
   await until(() => settled(worker) === 4);
   await worker.close();
   assert.deepEqual(ran, ['ok', 'ok', 'large']);
-  assert.deepEqual(worker.status().counts, { done: 2, failed: 1, returned: 1, buried: 0, lost: 0 });
+  assert.deepEqual(worker.status().counts, {
+    done: 2,
+    failed: 1,
+    returned: 1,
+    buried: 0,
+    lost: 0,
+    suspended: 0,
+  });
 });
 
 test('a repeat keeps its request id, and an old server is named', async () => {
