@@ -29,6 +29,9 @@ namespace {
 // Each call deletes for 5 s. Only a source that keeps up with that could need more.
 constexpr int kTransitDeleteCallsMax = 100;
 
+// Stands for the end of a transit that is not a queue. No queue can have this name.
+constexpr char kTransitParents[] = "<parents>";
+
 struct TransitArguments {
   std::string queue;
   std::string source;
@@ -44,6 +47,12 @@ struct TransitArguments {
 std::string CheckTransitQueue(const std::string& text) {
   if (text.empty()) return "must not be empty";
   return IsUtf8(text) ? "" : "must be UTF-8";
+}
+
+// As Transit.kind.
+const char* TransitKindOf(const TransitArguments& arguments) {
+  if (arguments.source == kTransitParents) return "children";
+  return arguments.target == kTransitParents ? "results" : "";
 }
 
 std::string TransitJobCount(uint64_t jobs) {
@@ -70,7 +79,11 @@ void RunTransitList(CliContext* context, const TransitArguments& arguments) {
                     {"bytes", transit.bytes()},
                     {"since", TimeText(transit.since())},
                     {"error_reason", transit.error_reason()}});
-    rows.push_back({cell(transit.source_queue()), cell(transit.target_queue()),
+    if (!transit.kind().empty()) {
+      list.back().update({{"kind", transit.kind()}, {"parent_shard", transit.parent_shard()}});
+    }
+    rows.push_back({cell(transit.kind() == "children" ? kTransitParents : transit.source_queue()),
+                    cell(transit.kind() == "results" ? kTransitParents : transit.target_queue()),
                     absl::StrCat(transit.jobs()), absl::StrCat(transit.bytes()),
                     TimeText(transit.since()), cell(transit.error_reason())});
   }
@@ -108,10 +121,23 @@ void PrintTransitJob(const manage::v1::TransitJob& job, const TransitArguments& 
   if (arguments.bodies) PrintBody(job.body(), stdout);
 }
 
+// Chooses the shard whose children or results have waited longest. False after an error.
+bool ChooseParentShard(CliContext* context, manage::v1::ListTransitJobsRequest* request) {
+  const auto response = FetchTransits(
+      context, request->kind() == "children" ? request->target_queue() : request->source_queue());
+  if (!response.has_value()) return false;
+  const auto first =
+      std::ranges::find(response->transits(), request->kind(), &manage::v1::Transit::kind);
+  if (first != response->transits().end()) request->set_parent_shard(first->parent_shard());
+  return true;
+}
+
 void RunTransitJobs(CliContext* context, const TransitArguments& arguments) {
   manage::v1::ListTransitJobsRequest request;
   request.set_source_queue(arguments.source);
   request.set_target_queue(arguments.target);
+  request.set_kind(TransitKindOf(arguments));
+  if (!request.kind().empty() && !ChooseParentShard(context, &request)) return;
   nlohmann::json list = nlohmann::json::array();
   uint32_t left = arguments.limit;
   do {
@@ -161,6 +187,7 @@ void RunTransitDelete(CliContext* context, const TransitArguments& arguments) {
   request.set_target_queue(arguments.target);
   request.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
   request.set_all(arguments.all);
+  request.set_kind(TransitKindOf(arguments));
   uint64_t deleted = 0;
   std::vector<uint64_t> missing;
   for (int calls = 1;; ++calls) {

@@ -63,6 +63,8 @@ nlohmann::json WaitCauseJson(const manage::v1::WaitCause& cause) {
   if (!cause.group().empty()) out["group"] = cause.group();
   if (!cause.other_queue().empty()) out["other_queue"] = cause.other_queue();
   if (!cause.batch().empty()) out["batch"] = cause.batch();
+  if (!cause.step().empty()) out["step"] = cause.step();
+  if (cause.open_children() != 0) out["open_children"] = cause.open_children();
   return out;
 }
 

@@ -412,6 +412,16 @@ groups:
             The batch is over an hour old, so its producer has probably crashed. `holdfast problems` names it.
             Add the missing jobs and close the batch, or cancel it.
 
+      - alert: HoldfastGroupSuspended
+        expr: max by (job, namespace) (holdfast_problems{kind="group_suspended"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A suspended job of {{ $labels.job }} has held its group for over an hour."
+          description: >-
+            The group's ready jobs wait until the workflow ends. `holdfast problems` names the job, and
+            `holdfast why` shows the child that it waits for. Finish that child, or delete the job.
+
       # A new leader counts from 0. The range keeps the old leader's alert until the new one fires.
       - alert: HoldfastSubscriberDown
         expr: max_over_time(holdfast_push_subscriber_down_seconds[4m]) > 120

@@ -20,6 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/coding.h"
+#include "queue/model/workflow.h"
 #include "server/api/error_codes.h"
 #include "server/api/message_failure.h"
 #include "server/api/validation.h"
@@ -77,6 +78,7 @@ bool IsWithinBound(const JobView& view, const JobBound& bound) {
   if (!view.failures.empty() && view.failures.back().time > bound.time) return false;
   if (job.state == JobState::kBuried) return job.due <= bound.time;
   if (job.state != JobState::kDelayed) return true;
+  if (IsSuspended(job)) return SuspendedSince(job) <= bound.time;
   // A backoff leaves Job::delay unchanged. Its start is the failure, which was checked above.
   const bool backs_off = view.failures.empty() ? job.failures > 0 || job.losses > 0
                                                : view.failures.back().attempt == job.attempts;
@@ -198,6 +200,9 @@ Violation JobMatcher::Parse(const v1::JobFilter& filter, std::string_view queue,
 
 Violation JobMatcher::ParseForList(const v1::JobFilter& filter, const JobListQuery& list,
                                    JobMatcher* out) {
+  if (filter.suspended() && list.state != JobState::kDelayed) {
+    return MakeViolation("filter.suspended", "applies only to JOB_STATE_DELAYED");
+  }
   if (!list.finished) return Parse(filter, list.queue, out);
   if (filter.outcome() >= 0 && filter.outcome() <= v1::JOB_OUTCOME_REPLACED) {
     return out->Read(filter, list.queue);
@@ -251,6 +256,7 @@ bool JobMatcher::needs_payload() const {
 bool JobMatcher::Matches(const JobView& view) const {
   if (bound_.has_value() && !IsWithinBound(view, *bound_)) return false;
   if (uint64_t{view.job.failures} + view.job.losses < filter_.min_failures()) return false;
+  if (filter_.suspended() && !IsSuspended(view.job)) return false;
   if (!filter_.group().empty() && filter_.group() != view.group) return false;
   if (!filter_.batch().empty() && filter_.batch() != view.batch) return false;
   if (filter_.outcome() != v1::JOB_OUTCOME_UNSPECIFIED &&

@@ -60,7 +60,8 @@ std::string SelectorText(const FollowUpSelector& selector);
 class JobMatcher {
  public:
   static Violation Parse(const v1::JobFilter& filter, std::string_view queue, JobMatcher* out);
-  // The same for a list that may be of finished jobs. Only such a list can ask for an outcome.
+  // The same for a list that may be of finished jobs. Only such a list can ask for an outcome,
+  // and only one of delayed jobs for the suspended ones.
   static Violation ParseForList(const v1::JobFilter& filter, const JobListQuery& list,
                                 JobMatcher* out);
 
@@ -69,6 +70,7 @@ class JobMatcher {
   bool Matches(const JobView& view) const;
   bool needs_payload() const;
   bool needs_note() const { return !filter_.group().empty() || !filter_.batch().empty(); }
+  bool only_suspended() const { return filter_.suspended(); }
   // For JobListQuery::group.
   const std::string& group() const { return filter_.group(); }
 

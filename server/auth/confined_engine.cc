@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -16,10 +18,12 @@
 #include "base/mutant.h"
 #include "queue/model/command_traits.h"
 #include "queue/model/option_table.h"
+#include "queue/model/workflow.h"
 #include "server/auth/batch_lister.h"
 #include "server/auth/queue_lister.h"
 #include "server/auth/secret.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/engine.h"
 #include "server/engine/exchange.h"
 
@@ -93,14 +97,38 @@ bool ConfinedEngine::AdmitJobs(StoredAmount amount, std::string_view queue,
   return !excess.has_value();
 }
 
-std::optional<Excess> ConfinedEngine::CountJobs(StoredAmount amount, ExecuteDone* done) const {
-  if (auto excess = caller().usage().BeginEnqueue(caller().limits(), amount)) return excess;
+std::optional<Excess> ConfinedEngine::CountJobs(StoredAmount amount, ExecuteDone* done,
+                                                StoredAmount extra) const {
+  if (auto excess = caller().usage().BeginEnqueue(caller().limits(), amount, extra)) return excess;
   *done = [caller = options_.login->caller, amount,
            inner = std::move(*done)](ExecuteResult result) mutable {
     caller->usage().EndEnqueue(amount);
     std::move(inner)(std::move(result));
   };
   return std::nullopt;
+}
+
+std::optional<Excess> ConfinedEngine::CountWorkflow(const CompleteCommand& command,
+                                                    ExecuteDone* done) const {
+  StoredAmount amount = {.jobs = command.follow_ups.size()};
+  std::set<std::string, std::less<>> called;
+  for (const std::string_view bytes : command.steps) {
+    amount.bytes += CountedBytesOfStep(bytes);
+    const absl::StatusOr<StepView> step = DecodeStep(bytes);
+    if (step.ok() && step->kind == StepKind::kCall) {
+      called.insert(ChildKey(command.held.job, step->name));
+    }
+  }
+  StoredAmount extra = {caller().limits().stored_jobs, caller().limits().stored_bytes};
+  for (const AddressedJob& child : command.follow_ups) {
+    amount.bytes += child.payload.size();
+    if (called.contains(child.spec.dedup_key)) continue;
+    // A resent child needs no room, because it should exist already. Only the worker says so, so
+    // it still counts against later calls until the next survey.
+    ++extra.jobs;
+    extra.bytes += child.payload.size();
+  }
+  return CountJobs(amount, done, extra);
 }
 
 bool ConfinedEngine::AdmitTargets(const CommandBody& body, ExecuteDone* done) const {
@@ -179,6 +207,13 @@ void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey
     if (!AdmitTargets(command.body, &done)) return;
     confined.request = RequestOfCaller(command.request, caller());
     confined.scope = options_.scope;
+  }
+  const auto* const complete = std::get_if<CompleteCommand>(&command.body);
+  if (complete != nullptr && caller().limits().limits_storage() &&
+      (complete->mode == CompleteMode::kSuspend || complete->mode == CompleteMode::kContinue)) {
+    if (const auto full = CountWorkflow(*complete, &done))
+      return std::move(done)(Refuse(*full, ""));
+    return options_.engine->Execute(confined, std::move(done), client);
   }
   if (added.count == 0 || !caller().limits().limits_storage()) {
     return options_.engine->Execute(confined, std::move(done), client);

@@ -76,7 +76,10 @@ class ConfinedEngine final : public Engine {
   // Counts new jobs towards the storage quota until `done` runs. False: `done` got a refusal.
   bool AdmitJobs(StoredAmount amount, std::string_view queue, ExecuteDone* done) const;
   // The same, but it returns the limit and leaves `done` alone.
-  std::optional<Excess> CountJobs(StoredAmount amount, ExecuteDone* done) const;
+  std::optional<Excess> CountJobs(StoredAmount amount, ExecuteDone* done,
+                                  StoredAmount extra = {}) const;
+  // The same for a suspension or added steps, which may use twice the limits.
+  std::optional<Excess> CountWorkflow(const CompleteCommand& command, ExecuteDone* done) const;
   // For an exchange (server/engine/exchange.h) that has met `excess`: only its growth counts.
   void ExecuteAtQuota(const Command& command, const Excess& excess, ExecuteDone done,
                       ClientKey client) const;

@@ -1,5 +1,7 @@
 #include "server/auth/confined_engine.h"
 
+#include <cstdint>
+#include <deque>
 #include <future>
 #include <memory>
 #include <string>
@@ -7,20 +9,23 @@
 
 #include "gtest/gtest.h"
 #include "queue/model/option_table.h"
+#include "queue/model/workflow.h"
+#include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/testing/fake_engine.h"
 
 namespace holdfast::auth {
 namespace {
 
 // Returns the refusal's message, or "" if the command reached the engine.
-std::string RefusalOfCommand(const std::string& allow, CommandBody body) {
+std::string RefusalOfCommand(const std::string& allow, CommandBody body, Limits limits = {}) {
   FakeEngine engine;
   engine.on_command = [](const DecodedCommand&) { return ExecuteResult(); };
   AuditLog audit("");
   auto login = std::make_shared<Login>();
   login->caller = std::make_shared<Caller>(
-      Caller::Profile{.name = "c", .permissions = *Permissions::Parse({allow})});
+      Caller::Profile{.name = "c", .permissions = *Permissions::Parse({allow}), .limits = limits});
   ConfinedEngine confined(
       {.engine = &engine, .audit = &audit, .login = login, .action = "test", .scope = ""});
   std::promise<std::string> promise;
@@ -67,6 +72,31 @@ TEST(ConfinedEngineTest, PushSettingsNeedWorkAndEachTarget) {
             "'c' lacks the permission enqueue:copy.");
   EXPECT_EQ(RefusalOfCommand("manage:q,work:q,enqueue:copy,enqueue:errors", command), "");
   EXPECT_EQ(RefusalOfCommand("manage:q", ConfigureQueueCommand{.queue = "q", .push = ""}), "");
+}
+
+TEST(ConfinedEngineTest, WorkflowsMayUseTwiceTheStorageLimits) {
+  const auto passes = [](const CompleteCommand& command, Limits limits) {
+    return RefusalOfCommand("work:q,enqueue:q", command, limits).empty();
+  };
+  CompleteCommand command = {.held = {JobId(1), LeaseToken(1)}, .mode = CompleteMode::kSuspend};
+  std::deque<std::string> parts;
+  for (const char* const name : {"a", "b", "c"}) {
+    EXPECT_TRUE(passes(command, {.stored_jobs = 1}));
+    const std::string& bytes =
+        parts.emplace_back(EncodeChild(JobRole::kChild, "q", JobId(1), name));
+    command.follow_ups.push_back(DecodeAddressedJob(bytes).value());
+    command.steps.push_back(
+        parts.emplace_back(EncodeStep({.kind = StepKind::kCall, .name = name, .queue = "q"})));
+  }
+  EXPECT_FALSE(passes(command, {.stored_jobs = 1}));
+  command.steps.pop_back();  // so the last child is resent
+  EXPECT_TRUE(passes(command, {.stored_jobs = 1}));
+
+  command.mode = CompleteMode::kContinue;
+  command.follow_ups.clear();
+  const uint64_t half = CountedBytesOfStep(command.steps.front());
+  EXPECT_TRUE(passes(command, {.stored_bytes = half}));
+  EXPECT_FALSE(passes(command, {.stored_bytes = half - 1}));
 }
 
 TEST(RequestOfCaller, CallersDoNotShareSlots) {

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <string_view>
 #include <utility>
 
+#include "queue/tables/outbox.h"
 #include "server/auth/queue_lister.h"
 
 namespace holdfast::auth {
@@ -46,7 +48,9 @@ void StorageSurvey::AddOutbox() {
   if (is_stopped_) return;
   const auto add = [this](const LaneListResult& result) {
     for (const LaneView& lane : result.lanes) {
-      if (!callers_.back()->May(Permission::kEnqueue, lane.target)) continue;
+      const std::string_view target =
+          LaneEnds{.target = lane.target, .source = lane.source}.target_queue();
+      if (target.empty() || !callers_.back()->May(Permission::kEnqueue, target)) continue;
       found_.jobs += lane.entries;
       found_.bytes += lane.bytes;
     }

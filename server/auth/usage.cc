@@ -10,6 +10,11 @@ absl::Duration TimeToPay(uint64_t amount, uint64_t per_second) {
   return absl::Seconds(static_cast<double>(amount) / static_cast<double>(per_second));
 }
 
+// A limit may be so high that a sum would overflow.
+bool Exceeds(uint64_t used, uint64_t limit, uint64_t extra) {
+  return used > limit && used - limit > extra;
+}
+
 }  // namespace
 
 std::optional<Excess> Usage::TakeConnection(const Limits& limits, Seat* seat) {
@@ -49,14 +54,15 @@ std::optional<Excess> Usage::TakeCall(const Limits& limits, uint64_t bytes, Mono
   return std::nullopt;
 }
 
-std::optional<Excess> Usage::BeginEnqueue(const Limits& limits, StoredAmount amount) {
+std::optional<Excess> Usage::BeginEnqueue(const Limits& limits, StoredAmount amount,
+                                          StoredAmount extra) {
   absl::MutexLock lock(&mutex_);
   if (limits.stored_jobs != 0 && amount.jobs > 0 &&
-      stored_.jobs + amount.jobs > limits.stored_jobs) {
+      Exceeds(stored_.jobs + amount.jobs, limits.stored_jobs, extra.jobs)) {
     return Excess{limits.stored_jobs, "stored jobs"};
   }
   if (limits.stored_bytes != 0 && amount.jobs + amount.bytes > 0 &&
-      stored_.bytes + amount.bytes > limits.stored_bytes) {
+      Exceeds(stored_.bytes + amount.bytes, limits.stored_bytes, extra.bytes)) {
     return Excess{limits.stored_bytes, "stored bytes"};
   }
   for (StoredAmount* sum : {&stored_, &in_flight_, &unsurveyed_}) {

@@ -57,7 +57,9 @@ class Usage : public std::enable_shared_from_this<Usage> {
 
   // Stored jobs are those of the last survey, plus those that this node has admitted since.
   // Follow each admission with EndEnqueue, whatever the outcome.
-  std::optional<Excess> BeginEnqueue(const Limits& limits, StoredAmount amount);
+  // `extra` raises the limits that are set, for this admission only.
+  std::optional<Excess> BeginEnqueue(const Limits& limits, StoredAmount amount,
+                                     StoredAmount extra = {});
   void EndEnqueue(StoredAmount amount);
   // REQUIRES: one survey at a time. A failed survey needs no end.
   void BeginSurvey();

@@ -10,6 +10,7 @@ holdfast_package(
         "//tests/api/manage:moves_test",
         "//tests/api/manage:strict_moves_test",
         "//tests/api/manage:tasks_test",
+        "//tests/api/manage:workflow_waits_test",
     ],
     private = [
         "cluster_workers.h",
@@ -17,6 +18,7 @@ holdfast_package(
         "move_calls.h",
         "node_queues.h",
         "outbox_move.h",
+        "suspended_groups.h",
         "task_calls.h",
         "transit_calls.h",
         "why_call.h",

@@ -15,6 +15,7 @@
 #include "queue/model/command.h"
 #include "queue/model/job.h"
 #include "queue/model/outcome.h"
+#include "queue/tables/outbox.h"
 #include "server/api/outcome_table.h"
 #include "server/engine/engine.h"
 
@@ -42,7 +43,9 @@ std::optional<CompleteWait> WaitInResult(const ExecuteResult& result) {
 std::vector<std::string> FirstTargetsOf(const CompleteCommand& command) {
   std::vector<std::string> targets;
   for (const AddressedJob& job : command.follow_ups) {
-    if (std::ranges::count(targets, job.queue) == 0) targets.emplace_back(job.queue);
+    std::string target =
+        command.mode == CompleteMode::kSuspend ? ChildrenTarget(job.queue) : std::string(job.queue);
+    if (std::ranges::count(targets, target) == 0) targets.push_back(std::move(target));
     if (targets.size() == kCompleteTargetsMax) break;
   }
   return targets;
@@ -52,7 +55,9 @@ std::vector<std::string> FirstTargetsOf(const CompleteCommand& command) {
 
 ExecuteDone CompleteWaits::Watch(Engine* engine, const Command& command, ExecuteDone done) {
   const auto& complete = std::get<CompleteCommand>(command.body);
-  return [this, engine, held = complete.held, targets = FirstTargetsOf(complete),
+  const bool of_workflow =
+      complete.mode == CompleteMode::kSuspend || complete.mode == CompleteMode::kContinue;
+  return [this, engine, of_workflow, held = complete.held, targets = FirstTargetsOf(complete),
           done = std::move(done)](ExecuteResult result) mutable {
     std::optional<CompleteWait> wait = WaitInResult(result);
     if (!wait.has_value()) {
@@ -63,6 +68,7 @@ ExecuteDone CompleteWaits::Watch(Engine* engine, const Command& command, Execute
       return std::move(done)(std::move(result));
     }
     wait->job = held.job;
+    wait->of_workflow = of_workflow;
     wait->targets = std::move(targets);
     if (Note(*wait, MonotonicTime::Now())) return std::move(done)(std::move(result));
     // A disk or a quota rejects a Complete before anybody has checked its lease.

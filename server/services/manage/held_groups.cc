@@ -7,6 +7,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "queue/model/job.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 namespace {
@@ -47,7 +48,9 @@ absl::StatusOr<std::set<JobId>> FindJobsOfHeldGroups(BlockingEngine* engine,
   if (found.queues.empty() || !found.queues.front().options.group_runs) return held;
 
   std::set<JobId> in_batch;
-  for (const JobView& view : jobs) in_batch.insert(view.job.id);
+  for (const JobView& view : jobs) {
+    if (!IsInWorkflow(view.job)) in_batch.insert(view.job.id);
+  }
   std::map<GroupId, SetKey> first_left;
   const auto note = [&](const Job& job) {
     // A job without an origin stays in any case, and must not hold the others.

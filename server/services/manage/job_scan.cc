@@ -9,6 +9,7 @@
 #include "absl/functional/function_ref.h"
 #include "server/api/message_queue.h"
 #include "server/api/validation.h"
+#include "server/services/why/wait_facts.h"
 
 namespace holdfast {
 namespace {
@@ -34,7 +35,10 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
   const bool may_be_stale = query.stale;
   const bool began_here = !engine->is_placed();
   do {
-    query.limit = std::min(kScanPageJobs, scan_limit - scan.scanned);
+    // Suspended jobs come last. One job is enough to learn the shard's time, and so their place.
+    const bool seeks =
+        matcher.only_suspended() && query.order == SetOrder::kAscending && scan.scanned == 0;
+    query.limit = seeks ? 1 : std::min(kScanPageJobs, scan_limit - scan.scanned);
     scan.page = engine->Ask(query);
     if (QueryFailure(scan.page).has_value()) return scan;
     const JobBound bound = matcher.bound().value_or(BoundOf(scan.page));
@@ -51,6 +55,10 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
       }
       scan.page.last = query.after = key;
       ++scan.scanned;
+    }
+    if (seeks) {
+      const SetKey first = {.key = SuspendedAreDueAfter(scan.page.now).micros(), .id = 0};
+      scan.page.last = query.after = std::max(query.after, first);
     }
     // The first page waited for this replica to catch up, and the bound hides anything later. In a
     // placed cluster, the leader answered it, and other replicas may be behind.

@@ -20,10 +20,12 @@ MoveTask::State StateOfMoveTask(manage::v1::TaskState state) {
                                                 : MoveTask::State::kRunning;
 }
 
-MoveTask::Fault FaultOfMoveTask(const std::string& reason) {
+MoveTask::Fault FaultOfMoveTask(const manage::v1::Task& task) {
+  const std::string& reason = task.error_reason();
   if (reason == AnswerFor(OutcomeCode::kQueueNotFound).reason)
     return MoveTask::Fault::kTargetMissing;
-  if (reason == AnswerFor(Trouble::kInvalidField).reason) return MoveTask::Fault::kNoOrigin;
+  if (reason == AnswerFor(Trouble::kInvalidField).reason && task.spec().to_origin())
+    return MoveTask::Fault::kNoOrigin;
   if (reason == AnswerFor(Trouble::kNotPermitted).reason) return MoveTask::Fault::kNotPermitted;
   return MoveTask::Fault::kOther;
 }
@@ -40,7 +42,7 @@ MoveTask ToMoveTask(const manage::v1::Task& task) {
       .moved_jobs = task.changed_jobs(),
       .total_jobs = task.total_jobs(),
       .start_unix_ms = task.create_time().seconds() * 1000 + task.create_time().nanos() / 1'000'000,
-      .fault = FaultOfMoveTask(task.error_reason()),
+      .fault = FaultOfMoveTask(task),
       .error = task.state() == manage::v1::TASK_STATE_FAILED ? task.error() : ""};
 }
 

@@ -34,6 +34,7 @@ void FillCompleteWaits(std::span<const CompleteWait> waits, manage::v1::NodeWait
     FillSpan(wait.waited, added->mutable_waited());
     for (const std::string& target : wait.targets) added->add_target_queues(target);
     added->set_limit(wait.quota);
+    added->set_of_workflow(wait.of_workflow);
   }
 }
 
@@ -68,7 +69,8 @@ void MergeNodeWaits(const manage::v1::NodeWaits& waits, WorkerFacts* facts) {
                          .jobs = each.jobs(),
                          .job = JobId(each.job_id()),
                          .waited = SpanOfWait(each.waited()),
-                         .targets = {each.target_queues().begin(), each.target_queues().end()}};
+                         .targets = {each.target_queues().begin(), each.target_queues().end()},
+                         .of_workflow = each.of_workflow()};
     const auto same = std::ranges::find_if(facts->completes, [&wait](const CompleteWait& other) {
       return other.limit == wait.limit && other.queue == wait.queue;
     });

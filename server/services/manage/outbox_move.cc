@@ -15,6 +15,8 @@
 #include "base/types.h"
 #include "queue/model/command.h"
 #include "queue/model/outcome.h"
+#include "queue/model/workflow.h"
+#include "queue/tables/outbox.h"
 #include "server/api/failure.h"
 #include "server/api/outcome_table.h"
 #include "server/engine/codec/payload_codec.h"
@@ -95,12 +97,15 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
       plan.obstacle = obstacle;
       break;
     }
-    if (!target.empty() && !obstacle.has_value() && !held->contains(view.job.id)) {
+    if (!target.empty() && !obstacle.has_value() && !held->contains(view.job.id) &&
+        !IsInWorkflow(view.job)) {
       plan.move.state = view.job.state;
       plan.move.moves.push_back({.job = view.job.id, .target = target});
       has_groups |= HasGroup(view.job);
     } else if (plan.left_behind.has_value()) {
       continue;
+    } else if (IsInWorkflow(view.job)) {
+      plan.left_behind = WhyWorkflowJobStays(view);
     } else if (target.empty()) {
       plan.left_behind = WhyJobHasNoTarget(spec, view);
     } else if (obstacle.has_value()) {
@@ -165,7 +170,8 @@ void ExecuteMove(BlockingEngine* engine, const MoveCommand& move, TaskBatch* bat
 }
 
 bool MayHoldJobsOfTask(const LaneView& lane, const TaskCursor& cursor) {
-  return lane.state.arrived < cursor.departure && cursor.targets.Contains(lane.target);
+  return LaneEnds{.target = lane.target, .source = lane.source}.kind() == LaneKind::kJobs &&
+         lane.state.arrived < cursor.departure && cursor.targets.Contains(lane.target);
 }
 
 bool HaveAllArrived(const LaneListResult& outbox, const TaskCursor& cursor) {
@@ -190,6 +196,11 @@ void NoteLastDeparture(BlockingEngine* engine, const std::string& source, TaskCu
 }
 
 }  // namespace
+
+Failure WhyWorkflowJobStays(const JobView& view) {
+  return JobStays(view, AnswerFor(Trouble::kInvalidField),
+                  "it has a parent or steps, and a move would change its id");
+}
 
 std::optional<Failure> CheckStrictTarget(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
                                          const std::string& target) {

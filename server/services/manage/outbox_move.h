@@ -20,6 +20,9 @@
 
 namespace holdfast {
 
+// For TaskBatch::left_behind.
+Failure WhyWorkflowJobStays(const JobView& view);
+
 // QUEUE_NOT_FOUND if the move is strict, and `target` is neither empty nor an existing queue.
 std::optional<Failure> CheckStrictTarget(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
                                          const std::string& target);

@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "queue/tables/outbox.h"
 #include "server/api/outcome_table.h"
+#include "server/services/manage/suspended_groups.h"
 #include "server/services/manage/wall_time.h"
 #include "server/services/schedule/doubtful_schedules.h"
 #include "server/services/why/transit_causes.h"
@@ -28,6 +30,7 @@ constexpr LogDuration kWorkerIsBlockedAfter = LogDuration::Seconds(10);
 constexpr LogDuration kOpenBatchIsForgottenAfter = LogDuration::Seconds(3600);
 constexpr size_t kLanesWithDetailsMax = 10;
 constexpr size_t kOpenBatchesFoundMax = 1000;
+constexpr size_t kQueuesWithHeldGroupsMax = 1000;
 constexpr int kBatchPagesSearchedMax = 100;
 
 FoundProblem ProblemOfStuckWorker(const manage::v1::Worker& worker) {
@@ -63,9 +66,9 @@ FoundProblem ProblemOfBlockedWorker(const CompleteWait& wait) {
   FoundProblem problem = {
       .kind = ProblemKind::kWorkerBlocked,
       .queues = {wait.queue},
-      .message =
-          absl::StrCat("workers cannot complete ", wait.jobs, wait.jobs == 1 ? " job" : " jobs",
-                       " of queue '", wait.queue, "' because ", LimitOfCompletes(wait))};
+      .message = absl::StrCat("workers cannot ", ActionOfCompletes(wait), " ", wait.jobs,
+                              wait.jobs == 1 ? " job" : " jobs", " of queue '", wait.queue,
+                              "' because ", LimitOfCompletes(wait))};
   FillWallTime(MonotonicTime::Now() - absl::Microseconds(wait.waited.micros()), &problem.since);
   return problem;
 }
@@ -82,8 +85,41 @@ FoundProblem ProblemOfOpenBatch(const BatchRow& batch, LogDuration age) {
   return problem;
 }
 
+FoundProblem ProblemOfStuckWorkflows(const LaneView& lane) {
+  const LaneEnds ends = EndsOf(lane);
+  const bool of_children = ends.kind() == LaneKind::kChildren;
+  // The results of purged children have no queue, so only a caller that may inspect all sees them.
+  const std::string queue(of_children ? ends.target_queue() : ends.source_queue());
+  const std::string jobs =
+      of_children ? absl::StrCat(lane.entries == 1 ? " child" : " children",
+                                 " cannot enter queue '", queue, "'")
+                  : absl::StrCat(lane.entries == 1 ? " result" : " results", " from ",
+                                 queue.empty() ? "purged jobs" : "queue '" + queue + "'",
+                                 " cannot reach the parent jobs");
+  FoundProblem problem = {
+      .kind = ProblemKind::kOutboxStuck,
+      .queues = {queue},
+      .message = absl::StrCat(lane.entries, jobs, ": ", AdviceOnRefusal(lane.state.refusal))};
+  FillWallTime(MonotonicTime::Now() - absl::Microseconds(lane.waited.micros()), &problem.since);
+  return problem;
+}
+
+FoundProblem ProblemOfHeldGroups(const SuspendedGroups& held) {
+  FoundProblem problem = {
+      .kind = ProblemKind::kGroupSuspended,
+      .queues = {held.queue},
+      .message = absl::StrCat("queue '", held.queue, "' has ", held.groups,
+                              held.groups == 1 ? " group" : " groups",
+                              " whose ready jobs wait for a job that has been suspended for over "
+                              "an hour. Run: holdfast why ",
+                              held.job.value())};
+  FillWallTime(MonotonicTime::Now() - absl::Microseconds(held.waited.micros()), &problem.since);
+  return problem;
+}
+
 FoundProblem ProblemOfStuckLane(const LaneFacts& facts) {
   const LaneView& lane = facts.view;
+  if (EndsOf(lane).kind() != LaneKind::kJobs) return ProblemOfStuckWorkflows(lane);
   std::string advice = AdviceOnRefusal(lane.state.refusal);
   if (CauseOfLane(facts, LogTime(), [](std::string_view) { return true; }).kind ==
       WaitKind::kTooLarge) {
@@ -150,6 +186,7 @@ void ProblemFinder::Search() {
   ReadSchedulesAndBatchesIfDue(answering);
   found.insert(found.end(), schedules_.begin(), schedules_.end());
   found.insert(found.end(), batches_.begin(), batches_.end());
+  found.insert(found.end(), groups_.begin(), groups_.end());
   absl::MutexLock lock(&mutex_);
   found_ = std::make_shared<std::vector<FoundProblem>>(std::move(found));
   next_search_ = MonotonicTime::Now() + kFoundProblemsAreFreshFor;
@@ -223,6 +260,19 @@ void ProblemFinder::AddOpenBatches(std::span<const ShardId> shards) {
   }
 }
 
+// In a placed cluster, `shards` is one shard.
+void ProblemFinder::AddSuspendedGroups(std::span<const ShardId> shards) {
+  const auto ask = [&](const Query& query) {
+    if (IsStopped()) return QueryResult();
+    return std::move((engine_ != nullptr ? engine_->AskAll(std::vector<Query>{query})
+                                         : shards_.ask(shards, query))
+                         .front());
+  };
+  for (const SuspendedGroups& held : FindSuspendedGroups(ask)) {
+    if (groups_.size() < kQueuesWithHeldGroupsMax) groups_.push_back(ProblemOfHeldGroups(held));
+  }
+}
+
 void ProblemFinder::ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards) {
   const MonotonicTime begin = MonotonicTime::Now();
   if (begin < next_read_) return;
@@ -240,6 +290,9 @@ void ProblemFinder::ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards
   batches_.clear();
   if (engine_ != nullptr) AddOpenBatches({});
   for (const ShardId& shard : shards) AddOpenBatches({&shard, 1});
+  groups_.clear();
+  if (engine_ != nullptr) AddSuspendedGroups({});
+  for (const ShardId& shard : shards) AddSuspendedGroups({&shard, 1});
   const MonotonicTime end = MonotonicTime::Now();
   next_read_ = end + std::min((end - begin) * kScheduleReadRestFactor, kScheduleReadRestMax);
 }

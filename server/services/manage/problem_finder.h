@@ -1,9 +1,9 @@
 // Finds the problems that a survey of the queues does not show: stuck or blocked workers of all
-// nodes, jobs that are stuck in the outbox, forgotten batches and doubtful schedules. It searches
-// only when asked, on a thread that starts with the first search.
+// nodes, jobs that are stuck in the outbox, forgotten batches, groups behind suspended jobs, and
+// doubtful schedules. It searches only when asked, on a thread that starts with the first search.
 //
-// Bounds: a result is reused for a second. Schedules and batches are read for at most 1 % of the
-// time, or once a minute if that is more. The searches have their own limits of 1,000 results each.
+// Bounds: a result is reused for a second. Schedules, batches and groups are read for at most 1 %
+// of the time, or once a minute if that is more. Each search has a limit of 1,000 results.
 // Thread-safety: thread-safe. Ownership: what the arguments refer to outlives Stop.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_PROBLEM_FINDER_H_
@@ -80,6 +80,7 @@ class ProblemFinder {
   std::vector<DoubtfulSchedule> ReadSchedules(std::span<const ShardId> shards);
   LaneFacts ReadDetails(LaneView lane);
   void AddOpenBatches(std::span<const ShardId> shards);
+  void AddSuspendedGroups(std::span<const ShardId> shards);
   void ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards);
   bool IsStopped();
 
@@ -90,6 +91,7 @@ class ProblemFinder {
   // On the loop.
   std::vector<FoundProblem> schedules_;
   std::vector<FoundProblem> batches_;
+  std::vector<FoundProblem> groups_;
   MonotonicTime next_read_;
 
   absl::Mutex mutex_;

@@ -14,6 +14,7 @@
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "queue/model/workflow.h"
 #include "server/auth/caller.h"
 #include "server/engine/testing/fake_engine.h"
 #include "server/services/manage/overview.h"
@@ -243,6 +244,59 @@ TEST(ProblemFinderTest, BatchIsForgottenIfItIsOpenForAnHourAndHasNothingPending)
             return results;
           }};
   EXPECT_EQ(LinesOfProblems(ProblemFinder(placed, NoWorkerTrouble)), expected);
+}
+
+TEST(ProblemFinderTest, StuckChildrenAndResultsNameOnlyRealQueues) {
+  FakeEngine engine;
+  engine.on_query = [](const Query&) {
+    constexpr LogDuration kLong = LogDuration::Seconds(61);
+    QueryResult result;
+    result.lanes = {{.target = "*b", .source = "#1", .entries = 2, .waited = kLong},
+                    {.target = "#1", .source = "b", .entries = 1, .waited = kLong},
+                    {.target = "#1", .source = "#0", .entries = 3, .waited = kLong}};
+    return result;
+  };
+  BlockingEngine blocking(&engine);
+  const std::string advice =
+      ": the target's shard has not accepted them. Check holdfast cluster status";
+  EXPECT_EQ(
+      LinesOfProblems(ProblemFinder(&blocking, NoWorkerTrouble)),
+      (std::vector<std::string>{
+          "outbox_stuck b: 2 children cannot enter queue 'b'" + advice,
+          "outbox_stuck b: 1 result from queue 'b' cannot reach the parent jobs" + advice,
+          "outbox_stuck : 3 results from purged jobs cannot reach the parent jobs" + advice}));
+}
+
+TEST(ProblemFinderTest, GroupIsHeldIfItHasReadyJobsBehindAnHourOldSuspension) {
+  FakeEngine engine;
+  engine.on_query = [](const Query& query) {
+    QueryResult result;
+    result.now = LogTime() + LogDuration::Seconds(100'000);
+    const auto add = [&result](uint64_t job, uint64_t ready, LogDuration span, int64_t age_s) {
+      result.groups.push_back({.counts = {ready},
+                               .wait = GroupWait::kRetry,
+                               .wait_end = result.now + span + LogDuration::Seconds(-age_s),
+                               .holding_job = JobId(job)});
+    };
+    if (std::holds_alternative<QueueListQuery>(query)) {
+      QueueRecord& queue = result.queues.emplace_back();
+      queue.name = "q";
+      queue.flow.Mutable().suspended = 4;
+      queue.groups.Mutable().waiting[static_cast<size_t>(GroupWait::kRetry)] = 4;
+    } else if (std::holds_alternative<GroupListQuery>(query)) {
+      add(1, 1, kSuspensionSpan, 3601);
+      add(2, 1, kSuspensionSpan, 9000);
+      add(3, 1, kSuspensionSpan, 3599);
+      add(4, 0, kSuspensionSpan, 50'000);
+      add(5, 1, LogDuration::Seconds(86'400), 0);
+    }
+    return result;
+  };
+  BlockingEngine blocking(&engine);
+  EXPECT_EQ(LinesOfProblems(ProblemFinder(&blocking, NoWorkerTrouble)),
+            std::vector<std::string>{
+                "group_suspended q: queue 'q' has 2 groups whose ready jobs wait for a job that "
+                "has been suspended for over an hour. Run: holdfast why 2"});
 }
 
 TEST(ProblemFinderTest, SlowSearchDoesNotHoldUpItsCaller) {

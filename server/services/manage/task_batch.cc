@@ -10,7 +10,9 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "queue/model/workflow.h"
 #include "server/api/message_filter.h"
+#include "server/api/outcome_table.h"
 #include "server/api/validation.h"
 #include "server/services/manage/copying_move.h"
 #include "server/services/manage/job_scan.h"
@@ -24,11 +26,6 @@ constexpr uint32_t kTaskRateMax = 100'000;
 constexpr uint32_t kTaskBatchesPerSecond = 10;
 constexpr uint32_t kTaskBatchScanJobs = 5000;
 constexpr uint64_t kTaskBatchBytes = 2 << 20;
-
-constexpr char kCopyingMoveWarning[] =
-    "The move began below feature level 6, so it copies each job and then deletes it. A crash, a "
-    "worker or a delete between these steps can leave an extra copy, and a backup can miss jobs. "
-    "Moves that begin after holdfast cluster upgrade are exactly once.";
 
 // One of the fields that only a move through the outbox has. nullptr: none is set.
 const char* OutboxFieldOf(const manage::v1::TaskSpec& spec) {
@@ -77,7 +74,7 @@ Violation ReadTaskSpec(const manage::v1::TaskSpec& spec, JobListQuery* query, Jo
   query->queue = spec.queue();
   query->limit =
       std::clamp<uint32_t>(spec.jobs_per_second() / kTaskBatchesPerSecond, 1, kItemsPerCommandMax);
-  return JobMatcher::Parse(spec.filter(), spec.queue(), matcher);
+  return JobMatcher::ParseForList(spec.filter(), *query, matcher);
 }
 
 JobScan NextTaskJobsById(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
@@ -112,6 +109,25 @@ JobScan NextTaskJobsInOrder(BlockingEngine* engine, JobListQuery query, const Jo
     cursor->after.id = kJobIdEnd;
   if (cursor->after >= cursor->end) scan.page.more = false;
   return scan;
+}
+
+// Removes the jobs that the action must not touch, and counts them.
+void SpareWorkflows(const manage::v1::TaskSpec& spec, JobListResult* page, TaskBatch* batch) {
+  const bool moves = spec.action() == manage::v1::TASK_ACTION_MOVE;
+  if (!moves && (spec.action() != manage::v1::TASK_ACTION_RETRY || spec.filter().suspended()))
+    return;
+  const auto stays = [moves](const JobView& view) {
+    return moves ? IsInWorkflow(view.job) : IsSuspended(view.job);
+  };
+  const auto first = std::ranges::find_if(page->jobs, stays);
+  if (first == page->jobs.end()) return;
+  batch->left_behind = moves
+                           ? WhyWorkflowJobStays(*first)
+                           : Failure{.answer = &AnswerFor(Trouble::kInvalidField),
+                                     .message =
+                                         "Suspended jobs are skipped, because they wait for their "
+                                         "children. To replay them, select only suspended jobs."};
+  batch->ineligible = std::erase_if(page->jobs, stays);
 }
 
 void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const JobListResult& page,
@@ -213,9 +229,9 @@ TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task) {
   const bool copies =
       task.spec().action() == manage::v1::TASK_ACTION_MOVE && cursor.stage == MoveStage::kNone;
   if (copies || task.spec().to_origin()) query.payload_bytes_max = kTaskBatchBytes;
-  const JobScan scan = task.spec().job_ids().empty()
-                           ? NextTaskJobsInOrder(engine, query, matcher, &cursor)
-                           : NextTaskJobsById(engine, task.spec(), query, matcher, &cursor);
+  JobScan scan = task.spec().job_ids().empty()
+                     ? NextTaskJobsInOrder(engine, query, matcher, &cursor)
+                     : NextTaskJobsById(engine, task.spec(), query, matcher, &cursor);
   if (!scan.page.status.ok()) {
     batch.failure = FailureOf(scan.page.status);
     return batch;
@@ -225,6 +241,7 @@ TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task) {
   batch.scanned = scan.scanned;
   batch.cursor = cursor.Text();
   batch.is_last = !scan.page.more;  // also if the queue is gone
+  SpareWorkflows(task.spec(), &scan.page, &batch);
   if (scan.page.code == OutcomeCode::kOk && !scan.page.jobs.empty())
     ChangeTaskJobs(engine, task, scan.page, &batch);
   return batch;

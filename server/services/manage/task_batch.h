@@ -25,6 +25,11 @@ namespace holdfast {
 
 inline constexpr uint32_t kTaskRateDefault = 5000;  // jobs per second
 
+inline constexpr char kCopyingMoveWarning[] =
+    "The move began below feature level 6, so it copies each job and then deletes it. A crash, a "
+    "worker or a delete between these steps can leave an extra copy, and a backup can miss jobs. "
+    "Moves that begin after holdfast cluster upgrade are exactly once.";
+
 Violation CheckTaskSpec(const manage::v1::TaskSpec& spec);
 
 // Fixes the task's bound, rate, cursor and warning. `level`: the cluster's.
@@ -45,7 +50,7 @@ struct TaskBatch {
   // If set, the batch must be repeated, and only `changed` counts.
   std::optional<Failure> failure;
   bool ends_strict_move = false;  // then the failure is final
-  // Why a move has left one of the jobs in its queue. A strict move fails with that at its end.
+  // Why the task has left one of the jobs in its queue. A strict move fails with that at its end.
   std::optional<Failure> left_behind;
 };
 TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task);

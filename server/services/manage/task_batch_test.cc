@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "queue/model/workflow.h"
+#include "server/api/message_filter.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -38,6 +40,8 @@ TEST(TaskSpecTest, UnsafeOrMeaninglessTaskIsRefusedByField) {
       {retry + "state: JOB_STATE_BURIED jobs_per_second: 100001", "spec.jobs_per_second"},
       {retry + "state: JOB_STATE_BURIED target_queue: 'b'", "spec.target_queue"},
       {retry + "state: JOB_STATE_BURIED filter {bound: 'made up'}", "spec.filter.bound"},
+      {retry + "state: JOB_STATE_DELAYED filter {suspended: true}", ""},
+      {retry + "state: JOB_STATE_BURIED filter {suspended: true}", "spec.filter.suspended"},
       {retry + "state: JOB_STATE_READY", "spec.state"},
       {retry, "spec.state"},
       {move + "target_queue: 'b'", ""},
@@ -83,6 +87,7 @@ class FourJobs final : public Engine {
     return RunTaskBatch(&blocking, task);
   }
 
+  JobId child;  // this job has a parent
   std::vector<uint64_t> deleted;
   std::vector<std::string> dedup_keys;
 
@@ -94,6 +99,7 @@ class FourJobs final : public Engine {
     view.job.state = view.job.id == JobId(4) ? JobState::kReserved : JobState::kBuried;
     view.queue = view.job.id == JobId(3) ? "other" : "a";
     view.payload.bytes = payload_;
+    if (view.job.id == child) view.job.kin.depth = 1;
     std::move(done)(std::move(result));
   }
   void Enqueue(std::string_view, EnqueueEncoder command, ExecuteDone done, ClientKey) override {
@@ -134,6 +140,30 @@ TEST(TaskBatchTest, IdsOfOtherQueuesAndStatesAreLeftAlone) {
   EXPECT_TRUE(batch.is_last);
   EXPECT_EQ(batch.scanned, 4u);
   EXPECT_EQ(engine.deleted, (std::vector<uint64_t>{1, 2}));
+}
+
+TEST(TaskBatchTest, CopyingMoveSkipsAJobOfAWorkflowAndSaysWhy) {
+  FourJobs engine;
+  engine.child = JobId(1);
+  const TaskBatch batch = engine.RunOnAllIds("action: TASK_ACTION_MOVE target_queue: 'b'");
+  EXPECT_EQ(engine.deleted, std::vector<uint64_t>{2});
+  EXPECT_EQ(batch.ineligible, 1u);
+  EXPECT_TRUE(batch.left_behind.value_or(Failure()).message.starts_with(
+      "Job 1 stays, because it has a parent or steps"));
+}
+
+TEST(TaskBatchTest, BoundKeepsOutAJobThatWasSuspendedAgain) {
+  const LogTime drawn = LogTime() + LogDuration::Seconds(100);
+  JobMatcher matcher;
+  matcher.set_bound({.last_job = JobId(1), .time = drawn});
+  JobView view;
+  view.job.id = JobId(1);
+  view.job.state = JobState::kDelayed;
+  view.job.kin.open_children = 1;
+  view.job.due = drawn + kSuspensionSpan;
+  EXPECT_TRUE(matcher.Matches(view));
+  view.job.due = view.job.due + LogDuration::Micros(1);
+  EXPECT_FALSE(matcher.Matches(view));
 }
 
 TEST(TaskBatchTest, MoveDeletesOnlyWhatTheTargetTookAndIsSafeToRepeat) {

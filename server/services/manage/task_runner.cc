@@ -49,8 +49,10 @@ void RecordBatch(const TaskBatch& batch, const std::string& began_at, manage::v1
   task->set_scanned_jobs(task->scanned_jobs() + batch.scanned);
   task->set_skipped_jobs(task->skipped_jobs() + batch.skipped + batch.ineligible);
   task->set_cursor(batch.cursor);
-  if (batch.left_behind.has_value() && task->warning().empty()) {
-    task->set_warning(batch.left_behind->message);
+  if (batch.left_behind.has_value() &&
+      (task->warning().empty() || task->warning() == kCopyingMoveWarning)) {
+    absl::StrAppend(task->mutable_warning(), task->warning().empty() ? "" : " ",
+                    batch.left_behind->message);
     if (task->spec().strict())
       task->set_error_reason(std::string(batch.left_behind->answer->reason));
   }

@@ -1,6 +1,8 @@
 #include "server/services/manage/transit_calls.h"
 
 #include <cstddef>
+#include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +29,8 @@
 namespace holdfast {
 namespace {
 
+constexpr char kTransitOfChildren[] = "children";
+constexpr char kTransitOfResults[] = "results";
 constexpr size_t kTransitBodyBytesShown = 1 << 10;
 constexpr uint64_t kTransitPageBytesMax = 8 << 20;
 constexpr absl::Duration kDiscardPatience = absl::Seconds(5);
@@ -50,17 +54,41 @@ JobListQuery OutboxEntryQueryOf(const Request& request) {
           .limit = kItemsPerCommandMax};
 }
 
-absl::Status FillTransitJob(const JobView& view, LogDuration shift, manage::v1::TransitJob* out) {
-  constexpr const char* kKinds[] = {"", "follow_up", "move", "dead_letter"};
-  std::string_view bytes = view.payload.bytes;
-  if (view.job.travel == Travel::kFollowUp) {
-    ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
-    bytes = job.payload;
+// Checks the request, and names its lane.
+std::optional<Failure> ChooseListedLane(const auth::Caller& caller,
+                                        const manage::v1::ListTransitJobsRequest& request,
+                                        JobListQuery* query) {
+  if (request.kind().empty()) return CheckLaneAccess(caller, auth::Permission::kInspect, request);
+  const bool of_children = request.kind() == kTransitOfChildren;
+  if (!of_children && request.kind() != kTransitOfResults) {
+    return FailureOf(*MakeViolation("kind", "must be children, results or empty"));
   }
-  ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(bytes));
+  const std::string& queue = of_children ? request.target_queue() : request.source_queue();
+  if (auto violation = CheckQueueName(of_children ? "target_queue" : "source_queue", queue)) {
+    return FailureOf(*violation);
+  }
+  const std::string shard = ShardEnd(ShardId(request.parent_shard()));
+  query->queue = of_children ? LaneName({.target = ChildrenTarget(queue), .source = shard})
+                             : LaneName({.target = shard, .source = queue});
+  return caller.Check(auth::Permission::kInspect, queue);
+}
+
+absl::Status FillTransitJob(const JobView& view, LogDuration shift, manage::v1::TransitJob* out) {
+  constexpr const char* kKinds[] = {"", "follow_up", "move", "dead_letter", "result", ""};
+  static_assert(std::size(kKinds) == static_cast<size_t>(Travel::kEnding) + 1);
   out->set_id(view.job.id.value());
   out->set_kind(kKinds[static_cast<size_t>(view.job.travel)]);
   FillTime(AsOutboxEntry(view.job).departure(), shift, out->mutable_leave_time());
+  if (view.job.travel == Travel::kResult) return absl::OkStatus();
+  std::string_view bytes = view.payload.bytes;
+  if (view.job.travel == Travel::kFollowUp) {
+    ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
+    if (job.role != JobRole::kPlain)
+      out->set_kind(job.role == JobRole::kCancel ? "cancel" : "child");
+    if (job.role == JobRole::kCancel) return absl::OkStatus();
+    bytes = job.payload;
+  }
+  ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(bytes));
   out->set_body(std::string(payload.body.substr(0, kTransitBodyBytesShown)));
   out->set_body_bytes(static_cast<uint32_t>(payload.body.size()));
   out->set_group(std::string(payload.group));
@@ -126,16 +154,25 @@ std::optional<Failure> ListTransitPairs(BlockingEngine* engine, const auth::Call
   const LaneListResult result = engine->Ask(LaneListQuery());
   if (!result.status.ok()) return FailureOf(result.status);
   response->set_truncated(result.more);
-  const auto shown = [&caller](const std::string& queue) {
-    return caller.May(auth::Permission::kInspect, queue) ? queue : std::string();
+  const auto shown = [&caller](std::string_view queue) {
+    return std::string(caller.May(auth::Permission::kInspect, queue) ? queue : "");
   };
   const std::string& only = request.queue();
   for (const LaneView& lane : result.lanes) {
-    if (!only.empty() && lane.source != only && lane.target != only) continue;
-    if (shown(lane.source).empty() && shown(lane.target).empty()) continue;
+    const LaneEnds ends = {.target = lane.target, .source = lane.source};
+    if (!only.empty() && ends.source_queue() != only && ends.target_queue() != only) continue;
+    const std::string source = shown(ends.source_queue());
+    const std::string target = shown(ends.target_queue());
+    if (source.empty() && target.empty() && !caller.MayAll(auth::Permission::kInspect)) continue;
     manage::v1::Transit* const transit = response->add_transits();
-    transit->set_source_queue(shown(lane.source));
-    transit->set_target_queue(shown(lane.target));
+    transit->set_source_queue(source);
+    transit->set_target_queue(target);
+    if (ends.kind() != LaneKind::kJobs) {
+      const bool of_children = ends.kind() == LaneKind::kChildren;
+      transit->set_kind(of_children ? kTransitOfChildren : kTransitOfResults);
+      transit->set_parent_shard(
+          ShardOfLaneEnd(of_children ? ends.source : ends.target, UINT32_MAX).value());
+    }
     transit->set_jobs(lane.entries);
     transit->set_bytes(lane.bytes);
     FillWallTime(MonotonicTime::Now() - absl::Microseconds(lane.waited.micros()),
@@ -148,8 +185,8 @@ std::optional<Failure> ListTransitPairs(BlockingEngine* engine, const auth::Call
 std::optional<Failure> ListJobsInTransit(BlockingEngine* engine, const auth::Caller& caller,
                                          const manage::v1::ListTransitJobsRequest& request,
                                          manage::v1::ListTransitJobsResponse* response) {
-  if (auto failure = CheckLaneAccess(caller, auth::Permission::kInspect, request)) return failure;
   JobListQuery query = OutboxEntryQueryOf(request);
+  if (auto failure = ChooseListedLane(caller, request, &query)) return failure;
   query.payload_bytes_max = kTransitPageBytesMax;
   Violation violation = CheckPageSize(request.page_size(), &query.limit);
   if (violation == nullptr) {
@@ -169,6 +206,12 @@ std::optional<Failure> ListJobsInTransit(BlockingEngine* engine, const auth::Cal
 std::optional<Failure> DeleteJobsInTransit(BlockingEngine* engine, const auth::Caller& caller,
                                            const manage::v1::DeleteTransitJobsRequest& request,
                                            manage::v1::DeleteTransitJobsResponse* response) {
+  if (!request.kind().empty()) {
+    return FailureOf(*MakeViolation(
+        "kind",
+        "must be empty: children and results in transit cannot be deleted, because their parents "
+        "would wait forever. Delete the parent instead"));
+  }
   if (auto failure = CheckLaneAccess(caller, auth::Permission::kManage, request)) return failure;
   if (request.all() != request.job_ids().empty()) {
     return FailureOf(*MakeViolation("job_ids", "either this or all is required, but not both"));

@@ -37,6 +37,8 @@ void FillWaitCause(const WaitCause& cause, LogDuration shift, manage::v1::WaitCa
   out->set_group(cause.group);
   out->set_other_queue(cause.other_queue);
   out->set_batch(cause.batch);
+  out->set_step(cause.step);
+  out->set_open_children(cause.open_children);
 }
 
 std::optional<Failure> FillWhy(const auth::Caller& caller, WaitFacts facts, LogDuration shift,
@@ -113,9 +115,12 @@ void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
           DropUnawaitedSubscribers(engine_, subject, std::move(facts), done);
         });
   };
+  const auto may_inspect = [call](std::string_view queue) {
+    return auth::CallerOf(call).May(auth::Permission::kInspect, queue);
+  };
   ReadWaitFacts(
-      {.engine = engine_, .ask_workers = ask_workers}, {.job = subject, .queue = request.queue()},
-      [this, call, response](WaitFacts facts) {
+      {.engine = engine_, .ask_workers = ask_workers, .may_inspect = may_inspect},
+      {.job = subject, .queue = request.queue()}, [this, call, response](WaitFacts facts) {
         --calls_;
         const std::optional<Failure> failure = FillWhy(auth::CallerOf(call), std::move(facts),
                                                        engine_->Info().wall_shift.Now(), response);

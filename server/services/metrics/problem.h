@@ -45,6 +45,7 @@ enum class ProblemKind : uint8_t {
   kOutboxStuck,
   kWorkerBlocked,
   kBatchOpen,
+  kGroupSuspended,
 };
 
 enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
@@ -85,6 +86,7 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"outbox_stuck", Urgency::kWarning},
     {"worker_blocked", Urgency::kCritical},
     {"batch_open", Urgency::kWarning},
+    {"group_suspended", Urgency::kWarning},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

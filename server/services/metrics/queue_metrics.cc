@@ -112,21 +112,27 @@ void QueueMetrics::UpdateRemote(const HandOutsByQueue& recent,
   }
 }
 
-void QueueMetrics::WriteMetrics(MetricsText* text) const {
+void QueueMetrics::WriteStates(const Labelled& all, MetricsText* text) {
   constexpr const char* kStateLabels[kJobStates] = {",state=\"ready\"", ",state=\"delayed\"",
                                                     ",state=\"reserved\"", ",state=\"buried\""};
-  Labelled all;
-  all.reserve(series_.size());
-  for (const auto& [name, series] : series_) all.emplace_back(MetricLabel("queue", name), &series);
-
-  text->Gauge("holdfast_queues", "Queues in this node's replicas, listed or not.")
-      .Value(previous_.size());
   text->Gauge("holdfast_queue_jobs", "Jobs by state: ready, delayed, reserved or buried.");
   for (const auto& [label, queue] : all) {
     for (size_t state = 0; state < std::size(kStateLabels); ++state) {
       text->Value(queue->sample.jobs[state], label + kStateLabels[state]);
     }
   }
+  text->Gauge("holdfast_queue_suspended_jobs", "Delayed jobs that wait for their children.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.suspended_jobs, label);
+}
+
+void QueueMetrics::WriteMetrics(MetricsText* text) const {
+  Labelled all;
+  all.reserve(series_.size());
+  for (const auto& [name, series] : series_) all.emplace_back(MetricLabel("queue", name), &series);
+
+  text->Gauge("holdfast_queues", "Queues in this node's replicas, listed or not.")
+      .Value(previous_.size());
+  WriteStates(all, text);
   text->Gauge("holdfast_queue_payload_bytes", "Size of the jobs, as --max-bytes counts it.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.bytes, label);
   text->Gauge("holdfast_queue_paused", "1 if the queue is paused.");

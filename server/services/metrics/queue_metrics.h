@@ -61,6 +61,7 @@ class QueueMetrics {
 
   using Labelled = std::vector<std::pair<std::string, const Series*>>;
 
+  static void WriteStates(const Labelled& all, MetricsText* text);
   static void WriteFinished(const Labelled& all, MetricsText* text);
   // The queues to list come first.
   std::vector<Ranked> Rank(const std::vector<QueueSample>& queues);

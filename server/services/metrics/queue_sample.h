@@ -49,6 +49,7 @@ struct QueueSample {
   // False in a placed cluster unless this node leads the shard, because workers wait at the leader.
   bool sees_workers = true;
   std::array<uint64_t, kJobStates> jobs = {};
+  uint64_t suspended_jobs = 0;  // among the delayed ones
   uint64_t bytes = 0;
   uint64_t waiting_workers = 0;
   uint64_t groups = 0;
@@ -82,6 +83,7 @@ struct QueueSample {
   // Adds the gauges of another queue, but not its totals.
   void Include(const QueueSample& other) {
     for (size_t state = 0; state < jobs.size(); ++state) jobs[state] += other.jobs[state];
+    suspended_jobs += other.suspended_jobs;
     bytes += other.bytes;
     finished_jobs += other.finished_jobs;
     finished_bytes += other.finished_bytes;

@@ -99,6 +99,7 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
     sample.shard = id;
     sample.sees_workers = leads || !slice.role.is_placed;
     sample.jobs = std::to_array(queue.counts);
+    sample.suspended_jobs = queue.flow->suspended;
     sample.bytes = queue.bytes;
     sample.waiting_workers = client->WaitersFor(queue.name);
     sample.groups = queue.groups->groups;

@@ -4,7 +4,11 @@ package(default_visibility = ["//visibility:public"])
 
 # The simulator runs this package, so it must not depend on gRPC.
 holdfast_package(
-    private = ["wait_words.h"],
+    private = [
+        "child_causes.h",
+        "wait_words.h",
+    ],
+    test_deps = ["//server/engine/testing:fake_engine"],
     unit = "cluster",
     deps = [
         "//base:pure",

@@ -14,6 +14,7 @@
 #include "queue/model/job.h"
 #include "queue/model/records.h"
 #include "queue/model/retiming.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_cause.h"
@@ -120,6 +121,14 @@ WaitCause CauseOfGroup(const GroupFacts& group, const WaitFacts& facts) {
     }
     cause.needs_action = !group.holding.value_or(Job()).awaits_outbox;
     cause.since = group.holding.value_or(Job()).due;
+  } else if (view.wait == GroupWait::kRetry && IsSuspended(group.holding.value_or(Job()))) {
+    say(WaitKind::kGroupSuspended,
+        absl::StrCat(" waits for the suspended job ", holding, " (see holdfast why ", holding, ")"),
+        "");
+    cause.since = SuspendedSince(*group.holding);
+    cause.until = LogTime::Never();
+  } else if (view.wait == GroupWait::kRetry && IsSleeping(group.holding.value_or(Job()))) {
+    say(WaitKind::kGroupSuspended, absl::StrCat(" waits for the sleeping job ", holding), kick);
   } else if (view.wait == GroupWait::kRetry) {
     say(WaitKind::kGroupRetry, absl::StrCat(" waits for the retry of job ", holding), kick);
   } else if (view.wait == GroupWait::kHold) {
@@ -172,6 +181,11 @@ void AddCauseOfUnseenGroups(const WaitFacts& facts, std::vector<WaitCause>* caus
                                  "queue groups ", QuotedWord(facts.queue_name), " --waiting)"),
          .command = may_be_own ? "" : CommandForAllGroups(reason, facts),
          .needs_action = reason == GroupWait::kBuried || reason == GroupWait::kPaused});
+    if (reason == GroupWait::kRetry &&
+        facts.queue->flow->suspended == JobsOfQueueIn(JobState::kDelayed, facts)) {
+      causes->back().kind = WaitKind::kGroupSuspended;
+      causes->back().command.clear();
+    }
   }
 }
 

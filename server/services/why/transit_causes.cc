@@ -10,6 +10,7 @@
 #include "queue/model/caps.h"
 #include "queue/model/job.h"
 #include "queue/model/outcome.h"
+#include "queue/tables/outbox.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"
 #include "server/services/why/wait_words.h"
@@ -107,13 +108,18 @@ void AddCauseOfOutbox(const std::optional<WaitCause>& lane, WaitCause* cause) {
 
 WaitCause CauseOfLane(const LaneFacts& lane, LogTime now, const MayInspectFn& may_inspect) {
   const LaneView& view = lane.view;
-  const bool sees_target = may_inspect(view.target);
-  const std::string target = sees_target ? view.target : "the target";
+  const LaneKind kind = EndsOf(view).kind();
+  if (kind == LaneKind::kEnding) {
+    return {.kind = WaitKind::kInTransit, .message = "its children are still being cancelled"};
+  }
+  const std::string queue(EndsOf(view).target_queue());
+  const bool sees_target = !queue.empty() && may_inspect(queue);
+  const std::string target = sees_target ? queue : queue.empty() ? "the parent" : "the target";
   WaitCause cause = {.kind = WaitKind::kInTransit,
                      .message = "the next delivery is under way",
                      .since = TimeBefore(now, view.waited),
                      .needs_action = view.waited > kLaneIsStuckAfter,
-                     .other_queue = sees_target ? view.target : ""};
+                     .other_queue = sees_target ? queue : ""};
   if (IsTargetFull(lane)) {
     cause.kind = WaitKind::kTargetFull;
     cause.message = target + " is full";
@@ -129,7 +135,8 @@ WaitCause CauseOfLane(const LaneFacts& lane, LogTime now, const MayInspectFn& ma
     cause.message = view.state.refusal == OutcomeCode::kTooManyQueues
                         ? "the cluster has too many queues to create " + target
                         : target + " rejects the first of them";
-    if (sees_target && may_inspect(view.source) && lane.first.has_value()) {
+    if (kind == LaneKind::kJobs && sees_target && may_inspect(view.source) &&
+        lane.first.has_value()) {
       cause.command = absl::StrCat("holdfast transit delete ", QuotedWord(view.source), " ",
                                    QuotedWord(view.target), " ", lane.first->id.value());
     }
@@ -145,6 +152,14 @@ WaitCause CauseOfTransit(const LaneFacts& lane, const WaitFacts& facts,
                          const MayInspectFn& may_inspect) {
   WaitCause cause = CauseOfLane(lane, facts.now, may_inspect);
   const LaneView& view = lane.view;
+  if (const LaneKind kind = EndsOf(view).kind(); kind != LaneKind::kJobs) {
+    cause.other_queue.clear();
+    cause.message = absl::StrCat(
+        CountOf(view.entries, kind == LaneKind::kResults ? "result" : "job"),
+        view.entries == 1 ? " is" : " are", " in transit ",
+        kind == LaneKind::kResults ? "to" : "from", " parent jobs, and ", cause.message);
+    return cause;
+  }
   const bool leaves = view.source == facts.queue_name;
   const std::string& other = leaves ? view.target : view.source;
   cause.other_queue = may_inspect(other) ? other : "";
@@ -154,12 +169,20 @@ WaitCause CauseOfTransit(const LaneFacts& lane, const WaitFacts& facts,
   return cause;
 }
 
+const char* ActionOfCompletes(const CompleteWait& wait) {
+  return wait.of_workflow ? "suspend or add steps to" : "complete";
+}
+
 std::string LimitOfCompletes(const CompleteWait& wait) {
-  if (wait.limit == CompleteLimit::kOutbox) return "the outbox has no room for the follow-ups";
+  if (wait.limit == CompleteLimit::kOutbox) {
+    return absl::StrCat("the outbox has no room for the ",
+                        wait.of_workflow ? "children" : "follow-ups");
+  }
   if (wait.limit == CompleteLimit::kDisk) {
     return "a disk is nearly full (add space, or delete jobs or records)";
   }
   return "the worker's token is limited to " + wait.quota +
+         (wait.of_workflow ? ", or twice that for workflows" : "") +
          " (delete jobs, or use a token with a higher limit)";
 }
 
@@ -167,8 +190,8 @@ WaitCause CauseOfCompletes(const CompleteWait& wait, const WaitFacts& facts,
                            const MayInspectFn& may_inspect) {
   const std::string jobs = wait.job == facts.subject.job ? "it" : CountOf(wait.jobs, "job");
   WaitCause cause = {.kind = WaitKind::kCompleteWaits,
-                     .message = absl::StrCat("a worker cannot complete ", jobs, " because ",
-                                             LimitOfCompletes(wait)),
+                     .message = absl::StrCat("a worker cannot ", ActionOfCompletes(wait), " ", jobs,
+                                             " because ", LimitOfCompletes(wait)),
                      .since = TimeBefore(facts.now, wait.waited),
                      .needs_action = wait.limit != CompleteLimit::kOutbox,
                      .job = wait.job};

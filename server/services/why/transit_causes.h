@@ -18,6 +18,8 @@ WaitCause CauseOfLane(const LaneFacts& lane, LogTime now, const MayInspectFn& ma
 WaitCause CauseOfTransit(const LaneFacts& lane, const WaitFacts& facts,
                          const MayInspectFn& may_inspect);
 
+// A verb that takes their jobs as its object.
+const char* ActionOfCompletes(const CompleteWait& wait);
 // The limit that the Completes wait at, and what helps, as a clause that can follow "because".
 std::string LimitOfCompletes(const CompleteWait& wait);
 WaitCause CauseOfCompletes(const CompleteWait& wait, const WaitFacts& facts,

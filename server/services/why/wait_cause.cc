@@ -13,7 +13,9 @@
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_views.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
+#include "server/services/why/child_causes.h"
 #include "server/services/why/ready_causes.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_facts.h"
@@ -26,15 +28,19 @@ constexpr size_t kWaitCausesMax = 32;
 constexpr const char* kWaitStateNames[kJobStates] = {"ready", "delayed", "reserved", "buried"};
 // In the order of WaitKind.
 constexpr std::string_view kWaitKindNames[] = {
-    "no_leader",         "paused",          "held",           "rate",
-    "max_reserved",      "delay",           "backoff",        "buried",
-    "dead_letter_waits", "group_buried",    "group_retry",    "group_held",
-    "group_limit",       "group_run",       "group_rate",     "group_paused",
-    "subscriber_down",   "subscriber_held", "complete_waits", "no_worker",
-    "workers_busy",      "jobs_ahead",      "running",        "cancelling",
-    "awaits_ack",        "target_full",     "too_large",      "target_refuses",
-    "in_transit",        "batch_open"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kBatchOpen) + 1);
+    "no_leader",      "paused",          "held",
+    "rate",           "max_reserved",    "delay",
+    "backoff",        "buried",          "dead_letter_waits",
+    "group_buried",   "group_retry",     "group_held",
+    "group_limit",    "group_run",       "group_rate",
+    "group_paused",   "subscriber_down", "subscriber_held",
+    "complete_waits", "no_worker",       "workers_busy",
+    "jobs_ahead",     "running",         "cancelling",
+    "awaits_ack",     "target_full",     "too_large",
+    "target_refuses", "in_transit",      "batch_open",
+    "children",       "child_missing",   "sleep",
+    "group_suspended"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kGroupSuspended) + 1);
 
 std::string KickCommandOf(const Job& job) {
   return absl::StrCat("holdfast jobs kick ", job.id.value());
@@ -46,7 +52,11 @@ WaitCause CauseOfDelay(const Job& job) {
                      .command = KickCommandOf(job),
                      .until = job.due,
                      .job = job.id};
-  if (WaitsForRetry(job)) {
+  if (IsSleeping(job)) {
+    cause.kind = WaitKind::kSleep;
+    cause.message = "its handler is sleeping, and resumes when the sleep ends";
+    cause.since = job.due + (LogDuration() - job.delay);
+  } else if (WaitsForRetry(job)) {
     cause.kind = WaitKind::kBackoff;
     const uint64_t failures = uint64_t{job.failures} + job.losses;
     cause.message = "it gets another attempt";
@@ -70,7 +80,9 @@ WaitCause CauseOfBurial(const Job& job, const WaitFacts& facts) {
     why = job.is_oversized ? "it is larger than the queue's max_bytes" : "it arrived buried";
   }
   return {.kind = WaitKind::kBuried,
-          .message = absl::StrCat("a kick would run it again: ", why),
+          .message =
+              absl::StrCat("a kick would run it again: ", why,
+                           IsChild(job) ? ". Its parent waits until it is kicked or deleted" : ""),
           .command = KickCommandOf(job),
           .since = job.due,
           .needs_action = true,
@@ -120,7 +132,8 @@ void AddCausesOfFullSubscribers(const WaitFacts& facts, const MayInspectFn& may_
                                 std::vector<WaitCause>* causes) {
   if (!facts.queue.has_value() || facts.queue->push == nullptr) return;
   for (const LaneFacts& lane : facts.lanes) {
-    if (lane.view.source != facts.queue_name) continue;
+    if (lane.view.source != facts.queue_name || EndsOf(lane.view).kind() != LaneKind::kJobs)
+      continue;
     WaitCause cause = CauseOfTransit(lane, facts, may_inspect);
     if (cause.kind == WaitKind::kInTransit && !cause.needs_action) continue;
     cause.message.insert(0, "a subscribing queue is behind: ");
@@ -139,6 +152,8 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
         CauseOfLane(facts.lanes.empty() ? unknown : facts.lanes.front(), facts.now, may_inspect));
   } else if (job.ending != Ending::kNone) {
     AddCausesOfBatches(facts, causes);
+  } else if (IsSuspended(job)) {
+    AddCausesOfChildren(facts, may_inspect, causes);
   } else if (job.state == JobState::kReady) {
     AddCausesOfStop(facts, causes);
     AddCausesOfReady(facts, may_inspect, causes);
@@ -188,10 +203,12 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
                        .needs_action = true,
                        .job = facts.first_buried.value_or(Job()).id});
   }
-  if (facts.first_delayed.has_value()) {
+  if (queue.flow->suspended > 0) causes->push_back(CauseOfSuspendedJobs(facts));
+  if (facts.first_delayed.has_value() && !IsSuspended(*facts.first_delayed)) {
     WaitCause& cause = causes->emplace_back(CauseOfDelay(*facts.first_delayed));
-    const uint64_t delayed = count(JobState::kDelayed);
-    cause.message = absl::StrCat("job ", cause.job.value(), " is delayed");
+    const uint64_t delayed = count(JobState::kDelayed) - queue.flow->suspended;
+    cause.message = absl::StrCat("job ", cause.job.value(),
+                                 cause.kind == WaitKind::kSleep ? " is sleeping" : " is delayed");
     if (delayed > 1)
       absl::StrAppend(&cause.message, ", the first of ", delayed, " to become ready");
     cause.command = retry("delayed");
@@ -206,15 +223,20 @@ std::string SummaryOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect
   }
   const Job& job = facts.job->job;
   if (IsOutboxEntry(job)) {
-    const std::string_view target = ParseLaneName(facts.job->queue).value_or(LaneEnds()).target;
+    const LaneEnds ends = ParseLaneName(facts.job->queue).value_or(LaneEnds());
+    if (ends.kind() == LaneKind::kChildren) return text + " is in transit to " + facts.queue_name;
+    if (ends.kind() != LaneKind::kJobs) return text + " in " + facts.queue_name + " has ended";
+    const std::string_view target = ends.target;
     return absl::StrCat(text, " is in transit from ", facts.queue_name, " to ",
                         may_inspect(target) ? std::string(target) : "another queue");
   }
   constexpr const char* kEndings[] = {
-      "",          "is done",     "was cancelled", "has expired", "has become a dead letter",
-      "was moved", "was replaced"};
+      "",          "is done",      "was cancelled", "has expired", "has become a dead letter",
+      "was moved", "was replaced", "was purged",    "has ended",   "has failed"};
+  static_assert(std::size(kEndings) == static_cast<size_t>(Ending::kFailed) + 1);
   text += " in " + facts.queue_name;
   if (job.ending != Ending::kNone) return text + " " + kEndings[static_cast<int>(job.ending)];
+  if (IsSuspended(job)) return text + " is suspended";
   return text + " is " + kWaitStateNames[static_cast<int>(job.state)];
 }
 
@@ -239,12 +261,16 @@ std::string SummaryOf(const WaitFacts& facts, const MayInspectFn& may_inspect) {
   if (!facts.queue.has_value()) return name + " does not exist";
   std::string counts;
   uint64_t jobs = 0;
-  for (int state = 0; state < kJobStates; ++state) {
-    const uint64_t count = facts.queue->counts[state];
-    if (count > 0)
-      absl::StrAppend(&counts, jobs == 0 ? "" : ", ", count, " ", kWaitStateNames[state]);
+  const auto add = [&](uint64_t count, const char* state) {
+    if (count > 0) absl::StrAppend(&counts, jobs == 0 ? "" : ", ", count, " ", state);
     jobs += count;
+  };
+  const uint64_t suspended = facts.queue->flow->suspended;
+  for (int state = 0; state < kJobStates; ++state) {
+    const bool is_delayed = state == static_cast<int>(JobState::kDelayed);
+    add(facts.queue->counts[state] - (is_delayed ? suspended : 0), kWaitStateNames[state]);
   }
+  add(suspended, "suspended");
   return jobs == 0 ? name + " is empty"
                    : absl::StrCat(name, " has ", CountOf(jobs, "job"), " (", counts, ")");
 }
@@ -262,7 +288,9 @@ std::vector<WaitCause> CausesOf(const WaitFacts& facts, const MayInspectFn& may_
   } else {
     if (facts.queue.has_value()) AddCausesOfQueue(facts, may_inspect, &causes);
     for (const LaneFacts& lane : facts.lanes) {
-      if (lane.view.source != facts.queue_name && lane.view.target != facts.queue_name) continue;
+      if (lane.view.source != facts.queue_name &&
+          EndsOf(lane.view).target_queue() != facts.queue_name)
+        continue;
       causes.push_back(CauseOfTransit(lane, facts, may_inspect));
     }
   }

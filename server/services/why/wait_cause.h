@@ -6,7 +6,6 @@
 #define HOLDFAST_SERVER_SERVICES_WHY_WAIT_CAUSE_H_
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +47,10 @@ enum class WaitKind : uint8_t {
   kTargetRefuses,
   kInTransit,
   kBatchOpen,
+  kChildren,
+  kChildMissing,
+  kSleep,
+  kGroupSuspended,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);
@@ -64,10 +67,9 @@ struct WaitCause {
   std::string group = {};
   std::string other_queue = {};
   std::string batch = {};
+  std::string step = {};
+  uint32_t open_children = 0;
 };
-
-// Whether the reader may inspect a queue. The texts name no other, and say nothing of its options.
-using MayInspectFn = std::function<bool(std::string_view queue)>;
 
 // A lane that has made no progress for so long needs an operator.
 inline constexpr LogDuration kLaneIsStuckAfter = LogDuration::Seconds(60);

@@ -13,19 +13,34 @@
 #include "base/mutant.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/job.h"
+#include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/engine.h"
+#include "server/engine/open_calls.h"
 
 namespace holdfast {
 namespace {
 
 constexpr uint32_t kFirstGroupsExamined = 16;
 
+// Whether the child that `parent` awaits, or its result, can be in the lane. `shard`: the parent's.
+bool MayHoldChild(const LaneView& lane, const std::string& shard, const WaitFacts& parent) {
+  const LaneEnds ends = EndsOf(lane);
+  const std::string& queue = parent.awaited.call.queue;
+  if (ends.kind() == LaneKind::kResults) {
+    return lane.target == shard && (lane.source == queue || ends.source_queue().empty());
+  }
+  // Departures are unique, so a burst of them runs a little ahead of the clock.
+  const LogTime departed = SuspendedSince(parent.job->job) + LogDuration::Seconds(1);
+  return lane.source == shard && ends.target_queue() == queue && lane.state.arrived < departed;
+}
+
 // Runs its steps one after another. A step may plan further ones, and ends by calling Next.
 class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
  public:
-  WaitInquiry(WaitSources sources, WaitSubject subject, absl::AnyInvocable<void(WaitFacts) &&> done)
-      : sources_(std::move(sources)), done_(std::move(done)) {
+  WaitInquiry(WaitSources sources, WaitSubject subject, uint32_t depth,
+              absl::AnyInvocable<void(WaitFacts) &&> done)
+      : sources_(std::move(sources)), depth_(depth), done_(std::move(done)) {
     facts_.subject = std::move(subject);
   }
 
@@ -95,11 +110,13 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
       facts_.now = result.now;
       const JobView& view = facts_.job.emplace(std::move(result.jobs.front()));
       const LaneEnds ends = ParseLaneName(view.queue).value_or(LaneEnds());
-      facts_.queue_name = ends.source;
-      PlanLanes({.source = facts_.queue_name},
-                [target = std::string(ends.target)](const LaneView& lane) {
-                  return lane.target == target;
-                });
+      facts_.queue_name =
+          ends.kind() == LaneKind::kChildren ? ends.target_queue() : ends.source_queue();
+      // A purged job has no queue whose permissions could apply.
+      if (facts_.queue_name.empty()) return facts_.job.reset();
+      PlanLanes(
+          {.source = std::string(ends.source_queue())},
+          [name = view.queue](const LaneView& lane) { return LaneName(EndsOf(lane)) == name; });
     });
   }
 
@@ -115,7 +132,9 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
   void PlanDetailsOfJob(const JobView& view, const QueueRecord& queue) {
     const Job& job = view.job;
-    if (job.state == JobState::kReady) {
+    if (IsSuspended(job)) {
+      if (depth_ < kDepthMax && sources_.may_inspect(queue.name)) PlanSteps();
+    } else if (job.state == JobState::kReady) {
       if (HasGroup(job)) PlanGroups({.queue = queue.name, .name = view.group});
       if (queue.groups->ready == 0) PlanReady(kJobsAheadCountedMax);
       PlanWorkers(JobId());
@@ -131,8 +150,80 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
     }
   }
 
+  void PlanSteps() {
+    const StepListQuery query = {.job = facts_.subject.job, .first = calls_.rows()};
+    Plan(query, [this](const StepListResult& result) {
+      if (result.jobs.empty() || !IsSuspended(result.jobs.front().job)) return;
+      const Job& job = facts_.job->job = result.jobs.front().job;
+      facts_.status = calls_.Add(result.step_rows);
+      if (!facts_.status.ok()) return;
+      if (calls_.rows() < job.kin.steps) return result.step_rows.empty() ? void() : PlanSteps();
+      const std::vector<OpenCalls::Call> open = calls_.Open();
+      if (open.empty()) return PlanLossOfChild();
+      facts_.awaited.call = open.front();
+      if (!sources_.may_inspect(open.front().queue)) return;
+      // A child goes from a lane to its queue, to another lane and to its parent. A search in that
+      // order cannot miss one that is moving.
+      PlanChildInQueue([this] {
+        PlanChildInLanes([this] {
+          PlanChildInQueue([this] { PlanChildInLanes([this] { PlanLossOfChild(); }); });
+        });
+      });
+    });
+  }
+
+  void PlanChildInQueue(std::function<void()> if_absent) {
+    const OpenCalls::Call& call = facts_.awaited.call;
+    const JobKeyQuery query = {.queue = call.queue,
+                               .dedup_key = ChildKey(facts_.subject.job, call.name),
+                               .with_payload = false};
+    PlanAny(query, [this, if_absent = std::move(if_absent)](const JobResult& result) {
+      if (result.status.ok()) {
+        return result.jobs.empty() ? if_absent() : PlanChild(result.jobs.front().job.id);
+      }
+      facts_.awaited.child = std::make_shared<WaitFacts>(
+          WaitFacts{.status = result.status, .queue_name = facts_.awaited.call.queue});
+    });
+  }
+
+  void PlanChild(JobId child) {
+    steps_.emplace_back([this, child] {
+      const auto take = [self = shared_from_this()](WaitFacts facts) {
+        self->facts_.awaited.child = std::make_shared<WaitFacts>(std::move(facts));
+        self->Next();
+      };
+      std::make_shared<WaitInquiry>(sources_, WaitSubject{.job = child}, depth_ + 1, take)->Start();
+    });
+  }
+
+  void PlanChildInLanes(std::function<void()> if_absent) {
+    PlanAny(LaneListQuery(), [this, if_absent = std::move(if_absent)](const LaneListResult& list) {
+      const std::string shard =
+          ShardEnd(ShardOfLaneEnd(facts_.queue_name, sources_.engine->Info().shards));
+      for (const LaneView& lane : list.lanes) {
+        if (!MayHoldChild(lane, shard, facts_)) continue;
+        facts_.awaited.lane = lane;
+        return;
+      }
+      if (list.status.ok() && !list.more) if_absent();
+    });
+  }
+
+  void PlanLossOfChild() {
+    Plan(JobQuery{.job = facts_.subject.job, .with_payload = false}, [this](const JobResult& now) {
+      const Job& before = facts_.job->job;
+      facts_.awaited.is_missing = !now.jobs.empty() && now.jobs.front().job.due == before.due &&
+                                  now.jobs.front().job.kin == before.kin;
+    });
+  }
+
   void PlanDetailsOfQueue(const QueueRecord& queue) {
     PlanReady(1);
+    if (queue.flow->suspended > 0) {
+      const SetKey after = {.key = SuspendedAreDueAfter(facts_.now).micros(), .id = kJobIdEnd};
+      PlanFirst(JobListQuery{.queue = queue.name, .state = JobState::kDelayed, .after = after},
+                &facts_.first_suspended);
+    }
     PlanFirst(JobListQuery{.queue = queue.name, .state = JobState::kDelayed, .after = {}},
               &facts_.first_delayed);
     PlanFirst(JobListQuery{.queue = queue.name, .state = JobState::kBuried, .after = {}},
@@ -239,7 +330,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
     const std::string source = pushes ? facts_.queue_name : own;
     if (targets.empty() && source.empty()) return;
     PlanLanes({.stale = true}, [targets, own, source](const LaneView& lane) {
-      return lane.source == source || lane.target == own ||
+      return lane.source == source || (!own.empty() && EndsOf(lane).target_queue() == own) ||
              std::ranges::count(targets, lane.target) > 0;
     });
   }
@@ -258,6 +349,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   }
 
   void PlanDetailsOfLane(LaneFacts* lane) {
+    if (EndsOf(lane->view).kind() != LaneKind::kJobs) return;
     PlanAny(QueueQuery{.queue = lane->view.target, .stale = true}, [lane](QueueResult& result) {
       if (!result.queues.empty()) lane->target = std::move(result.queues.front());
     });
@@ -265,8 +357,10 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   }
 
   const WaitSources sources_;
+  const uint32_t depth_;  // below the job that was asked about
   absl::AnyInvocable<void(WaitFacts) &&> done_;
   WaitFacts facts_;
+  OpenCalls calls_;
   std::deque<std::function<void()>> steps_;
 };
 
@@ -274,7 +368,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
 JobListQuery FirstOutboxEntryQuery(const LaneView& lane) {
   // Storage still has the tombstones of the outbox entries that have arrived.
-  return {.queue = LaneName({.target = lane.target, .source = lane.source}),
+  return {.queue = LaneName(EndsOf(lane)),
           .state = kHiddenState,
           .after = {lane.state.arrived.micros(), kJobIdEnd},
           .stale = true};
@@ -282,7 +376,8 @@ JobListQuery FirstOutboxEntryQuery(const LaneView& lane) {
 
 void ReadWaitFacts(WaitSources sources, WaitSubject subject,
                    absl::AnyInvocable<void(WaitFacts) &&> done) {
-  std::make_shared<WaitInquiry>(std::move(sources), std::move(subject), std::move(done))->Start();
+  std::make_shared<WaitInquiry>(std::move(sources), std::move(subject), 0, std::move(done))
+      ->Start();
 }
 
 }  // namespace holdfast

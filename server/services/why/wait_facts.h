@@ -1,6 +1,7 @@
 // What there is to know about the waits of one job or one queue, and how it is read.
 //
-// Bounds: at most 50 queries, whatever the number of jobs. None reads a payload.
+// Bounds: at most 50 queries, whatever the number of jobs, and 50 more for each level of a
+// suspended job's descendants. None reads a payload.
 // Thread-safety: values, and a function without state.
 
 #ifndef HOLDFAST_SERVER_SERVICES_WHY_WAIT_FACTS_H_
@@ -9,8 +10,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -19,9 +22,27 @@
 #include "queue/model/batch_record.h"
 #include "queue/model/job.h"
 #include "queue/model/records.h"
+#include "queue/model/workflow.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/engine.h"
+#include "server/engine/open_calls.h"
 
 namespace holdfast {
+
+// Whether the reader may inspect a queue. The texts name no other, and say nothing of its options.
+using MayInspectFn = std::function<bool(std::string_view queue)>;
+
+inline LaneEnds EndsOf(const LaneView& lane) {
+  return {.target = lane.target, .source = lane.source};
+}
+// Only suspended jobs are due after this, because it is the end of the longest delay.
+inline LogTime SuspendedAreDueAfter(LogTime now) {
+  return now + LogDuration::Micros(kSuspensionSpan.micros() / 2);
+}
+// A suspension resets the attempts, which a release or a failure does not.
+inline bool IsSleeping(const Job& job) {
+  return WaitsForRetry(job) && !IsSuspended(job) && job.kin.steps != 0 && job.attempts == 0;
+}
 
 // Exactly one member is set.
 struct WaitSubject {
@@ -39,7 +60,8 @@ struct CompleteWait {
   // The rest is about the job that has waited longest.
   JobId job = {};
   LogDuration waited = {};
-  std::vector<std::string> targets = {};  // the first queues of its follow-ups
+  std::vector<std::string> targets = {};  // of the first lanes that it needs
+  bool of_workflow = false;               // it is a suspension, or adds steps
 };
 
 struct SubscriberWait {
@@ -84,6 +106,17 @@ inline constexpr size_t kWaitDetailsMax = 8;
 // A job's place among the ready ones is counted up to here.
 inline constexpr uint32_t kJobsAheadCountedMax = 100;
 
+struct WaitFacts;
+
+// The oldest open call of a suspended job. If its child is not found, and is neither in transit nor
+// missing, then it is moving, or the reader may not inspect its queue.
+struct CallFacts {
+  OpenCalls::Call call = {};  // empty if none is open
+  std::shared_ptr<const WaitFacts> child = nullptr;
+  std::optional<LaneView> lane = std::nullopt;  // may hold the child or its result
+  bool is_missing = false;
+};
+
 struct WaitFacts {
   WaitSubject subject = {};
   // Why the subject's shard could not be read. If it is not OK, only `queue_name` may be set.
@@ -95,11 +128,13 @@ struct WaitFacts {
   std::vector<Job> ready = {};  // the first of them
   // Only for a queue.
   std::optional<Job> first_delayed = std::nullopt;
+  std::optional<Job> first_suspended = std::nullopt;
   std::optional<Job> first_buried = std::nullopt;
   std::vector<GroupFacts> groups = {};  // the job's own, or some that wait
   WorkerFacts workers = {};
   std::vector<LaneFacts> lanes = {};  // those that the subject waits in or for
   std::vector<BatchRow> batches = {};
+  CallFacts awaited = {};  // only for a suspended job
 };
 
 struct WaitSources {
@@ -108,6 +143,7 @@ struct WaitSources {
   // on any thread.
   std::function<void(const std::string& queue, JobId job, std::function<void(WorkerFacts)>)>
       ask_workers = nullptr;
+  MayInspectFn may_inspect = [](std::string_view) { return true; };  // for descendants
 };
 
 // Calls `done` once, on any thread. A shard other than the subject's that fails only leaves details

@@ -50,4 +50,5 @@ holdfast_python_test(
 ) for name in [
     "transit_test",
     "why_test",
+    "workflow_waits_test",
 ]]
