@@ -150,7 +150,7 @@ class PosixFileLock final : public FileLock {
   const Descriptor fd_;  // closing it unlocks
 };
 
-std::string ParentOf(const std::string& path) {
+std::string ParentFolderOf(const std::string& path) {
   const size_t slash = path.find_last_of('/');
   if (slash == std::string::npos) return ".";
   return slash == 0 ? "/" : path.substr(0, slash);
@@ -203,7 +203,7 @@ class PosixFileSystemImpl final : public FileSystem {
     if (::mkdir(path.c_str(), 0750) != 0 && errno != EEXIST) {
       return FileError("mkdir", path, errno);
     }
-    return SyncDirectory(ParentOf(path));
+    return SyncDirectory(ParentFolderOf(path));
   }
 
   absl::Status SyncDirectory(const std::string& path) override {
