@@ -17,7 +17,7 @@ int64_t CountOf(const v1::ClusterView& view, v1::ShardHealth health) {
 }
 
 // Whether a node has come with a disk and may vote.
-bool IsVoter(const v1::Member& member) {
+bool IsVotingMember(const v1::Member& member) {
   return member.state() == v1::MEMBER_STATE_VOTER && member.disk_id() != 0;
 }
 
@@ -55,9 +55,9 @@ std::string WeakShardsText(const v1::ClusterView& view) {
 ClusterHealth HealthWithSickDisks(const v1::ClusterView& view, const std::vector<uint64_t>& sick) {
   const std::string who = NodesAre(sick) + " running on a sick disk";
   const int64_t well = std::ranges::count_if(view.members(), [](const v1::Member& member) {
-    return IsVoter(member) && member.connected() && !member.status().disk_sick();
+    return IsVotingMember(member) && member.connected() && !member.status().disk_sick();
   });
-  if (2 * well > std::ranges::count_if(view.members(), IsVoter)) {
+  if (2 * well > std::ranges::count_if(view.members(), IsVotingMember)) {
     return {.exit_code = kExitMemberMissing, .text = "the cluster serves, but " + who};
   }
   return {.exit_code = kExitNoLeader,
@@ -68,19 +68,21 @@ ClusterHealth HealthWithSickDisks(const v1::ClusterView& view, const std::vector
 
 bool HasTooFewReplicas(const v1::ClusterView& view, const v1::ShardStatus& shard) {
   if (shard.health() == v1::SHARD_HEALTH_NO_LEADER) return false;
-  const int64_t voters =
-      shard.nodes().empty() ? std::ranges::count_if(view.members(), IsVoter) : shard.nodes_size();
+  const int64_t voters = shard.nodes().empty()
+                             ? std::ranges::count_if(view.members(), IsVotingMember)
+                             : shard.nodes_size();
   return voters < int64_t{view.replicas()};
 }
 
 bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node) {
   const auto found = std::ranges::find(view.members(), node, &v1::Member::node_id);
-  if (found == view.members().end() || !IsVoter(*found) || !found->connected()) return false;
-  const int64_t voters = std::ranges::count_if(view.members(), IsVoter);
+  if (found == view.members().end() || !IsVotingMember(*found) || !found->connected()) return false;
+  const int64_t voters = std::ranges::count_if(view.members(), IsVotingMember);
   if (voters == 1) return false;
   if (IsPlaced(view)) return !found->can_stop();
-  const int64_t up = std::ranges::count_if(
-      view.members(), [](const v1::Member& each) { return IsVoter(each) && each.connected(); });
+  const int64_t up = std::ranges::count_if(view.members(), [](const v1::Member& each) {
+    return IsVotingMember(each) && each.connected();
+  });
   return 2 * (up - 1) <= voters;
 }
 
@@ -103,7 +105,7 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
     if (member.status().disk_sick()) sick.push_back(member.node_id());
     if (!member.status().damage().empty()) damaged.push_back(member.node_id());
     if (!member.status().broken_links().empty()) cut_off.push_back(member.node_id());
-    if (!IsVoter(member)) continue;
+    if (!IsVotingMember(member)) continue;
     ++voters;
     if (!member.connected()) lost_voters.push_back(member.node_id());
   }
