@@ -26,6 +26,7 @@ import { tasksView } from './views/tasks.js';
 import { tokensView } from './views/tokens.js';
 import { transitView } from './views/transit.js';
 import { workersView } from './views/workers.js';
+import { workflowView } from './views/workflow.js';
 
 /** @import { Child } from './lib/dom.js' */
 /** @import { Params } from './lib/route.js' */
@@ -47,6 +48,7 @@ const VIEWS = [
   { name: 'cluster', draw: clusterView },
   { name: 'queue', draw: queueView, parent: 'queues' },
   { name: 'job', draw: jobView, parent: 'queues' },
+  { name: 'workflow', draw: workflowView, parent: 'queues' },
   { name: 'find', draw: findView, parent: 'queues' },
   { name: 'key', draw: keyView, parent: 'queues' },
   { name: 'follow-ups', draw: followUpsView, parent: 'queues' },

@@ -604,6 +604,7 @@ async function markupStaysTextOnAPhone() {
     ['find', { queue, text: MARKUP }, ['Find "', 'body', 'group']],
     ['key', { queue, key: mark('miss') }, ['miss']],
     ['transit', { queue }, []],
+    ['workflow', { id }, ['type', 'message']],
     ['follow-ups', { id, queue, selector: `${id}-${id}-${id}`, jobs: '2' }, ['body', 'group']],
     ['workers', {}, ['holder', 'version']],
     ['schedules', {}, []],

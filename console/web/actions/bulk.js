@@ -120,7 +120,7 @@ async function showCount(verb, selection, confirm, status) {
  */
 function command(verb, { queue, state, filter, ids = [] }, { target, rate = '' }) {
   const perSecond = Number(parseCount(rate));
-  const flags = { queue, state, to: target?.trim(), bound: filter.bound, rate: perSecond };
+  const flags = { queue, state: filter.suspended ? 'suspended' : state, to: target?.trim(), bound: filter.bound, rate: perSecond };
   return [
     'jobs',
     actionOf(verb),
@@ -143,15 +143,17 @@ export function bulk(verb, selection, onStart) {
   const conditions = matches(others).map((match) => match.replace(/^group=/, 'failure group '));
   const scope = ids ? 'Only the selected jobs' : (description ?? conditions.join(', '));
   const owner = [group && 'group', batch && 'batch'].filter(Boolean).join(' and ');
-  const effect = h('p', {}, EFFECTS[verb]);
+  const which = filter.suspended ? 'suspended' : state;
+  const cancels = verb === 'delete' && state === 'delayed';
+  const effect = h('p', {}, EFFECTS[verb], cancels && ' The children of suspended jobs are cancelled.');
   const dialog = ask({
-    title: `${verbLabel(verb)} ${state} jobs`,
+    title: `${verbLabel(verb)} ${which} jobs`,
     content: [
       facts({
         Queue: queue,
         Group: group ? groupName(group) : undefined,
         Batch: batch ? groupName(batch) : undefined,
-        Filter: scope || `All ${state} jobs${owner && ` of this ${owner}`}`,
+        Filter: scope || `All ${which} jobs${owner && ` of this ${owner}`}`,
         Jobs: status,
       }),
       effect,

@@ -1,15 +1,18 @@
-// Retries, deletes or cancels one job, or runs it again.
+// Retries, deletes, cancels or finishes one job, or runs it again.
 
 import { call } from '../lib/api.js';
+import { encodeBody } from '../lib/body.js';
 import { h } from '../lib/dom.js';
 import { words } from '../lib/format.js';
 import { refresh } from '../lib/live.js';
 import { go, href } from '../lib/route.js';
 import { ask } from '../parts/dialog.js';
+import { choice, textArea } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
 // A cancelled job leaves a record even if history is off.
 const KEEP_CANCELLED = '300s';
+const CHILDREN_TOO = ' Its open children are cancelled.';
 
 /** @param {string} state */
 export function canRetry(state) {
@@ -33,17 +36,17 @@ export async function retryJob(id) {
 }
 
 /**
- * @param {Pick<Api.Job, 'id' | 'queue' | 'state'>} job
+ * @param {Pick<Api.Job, 'id' | 'queue' | 'state'> & Partial<Api.Job>} job
  * @param {'leave' | 'stay'} afterward Whether to leave the page for the job's list.
  */
-export function deleteJob({ id, queue, state }, afterward = 'leave') {
+export function deleteJob({ id, queue, state, open_children }, afterward = 'leave') {
   const reserved = state === 'JOB_STATE_RESERVED';
   const warning = reserved
     ? 'A worker holds this job, and is asked to stop.'
     : 'To keep the job, move it to a queue without workers instead.';
   ask({
     title: `Delete job ${id}`,
-    content: h('p', {}, `You cannot undo this. ${warning}`),
+    content: h('p', {}, `You cannot undo this. ${warning}`, Boolean(open_children) && CHILDREN_TOO),
     confirm: `Delete job ${id} of ${queue}`,
     danger: true,
     command: () => ['jobs', 'delete', id, ...(reserved ? ['--cancel-reserved'] : [])],
@@ -61,15 +64,17 @@ export function deleteJob({ id, queue, state }, afterward = 'leave') {
  * @param {Api.Job} job
  * @param {Api.CancelMode} [mode] Of its queue.
  */
-export function cancelJob({ id, queue }, mode) {
+export function cancelJob({ id, queue, state, open_children }, mode) {
+  const reserved = state === 'JOB_STATE_RESERVED';
   ask({
     title: `Cancel job ${id}`,
     content: h(
       'p',
       {},
-      mode === 'CANCEL_MODE_WAIT'
+      reserved && mode === 'CANCEL_MODE_WAIT'
         ? 'The worker is asked to stop. The job ends as cancelled when its handler has stopped or its lease ends.'
-        : 'The job ends as cancelled, and its worker loses the lease.',
+        : `The job ends as cancelled${reserved ? ', and its worker loses the lease' : ''}.`,
+      open_children > 0 && CHILDREN_TOO,
       ' This does not undo what the worker has done so far.',
     ),
     confirm: `Cancel job ${id} of ${queue}`,
@@ -80,6 +85,26 @@ export function cancelJob({ id, queue }, mode) {
       const request = { job_ids: [id], cancel_reserved: true, keep_finished: KEEP_CANCELLED };
       const result = throwIfRefused(await call('Holdfast/DeleteJobs', { ...request, request_id }));
       notify(result.lease_continues ? endsLater(id) : `Cancelled job ${id}.`);
+    },
+  });
+}
+
+/** @param {Api.Job} job */
+export function finishJob({ id, queue }) {
+  ask({
+    title: `Finish job ${id}`,
+    content: [
+      h('p', {}, 'The job ends as done, and its parent gets this result. You cannot undo this.'),
+      textArea('Result', 'text'),
+      choice('Format', 'as', { text: 'Text', json: 'JSON' }),
+    ],
+    confirm: `Finish job ${id} of ${queue}`,
+    command: ({ text, as }) => ['jobs', 'finish', id, ...(text ? [`--result=${text}`, `--result-format=${as}`] : [])],
+    async action({ text, as }, request_id) {
+      if (as === 'json') JSON.parse(text);
+      const format = as === 'json' ? 'RESULT_FORMAT_JSON' : 'RESULT_FORMAT_TEXT';
+      await call('Holdfast/FinishJob', { job_id: id, result: text ? { value: encodeBody(text), format } : undefined, request_id });
+      notify(`Finished job ${id}.`);
     },
   });
 }

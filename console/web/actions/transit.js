@@ -7,7 +7,7 @@ import { ask } from '../parts/dialog.js';
 import { facts } from '../parts/elements.js';
 import { notify } from '../parts/notices.js';
 
-/** @typedef {{source_queue: string, target_queue: string}} Pair */
+/** @typedef {{source_queue: string, target_queue: string, kind?: string, parent_shard?: number}} Pair */
 
 /**
  * @param {Pair} pair

@@ -44,6 +44,7 @@ export function jobFilter({
   batch,
   bound,
   outcome,
+  suspended,
 }) {
   return {
     attributes: parseAttributes(attribute),
@@ -55,6 +56,7 @@ export function jobFilter({
     group: job_group,
     batch,
     bound,
+    suspended: suspended ? true : undefined,
     outcome: outcome
       ? /** @type {Api.JobOutcome} */ (`JOB_OUTCOME_${outcome.toUpperCase()}`)
       : undefined,

@@ -101,7 +101,7 @@ export function resultText({ value, format, omitted_bytes }) {
 
 /**
  * The start of a result, for a table. Undefined without one.
- * @param {Api.Job} job
+ * @param {{end?: {result?: Api.WorkResult}}} job
  */
 export function resultPreview({ end }) {
   const result = end?.result;

@@ -14,7 +14,7 @@ function logBlock({ progress, log }) {
 
 /**
  * A failure's stack and log, both collapsed.
- * @param {Api.FailureRecord} record
+ * @param {{stack: string}} record
  */
 export function stackAndLog(record) {
   const parts = splitStack(record.stack);

@@ -1,19 +1,20 @@
 // Where a job stands: its state, its progress, or how it ended.
 
 import { box, h } from '../lib/dom.js';
-import { capitalize, visibleText, words } from '../lib/format.js';
+import { capitalize, number, visibleText, words } from '../lib/format.js';
 import { badge, jobLink, queueLink } from './elements.js';
 
 /** @import { Tone } from './elements.js' */
 
 /** The outcomes that leave a record, as they appear in the URL. */
-const OUTCOMES = ['done', 'cancelled', 'expired', 'dead_letter', 'moved', 'replaced'];
+const OUTCOMES = ['done', 'failed', 'cancelled', 'expired', 'dead_letter', 'moved', 'replaced'];
 
 /** @type {Record<string, Tone>} By state or outcome. The others are muted. */
 const TONES = {
   ready: 'accent',
   reserved: 'good',
   buried: 'bad',
+  failed: 'bad',
   done: 'good',
   expired: 'warning',
   cancelling: 'warning',
@@ -24,8 +25,9 @@ const TONES = {
  * The outcome of a finished job, or the state of any other.
  * @param {Api.Job} job
  */
-export function stateWord({ state, end, cancel_requested }) {
+export function stateWord({ state, end, cancel_requested, suspend_time }) {
   if (cancel_requested) return 'cancelling';
+  if (suspend_time && !end) return 'suspended';
   return words(end && end.outcome !== 'JOB_OUTCOME_UNKNOWN' ? end.outcome : state);
 }
 
@@ -34,9 +36,14 @@ export function stateTone(job) {
   return TONES[stateWord(job)] ?? 'muted';
 }
 
+/** @param {string} word */
+export function wordBadge(word, count = 0) {
+  return badge(count ? `${number(count)} ${word}` : word, TONES[word] ?? 'muted');
+}
+
 /** @param {Api.Job} job */
 export function stateBadge(job) {
-  return badge(stateWord(job), stateTone(job));
+  return wordBadge(stateWord(job));
 }
 
 /**

@@ -13,7 +13,7 @@ export function problemLink({ kind, queue }) {
     return link(href('failures', { queue }), 'See failures');
   if (kind === 'queue_no_workers' || kind === 'worker_stuck')
     return link(href('workers', { queue }), 'See workers');
-  if (kind === 'queue_groups_stopped')
+  if (kind === 'queue_groups_stopped' || kind === 'group_suspended')
     return link(href('queue', { queue, tab: 'groups', waiting: '1' }), 'See groups');
   if (kind === 'schedule_doubtful') return link(href('schedules', { queue }), 'See schedules');
   if (kind === 'outbox_stuck') return link(href('transit', { queue }), 'See jobs in transit');

@@ -23,7 +23,8 @@ export function taskTitle({ spec }) {
   const target = spec.to_origin
     ? ' to their origins'
     : spec.target_queue && ` to ${spec.target_queue}`;
-  return `${capitalize(words(spec.action))} ${words(spec.state)} jobs of ${spec.queue}${target}`;
+  const state = spec.filter?.suspended ? 'suspended' : words(spec.state);
+  return `${capitalize(words(spec.action))} ${state} jobs of ${spec.queue}${target}`;
 }
 
 /** @param {Api.Task} task */

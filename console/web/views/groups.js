@@ -10,7 +10,7 @@ import { apiState, STATES } from '../lib/filter.js';
 import { capitalize, number, plural, rate } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { go, href, hrefWith, route } from '../lib/route.js';
-import { time } from '../lib/time.js';
+import { now, time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import { badge, banner, groupLink, groupName, jobLink, link, note } from '../parts/elements.js';
 import { searchBox } from '../parts/forms.js';
@@ -30,13 +30,16 @@ import { pager, table } from '../parts/table.js';
 
 const PAGE_SIZE = 50;
 
+/** Only a suspension ends more than 15 years from now. */
+const isSuspension = (end = '') => Date.parse(end) - now() > 15 * 365 * 86_400_000;
+
 /**
  * The buttons name their job, so a refresh cannot point them at another one.
  * @param {string} queue
  * @param {Api.JobGroup} group
  * @returns {Wait | undefined}
  */
-function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved, overrides }) {
+function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved, overrides, wait_end_time }) {
   const job = ['job ', jobLink(id)];
   const retry = button(`Retry job ${id}`, () => retryJob(id));
   const remove = (/** @type {string} */ state) =>
@@ -68,6 +71,7 @@ function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved, overr
         actions: [retry, remove('buried')],
       };
     case 'GROUP_WAIT_RETRY':
+      if (isSuspension(wait_end_time)) return { tone: 'muted', reason: ['Waiting for suspended ', job] };
       return {
         tone: 'warning',
         reason: ['Waiting for the retry of ', job],
@@ -116,7 +120,7 @@ function waitText({ reason, end = 'Ends' }, { wait_end_time, pause_time }) {
     reason,
     '.',
     pause_time && note('Began ', time(pause_time)),
-    wait_end_time && note(`${end} `, time(wait_end_time)),
+    wait_end_time && !isSuspension(wait_end_time) && note(`${end} `, time(wait_end_time)),
   ];
 }
 

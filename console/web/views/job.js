@@ -25,6 +25,7 @@ import {
   card,
   facts,
   groupLink,
+  groupName,
   heading,
   jobLink,
   link,
@@ -70,6 +71,12 @@ function runTime({ start_time, end }) {
 }
 
 /** @param {Api.Job} job */
+function workflowLink({ id, step_count, step, parent_id }) {
+  const root = step_count > 0 ? id : step && parent_id;
+  return root && link(href('workflow', { id: root }), 'See workflow');
+}
+
+/** @param {Api.Job} job */
 function details(job) {
   const { id, queue, lease, attributes, envelope, end } = job;
   const schedule = attributes['holdfast.schedule'];
@@ -79,6 +86,9 @@ function details(job) {
       Queue: queueLink(queue),
       Group: groupLink(queue, words(job.state), job.group),
       Batch: batchLink(queue, job.batch),
+      Parent: job.step ? jobLink(job.parent_id) : undefined,
+      Step: job.step ? groupName(job.step) : undefined,
+      'Open children': job.open_children > 0 && number(job.open_children),
       Schedule: schedule && link(href('schedule', { queue, name: schedule }), schedule),
       Priority: String(job.priority),
       Attempts: number(job.attempts),
@@ -152,9 +162,9 @@ function actions(job, cancelMode) {
   if (state === 'reserved') return button('Cancel job', () => cancelJob(job, cancelMode), 'danger');
   const selection = { queue, state, filter: {}, ids: [id] };
   return [
-    canRetry(state) && button('Retry', () => retryJob(id), 'primary'),
+    canRetry(state) && !job.suspend_time && button('Retry', () => retryJob(id), 'primary'),
     origin && button('Send back', () => bulk('return', selection)),
-    button('Move', () => bulk('move', selection)),
+    !workflowLink(job) && button('Move', () => bulk('move', selection)),
     button('Delete', () => deleteJob(job), 'danger'),
   ];
 }
@@ -190,7 +200,7 @@ function groupBanner({ queue, group }, why) {
  */
 async function drawJob(job, why) {
   const { id, queue, origin, ended_batch, end } = job;
-  const error = end?.outcome !== 'JOB_OUTCOME_DONE' && errorText(job.failure_records.at(-1));
+  const error = end?.outcome !== 'JOB_OUTCOME_DONE' && !job.suspend_time && errorText(job.failure_records.at(-1));
   const attributes = attributeFacts(job);
   const [options] = await Promise.all([
     call('Holdfast/GetQueue', { name: queue }).catch(ignoring(404)),
@@ -201,7 +211,7 @@ async function drawJob(job, why) {
   // A record keeps its statuses after push is turned off.
   const statuses = (pushes || end) && (await statusList(job));
   return [
-    heading([`Job ${id} `, stateBadge(job)], actions(job, options?.cancel_mode)),
+    heading([`Job ${id} `, stateBadge(job)], workflowLink(job), actions(job, options?.cancel_mode)),
     error && banner('bad', error),
     sequelBanner(job),
     notice,

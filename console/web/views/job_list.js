@@ -61,7 +61,7 @@ const PRIORITY_COLUMN = {
 /** @type {Record<string, Column<Row>>} */
 const TIME_COLUMNS = {
   ready: { title: 'Enqueued', cell: ({ job }) => time(job.create_time) },
-  delayed: { title: 'Ready', cell: ({ job }) => time(job.ready_time) },
+  delayed: { title: 'Ready', cell: ({ job }) => job.suspend_time ? ['Suspended ', time(job.suspend_time)] : time(job.ready_time) },
   reserved: { title: 'Lease ends', cell: ({ job }) => time(job.lease_expire_time) },
   buried: { title: 'Buried', cell: ({ job }) => time(job.bury_time) },
   finished: { title: 'Finished', cell: ({ job }) => time(job.end?.time) },
@@ -100,6 +100,7 @@ function columns(state, jobs) {
     ...used({
       Group: (job) => groupLink(job.queue, state, job.group),
       Batch: (job) => batchLink(job.queue, job.batch),
+      Parent: (job) => job.step && [jobLink(job.parent_id), note(groupName(job.step))],
       Origin: (job) => job.origin && queueLink(job.origin.queue),
     }),
     { title: 'Body', kind: 'text', cell: ({ job }) => bodyPreview(job) },
@@ -144,7 +145,7 @@ function toRow(job, state) {
   const rerun = () => rerunJob(job, (id) => settle(row, h('span', {}, 'Copy: ', jobLink(id))));
   show(
     row.action,
-    canRetry(state) && button('Retry', retry),
+    canRetry(state) && !job.suspend_time && button('Retry', retry),
     state === 'finished' && button('Run again', rerun),
   );
   return row;
@@ -158,6 +159,7 @@ function toRow(job, state) {
 function bulkBar(all, rows) {
   /** @type {Verb[]} */
   const verbs = canRetry(all.state) ? ['retry', 'move', 'delete'] : ['move', 'delete'];
+  if (all.filter.suspended) verbs.splice(1, 1); // a move would skip them
   if (rows.some(({ job }) => job.origin)) verbs.unshift('return');
   const buttons = box('row');
   const everything = h('input', { type: 'checkbox' });
@@ -166,7 +168,7 @@ function bulkBar(all, rows) {
     const ids = selected.length > 0 ? selected.map(({ job }) => job.id) : undefined;
     const scope = ids
       ? `${ids.length} selected`
-      : `all ${matches(all.filter).length > 0 ? 'matching' : all.state}`;
+      : `all ${matches(all.filter).length > 0 || all.filter.suspended ? 'matching' : all.state}`;
     const onStart = () =>
       (ids ? selected : rows).forEach((row) => settle(row, link(href('tasks'), 'See task')));
     everything.checked =
@@ -209,7 +211,7 @@ async function drawJobs(queue, state, params) {
   const rows = jobs.map((job) => toRow(job, state));
   const empty = next_page_token
     ? 'No match among the jobs examined so far.'
-    : `No ${state} jobs found.`;
+    : `No ${params.suspended ? 'suspended' : state} jobs found.`;
   const listed = time(new Date(now()).toISOString());
   return [
     hasBulkActions(state) &&

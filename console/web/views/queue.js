@@ -44,7 +44,7 @@ const LETTER_SAMPLE_JOBS = 20;
  * @param {Params} params
  */
 function tabs({ name: queue, counts }, params) {
-  const current = params.tab ?? params.state;
+  const current = params.tab ?? (params.suspended ? 'suspended' : params.state);
   return h(
     'nav',
     { 'aria-label': 'Parts of the queue' },
@@ -53,11 +53,17 @@ function tabs({ name: queue, counts }, params) {
       tab(
         params.tab
           ? href('queue', { queue, state })
-          : hrefWith({ state, group: undefined, outcome: undefined, bound: undefined }),
+          : hrefWith({ state, group: undefined, outcome: undefined, suspended: '', bound: undefined }),
         [`${capitalize(state)} `, badge(number(counts?.[state]), 'muted')],
         state === current,
       ),
     ),
+    (Number(counts?.suspended) > 0 || current === 'suspended') &&
+      tab(
+        href('queue', { queue, state: 'delayed', suspended: '1' }),
+        ['Suspended ', badge(number(counts?.suspended), 'muted')],
+        current === 'suspended',
+      ),
     tab(
       href('queue', { queue, tab: 'groups' }),
       ['Groups ', badge(number(counts?.groups), 'muted')],

@@ -47,6 +47,7 @@ function description(task) {
           state: words(spec.state),
           job_group: spec.filter?.group,
           batch: spec.filter?.batch,
+          suspended: spec.filter?.suspended ? '1' : '',
         }),
         taskTitle(task),
       ),

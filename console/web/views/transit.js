@@ -39,13 +39,20 @@ const PREVIEW_BASE64_LENGTH = 132;
  */
 const endLink = (queue) => (queue ? queueLink(queue) : 'another queue');
 
+/** @param {Pair} pair */
+function ends({ source_queue, target_queue, kind, parent_shard }) {
+  const parents = `parents in shard ${parent_shard}`;
+  return [kind === 'children' ? parents : endLink(source_queue), kind === 'results' ? parents : endLink(target_queue)];
+}
+
 /**
  * Undefined unless the user may inspect both queues.
  * @param {Pair} pair
  * @param {string} label
  */
-function pairLink({ source_queue: from, target_queue: to }, label) {
-  return from && to ? link(href('transit', { from, to }), label) : undefined;
+function pairLink({ source_queue: from, target_queue: to, kind, parent_shard }, label) {
+  const target = href('transit', { from, to, kind, shard: kind && String(parent_shard) });
+  return (kind ? from || to : from && to) ? link(target, label) : undefined;
 }
 
 /**
@@ -70,9 +77,9 @@ const kindOf = ({ kind }) => (kind === 'follow_up' ? 'follow-up' : kind.replaceA
 
 /** @type {Column<Api.Transit>[]} */
 const PAIR_COLUMNS = [
-  { title: 'From', kind: 'text named', cell: ({ source_queue }) => endLink(source_queue) },
-  { title: 'To', kind: 'text named', cell: ({ target_queue }) => endLink(target_queue) },
-  { title: 'Jobs', kind: 'number', cell: ({ jobs }) => number(jobs) },
+  { title: 'From', kind: 'text named', cell: (pair) => ends(pair)[0] },
+  { title: 'To', kind: 'text named', cell: (pair) => ends(pair)[1] },
+  { title: 'Jobs', kind: 'number', cell: ({ jobs, kind }) => [number(jobs), kind && note(kind)] },
   { title: 'Size', kind: 'number', cell: (pair) => bytes(pair.bytes) },
   { title: 'Last progress', cell: ({ since }) => time(since) },
   {
@@ -87,7 +94,7 @@ async function drawPairs(queue) {
   const { transits, truncated } = await call('Manage/ListTransit', { queue });
   return [
     table(PAIR_COLUMNS, transits, {
-      key: (pair) => `${pair.source_queue} ${pair.target_queue}`,
+      key: (pair) => `${pair.source_queue} ${pair.target_queue} ${pair.kind} ${pair.parent_shard}`,
       empty: 'No jobs are in transit.',
     }),
     truncated && note('Only the 1,000 pairs of queues that have waited longest were examined.'),
@@ -111,7 +118,7 @@ async function drawJobs(pair, page) {
     {
       title: 'Actions',
       kind: 'tight',
-      cell: ({ id }) => button('Delete', () => deleteInTransit(pair, id), 'danger'),
+      cell: ({ id }) => !pair.kind && button('Delete', () => deleteInTransit(pair, id), 'danger'),
     },
   ];
   const shown = columns.filter(({ title }) => title !== 'Group' || jobs.some((job) => job.group));
@@ -122,8 +129,8 @@ async function drawJobs(pair, page) {
 }
 
 /** @param {Params} params */
-export function transitView({ queue, from, to, page }) {
-  if (!from || !to) {
+export function transitView({ queue, from = '', to = '', kind, shard, page }) {
+  if (!kind && (!from || !to)) {
     return [
       heading(
         ['Jobs in transit', queue && [' from and to ', queueLink(queue)]],
@@ -132,11 +139,12 @@ export function transitView({ queue, from, to, page }) {
       live(() => drawPairs(queue)),
     ];
   }
-  const pair = { source_queue: from, target_queue: to };
+  const pair = { source_queue: from, target_queue: to, ...(kind && { kind, parent_shard: Number(shard) }) };
+  const [source, target] = ends(pair);
   return [
     heading(
-      ['Jobs in transit from ', queueLink(from), ' to ', queueLink(to)],
-      button('Delete all', () => deleteInTransit(pair), 'danger'),
+      ['Jobs in transit from ', source, ' to ', target],
+      !kind && button('Delete all', () => deleteInTransit(pair), 'danger'),
     ),
     live(() => drawJobs(pair, page)),
   ];
@@ -167,6 +175,9 @@ export class TransitJobPage {
   async draw(why) {
     const id = this.#id;
     const cause = why.answer?.causes.find(isTransit);
+    // Only the summary sets children and results apart. They cannot be deleted.
+    if (cause && /^Job \d+ (is in transit to |in \S+ has ended)/.test(why.answer?.summary ?? ''))
+      return [heading([`Job ${id} `, badge('in transit', 'accent')]), why.card()];
     if (why.answer && cause && !this.#pair) {
       this.#pair = { source_queue: why.answer.queue, target_queue: cause.other_queue };
       const list = await readPage(this.#pair, this.#page).catch(() => undefined);

@@ -30,11 +30,12 @@ export function isTransit({ kind }) {
  * @param {Api.WaitCause} cause
  * @param {string} queue
  * @param {string} [ownJob] The job whose page this is.
+ * @param {boolean} [ofChild] The cause is about a child in `other_queue`.
  * @returns {Child[]}
  */
-function causeLinks(cause, queue, ownJob) {
+function causeLinks(cause, queue, ownJob, ofChild) {
   const { kind, job_id, group, batch, other_queue } = cause;
-  const waitsForOutbox = isTransit(cause) || other_queue || kind === 'dead_letter_waits';
+  const waitsForOutbox = isTransit(cause) || (other_queue && !ofChild) || kind === 'dead_letter_waits';
   return [
     Number(job_id) > 0 && job_id !== ownJob && ['Job ', jobLink(job_id)],
     group && ['Group ', groupLink(queue, 'ready', group)],
@@ -42,6 +43,7 @@ function causeLinks(cause, queue, ownJob) {
     other_queue && ['Queue ', queueLink(other_queue)],
     waitsForOutbox && link(href('transit', { queue }), 'See jobs in transit'),
     WORKER_KINDS.includes(kind) && link(href('workers', { queue }), 'See workers'),
+    kind === 'children' && !ownJob && link(href('queue', { queue, state: 'delayed', suspended: '1' }), 'See suspended jobs'),
     kind === 'no_leader' && link(href('cluster'), 'See cluster'),
   ];
 }
@@ -50,8 +52,9 @@ function causeLinks(cause, queue, ownJob) {
  * @param {Api.WaitCause} cause
  * @param {string} queue
  * @param {string} [ownJob]
+ * @param {boolean} [ofChild]
  */
-function causeItem(cause, queue, ownJob) {
+function causeItem(cause, queue, ownJob, ofChild) {
   const { kind, message, since, until, command, needs_action, other_queue, group } = cause;
   // A queue's name must keep its case.
   const text = other_queue && message.startsWith(`${other_queue} `) ? message : capitalize(message);
@@ -59,7 +62,7 @@ function causeItem(cause, queue, ownJob) {
     since && ['Began ', time(since)],
     // A worker may have renewed a lease since the call.
     until && Date.parse(until) > now() && ['Ends ', time(until)],
-    ...causeLinks(cause, queue, ownJob),
+    ...causeLinks(cause, queue, ownJob, ofChild),
   ].filter(Boolean);
   // The key keeps a refresh from giving a focused button another command.
   return h(
@@ -158,7 +161,11 @@ export class WhyCard {
       return h('div', { id: ID }, note(`Could not find out why jobs wait. ${this.#error}`));
     if (!answer?.causes.length) return h('div', { id: ID, hidden: true });
     const { summary, causes, queue, unreachable_node_ids: silent } = answer;
-    const items = causes.map((cause) => causeItem(cause, queue, this.#request.job_id));
+    let childQueue = '';
+    const items = causes.map((cause) => {
+      if (cause.step) childQueue = cause.other_queue;
+      return causeItem(cause, childQueue || queue, this.#request.job_id, Boolean(childQueue));
+    });
     return h(
       'div',
       { id: ID, class: 'card stack' },
