@@ -34,9 +34,14 @@ final class Chain<T> {
 
   private Returned runFrom(int index) throws Exception {
     int followUps = job.followUpCount();
+    int names = job.workflow == null ? 0 : job.workflow.nameCount();
     try {
       return index == middleware.size() ? runHandler() : runMiddleware(index);
     } catch (Exception | Error thrown) {
+      if (job.workflow != null) {
+        job.workflow.checkMark();
+        job.workflow.keepNames(names);
+      }
       Throwable error = Verdicts.decisive(thrown);
       if (Verdicts.isSkip(error)) {
         return Returned.SKIPPED;
@@ -56,6 +61,9 @@ final class Chain<T> {
     Object value;
     try {
       value = ReturnedWork.await(handler.handle(job), job, grace);
+      if (job.workflow != null && !Thread.currentThread().isInterrupted()) {
+        job.workflow.returned();
+      }
     } catch (Exception | Error thrown) {
       cutShort = Thread.currentThread().isInterrupted() || Verdicts.isInterrupt(thrown);
       throw thrown;

@@ -10,6 +10,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.holdfast.v1.DeleteJobsRequest;
 import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.FinishJobRequest;
 import io.holdfast.v1.GetQueueDefaultsRequest;
 import io.holdfast.v1.GetQueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
@@ -26,7 +27,10 @@ import io.holdfast.v1.ListJobsResponse;
 import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.Queue;
 import io.holdfast.v1.QueueDefaults;
+import io.holdfast.v1.ResultFormat;
+import io.holdfast.v1.Step;
 import io.holdfast.v1.UpdateQueueRequest;
+import io.holdfast.v1.WorkResult;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -186,10 +190,53 @@ public final class Client implements AutoCloseable {
 
   /** Returns a queue's jobs in one state. The stream reads further pages as it needs them. */
   public <T> Stream<Job<T>> listJobs(String queue, JobState state, Class<T> type) {
-    var request =
-        ListJobsRequest.newBuilder().setQueue(queue).setState(state).setView(JobView.JOB_VIEW_FULL);
-    return list(HoldfastGrpc.getListJobsMethod(), request.build(), ListJobsResponse::getJobsList)
-        .map(job -> view(job, type));
+    return jobs(ListJobsRequest.newBuilder().setQueue(queue).setState(state), type);
+  }
+
+  /** Returns those of a queue's delayed jobs that wait for their children. */
+  public <T> Stream<Job<T>> listSuspendedJobs(String queue, Class<T> type) {
+    var request = ListJobsRequest.newBuilder().setQueue(queue).setState(JobState.JOB_STATE_DELAYED);
+    request.getFilterBuilder().setSuspended(true);
+    return jobs(request, type);
+  }
+
+  /** Returns all rows of a job's steps, oldest first. Fails with JOB_NOT_FOUND. */
+  public List<Step> listSteps(long id) {
+    return StepRows.read(calls, id);
+  }
+
+  /** Returns the child of a parent's step. Fails with JOB_NOT_FOUND unless it is in the queue. */
+  public <T> Job<T> getChild(String queue, long parentId, String step, Class<T> type) {
+    var request = PeekRequest.newBuilder().setKey(key(queue, parentId, step));
+    return view(call(HoldfastGrpc.getPeekMethod(), request.build()).getJob(), type);
+  }
+
+  /** Waits as {@link #result} does, for a child that is in the queue now. */
+  public <T> CompletableFuture<T> childResult(
+      String queue, long parentId, String step, Class<T> type, Duration timeout) {
+    return waits.start(key(queue, parentId, step), Checks.present(type, "type"),
+        Checks.timeout(timeout, "timeout"), null);
+  }
+
+  /** Cancels the child of a parent's step, as {@link #cancelJob} does. */
+  public boolean cancelChild(String queue, long parentId, String step) {
+    return cancel(DeleteJobsRequest.newBuilder().setKey(key(queue, parentId, step)));
+  }
+
+  /**
+   * Finishes a job as done without running it. The result may be null. Needs the permission work
+   * and feature level 7. Fails with JOB_NOT_FOUND or JOB_RESERVED.
+   */
+  public void finishJob(long id, Object result) {
+    finish(FinishJobRequest.newBuilder().setJobId(id), result);
+  }
+
+  /**
+   * Finishes the child of a parent's step, such as an approval, and returns the child's id. A call
+   * before the child has arrived fails with JOB_NOT_FOUND, and can be repeated.
+   */
+  public long finishJob(String queue, long parentId, String step, Object result) {
+    return finish(FinishJobRequest.newBuilder().setKey(key(queue, parentId, step)), result);
   }
 
   /** Gives typed access to a job from {@link #call}. It takes no progress or follow-ups. */
@@ -356,6 +403,27 @@ public final class Client implements AutoCloseable {
         .setQueue(Checks.nonEmpty(queue, "queue"))
         .setDedupKey(Checks.nonEmpty(dedupKey, "dedupKey"))
         .build();
+  }
+
+  private static JobKey key(String queue, long parentId, String step) {
+    return JobKey.newBuilder().setQueue(Checks.nonEmpty(queue, "queue"))
+        .setParentId(parentId).setStep(StepNames.check(step)).build();
+  }
+
+  private long finish(FinishJobRequest.Builder request, Object value) {
+    WorkResult result = payloads.encodeResult(value);
+    if (result.getFormat() == ResultFormat.RESULT_FORMAT_LOST) {
+      throw new IllegalArgumentException(result.getValue().toStringUtf8());
+    } else if (value != null) {
+      request.setResult(result);
+    }
+    return call(HoldfastGrpc.getFinishJobMethod(), request.build()).getJobId();
+  }
+
+  private <T> Stream<Job<T>> jobs(ListJobsRequest.Builder request, Class<T> type) {
+    request.setView(JobView.JOB_VIEW_FULL);
+    return list(HoldfastGrpc.getListJobsMethod(), request.build(), ListJobsResponse::getJobsList)
+        .map(job -> view(job, type));
   }
 
   private boolean cancel(DeleteJobsRequest.Builder request) {

@@ -160,6 +160,7 @@ final class Dispatcher implements Feed.Receiver {
     Collector collector = collectors.get(job.getQueue());
     var attempt = new Attempt(job, settings.bindings().get(job.getQueue()),
         collector == null ? places.tally : collector.tally);
+    attempt.job.settler = settler;
     held.add(attempt);
     leases.add(attempt);
     return attempt;
@@ -245,7 +246,7 @@ final class Dispatcher implements Feed.Receiver {
       if (!attempt.is(State.RAN)) {
         continue;
       } else if (!leases.holds(attempt)) {
-        end(attempt, Outcome.plain(Ending.LOST, null));
+        end(attempt, outcome.isSettled() ? outcome : Outcome.plain(Ending.LOST, null));
         continue;
       } else if (attempt.job.cancelRequested || shared && sharedIsFinal && stoppedAt != null) {
         giveBack(attempt);

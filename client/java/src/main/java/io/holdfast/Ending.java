@@ -11,7 +11,9 @@ public enum Ending {
   /** It is set aside until someone kicks or deletes it. */
   BURIED,
   /** It was cancelled. Or it may run again: its lease ended, or its outcome is unconfirmed. */
-  LOST;
+  LOST,
+  /** It waits for its children or sleeps, and then runs again. */
+  SUSPENDED;
 
   boolean isFailure() {
     return this == FAILED || this == BURIED;

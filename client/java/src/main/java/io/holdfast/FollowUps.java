@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
  */
 final class FollowUps {
   static final Pattern QUEUE = Pattern.compile("(?!-)[A-Za-z0-9+/;.$_()-]{1,200}");
-  private static final Pattern CONTROL = Pattern.compile("\\p{Cntrl}");
+  static final Pattern CONTROL = Pattern.compile("\\p{Cntrl}");
 
   private FollowUps() {}
 

@@ -205,6 +205,11 @@ public class HoldfastException extends RuntimeException {
         || is(ErrorReason.IDENTITY_LIMIT);
   }
 
+  /** Returns whether the server has rejected steps or children, and has buried their job. */
+  boolean hasBuriedJob() {
+    return is(ErrorReason.TOO_MANY_STEPS) || is(ErrorReason.CHILD_WOULD_DEADLOCK);
+  }
+
   boolean isLeaseEnd() {
     return is(ErrorReason.LEASE_INVALID) || is(ErrorReason.JOB_NOT_FOUND);
   }

@@ -1,11 +1,14 @@
 package io.holdfast;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.slf4j.MDC;
 
 /**
@@ -13,6 +16,9 @@ import org.slf4j.MDC;
  * {@link #run}, and the loop does the rest.
  */
 final class Invocation {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final Duration DELAY_WITHOUT_STEPS = Duration.ofSeconds(5);
+
   /** Why a handler was asked to stop. */
   enum Cancel { TIMEOUT, LEASE_LOST, REQUESTED, STOP }
 
@@ -102,10 +108,18 @@ final class Invocation {
 
   /** Returns the result of a cancelled call whose handler has decided nothing. */
   Result cutShort() {
+    Outcome marked = marked();
+    if (marked != null) {
+      return result(marked, null);
+    }
     return cancel == Cancel.TIMEOUT ? failed(timedOut) : result(Outcome.RETURNED, null);
   }
 
   Result failed(Throwable error) {
+    Throwable inner = Futures.unwrap(Futures.unwrap(error));
+    if (whole.workflow != null && inner instanceof ChildFailedException failure) {
+      return result(whole.workflow.buried(failure), null);
+    }
     return result(Outcome.thrown(this, error), null);
   }
 
@@ -124,17 +138,29 @@ final class Invocation {
   private Result runBody() {
     Chain.Returned returned = null;
     Throwable error = null;
+    boolean stepsMissing = false;
     try {
       if (bind(Thread.currentThread()) == null) {
-        returned = binding.body().run(this);
+        stepsMissing = !readSteps();
+        returned = stepsMissing ? null : binding.body().run(this);
+        if (whole.workflow != null && !returned.skipped()) {
+          whole.workflow.returned(); // Middleware may have made calls, too.
+        }
       }
     } catch (Throwable thrown) {
       error = thrown;
+    }
+    if (whole.workflow != null) {
+      whole.workflow.awaitStepsIfSuspended();
     }
     Cancel reason = bind(null);
     Thread.interrupted();
     for (Job<?> job : jobs) {
       job.end();
+    }
+    Outcome marked = stepsMissing ? Outcome.RETURNED.delayed(DELAY_WITHOUT_STEPS) : marked();
+    if (marked != null) {
+      return result(marked, null);
     }
     boolean skipped = returned != null && returned.skipped();
     // A cancelled handler that returns may have given up, so its jobs do not count as done.
@@ -144,6 +170,24 @@ final class Invocation {
       return failed(error);
     }
     return result(skipped && received > 1 ? Outcome.plain(Ending.DONE, null) : null, returned);
+  }
+
+  /** Returns false if the job has steps that cannot be read now. */
+  private boolean readSteps() {
+    if (whole.info().getStepCount() == 0 || binding.takesMany()) {
+      return true;
+    }
+    try {
+      StepRows.read(whole.settler.calls, whole.id()).forEach(whole.workflow("replay")::add);
+      return true;
+    } catch (HoldfastException error) {
+      LOG.warn("{} goes back, because its steps could not be read: {}", whole, error.getMessage());
+      return false;
+    }
+  }
+
+  private Outcome marked() {
+    return whole.workflow == null ? null : whole.workflow.marked();
   }
 
   /** A job's own outcome comes first, and then the common one. Without either, the job is done. */

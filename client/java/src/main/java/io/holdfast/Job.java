@@ -4,17 +4,52 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobProgress;
 import io.holdfast.v1.TypedAttribute;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A job whose data has the type T. Thread-safe. */
+/**
+ * A job whose data has the type T. Thread-safe.
+ *
+ * <p>With {@link #call}, {@link #map}, {@link #step} and {@link #sleep}, its handler is a workflow.
+ * They require feature level 7. After each {@link Suspension} the handler runs again from the top,
+ * and finished steps return their stored results. Steps match by name, and a repeated name becomes
+ * NAME#2, NAME#3 and so on. So give distinct names to steps that different threads start.
+ *
+ * <p>Those methods throw an IllegalStateException inside a step's function, in a handler for many
+ * jobs, and after the handler has ended. A returned future must also end if its work throws a
+ * Suspension, as one from supplyAsync does. Otherwise the suspension waits for the timeout.
+ */
 public final class Job<T> {
+  /** The work of a step without a value. */
+  @FunctionalInterface
+  public interface Action {
+    /** Does the work. */
+    void run() throws Exception;
+  }
+
+  /** An action that is an expression. The step waits for the futures in its value. */
+  @FunctionalInterface
+  public interface ReturningAction extends Action {
+    /** Does the work, or starts it. */
+    Object call() throws Exception;
+
+    @Override
+    default void run() throws Exception {
+      call();
+    }
+  }
+
+  /** For all follow-ups, or the children of one suspension. Every server takes 16 MiB. */
+  static final int ADDED_BYTES_MAX = 15 << 20;
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
-  private static final int FOLLOW_UP_BYTES_MAX = 15 << 20; // Every server takes 16 MiB.
 
   /** The newest progress that has not been sent. */
   final AtomicReference<JobProgress> unsentProgress = new AtomicReference<>();
@@ -31,13 +66,17 @@ public final class Job<T> {
   volatile boolean failed;
   volatile boolean cancelled;
   volatile boolean cancelRequested;
+  volatile boolean ended;
+  /** Null until the job has a step. */
+  volatile Workflow workflow;
+  /** Set before a handler for one job starts. */
+  Settler settler;
+  final Payloads payloads;
 
   private final io.holdfast.v1.Job message;
   private final Class<T> type;
-  private final Payloads payloads;
   private final List<FollowUp> followUps = new ArrayList<>();
   private long followUpBytes;
-  private boolean ended;
   private T data;
 
   Job(io.holdfast.v1.Job message, Class<T> type, Payloads payloads) {
@@ -82,6 +121,16 @@ public final class Job<T> {
   /** Returns the job's group, or "" if it has none. */
   public String group() {
     return message.getGroup();
+  }
+
+  /** Returns the id of the job that waits for this child, or 0 if it is no child. */
+  public long parentId() {
+    return message.getParentId();
+  }
+
+  /** Returns the name of the parent's step, or "" if the job is no child. */
+  public String stepName() {
+    return message.getStep();
   }
 
   /** Returns the attributes as an unmodifiable map. */
@@ -151,7 +200,7 @@ public final class Job<T> {
    *
    * @throws IllegalArgumentException above 10,000 follow-ups or 15 MiB, or if no server would
    *     accept the queue's name or the job
-   * @throws IllegalStateException if the handler has ended
+   * @throws IllegalStateException inside a step's function, or if the handler has ended
    */
   public void followUp(String queue, Object next) {
     add(payloads.followUp(queue, next).build());
@@ -160,6 +209,101 @@ public final class Job<T> {
   /** Adds a follow-up to this job's queue. This job's batch then waits for it, too. */
   public void followUpInBatch(Object next) {
     add(payloads.followUp(queue(), next).setJoinBatch(true).build());
+  }
+
+  /**
+   * Calls a child in a queue. It does not block: the child is added at the next suspension. If the
+   * handler returns first, the job still waits for the child, and is buried if that fails.
+   *
+   * <p>The child inherits this job's group and priority, unless the data is a {@link NewJob} with
+   * others. The step has the queue's name. A replay with other data fails the attempt, so take
+   * times and random values from {@link #step}, or use {@link ChildCall#named}.
+   *
+   * @param type that of the child's result. Void.class ignores the result
+   * @throws IllegalArgumentException if the child has a dedup key, or no server would accept it
+   */
+  public <R> Handle<R> call(String queue, Object data, Class<R> type) {
+    return call(ChildCall.to(queue, type), data);
+  }
+
+  /** Calls a child with options, or one whose result has a generic type. */
+  public <R> Handle<R> call(ChildCall<R> call, Object data) {
+    return workflow("call").call(Checks.present(call, "call"), data);
+  }
+
+  /**
+   * Calls a child for each item, as {@link #call} does. The steps are NAME[0], NAME[1] and so on,
+   * and the results keep that order. The children run in rounds of at most 1,000 and 15 MiB.
+   */
+  public <R> Handle<List<R>> map(String queue, Iterable<?> items, Class<R> type) {
+    return map(ChildCall.to(queue, type), items);
+  }
+
+  /** Maps with options, or to results of a generic type. */
+  public <R> Handle<List<R>> map(ChildCall<R> call, Iterable<?> items) {
+    return workflow("map").map(Checks.present(call, "call"), items);
+  }
+
+  /**
+   * Runs a function on this thread, at least once, and stores its value. A replay skips it. Each
+   * run gets the value as it is decoded from the stored bytes.
+   *
+   * <p>If the function throws, nothing is stored. A value that cannot be encoded and decoded, or
+   * has more than 256 KiB, buries the job. In a cancelled job, a step that is not stored throws a
+   * CancellationException.
+   */
+  public <R> R step(String name, Class<R> type, Callable<? extends R> function) throws Exception {
+    return new StepRun<R>(this, name, type).run(function);
+  }
+
+  /** Runs a step whose value has a generic type. */
+  public <R> R step(String name, TypeReference<R> type, Callable<? extends R> function)
+      throws Exception {
+    return new StepRun<R>(this, name, type.getType()).run(function);
+  }
+
+  /** Runs a step without a value. */
+  public void step(String name, Action action) throws Exception {
+    step(name, action instanceof ReturningAction returning ? returning : () -> {
+      action.run();
+      return null;
+    });
+  }
+
+  /** Runs a step, waits for the futures in its expression's value, and stores no value. */
+  public void step(String name, ReturningAction action) throws Exception {
+    new StepRun<Void>(this, name, Void.class).run(action::call);
+  }
+
+  /**
+   * Starts a {@link #step} whose function returns a future. The returned future ends once the value
+   * is stored. A suspension waits for running steps. The future's callbacks must not add steps,
+   * children or follow-ups either, but the library cannot detect that on other threads.
+   */
+  public <R> CompletableFuture<R> stepAsync(
+      String name, Class<R> type, Callable<? extends CompletionStage<? extends R>> function) {
+    return new StepRun<R>(this, name, type).runAsync(function);
+  }
+
+  /** Starts an asynchronous step whose value has a generic type. */
+  public <R> CompletableFuture<R> stepAsync(String name, TypeReference<R> type,
+      Callable<? extends CompletionStage<? extends R>> function) {
+    return new StepRun<R>(this, name, type.getType()).runAsync(function);
+  }
+
+  /**
+   * Waits for all calls so far, and then for this long, without a thread or a lease. The length is
+   * cut to between zero and 3,650 days. A kick ends the sleep early.
+   *
+   * @throws Suspension unless the sleep is over
+   */
+  public void sleep(Duration length) {
+    sleep(length, "sleep");
+  }
+
+  /** Sleeps as a step with this name. */
+  public void sleep(Duration length, String name) {
+    workflow("sleep").sleep(Checks.present(length, "length"), name);
   }
 
   /**
@@ -194,6 +338,17 @@ public final class Job<T> {
     return "job " + id() + " of " + queue();
   }
 
+  synchronized Workflow workflow(String method) {
+    StepRun.checkOutside(this, method);
+    if (amongMany) {
+      throw new IllegalStateException(
+          method + " needs a handler for one job, because a call with many cannot be suspended");
+    } else if (workflow == null) {
+      workflow = new Workflow(this);
+    }
+    return workflow;
+  }
+
   synchronized int followUpCount() {
     return followUps.size();
   }
@@ -207,7 +362,7 @@ public final class Job<T> {
     return List.copyOf(followUps);
   }
 
-  /** Rejects further follow-ups, results and failures. */
+  /** Rejects further follow-ups, steps, results and failures. */
   synchronized void end() {
     ended = true;
   }
@@ -222,12 +377,15 @@ public final class Job<T> {
   }
 
   private synchronized void add(FollowUp followUp) {
+    if (workflow != null) {
+      StepRun.checkOutside(this, "followUp");
+    }
     if (ended) {
       throw new IllegalStateException(this + " takes follow-ups only while its handler runs");
     }
     long bytes = followUpBytes + followUp.getSerializedSize();
     Checks.range(followUps.size() + 1, 1, ServerLimits.FOLLOW_UPS_MAX, "the number of follow-ups");
-    Checks.that(followUps.isEmpty() || bytes <= FOLLOW_UP_BYTES_MAX,
+    Checks.that(followUps.isEmpty() || bytes <= ADDED_BYTES_MAX,
         "the follow-ups of a job can have at most 15 MiB in all");
     followUps.add(followUp);
     followUpBytes = bytes;

@@ -5,11 +5,14 @@ import holdfast.push.v1.DeleteSubscriberRequest;
 import holdfast.push.v1.PutSubscriberRequest;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import io.holdfast.v1.AddStepsRequest;
 import io.holdfast.v1.AdminGrpc;
 import io.holdfast.v1.DeleteJobsRequest;
 import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.FinishJobRequest;
 import io.holdfast.v1.GetNodeInfoRequest;
 import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.ListStepsRequest;
 import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.UpdateGroupRequest;
 import io.holdfast.v1.WaitForJobRequest;
@@ -49,6 +52,9 @@ final class OldServers {
     } else if (unknownCall && (request instanceof PutSubscriberRequest
         || request instanceof DeleteSubscriberRequest)) {
       return tooOld(node, "changing a single subscriber");
+    } else if (unknownCall && (request instanceof AddStepsRequest
+        || request instanceof ListStepsRequest || request instanceof FinishJobRequest)) {
+      return tooOld(node, "workflows");
     }
     return missesId(request, error.field()) ? tooOld(node, "naming a job by its dedup key") : error;
   }

@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.ReleaseMode;
 import io.holdfast.v1.ReleaseRequest;
@@ -9,15 +10,22 @@ import java.util.List;
 
 /**
  * What to tell the server about a job. The release has no lease yet, and holds the failure report.
- * The error is what the handler threw, or null.
+ * The error is what the handler threw, or null. A workflow may set the Complete to send, which
+ * also has no lease yet.
  */
 record Outcome(
     Ending ending,
     ReleaseRequest release,
     WorkResult result,
     List<FollowUp> followUps,
-    Throwable error) {
+    Throwable error,
+    CompleteRequest complete) {
   static final Outcome RETURNED = plain(Ending.RETURNED, null);
+
+  Outcome(Ending ending, ReleaseRequest release, WorkResult result, List<FollowUp> followUps,
+      Throwable error) {
+    this(ending, release, result, followUps, error, null);
+  }
 
   static Outcome plain(Ending ending, Throwable error) {
     return new Outcome(ending, ReleaseRequest.getDefaultInstance(), null, List.of(), error);
@@ -36,6 +44,21 @@ record Outcome(
       release.setMode(ReleaseMode.RELEASE_MODE_FAIL).setFailure(Failures.report(error));
     }
     return new Outcome(verdict.ending, release.build(), null, List.of(), error);
+  }
+
+  /** Logs the rejection with which the server has buried the job. */
+  static Outcome buriedByServer(Job<?> job, HoldfastException rejection) {
+    Failures.log(job, rejection);
+    return plain(Ending.BURIED, rejection);
+  }
+
+  /** Returns whether it comes from {@link #buriedByServer}, so that nothing is left to send. */
+  boolean isSettled() {
+    return ending == Ending.BURIED && !release.hasFailure() && error instanceof HoldfastException;
+  }
+
+  Outcome sentAs(CompleteRequest request) {
+    return new Outcome(ending, release, result, followUps, error, request);
   }
 
   boolean isPlainDelete() {

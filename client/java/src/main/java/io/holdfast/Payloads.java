@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobEnd;
@@ -74,9 +75,13 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
   }
 
   <T> T decodeResult(JobEnd end, Class<T> type) {
-    ByteString value = end.getResult().getValue();
-    ResultFormat format = (end.hasResult() ? end.getResult() : NO_RESULT).getFormat();
-    return switch (format) {
+    return decodeResult(end.hasResult() ? end.getResult() : NO_RESULT, type);
+  }
+
+  @SuppressWarnings("unchecked") // Each case returns a value of this type.
+  <T> T decodeResult(WorkResult result, Type type) {
+    ByteString value = result.getValue();
+    return (T) switch (result.getFormat()) {
       case RESULT_FORMAT_NONE -> null;
       case RESULT_FORMAT_LOST -> throw new IllegalArgumentException(value.toStringUtf8());
       case RESULT_FORMAT_TEXT -> convert(value.toStringUtf8(), type);
@@ -85,18 +90,21 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
     };
   }
 
-  private <T> T decodeBytes(ByteString value, Class<T> type) {
+  private Object decodeBytes(ByteString value, Type type) {
     if (writesJson() && type == ByteString.class) {
-      return type.cast(value);
+      return value;
     }
-    return writesJson() && type.isAssignableFrom(byte[].class)
-        ? type.cast(value.toByteArray()) : decode(value, type);
+    return writesJson() && type instanceof Class<?> plain && plain.isAssignableFrom(byte[].class)
+        ? value.toByteArray() : decode(value, type);
   }
 
-  private static <T> T convert(String text, Class<T> type) {
+  private static Object convert(String text, Type type) {
     Object value = type == byte[].class ? text.getBytes(StandardCharsets.UTF_8) : text;
-    return type.isInstance(value)
-        ? type.cast(value) : JsonCodec.defaultMapper().convertValue(text, type);
+    if (type instanceof Class<?> plain && plain.isInstance(value)) {
+      return value;
+    }
+    ObjectMapper mapper = JsonCodec.defaultMapper();
+    return mapper.convertValue(text, mapper.constructType(type));
   }
 
   private WorkResult resultOf(Object value) {

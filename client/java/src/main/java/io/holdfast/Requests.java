@@ -5,6 +5,7 @@ import com.google.protobuf.Message;
 import holdfast.push.v1.RotatePushSecretRequest;
 import holdfast.push.v1.RotateSubscriberSecretRequest;
 import io.grpc.MethodDescriptor;
+import io.holdfast.v1.AddStepsRequest;
 import io.holdfast.v1.ClusterGrpc;
 import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.EnqueueRequest;
@@ -89,6 +90,8 @@ final class Requests {
   static Stream<Lease> leases(Message request) {
     if (request instanceof CompleteRequest complete) {
       return Stream.of(complete.getLease());
+    } else if (request instanceof AddStepsRequest add) {
+      return Stream.of(add.getLease());
     }
     FieldDescriptor leases = field(request, "leases");
     return leases == null

@@ -2,6 +2,8 @@ package io.holdfast;
 
 import com.google.protobuf.Message;
 import io.grpc.MethodDescriptor;
+import io.holdfast.v1.AddStepsRequest;
+import io.holdfast.v1.AddStepsResponse;
 import io.holdfast.v1.BuryRequest;
 import io.holdfast.v1.BuryResponse;
 import io.holdfast.v1.CompleteRequest;
@@ -9,27 +11,33 @@ import io.holdfast.v1.CompleteResponse;
 import io.holdfast.v1.DeleteRequest;
 import io.holdfast.v1.DeleteResponse;
 import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.FailureReport;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobState;
 import io.holdfast.v1.Lease;
 import io.holdfast.v1.LeaseResult;
 import io.holdfast.v1.ReleaseRequest;
 import io.holdfast.v1.ReleaseResponse;
+import io.holdfast.v1.Step;
 import io.holdfast.v1.WorkResult;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Tells the server what became of jobs. Thread-safe. It makes unary calls, so a settlement does not
  * depend on the stream that brought the job. Deletes share messages.
  */
 final class Settler {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final Duration PATIENCE = Duration.ofMinutes(1);
   private static final Duration PAUSE = Duration.ofMillis(500);
   private static final Duration PAUSE_MAX = Duration.ofSeconds(2);
@@ -38,8 +46,8 @@ final class Settler {
 
   /** Once this is set, a job goes back instead of waiting for room for its follow-ups. */
   volatile boolean hurried;
+  final Calls calls;
 
-  private final Calls calls;
   private final Retries retries;
   private final String worker;
   private final Coalescer<Deletion> deletions = new Coalescer<>(Deletion::result, this::delete);
@@ -52,15 +60,17 @@ final class Settler {
 
   /**
    * Returns the outcome that the server has accepted, or fails with a HoldfastException. Any thread
-   * calls atLimit whenever the job's follow-ups find no room.
+   * calls atLimit whenever the job's follow-ups or children find no room.
    */
   CompletableFuture<Outcome> settle(
       Job<?> job, Outcome outcome, Consumer<HoldfastException> atLimit) {
-    if (outcome.ending() == Ending.FAILED) {
+    if (outcome.isSettled()) {
+      return CompletableFuture.completedFuture(outcome);
+    } else if (outcome.ending() == Ending.FAILED) {
       return retries.apply(job, outcome).thenCompose(decided -> giveUp(job, decided));
-    } else if (outcome.ending() != Ending.DONE) {
+    } else if (outcome.ending() != Ending.DONE && outcome.complete() == null) {
       return giveUp(job, outcome);
-    } else if (!outcome.followUps().isEmpty()) {
+    } else if (!outcome.isPlainDelete()) {
       var decided = new CompletableFuture<CompletableFuture<Outcome>>();
       complete(job, outcome, atLimit, decided);
       return decided.thenCompose(Function.identity());
@@ -68,6 +78,39 @@ final class Settler {
     var deletion = new Deletion(job, outcome.result(), new CompletableFuture<>());
     deletions.add(job.queue(), List.of(deletion));
     return deletion.answer.thenApply(result -> accepted(result, outcome));
+  }
+
+  /**
+   * Stores a step, and waits for room at a limit. Fails with a HoldfastException, or with a
+   * CancellationException if the job is cancelled during that wait.
+   */
+  CompletableFuture<Void> addStep(Job<?> job, Step row) {
+    var request = AddStepsRequest.newBuilder().setLease(job.info().getLease()).addSteps(row);
+    var stored = new CompletableFuture<Void>();
+    addStep(job, request.build(), true, stored);
+    return stored;
+  }
+
+  private void addStep(
+      Job<?> job, AddStepsRequest request, boolean isFirst, CompletableFuture<Void> stored) {
+    var sent = send(HoldfastGrpc.getAddStepsMethod(), request,
+        AddStepsResponse::getResultsList, Stream.of(job));
+    sent.thenAccept(list -> check(list.get(0))).whenComplete((ok, thrown) -> {
+      HoldfastException error = thrown == null ? null : HoldfastException.of(thrown);
+      if (error == null) {
+        stored.complete(null);
+      } else if (!error.retryable() || !error.outcomeKnown()) {
+        stored.completeExceptionally(error);
+      } else if (job.isCancelled()) {
+        stored.completeExceptionally(new CancellationException(
+            job + " was cancelled while a step waited: " + error.getMessage()));
+      } else {
+        if (isFirst) {
+          LOG.warn("{} waits to store a step: {}", job, error.getMessage());
+        }
+        pauseAfter(error).thenRun(() -> addStep(job, request, false, stored));
+      }
+    });
   }
 
   private CompletableFuture<?> delete(String queue, List<Deletion> all) {
@@ -92,8 +135,7 @@ final class Settler {
     Lease lease = job.info().getLease();
     ReleaseRequest.Builder release = outcome.release().toBuilder().addLeases(lease);
     if (release.hasFailure()) {
-      String stack = job.logTail.appendTo(release.getFailure().getStack(), job.lastProgress);
-      release.getFailureBuilder().setWorker(worker).setStack(stack);
+      addContext(job, release.getFailureBuilder());
     }
     CompletableFuture<List<LeaseResult>> results;
     if (outcome.ending() == Ending.BURIED) {
@@ -107,14 +149,21 @@ final class Settler {
     return results.thenApply(list -> accepted(list.get(0), outcome));
   }
 
-  /** Repeats while a limit refuses the follow-ups. Refusals are remembered, so each id is new. */
+  private void addContext(Job<?> job, FailureReport.Builder failure) {
+    failure.setWorker(worker).setStack(job.logTail.appendTo(failure.getStack(), job.lastProgress));
+  }
+
+  /** Repeats while a limit refuses the Complete. Refusals are remembered, so each id is new. */
   private void complete(Job<?> job, Outcome outcome, Consumer<HoldfastException> atLimit,
       CompletableFuture<CompletableFuture<Outcome>> decided) {
-    var request = CompleteRequest.newBuilder()
+    boolean inWorkflow = outcome.complete() != null;
+    var request = (inWorkflow ? outcome.complete().toBuilder() : CompleteRequest.newBuilder())
         .setLease(job.info().getLease())
         .addAllFollowUps(outcome.followUps())
         .setWorker(worker);
-    if (outcome.result() != Payloads.NO_RESULT) {
+    if (request.hasFailure()) {
+      addContext(job, request.getFailureBuilder());
+    } else if (!inWorkflow && outcome.result() != Payloads.NO_RESULT) {
       request.setResult(outcome.result());
     }
     var sent = send(HoldfastGrpc.getCompleteMethod(), request.build(),
@@ -125,8 +174,11 @@ final class Settler {
       if (error == null || error.isLeaseEnd() || error.is(ErrorReason.NOT_AUTHENTICATED)
           || error.retryable() && !error.outcomeKnown()) {
         decided.complete(sent);
+      } else if (error.hasBuriedJob()) {
+        decided.complete(settle(job, Outcome.buriedByServer(job, error), atLimit));
       } else if (!error.retryable()) {
-        var refusal = new HoldfastException("the server refused the job's follow-ups: ", error);
+        String what = inWorkflow ? "steps or children" : "follow-ups";
+        var refusal = new HoldfastException("the server refused the job's " + what + ": ", error);
         decided.complete(settle(job, Outcome.thrown(job, refusal), atLimit));
       } else if (hurried || job.cancelRequested) {
         decided.complete(giveUp(job, Outcome.RETURNED));
@@ -134,17 +186,20 @@ final class Settler {
         if (error.isLimit()) {
           atLimit.accept(error);
         }
-        Futures.pause(Times.jitter(Times.clamp(error.retryAfter(), PAUSE, PAUSE_MAX)))
-            .thenRun(() -> complete(job, outcome, atLimit, decided));
+        pauseAfter(error).thenRun(() -> complete(job, outcome, atLimit, decided));
       }
     });
+  }
+
+  private static CompletableFuture<Void> pauseAfter(HoldfastException error) {
+    return Futures.pause(Times.jitter(Times.clamp(error.retryAfter(), PAUSE, PAUSE_MAX)));
   }
 
   private <Q extends Message, R> CompletableFuture<List<LeaseResult>> send(
       MethodDescriptor<Q, R> method, Q request, Function<R, List<LeaseResult>> results,
       Stream<Job<?>> jobs) {
-    var limits = new Calls.Limits(
-        PATIENCE, Leases.attemptLimit(jobs), 0, request instanceof CompleteRequest);
+    var limits = new Calls.Limits(PATIENCE, Leases.attemptLimit(jobs), 0,
+        request instanceof CompleteRequest || request instanceof AddStepsRequest);
     return Requests.sendWithId(request, PATIENCE, identified -> untilDefinite(
         () -> calls.call(method, identified, limits).thenApply(results), Deadline.after(PATIENCE)));
   }
@@ -161,10 +216,14 @@ final class Settler {
     });
   }
 
-  private static Outcome accepted(LeaseResult result, Outcome outcome) {
+  private static void check(LeaseResult result) {
     if (result.hasError()) {
       throw HoldfastException.from(result.getError());
     }
+  }
+
+  private static Outcome accepted(LeaseResult result, Outcome outcome) {
+    check(result);
     return result.getState() == JobState.JOB_STATE_BURIED ? outcome.buried() : outcome;
   }
 }

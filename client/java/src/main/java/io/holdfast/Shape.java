@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 
 /** What a value that a handler returns means for its job, and how to look inside it. */
 enum Shape {
-  PLAIN, FUTURE, VERDICT, OTHER_WORK, COLLECTION, ARRAY, MAP, ENTRY, OPTIONAL, RECORD, TRY,
+  PLAIN, FUTURE, HANDLE, VERDICT, OTHER_WORK, COLLECTION, ARRAY, MAP, ENTRY, OPTIONAL, RECORD, TRY,
   /** Iterating may do work, or be possible only once. So a list takes its place. */
   SEQUENCE,
   /** The default codec rejects it, so it stays as it is for a codec that knows its class. */
@@ -135,6 +135,8 @@ enum Shape {
   private static Shape classify(Class<?> type) {
     if (is(type, Future.class, CompletionStage.class)) {
       return FUTURE;
+    } else if (type == Handle.class) {
+      return HANDLE;
     } else if (type == Verdict.class) {
       return VERDICT;
     } else if (is(type, Runnable.class, Callable.class, BaseStream.class) || isForeign(type)

@@ -89,7 +89,8 @@ public final class Tracing implements Instrumentation {
     try (Scope scope = context.with(span).makeCurrent()) {
       return next.call();
     } catch (Exception | Error error) {
-      if (!(error instanceof Verdict verdict) || verdict.ending.isFailure()) {
+      if (error instanceof Verdict verdict
+          ? verdict.ending.isFailure() : !(error instanceof Suspension)) {
         span.recordException(error).setStatus(StatusCode.ERROR, Failures.message(error));
       }
       throw error;

@@ -100,7 +100,11 @@ final class Waits {
 
     void begin(long id) {
       var known = io.holdfast.v1.Job.newBuilder().setId(id);
-      job = (byKey ? known.setQueue(key.getQueue()).setDedupKey(key.getDedupKey()) : known).build();
+      if (byKey) {
+        known.setQueue(key.getQueue()).setDedupKey(key.getDedupKey())
+            .setParentId(key.getParentId()).setStep(key.getStep());
+      }
+      job = known.build();
       connection = enterConnection(job);
       poll();
     }

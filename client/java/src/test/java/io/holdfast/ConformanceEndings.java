@@ -90,8 +90,29 @@ final class ConformanceEndings {
       case "nested_futures" -> Map.of("all", List.of(future(row, "error")));
       case "generator" -> Stream.generate(() -> 1).limit(1);
       case "generators" -> List.of(Stream.generate(() -> 1).limit(1));
+      case "suspend", "suspend_caught", "suspend_error", "suspend_finally", "suspend_pending" ->
+          suspend(job, row.handler);
       default -> throw exception(row.handler);
     };
+  }
+
+  private static Object suspend(Job<Row> job, String word) {
+    var call = ChildCall.to(job.queue() + ".children", Object.class);
+    Object body = Map.of("n", job.data().n);
+    Handle<Object> child = job.call(call, body);
+    try {
+      return word.equals("suspend_pending") ? null : child.result();
+    } catch (Throwable thrown) {
+      return switch (word) {
+        case "suspend_caught" -> null;
+        case "suspend_error" -> throw exception("error");
+        default -> throw thrown;
+      };
+    } finally {
+      if (word.equals("suspend_finally")) {
+        job.call(call, body);
+      }
+    }
   }
 
   private static RuntimeException exception(String word) {

@@ -34,6 +34,8 @@ class ManualTest extends WithNode {
 
   record Page(String url, String text) {}
 
+  record Clip(String video, int size) {}
+
   private final List<Page> inserted = new CopyOnWriteArrayList<>();
 
   @Test
@@ -128,6 +130,45 @@ class ManualTest extends WithNode {
     assertEquals(1, TELEMETRY.getSpans().size());
     assertEquals(List.of(producer.getSpanContext().getSpanId()), TELEMETRY.getSpans().get(0)
         .getLinks().stream().map(link -> link.getSpanContext().getSpanId()).distinct().toList());
+  }
+
+  @Test
+  void workflow() {
+    Worker.builder(hf).on("video", String.class, job -> {
+      int[] sizes = job.step("probe", int[].class, () -> sizesOf(job.data()));
+      var clips = Arrays.stream(sizes).mapToObj(size -> new Clip(job.data(), size)).toList();
+      List<String> files = job.map("transcode", clips, String.class).result();
+      var approval = ChildCall.to("approvals", Boolean.class).named("editor");
+      boolean approved = job.call(approval, NewJob.of(files).ttl(Duration.ofDays(3))).result();
+      return approved ? job.call("publish", files, String.class).result() : null;
+    }).build().start();
+
+    Worker.builder(hf)
+        .on("transcode", Clip.class, job -> job.data().video() + job.data().size())
+        .on("publish", String[].class, job -> String.join("+", job.data()))
+        .build().start();
+    hf.updateQueue("approvals", unchanged -> {});
+    long videoId = hf.enqueue("video", NewJob.of("v").keepFinished(PATIENCE)).id();
+    await(() -> hf.getQueue("approvals").getCounts().getReady() == 1);
+    hf.finishJob("approvals", videoId, "editor", true);
+    assertEquals("v480+v720", hf.result(videoId, String.class, PATIENCE).join());
+  }
+
+  private static int[] sizesOf(String video) {
+    return new int[] {480, 720};
+  }
+
+  @Test
+  void suspensionIsNoErrorAndChildContinuesTheTrace() {
+    var tracing = new Tracing(TELEMETRY.getOpenTelemetry());
+    try (Client traced = Client.builder(node.endpoint()).instrument(tracing).build()) {
+      Worker.builder(traced).on(queue, Integer.class,
+          job -> job.data() == 0 ? 7 : job.call(queue, 0, Integer.class).future()).build().start();
+      assertEquals(7, traced.enqueueAndWait(queue, 1, Integer.class, PATIENCE));
+    }
+    var spans = TELEMETRY.getSpans();
+    assertEquals(StatusCode.UNSET, spans.get(0).getStatus().getStatusCode());
+    assertEquals(spans.get(0).getSpanId(), spans.get(1).getParentSpanId());
   }
 
   @Test

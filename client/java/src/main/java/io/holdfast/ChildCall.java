@@ -1,0 +1,48 @@
+package io.holdfast;
+
+import com.fasterxml.jackson.core.type.TypeReference;
+import java.lang.reflect.Type;
+
+/**
+ * A call of a child with options, for {@link Job#call(ChildCall, Object)} and
+ * {@link Job#map(ChildCall, Iterable)}. R is the type of the child's result.
+ *
+ * <p>Immutable: each method returns a copy. For the child's own options, such as a ttl, wrap its
+ * data in a {@link NewJob}.
+ */
+public final class ChildCall<R> {
+  final String queue;
+  final Type type;
+  final String name; // Null in an unnamed call.
+  final boolean waitsOnFailure;
+
+  private ChildCall(String queue, Type type, String name, boolean waitsOnFailure) {
+    this.queue = Checks.nonEmpty(queue, "queue");
+    this.type = Checks.present(type, "type");
+    this.name = name;
+    this.waitsOnFailure = waitsOnFailure;
+  }
+
+  /** Returns a call to this queue. With Void.class, it ignores the child's result. */
+  public static <R> ChildCall<R> to(String queue, Class<R> type) {
+    return new ChildCall<>(queue, type, null, false);
+  }
+
+  /** Returns a call whose result has a generic type, such as a list of records. */
+  public static <R> ChildCall<R> to(String queue, TypeReference<R> type) {
+    return new ChildCall<>(queue, Checks.present(type, "type").getType(), null, false);
+  }
+
+  /**
+   * Names the step, with 1 to 200 bytes and no control characters. The default is the queue's name.
+   * A replay does not compare the data of a named call.
+   */
+  public ChildCall<R> named(String step) {
+    return new ChildCall<>(queue, type, StepNames.check(step), waitsOnFailure);
+  }
+
+  /** Leaves a failed child buried. The parent waits until someone kicks or cancels the child. */
+  public ChildCall<R> waitOnFailure() {
+    return new ChildCall<>(queue, type, name, true);
+  }
+}
