@@ -43,6 +43,19 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "topics_test",
 ]]
 
+holdfast_python_test(
+    name = "children_test",
+    size = "medium",
+    srcs = [
+        "//tests/api/guards:terminal.py",
+        "//tests/api/http:node",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "children_test.py",
+    tags = ["no-tsan"],
+)
+
 cc_binary(
     name = "cpp_history",
     testonly = True,

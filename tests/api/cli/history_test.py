@@ -224,7 +224,7 @@ class HistoryTest(CommandCase):
         self.assertNotIn("\x1b", story + listed.stdout)
         self.assertEqual(self.cli("jobs", "count", "q", "--outcome", "Canceled").stdout, "1\n")
         self.cli("jobs", "list", "q", "--outcome", "done", "--state", "ready", codes=[2])
-        self.assertIn("buried", self.cli("jobs", "list", "q", "--outcome=failed", codes=[2]).stderr)
+        self.assertIn("buried", self.cli("jobs", "list", "q", "--outcome=failed").stderr)
         rerun = self.cli("jobs", "rerun", gone, done, codes=[1])
         self.assertRegex(rerun.stderr, rf"job {gone}: .*JOB_NOT_FOUND")
         copy = int(rerun.stdout)

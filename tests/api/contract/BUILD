@@ -3,6 +3,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 _SOURCES = glob(
     ["*.py"],
     exclude = [
+        "child_faults_test.py",
         "key_faults_test.py",
         "run.py",
     ],
@@ -44,14 +45,17 @@ holdfast_python_test(
     main = "run.py",
 )
 
-holdfast_python_test(
-    name = "key_faults_test",
+[holdfast_python_test(
+    name = name,
     size = "medium",
     srcs = [":helpers"],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
-    main = "key_faults_test.py",
-)
+    main = name + ".py",
+) for name in [
+    "child_faults_test",
+    "key_faults_test",
+]]
 
 [holdfast_python_test(
     name = name,

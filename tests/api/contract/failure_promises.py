@@ -18,7 +18,7 @@ class FailureRecords(Contract):
 
     @promise("Job.failure_records", "the first record and the last four, oldest first.")
     @promise("Job.failure_records", "JOB_VIEW_BASIC has only the newest, without its stack.")
-    @promise("Job.failure_records", "empty in Reserve")
+    @promise("Job.failure_records", "Empty in Reserve")
     @promise("QueueCounts.bytes", "Includes the text that workers reported in failure records.")
     def test_the_first_and_the_last_four_are_kept(self) -> None:
         (job_id,) = self.enqueue()

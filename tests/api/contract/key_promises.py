@@ -154,7 +154,7 @@ class Keys(HistoryContract):
             self.assertEqual(again, [first] * 2)
             self.assertEqual(self.find().id, later)
 
-    @promise("JobKey.dedup_key", "1..255 bytes. Required.")
+    @promise("JobKey.dedup_key", "1..255 bytes. Required, unless parent_id is set.")
     @promise("JobKey.queue", "Required.")
     def test_errors_name_the_key(self) -> None:
         for method in ("Peek", "WaitForJob", "DeleteJobs"):

@@ -1,5 +1,7 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
+exports_files(["terminal.py"])
+
 # The mistakes of docs/destructive-commands.md that no other test makes.
 [holdfast_python_test(
     name = name,

@@ -26,6 +26,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     main = name + ".py",
     tags = ["no-tsan"],
 ) for name in [
+    "children_test",
     "discovery_test",
     "follow_ups_test",
     "history_test",

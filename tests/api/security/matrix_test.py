@@ -49,6 +49,10 @@ FIXED_REQUESTS: dict[str, dict[str, Any]] = {
     "Holdfast/UpdateGroup": {"group": "tenant", "overrides": {"max_reserved": 1}},
     "Push/PutSubscriber": {"subscriber": {"queue": "copies"}},
     "Push/DeleteSubscriber": {"name": "nobody"}}
+# Their fields besides the lease.
+LEASE_REQUESTS: dict[str, dict[str, Any]] = {
+    "Holdfast/AddSteps": {"steps": [{"kind": "STEP_KIND_VALUE", "name": "a"}]},
+    "Holdfast/Complete": {}}
 
 
 def answer_in(response: Any) -> str:
@@ -114,8 +118,8 @@ class Matrix(InFolder):
         if name.endswith("TransitJobs"):
             pair = {"source_queue": "mail", "target_queue": "mail"}
             return pair | {"all": True} if "all" in fields else pair
-        if name == "Holdfast/Complete":
-            return {"lease": node.add_lease("mail")}
+        if name in LEASE_REQUESTS:
+            return {"lease": node.add_lease("mail"), **LEASE_REQUESTS[name]}
         if name == "Holdfast/RerunJob":
             job_id = node.add_job("mail")
             node.admin.call("DeleteJobs", job_ids=[job_id], keep_finished="3600s")

@@ -1,0 +1,82 @@
+"""Children, steps and approvals stay within an identity's permissions and limits."""
+
+import json
+import unittest
+from typing import Any
+
+from tests.api.http.http_node import JSON
+from tests.api.security.secured import SecuredNode
+from tests.api.tls.tls_node import InFolder
+from tests.harness.wait import wait_until
+
+DENIED, EXHAUSTED = "PERMISSION_DENIED", "RESOURCE_EXHAUSTED"
+
+
+def suspension(lease: Any, *queues: str) -> dict[str, Any]:
+    return {"lease": lease, "mode": "COMPLETE_MODE_SUSPEND",
+            "children": [{"step": str(n), "queue": queue, "job": {}}
+                         for n, queue in enumerate(queues)]}
+
+
+class Children(InFolder):
+    def setUp(self) -> None:
+        super().setUp()
+        self.node = SecuredNode(self).with_admin()
+        self.lease = self.node.add_lease("a")
+        self.key = {"queue": "b", "parent_id": self.lease["job_id"], "step": "0"}
+
+    def suspend(self) -> str:
+        """Returns the id of the child in the queue b."""
+        self.node.admin.call("Complete", **suspension(self.lease, "b"))
+        wait_until(lambda: self.node.admin.code("Peek", key=self.key) == "OK")
+        return str(self.node.admin.call("Peek", key=self.key)["job"]["id"])
+
+    def test_each_childs_queue_needs_the_permission_to_enqueue(self) -> None:
+        node = self.node
+        token = node.token("w", "work:a,enqueue:b,work:seen")
+        client = node.grpc(token)
+        for queue in "a", "seen", "unknown":
+            request = suspension(self.lease, "b", queue)
+            self.assertEqual(client.code("Complete", **request), DENIED)
+            self.assertIn(f"lacks the permission enqueue:{queue}",
+                          node.post(token, "Holdfast/Complete", **request)[1])
+            send, responses = client.stream("Work", subscribe={"queues": ["a"]})
+            send({"settlements": [{"complete_job": request}]})
+            result = next(one["results"][0] for one in responses if "results" in one)
+            self.assertEqual(result["error"]["code"], 7)
+        self.assertEqual(client.call("ListSteps", job_id=self.lease["job_id"]), {})
+        self.assertEqual(client.call("Complete", **suspension(self.lease, "b"))["results"][0]
+                         .get("error"), None)
+
+    def test_an_approval_needs_the_permission_to_work_on_its_own_queue(self) -> None:
+        node, child = self.node, self.suspend()
+        for number, allow in enumerate(("work:a,manage:a", "work:a,enqueue:b,manage:b,inspect:b")):
+            client = node.grpc(node.token(f"t{number}", allow))
+            self.assertIn(client.code("FinishJob", key=self.key), (DENIED, "NOT_FOUND"))
+            self.assertEqual(client.code("FinishJob", job_id=child), "NOT_FOUND")
+        approver = node.grpc(node.token("approver", "work:b"))
+        self.assertEqual(approver.call("FinishJob", key=self.key)["job_id"], child)
+        self.assertEqual(approver.code("ListSteps", job_id=self.lease["job_id"]), "NOT_FOUND")
+
+    def test_a_cancel_needs_a_permission_only_for_the_root(self) -> None:
+        node, child = self.node, self.suspend()
+        node.grpc(node.token("m", "manage:a")).call("DeleteJobs", job_ids=[self.lease["job_id"]])
+        wait_until(lambda: node.admin.code("Peek", job_id=child) == "NOT_FOUND")
+
+    def test_a_suspension_may_use_twice_the_limit_of_stored_jobs(self) -> None:
+        node = self.node
+        client = node.grpc(node.token("w", "work:a,enqueue:b", limits={"stored_jobs": 5}))
+        self.assertEqual(client.code("Complete", **suspension(self.lease, *"b" * 11)), EXHAUSTED)
+        self.assertEqual(client.code("Complete", **suspension(self.lease, *"b" * 10)), "OK")
+        self.assertEqual(client.code("Enqueue", queue="b", jobs=[{}]), EXHAUSTED)
+
+    def test_json_cannot_give_a_job_the_key_of_a_child(self) -> None:
+        body = json.dumps({"queue": "b", "jobs": [{"dedup_key": "@"}]}).encode()
+        headers = {**JSON, "Authorization": f"Bearer {self.node.admin.token}"}
+        status, text = self.node.request("POST", "/v1/Holdfast/Enqueue",
+                                         body.replace(b"@", b"\xffkey"), headers)
+        self.assertEqual(status, 400, text)
+
+
+if __name__ == "__main__":
+    unittest.main()
