@@ -3,6 +3,9 @@
 import { JobOutcome, ResultFormat } from './generated/holdfast/v1/job';
 import { type Step, StepKind } from './generated/holdfast/v1/settle';
 
+/** Found on the errors of every copy of this package. A child process always has two copies. */
+const CHILD_FAILED = Symbol.for('holdfast.childFailed');
+
 const ENDINGS = {
   failed: 'failed',
   cancelled: 'was cancelled',
@@ -57,5 +60,10 @@ export class ChildFailed extends Error {
     this.failure = { type, message, stack };
     // Not enumerable, because the cycle would break JSON.stringify.
     Object.defineProperty(this, 'failures', { value: failures });
+    Object.defineProperty(this, CHILD_FAILED, { value: true });
+  }
+
+  static override [Symbol.hasInstance](value: unknown): value is ChildFailed {
+    return typeof value === 'object' && value !== null && CHILD_FAILED in value;
   }
 }
