@@ -204,13 +204,14 @@ Violation JobMatcher::ParseForList(const v1::JobFilter& filter, const JobListQue
     return MakeViolation("filter.suspended", "applies only to JOB_STATE_DELAYED");
   }
   if (!list.finished) return Parse(filter, list.queue, out);
-  if (filter.outcome() >= 0 && filter.outcome() <= v1::JOB_OUTCOME_REPLACED) {
+  if ((filter.outcome() >= 0 && filter.outcome() <= v1::JOB_OUTCOME_REPLACED) ||
+      filter.outcome() == v1::JOB_OUTCOME_FAILED) {
     return out->Read(filter, list.queue);
   }
   return MakeViolation("filter.outcome",
                        absl::StrCat(static_cast<int>(filter.outcome()),
                                     " is not the outcome of a record (DONE, CANCELLED, EXPIRED, "
-                                    "DEAD_LETTER, MOVED, REPLACED)"));
+                                    "DEAD_LETTER, MOVED, REPLACED, FAILED)"));
 }
 
 Violation JobMatcher::Read(const v1::JobFilter& filter, std::string_view queue) {
