@@ -1,4 +1,4 @@
-"""The follow-ups, batches and outbox of a fake. docs/workflows.md has the rules.
+"""The follow-ups, batches and outbox of a fake. docs/follow-ups.md has the rules.
 
 Its outbox has no limit, and a job arrives at the end of the call that makes room for it.
 """
