@@ -199,9 +199,19 @@ async function retryRepeatsAResetStep() {
   await user.sees('dump.sql', step('download'));
   assert.doesNotMatch(await step('download').innerText(), /timeout|again/);
 
-  await user.open('queue', { queue: 'fetch', state: 'finished', outcome: 'failed' });
+  await user.open('queue', { queue: 'fetch', state: 'finished' });
+  assert.match(await rows.last().innerText(), RegExp(`^${failed}\\s+failed\\s+${id}\\s+download`));
+}
+
+async function recordsFilterByFailed() {
+  const children = ['good', 'bad'].map((step) => ({ step, queue: 'checks', job: KEEP }));
+  await start('audit', children);
+  await succeed('checks', 'fine');
+  await bury('checks', 'wrong');
+  await user.open('queue', { queue: 'checks', state: 'finished', outcome: 'failed' });
   assert.equal(await user.field('Outcome').inputValue(), 'failed');
-  assert.match(await rows.innerText(), new RegExp(`^${failed}\\s+failed\\s+${id}\\s+download`));
+  assert.deepEqual(await page.getByRole('alert').allInnerTexts(), []);
+  assert.match(await rows.innerText(), /Oops: wrong/);
 }
 
 async function tenThousandStepsStayBounded() {
@@ -333,6 +343,7 @@ describe('the console with workflows', () => {
   it('shows every kind of step as text, and opens children lazily', treeShowsEveryKindOfStep);
   it('finishes, retries and cancels children, and shows the record', buttonsFinishRetryAndCancel);
   it('retries a buried root, and replaces its reset step', retryRepeatsAResetStep);
+  it('filters records by the outcome failed', recordsFilterByFailed);
   it('bounds the rows and calls for 10,000 steps', tenThousandStepsStayBounded);
   it('shows suspended jobs on the pages of jobs, groups and queues', otherPagesKnowSuspendedJobs);
   it('offers no delete for children and results in transit', workflowLanesCannotBeDeleted);
