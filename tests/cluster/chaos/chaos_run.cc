@@ -28,6 +28,7 @@
 #include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/chaos/sqs_load.h"
 #include "tests/cluster/chaos/travel_load.h"
+#include "tests/cluster/chaos/workflow_load.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
 
@@ -79,6 +80,7 @@ class Life {
       if (!options_.one_attempt) probes.emplace(cluster_->Addresses());
       RETURN_IF_ERROR(options_.rolling_restarts > 0 ? RestartRepeatedly() : InjectFaults());
       if (travels_ != nullptr) travels_->StopProducing();
+      if (workflows_ != nullptr) workflows_->StopProducing();
       clients.Stop();
       RETURN_IF_ERROR(BecomeHealthy());
       if (probes.has_value()) verdict_.durations = probes->Stop();
@@ -117,6 +119,7 @@ class Life {
     RETURN_IF_ERROR(StartResults());
     RETURN_IF_ERROR(StartPushes());
     RETURN_IF_ERROR(StartSqs());
+    RETURN_IF_ERROR(StartWorkflows());
     return StartTravels();
   }
 
@@ -175,6 +178,20 @@ class Life {
     return absl::OkStatus();
   }
 
+  absl::Status StartWorkflows() {
+    workflows_ = std::make_unique<WorkflowLoad>(
+        WorkflowLoad::Options{.addresses = cluster_->Addresses(),
+                              .binary = options_.binary,
+                              .directory = cluster_options_.directory + "/backups/workflows",
+                              .shards = static_cast<uint32_t>(options_.shards),
+                              .seed = random_.Next()});
+    absl::Status status = workflows_->Start();
+    if (!absl::IsFailedPrecondition(status)) return status;
+    std::cout << "SKIPPED: workflows: " << status.message() << std::endl;
+    workflows_.reset();
+    return absl::OkStatus();
+  }
+
   absl::Status FinishFeatures() {
     const auto add = [this](auto result) {
       verdict_.checked.merge(result.checked);
@@ -197,6 +214,7 @@ class Life {
     if (pushes_ != nullptr) add(pushes_->Finish());
     add(through_sqs.get());
     add(travelled.get());
+    if (workflows_ != nullptr) add(workflows_->Finish(undamaged));
     return absl::OkStatus();
   }
 
@@ -361,12 +379,13 @@ class Life {
   std::vector<Fault> faults_;
   SharedState shared_;
   std::unique_ptr<Cluster> cluster_;
-  std::unique_ptr<FeatureLoad> features_;  // nullptr in a control run
-  std::unique_ptr<GroupLoad> groups_;      // also in a gentle run, and if the cluster has no groups
-  std::unique_ptr<TravelLoad> travels_;    // the same, if it has no outbox
-  std::unique_ptr<ResultLoad> results_;    // the same, if it keeps no records
-  std::unique_ptr<PushLoad> pushes_;       // the same, if it has no push
-  std::unique_ptr<SqsLoad> sqs_;           // the same, if it has no SQS port
+  std::unique_ptr<FeatureLoad> features_;    // nullptr in a control run
+  std::unique_ptr<GroupLoad> groups_;        // also in a gentle run, and without groups
+  std::unique_ptr<TravelLoad> travels_;      // the same, if it has no outbox
+  std::unique_ptr<ResultLoad> results_;      // the same, if it keeps no records
+  std::unique_ptr<PushLoad> pushes_;         // the same, if it has no push
+  std::unique_ptr<SqsLoad> sqs_;             // the same, if it has no SQS port
+  std::unique_ptr<WorkflowLoad> workflows_;  // the same, if it has no workflows
   bool queues_made_ = false;
   absl::Time begin_;
   absl::Time traffic_begin_;

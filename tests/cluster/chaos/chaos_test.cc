@@ -15,6 +15,7 @@
 #include "tests/cluster/chaos/sandbox.h"
 #include "tests/cluster/chaos/sqs_load.h"
 #include "tests/cluster/chaos/travel_load.h"
+#include "tests/cluster/chaos/workflow_load.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {
@@ -72,7 +73,7 @@ TEST_F(ChaosTest, EachFaultOnceLosesNothingAcknowledged) {
   ExpectEveryFeatureChecked(verdict);
   for (const char* kind :
        {kGroupJobsChecked, kChainStepsChecked, kBatchesChecked, kLettersChecked, kMovedJobsChecked,
-        kBackupsChecked, kResultsChecked, kPushedJobsChecked, kSqsFifoChecked}) {
+        kBackupsChecked, kResultsChecked, kPushedJobsChecked, kSqsFifoChecked, kWorkflowsChecked}) {
     EXPECT_TRUE(verdict.checked.contains(kind)) << kind;
   }
   EXPECT_GT(verdict.by_beanstalkd, 0u);

@@ -17,6 +17,7 @@
 #include "base/testing/flip_bit.h"
 #include "tests/cluster/chaos/progress_probes.h"
 #include "tests/cluster/chaos/shard_placer.h"
+#include "tests/cluster/chaos/workflow_load.h"
 
 namespace holdfast::testing {
 namespace {
@@ -87,6 +88,14 @@ std::vector<std::string> RunChores(const ClusterOptions& cluster,
                                     exit.ok() ? (*process)->Log() : exit.status().ToString()));
   }
   std::filesystem::remove_all(backup);
+  const auto queue = [&](const char* suffix, uint32_t shard) {
+    return QueueInShard(kind + suffix, shard, shards);
+  };
+  const FlowQueues queues = {{queue("c", *healthy.begin()), queue("d", *healthy.rbegin())},
+                             queue("e", *healthy.begin()),
+                             queue("f", *healthy.rbegin())};
+  const absl::Status workflow = RunOneWorkflow(addresses, queues, kChoreWithin);
+  if (!workflow.ok()) failures.push_back("a workflow: " + workflow.ToString());
   return failures;
 }
 

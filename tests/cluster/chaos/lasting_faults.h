@@ -1,7 +1,7 @@
 // Faults that do not heal until every kind of work has been seen to go on beside them.
 //
 // Each lasts longer than all timeouts of the nodes. Meanwhile, probes use every shard that has a
-// healthy majority, and the command line runs the other kinds of work.
+// healthy majority, the command line runs the other kinds of work, and one workflow crosses shards.
 
 #ifndef HOLDFAST_TESTS_CLUSTER_CHAOS_LASTING_FAULTS_H_
 #define HOLDFAST_TESTS_CLUSTER_CHAOS_LASTING_FAULTS_H_

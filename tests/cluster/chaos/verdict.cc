@@ -17,6 +17,8 @@
 #include "tests/cluster/chaos/sqs_load.h"
 #include "tests/cluster/chaos/travel_checkers.h"
 #include "tests/cluster/chaos/travel_load.h"
+#include "tests/cluster/chaos/workflow_checkers.h"
+#include "tests/cluster/chaos/workflow_load.h"
 
 namespace holdfast::testing {
 namespace {
@@ -98,6 +100,13 @@ std::vector<std::pair<std::string, std::string>> RulesCheckedIn(const Verdict& v
                                {"done jobs that vanished or came back", kRecordStaysRule},
                                {"invented progress", kProgressSentRule},
                                {"waiters answered early or never", kWaiterAnswerRule}});
+  }
+  if (verdict.checked.contains(kWorkflowsChecked)) {
+    rules.insert(rules.end(), {{"workflows with a wrong result", kFlowResultRule},
+                               {"children or ends missing or doubled", kFlowStepOnceRule},
+                               {"parents that ran too early", kFlowEarlyRule},
+                               {"workflows that did not end", kFlowEndRule},
+                               {"leftovers of workflows", kFlowLeftoverRule}});
   }
   if (verdict.checked.contains(kPushedJobsChecked)) {
     rules.insert(rules.end(), {{"pushes that never arrived", kPushArrivalRule},
