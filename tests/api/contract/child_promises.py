@@ -314,7 +314,7 @@ class Children(ChildContract):
     @promise("CompleteRequest", "a settlement in Work")
     def test_a_stream_suspends_a_job_and_gets_it_again(self) -> None:
         (parent,) = self.enqueue()
-        subscribe = {"queues": [self.queue, self.target], "max_in_flight": 1}
+        subscribe = {"queues": [self.queue, self.target], "max_held_jobs": 1, "lease": span(LONG_S)}
         with Stream(self.nodes.method("Work"), v1.WorkRequest(subscribe=subscribe)) as stream:
             job = stream.until_parts("jobs", 1)[0]
             stream.send(v1.WorkRequest(settlements=[{"sequence": 1, "complete_job": {
