@@ -6,6 +6,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "queue/model/workflow.h"
 #include "queue/testing/command_words.h"
 #include "queue/testing/history_text.h"
 #include "queue/testing/text.h"
@@ -44,6 +45,14 @@ std::string KeepWord(uint32_t seconds) {
   return WordIf(seconds != 0, "keep", DurationText(LogDuration::Seconds(seconds)));
 }
 
+// A ChildKey is @PARENT:STEP.
+std::string KeyWord(std::string_view key) {
+  const JobId parent = ParentInKey(key);
+  if (parent == JobId()) return WordIf(!key.empty(), "key", std::string(key));
+  return " key=@" + std::to_string(parent.value()) + ":" +
+         std::string(key.substr(ChildKey(parent, "").size()));
+}
+
 std::string Text(const EnqueueCommand& c) {
   if (c.batch.has_value()) return TravelText(c);
   std::string text = "enqueue " + std::string(c.queue);
@@ -71,7 +80,7 @@ std::string Text(const DeleteCommand& c) {
 }
 std::string Text(const DeleteJobCommand& c) {
   return "delete-job" + IdsText(c.jobs) + (c.reserved == ReservedJobs::kCancel ? " cancel" : "") +
-         KeepWord(c.keep_seconds);
+         KeepWord(c.keep_seconds) + (c.result.has_value() ? ResultWords({*c.result}) : "");
 }
 std::string Text(const ReleaseCommand& c) {
   return "release" + LeasesText(c.leases) + (c.mode == ReleaseMode::kFail ? " fail" : "") +
@@ -201,6 +210,13 @@ std::string Text(const TickCommand& c) {
 
 uint32_t ReadKeep(CommandWords* words) {
   return static_cast<uint32_t>(words->Duration("keep").micros() / 1'000'000);
+}
+
+std::string_view ReadKeyWord(CommandWords* words) {
+  const std::string key = words->Named("key").value_or("");
+  if (!key.starts_with('@')) return Intern(key);
+  const size_t colon = key.find(':');
+  return Intern(ChildKey(JobId(words->ToNumber(key.substr(1, colon - 1))), key.substr(colon + 1)));
 }
 
 // ID:CREATED:DELAY:RESERVES:TIMEOUTS:RELEASES:BURIES:KICKS
@@ -423,6 +439,7 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, CommandWords*
     words->TakeIds(&c.jobs);
     if (words->Flag("cancel")) c.reserved = ReservedJobs::kCancel;
     c.keep_seconds = ReadKeep(words);
+    for (const ResultView& result : ReadResultWords(words)) c.result = result;
     return c;
   }
   if (verb == "release") return ReadRelease(words);
@@ -594,8 +611,7 @@ std::string SpecText(const JobSpec& spec) {
   return WordIf(spec.priority != 0, "priority", std::to_string(spec.priority)) +
          WordIf(spec.delay != none, "delay", DurationText(spec.delay)) +
          WordIf(spec.lease != none, "lease", DurationText(spec.lease)) +
-         WordIf(spec.ttl != none, "ttl", DurationText(spec.ttl)) +
-         WordIf(!spec.dedup_key.empty(), "key", std::string(spec.dedup_key)) +
+         WordIf(spec.ttl != none, "ttl", DurationText(spec.ttl)) + KeyWord(spec.dedup_key) +
          WordIf(!spec.group.empty(), "group", std::string(spec.group)) +
          WordIf(spec.dedup_window != none, "window", DurationText(spec.dedup_window)) +
          WordIf(spec.dedup_scope != DedupScope::kWindow, "unique",
@@ -617,7 +633,7 @@ JobSpec ReadSpec(CommandWords* words) {
   spec.delay = words->Duration("delay");
   spec.lease = words->Duration("lease");
   spec.ttl = words->Duration("ttl");
-  spec.dedup_key = Intern(words->Named("key").value_or(""));
+  spec.dedup_key = ReadKeyWord(words);
   spec.group = Intern(words->Named("group").value_or(""));
   spec.dedup_window = words->Duration("window");
   spec.keep_seconds = ReadKeep(words);

@@ -17,7 +17,8 @@ namespace {
 constexpr std::array kResultKindWords = {"none", "bytes", "text", "json", "lost"};
 
 std::string ResultText(const ResultView& result) {
-  return kResultKindWords.at(static_cast<size_t>(result.kind)) +
+  return std::string(result.only_for_parent ? "^" : "") +
+         kResultKindWords.at(static_cast<size_t>(result.kind)) +
          (result.value.empty() ? "" : ":" + std::string(result.value));
 }
 
@@ -48,7 +49,7 @@ std::string NoteWords(const JobNote& note) {
 
 const char* EndingText(Ending ending) {
   static constexpr std::array kWords = {"none",  "done",     "cancelled", "expired", "letter",
-                                        "moved", "replaced", "purged",    "unknown"};
+                                        "moved", "replaced", "purged",    "unknown", "failed"};
   return kWords.at(static_cast<size_t>(ending));
 }
 
@@ -64,6 +65,15 @@ std::string RecordsText(const HistoryState& state, Detail detail) {
 std::string NotesText(const std::map<JobId, JobNote>& notes) {
   std::string text;
   for (const auto& [id, note] : notes) text += std::to_string(id.value()) + NoteWords(note) + "\n";
+  return text;
+}
+
+std::string StepsText(const HistoryState& state) {
+  std::string text;
+  for (const auto& [place, row] : state.steps) {
+    text += std::to_string(place.first.value()) + " " + std::to_string(place.second) + " " +
+            TimeText(row.time) + " " + row.step + "\n";
+  }
   return text;
 }
 
@@ -91,11 +101,13 @@ std::string ResultWords(const std::vector<ResultView>& results) {
 std::vector<ResultView> ReadResultWords(CommandWords* words) {
   std::vector<ResultView> results;
   for (const std::string& text : SplitWords(words->Named("result").value_or(""), '/')) {
-    std::vector<std::string> parts = SplitWords(text, ':');
+    const bool only_for_parent = text.starts_with('^');
+    std::vector<std::string> parts = SplitWords(text.substr(only_for_parent ? 1 : 0), ':');
     parts.resize(2);
     const auto* const kind = std::ranges::find(kResultKindWords, parts[0]);
     if (kind == kResultKindWords.end()) words->Fail("not a result: " + text);
-    results.push_back({static_cast<ResultKind>(kind - kResultKindWords.begin()), Intern(parts[1])});
+    results.push_back({static_cast<ResultKind>(kind - kResultKindWords.begin()), Intern(parts[1]),
+                       only_for_parent});
   }
   return results;
 }

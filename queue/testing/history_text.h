@@ -25,6 +25,8 @@ const char* EndingText(Ending ending);
 std::string RecordsText(const HistoryState& state, Detail detail);
 // One line each.
 std::string NotesText(const std::map<JobId, JobNote>& notes);
+// A line for each step: its job, number, time and bytes.
+std::string StepsText(const HistoryState& state);
 // One line each, sorted by job. The news of one job stays in order.
 std::string NewsText(std::vector<JobNews> news);
 

@@ -180,7 +180,7 @@ bool MachineDriver::FindJob(JobId id, Job* job) const {
 HistoryState MachineDriver::Histories() {
   Drain();
   const HistoryQueries queries(*machine_);
-  HistoryState state = {.notes = store_.Notes()};
+  HistoryState state = {.notes = store_.Notes(), .steps = store_.Steps()};
   std::map<std::string, HistoryTotals> totals;
   for (Job job : store_.Jobs()) {
     if (!IsFinished(job)) continue;

@@ -107,6 +107,14 @@ const typename Map::mapped_type* FindIn(const Map& map, const Key& key) {
   return it == map.end() ? nullptr : &it->second;
 }
 
+template <class Changes, class Rows>
+void OverwriteRows(const Changes& changes, Rows* rows) {
+  for (const auto& [key, row] : changes) {
+    rows->erase(key);
+    if (row.has_value()) rows->emplace(key, *row);
+  }
+}
+
 }  // namespace
 
 // --- What changed.
@@ -128,6 +136,16 @@ void MemoryColdStore::FailureChanged(JobId id, uint32_t slot, const FailureRecor
 void MemoryColdStore::NoteChanged(JobId id, const JobNote* after) {
   CHECK(after != nullptr || HasNote(id));
   active_.notes[id] = after == nullptr ? std::nullopt : std::optional(*after);
+}
+
+void MemoryColdStore::StepAdded(JobId id, uint32_t number, const StepRow& row) {
+  CHECK(!HasStep(id, number) && (number == 0 || HasStep(id, number - 1)));
+  active_.steps[{id, number}] = row;
+}
+
+void MemoryColdStore::StepsGone(JobId id, uint32_t count) {
+  CHECK(FindJob(id) == nullptr && HasStep(id, count - 1) && !HasStep(id, count));
+  for (uint32_t number = 0; number < count; ++number) active_.steps[{id, number}] = std::nullopt;
 }
 
 void MemoryColdStore::QueueChanged(QueueId id, const QueueRecord* after) {
@@ -209,12 +227,21 @@ bool MemoryColdStore::HasNote(JobId id) const {
 
 std::map<JobId, JobNote> MemoryColdStore::Notes() const {
   std::map<JobId, JobNote> latest = notes_;
-  for (const Layer* layer : {&frozen_, &active_}) {
-    for (const auto& [id, note] : layer->notes) {
-      latest.erase(id);
-      if (note.has_value()) latest[id] = *note;
-    }
+  for (const Layer* layer : {&frozen_, &active_}) OverwriteRows(layer->notes, &latest);
+  return latest;
+}
+
+bool MemoryColdStore::HasStep(JobId id, uint32_t number) const {
+  for (const Layer* layer : {&active_, &frozen_}) {
+    if (const auto* change = FindIn(layer->steps, std::pair(id, number)))
+      return change->has_value();
   }
+  return steps_.contains({id, number});
+}
+
+NumberedSteps MemoryColdStore::Steps() const {
+  NumberedSteps latest = steps_;
+  for (const Layer* layer : {&frozen_, &active_}) OverwriteRows(layer->steps, &latest);
   return latest;
 }
 
@@ -443,10 +470,8 @@ MemoryColdStore::FlushedIds MemoryColdStore::CompleteFlush() {
     if (active_.jobs.count(id) == 0) flushed.jobs.push_back(id);
   }
   for (const auto& [slot, record] : done.failures) failures_[slot] = record;
-  for (const auto& [id, note] : done.notes) {
-    notes_.erase(id);
-    if (note.has_value()) notes_[id] = *note;
-  }
+  OverwriteRows(done.notes, &notes_);
+  OverwriteRows(done.steps, &steps_);
   for (const auto& [key, dedup] : done.dedups) {
     StoreDedup(key, dedup);
     if (active_.dedups.count(key) == 0) flushed.dedups.push_back({key.first, key.second});

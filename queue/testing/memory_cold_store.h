@@ -21,6 +21,8 @@
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
 #include "queue/model/records.h"
+#include "queue/model/workflow.h"
+#include "queue/testing/history_state.h"
 #include "queue/testing/travel_state.h"
 
 namespace holdfast {
@@ -30,6 +32,8 @@ class MemoryColdStore final : public ChangeSink {
   void JobChanged(JobId id, const JobPlaces* before, const Job* after) override;
   void FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) override;
   void NoteChanged(JobId id, const JobNote* after) override;
+  void StepAdded(JobId id, uint32_t number, const StepRow& row) override;
+  void StepsGone(JobId id, uint32_t count) override;
   void QueueChanged(QueueId id, const QueueRecord* after) override;
   void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                     const DedupRecord* after) override;
@@ -65,6 +69,8 @@ class MemoryColdStore final : public ChangeSink {
   std::vector<FailureRecord> Failures(JobId id) const;
   // The latest notes, including any that have outlived their jobs.
   std::map<JobId, JobNote> Notes() const;
+  // The same for steps.
+  NumberedSteps Steps() const;
   // From the latest rows.
   TravelState Travels() const;
 
@@ -76,6 +82,7 @@ class MemoryColdStore final : public ChangeSink {
     std::map<JobId, std::optional<Job>> jobs;
     Slots failures;
     std::map<JobId, std::optional<JobNote>> notes;
+    std::map<std::pair<JobId, uint32_t>, std::optional<StepRow>> steps;
     std::map<GroupId, std::optional<GroupRecord>> groups;
     std::map<QueueId, std::optional<QueueRecord>> queues;
     std::map<DedupKey, std::optional<DedupRecord>> dedups;
@@ -83,6 +90,7 @@ class MemoryColdStore final : public ChangeSink {
   };
 
   bool HasNote(JobId id) const;
+  bool HasStep(JobId id, uint32_t number) const;
   const DedupRecord* FindDedup(const DedupKey& key) const;
   bool IsUnflushed(JobId id) const { return active_.jobs.count(id) + frozen_.jobs.count(id) != 0; }
   bool IsUnflushed(const DedupKey& key) const {
@@ -100,6 +108,7 @@ class MemoryColdStore final : public ChangeSink {
   std::map<JobId, Job> jobs_;
   Slots failures_;
   std::map<JobId, JobNote> notes_;
+  NumberedSteps steps_;
   std::map<GroupId, GroupRecord> groups_;
   std::map<SetRef, std::map<SetKey, JobId>> sets_;
   std::map<QueueId, QueueRecord> queues_;

@@ -197,6 +197,7 @@ class Oracle {
   Outcome Do(const FinishBatchCommand& command);
   Outcome Do(const ConfigureQueueCommand& command);
   Outcome Do(const SettlePushCommand& command);
+  Outcome Do(const CancelChildrenCommand&) { return Just(OutcomeCode::kRecordChanged); }
 
   // REQUIRES: the command may take its step.
   void Refund(Job* job);

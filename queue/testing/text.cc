@@ -9,6 +9,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "queue/model/workflow.h"
 #include "queue/testing/history_text.h"
 
 namespace holdfast {
@@ -50,8 +51,10 @@ const char* const kCodeTexts[] = {"ok",
                                   "too_many_batches",
                                   "queue_changed",
                                   "in_other_batch",
-                                  "too_many_overrides"};
-const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter"};
+                                  "too_many_overrides",
+                                  "too_many_steps",
+                                  "child_would_deadlock"};
+const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter", "result", "ending"};
 const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
 const char* const kWhyTexts[] = {"expired",       "deleted", "purged",
                                  "holder_closed", "settled", "cancelling"};
@@ -69,6 +72,16 @@ void AppendFullJob(std::ostringstream& out, const Job& job) {
   if (job.note_bytes != 0) out << " note_bytes=" << job.note_bytes;
   if (job.first_started != LogTime()) out << " first_started=" << TimeText(job.first_started);
   if (job.started != LogTime()) out << " started=" << TimeText(job.started);
+}
+
+void AppendKinship(std::ostringstream& out, const Job& job) {
+  const Kinship& kin = job.kin;
+  if (IsChild(job)) out << " parent=" << ParentOf(job).value();
+  if (kin.depth != 0) out << " depth=" << kin.depth;
+  if (kin.stays_buried != 0) out << " stays_buried";
+  if (kin.steps != 0) out << " steps=" << kin.steps << " step_bytes=" << kin.step_bytes;
+  if (kin.open_children != 0) out << " open_children=" << kin.open_children;
+  if (kin.has_strays != 0) out << " has_strays";
 }
 
 bool ShowsState(const CommandBody& body, const ItemOutcome& item) {
@@ -222,7 +235,8 @@ std::string JobText(const Job& job, Detail detail) {
   if (job.awaits_outbox) out << " awaits_outbox";
   if (job.is_oversized) out << " oversized";
   if (job.is_cancelled) out << " cancelled";
-  if (job.batch != BatchId()) out << " batch=" << job.batch.value();
+  if (BatchOf(job) != BatchId()) out << " batch=" << job.batch.value();
+  AppendKinship(out, job);
   if (job.tie != BatchTie::kPending) out << " tie=" << kTieTexts[static_cast<int>(job.tie)];
   if (job.last_try) out << (job.holder.none() ? " awaits_ack" : " last_try");
   if (HoldsKey(job)) out << " unique=" << DedupScopeText(job.key_scope);
@@ -308,6 +322,7 @@ std::string QueueText(const QueueRecord& queue) {
   if (flow.total_expired != 0) out << " total_expired=" << flow.total_expired;
   if (flow.waiting_letters != 0) out << " waiting_letters=" << flow.waiting_letters;
   if (flow.oversized_bytes != 0) out << " oversized_bytes=" << flow.oversized_bytes;
+  if (flow.suspended != 0) out << " suspended=" << flow.suspended;
   if (queue.held_until != LogTime()) out << " held_until=" << TimeText(queue.held_until);
   if (queue.push != nullptr) out << " push=" << queue.push->version << ":" << queue.push->settings;
   if (queue.has_options) out << "\n " << OptionsText(queue.options, kFirstLevelOptionFields);

@@ -1,5 +1,5 @@
-// The command language for the outbox, follow-ups and batches. A comma begins each job of a
-// command.
+// The command language for the outbox, follow-ups, children and batches. A comma begins each job of
+// a command.
 
 #include <algorithm>
 #include <array>
@@ -21,8 +21,44 @@ namespace {
 
 constexpr std::array kPushStepWords = {"note", "await", "retry", "give-up", "done", "discard"};
 
+constexpr std::array kRoleWords = {"", "child", "waiting-child", "cancel"};
+constexpr std::array kCompleteModeWords = {"", "fail", "bury", "suspend", "continue"};
+
+// The first of `flags` is the default, and is not written.
+template <class Enum, class Flags>
+std::string FlagWord(const Flags& flags, Enum value) {
+  return value == Enum() ? "" : std::string(" ") + flags.at(static_cast<size_t>(value));
+}
+template <class Enum, class Flags>
+void ReadFlagWord(const Flags& flags, CommandWords* words, Enum* value) {
+  for (size_t i = 1; i < flags.size(); ++i) {
+    if (words->Flag(flags.at(i))) *value = static_cast<Enum>(i);
+  }
+}
+
+// STEP/STEP*TIMES/...
+std::string StepWords(const std::vector<std::string_view>& steps) {
+  std::string text;
+  for (size_t first = 0, end = 0; first < steps.size(); first = end) {
+    while (end < steps.size() && steps[end] == steps[first]) ++end;
+    text += (first == 0 ? " steps=" : "/") + std::string(steps[first]);
+    if (end > first + 1) text += "*" + std::to_string(end - first);
+  }
+  return text;
+}
+std::vector<std::string_view> ReadStepWords(CommandWords* words) {
+  std::vector<std::string_view> steps;
+  for (const std::string& text : SplitWords(words->Named("steps").value_or(""), '/')) {
+    std::vector<std::string> parts = SplitWords(text, '*');
+    parts.resize(2, "1");
+    steps.insert(steps.end(), words->ToNumber(parts[1]), Intern(parts[0]));
+  }
+  return steps;
+}
+
 std::string AddressedWords(const AddressedJob& job) {
-  return " , " + std::string(job.queue) + (job.joins_batch ? " joins" : "") + SpecText(job.spec) +
+  return " , " + std::string(job.queue) + FlagWord(kRoleWords, job.role) +
+         (job.joins_batch ? " joins" : "") + SpecText(job.spec) +
          WordIf(!job.bytes.empty(), "entry_bytes", std::to_string(job.bytes.size())) +
          WordIf(job.digest != 0, "entry_digest", std::to_string(job.digest));
 }
@@ -36,6 +72,7 @@ std::string FollowUpWords(const std::vector<AddressedJob>& jobs) {
 AddressedJob ReadAddressedJob(CommandWords* words) {
   AddressedJob job;
   job.queue = Intern(words->Next());
+  ReadFlagWord(kRoleWords, words, &job.role);
   job.joins_batch = words->Flag("joins");
   job.spec = ReadSpec(words);
   job.bytes = Intern(std::string(words->Number("entry_bytes", 0), 'x'));
@@ -53,7 +90,14 @@ std::string OutboxEntryWords(const OutboxEntryRef& entry) {
 
 // Of a failure record, only the number and the size of the text are written.
 Arrival ReadArrival(CommandWords* words) {
-  Arrival arrival = {.entry = ReadOutboxEntryRef(words), .job = ReadAddressedJob(words)};
+  Arrival arrival = {.entry = ReadOutboxEntryRef(words)};
+  arrival.parent = JobId(words->Number("parent", 0));
+  if (arrival.parent != JobId()) {
+    arrival.step = Intern(words->Named("step").value_or(""));
+    return arrival;
+  }
+  arrival.job = ReadAddressedJob(words);
+  arrival.depth = words->OptionalNumber("depth").value_or(0);
   arrival.batch = BatchId(words->Number("batch", 0));
   arrival.is_letter = words->Flag("letter");
   arrival.is_retry = words->Flag("retry");
@@ -71,7 +115,7 @@ Arrival ReadArrival(CommandWords* words) {
 AcknowledgeCommand::Receipt ReadReceipt(CommandWords* words) {
   const OutboxEntryRef entry = ReadOutboxEntryRef(words);
   const std::string word = words->Next();
-  for (int i = 0; i <= static_cast<int>(OutcomeCode::kTooManyOverrides); ++i) {
+  for (int i = 0; i <= static_cast<int>(OutcomeCode::kChildWouldDeadlock); ++i) {
     const auto code = static_cast<OutcomeCode>(i);
     if (word == CodeText(code)) return {entry, code};
   }
@@ -117,8 +161,9 @@ CompleteCommand ReadComplete(std::string_view line, CommandWords* words) {
   const LeaseRefs leases = words->Leases();
   if (leases.size() != 1) words->Fail("complete takes one lease");
   if (!leases.empty()) c.held = leases.front();
-  if (words->Flag("fail")) c.mode = CompleteMode::kFail;
-  if (words->Flag("bury")) c.mode = CompleteMode::kBury;
+  ReadFlagWord(kCompleteModeWords, words, &c.mode);
+  c.steps = ReadStepWords(words);
+  c.seen_steps = words->OptionalNumber("seen").value_or(0);
   c.delay = words->OptionalDuration("delay");
   c.failure = ReadFailureWords(words);
   for (const ResultView& result : ReadResultWords(words)) c.result = result;
@@ -191,8 +236,8 @@ std::string TravelText(const EnqueueCommand& c) {
 
 std::string TravelText(const CompleteCommand& c) {
   return "complete " + std::to_string(c.held.job.value()) + "/" +
-         std::to_string(c.held.token.value()) + (c.mode == CompleteMode::kFail ? " fail" : "") +
-         (c.mode == CompleteMode::kBury ? " bury" : "") +
+         std::to_string(c.held.token.value()) + FlagWord(kCompleteModeWords, c.mode) +
+         StepWords(c.steps) + WordIf(c.seen_steps != 0, "seen", std::to_string(c.seen_steps)) +
          WordIf(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration()))) +
          (c.result == ResultView() ? "" : ResultWords({c.result})) +
          WordIf(!c.worker.empty(), "by", std::string(c.worker)) + FailureWords(c.failure) +
@@ -226,7 +271,13 @@ std::string TravelText(const DeliverCommand& c) {
                      " to=" + std::to_string(c.to.value()) +
                      " transfer=" + std::to_string(c.transfer);
   for (const Arrival& arrival : c.arrivals) {
+    if (arrival.parent != JobId()) {
+      text += " , parent=" + std::to_string(arrival.parent.value()) +
+              " step=" + std::string(arrival.step) + OutboxEntryWords(arrival.entry);
+      continue;
+    }
     text += AddressedWords(arrival.job) + OutboxEntryWords(arrival.entry) +
+            WordIf(arrival.depth != 0, "depth", std::to_string(arrival.depth)) +
             WordIf(arrival.batch != BatchId(), "batch", std::to_string(arrival.batch.value())) +
             (arrival.is_letter ? " letter" : "") + (arrival.is_retry ? " retry" : "") +
             (arrival.existence == Existence::kRequire ? " existing" : "");
@@ -270,6 +321,12 @@ std::string TravelText(const FinishBatchCommand& c) {
   return "finish-batch " + std::to_string(c.batch.value()) + FollowUpWords(c.follow_ups);
 }
 
+std::string TravelText(const CancelChildrenCommand& c) {
+  std::string text = "cancel-children";
+  for (const JobId id : c.parents) text += " " + std::to_string(id.value());
+  return text + FollowUpWords(c.follow_ups);
+}
+
 std::optional<CommandBody> ReadTravelCommand(std::string_view line, CommandWords* words) {
   *words = CommandWords(line.substr(0, line.find(',')));
   if (words->Flag("batch")) return ReadBatchEnqueue(line, words);
@@ -297,6 +354,11 @@ std::optional<CommandBody> ReadTravelCommand(std::string_view line, CommandWords
   }
   if (words->Flag("finish-batch")) {
     return FinishBatchCommand{BatchId(words->ToNumber(words->Next())), ReadFollowUps(line, words)};
+  }
+  if (words->Flag("cancel-children")) {
+    CancelChildrenCommand c = {.follow_ups = ReadFollowUps(line, words)};
+    words->TakeIds(&c.parents);
+    return c;
   }
   return std::nullopt;
 }

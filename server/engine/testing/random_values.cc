@@ -95,6 +95,10 @@ Job RandomValues::AnyJob(JobId id) {
   if (prng_.Chance(1, 8)) job.note_bytes = Number32();
   if (prng_.Chance(1, 8)) job.first_started = Time();
   if (prng_.Chance(1, 8)) job.started = Time();
+  if (prng_.Chance(7, 8)) return job;
+  job.kin = UnpackKinship(Number() | uint64_t{1} << prng_.Below(64));
+  job.travel = static_cast<Travel>(prng_.Below(6));
+  if (prng_.Chance(1, 2)) job.ending = prng_.Chance(1, 2) ? Ending::kPurged : Ending::kFailed;
   return job;
 }
 
@@ -172,7 +176,8 @@ QueueRecord RandomValues::Queue() {
   if (prng_.Chance(1, 3)) record.push = MakePushRow(Number() | 1, std::string(Bytes(300)) + 'p');
   if (prng_.Chance(1, 3)) record.changed = Time();
   if (prng_.Chance(1, 3)) record.keys_from = JobId(Number());
-  if (prng_.Chance(1, 3)) record.flow.Mutable() = {Number(), Number(), Number(), Number()};
+  if (prng_.Chance(1, 3))
+    record.flow.Mutable() = {Number(), Number(), Number(), Number(), Number()};
   if (prng_.Chance(1, 4)) {
     record.retiming.Mutable() = {JobId(Number()),
                                  Duration(),
@@ -509,7 +514,13 @@ uint32_t RandomValues::KeepSeconds() {
 
 ResultView RandomValues::AnyResult() {
   const auto kind = static_cast<ResultKind>(prng_.Below(5));
-  return {kind, kind == ResultKind::kNone ? std::string_view() : Bytes(20)};
+  return {kind, kind == ResultKind::kNone ? std::string_view() : Bytes(20), prng_.Chance(1, 8)};
+}
+
+DeleteJobCommand RandomValues::DeleteJob() {
+  DeleteJobCommand command = {Jobs(), static_cast<ReservedJobs>(prng_.Below(2)), KeepSeconds()};
+  if (command.keep_seconds == 0 && prng_.Chance(1, 2)) command.result = AnyResult();
+  return command;
 }
 
 DeleteCommand RandomValues::Delete() {
@@ -580,7 +591,7 @@ CommandBody RandomValues::Body(size_t kind) {
     case 3:
       return Delete();
     case 4:
-      return DeleteJobCommand{Jobs(), static_cast<ReservedJobs>(prng_.Below(2)), KeepSeconds()};
+      return DeleteJob();
     case 5:
       return Release(priority(), failure());
     case 6:

@@ -20,6 +20,7 @@
 #include "queue/model/outcome.h"
 #include "queue/model/records.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/step_codec.h"
 
 namespace holdfast {
 
@@ -42,6 +43,7 @@ class RandomValues {
   AddressedJob Addressed();
   Job AnyJob(JobId id);
   JobNote Note();
+  StepView AnyStep();
   RetryPolicy Retry();
   QueueOptions Options();
   QueueRecord Queue();
@@ -74,6 +76,7 @@ class RandomValues {
   ReleaseCommand Release(std::optional<uint32_t> priority, const FailureText& failure);
   ResultView AnyResult();
   DeleteCommand Delete();
+  DeleteJobCommand DeleteJob();
   TouchCommand Touch();
   // Often 0, and often valid.
   uint32_t KeepSeconds();
@@ -84,6 +87,10 @@ class RandomValues {
   BatchChange ChangeOfBatch();
   std::vector<AddressedJob> FollowUps();
   Arrival AnyArrival();
+  AddressedJob ChildOrCancel();
+  std::string_view StepName();
+  std::string_view EncodedStep();
+  CompleteCommand Complete();
   CommandBody OutboxCommand(size_t kind);
   ConfigureQueueCommand ConfigureQueue();
   SettlePushCommand SettlePush();

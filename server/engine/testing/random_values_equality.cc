@@ -34,7 +34,8 @@ auto Fields(const Job& v) {
                   v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
                   v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
                   v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope,
-                  v.charged, v.group, v.travel, v.batch, v.note_bytes, v.first_started, v.started);
+                  v.charged, v.group, v.travel, v.batch, v.note_bytes, v.first_started, v.started,
+                  v.kin);
 }
 auto Fields(const ItemOutcome& v) {
   return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known,
@@ -55,12 +56,13 @@ auto Fields(const BatchChange& v) {
 }
 auto Fields(const AddressedJob& v) {
   return std::tuple_cat(Fields(v.spec),
-                        std::tie(v.queue, v.joins_batch, v.payload, v.bytes, v.digest));
+                        std::tie(v.queue, v.joins_batch, v.payload, v.bytes, v.digest, v.role));
 }
 auto Fields(const MoveCommand::Move& v) { return std::tie(v.job, v.target); }
 auto Fields(const Arrival& v) {
-  return std::tuple_cat(Fields(v.job), std::tie(v.entry.job, v.entry.departure, v.batch,
-                                                v.is_letter, v.failures, v.existence, v.is_retry));
+  return std::tuple_cat(Fields(v.job),
+                        std::tie(v.entry.job, v.entry.departure, v.batch, v.is_letter, v.failures,
+                                 v.existence, v.is_retry, v.depth, v.parent, v.step));
 }
 auto Fields(const AcknowledgeCommand::Receipt& v) {
   return std::tie(v.entry.job, v.entry.departure, v.code);
@@ -97,7 +99,8 @@ bool SameBody(const DeleteCommand& a, const DeleteCommand& b) {
          a.worker == b.worker;
 }
 bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
-  return a.jobs == b.jobs && a.reserved == b.reserved && a.keep_seconds == b.keep_seconds;
+  return a.jobs == b.jobs && a.reserved == b.reserved && a.keep_seconds == b.keep_seconds &&
+         a.result == b.result;
 }
 bool SameBody(const ReleaseCommand& a, const ReleaseCommand& b) {
   return SameLists(a.leases, b.leases) && a.mode == b.mode && a.priority == b.priority &&
@@ -174,7 +177,10 @@ bool SameBody(const TickCommand& a, const TickCommand& b) {
 bool SameBody(const CompleteCommand& a, const CompleteCommand& b) {
   return SameFields(a.held, b.held) && a.mode == b.mode && a.delay == b.delay &&
          a.failure == b.failure && SameLists(a.follow_ups, b.follow_ups) && a.result == b.result &&
-         a.worker == b.worker;
+         a.worker == b.worker && a.steps == b.steps && a.seen_steps == b.seen_steps;
+}
+bool SameBody(const CancelChildrenCommand& a, const CancelChildrenCommand& b) {
+  return a.parents == b.parents && SameLists(a.follow_ups, b.follow_ups);
 }
 bool SameBody(const MoveCommand& a, const MoveCommand& b) {
   return a.queue == b.queue && a.state == b.state && SameLists(a.moves, b.moves) &&

@@ -1,5 +1,6 @@
-// The values of random_values.h that concern the outbox and batches.
+// The values of random_values.h that concern the outbox, batches and workflows.
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -12,8 +13,10 @@
 #include "queue/model/command.h"
 #include "queue/model/failure_record.h"
 #include "queue/model/job.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/testing/random_values.h"
 
 namespace holdfast {
@@ -43,6 +46,7 @@ Provenance RandomValues::AnyProvenance() {
         EndedBatch{ValidName(), GroupName(), prng_.Chance(1, 2), counts, Time(), Time()};
   }
   if (prng_.Chance(1, 4)) provenance.predecessor = JobId(Number());
+  if (prng_.Chance(1, 4)) provenance.step = StepName();
   return provenance;
 }
 
@@ -54,6 +58,40 @@ AddressedJob RandomValues::Addressed() {
   const JoinsBatch joins = prng_.Chance(1, 4) ? JoinsBatch::kYes : JoinsBatch::kNo;
   return *DecodeAddressedJob(kept_.emplace_back(EncodeAddressedJob(queue, spec, payload, joins)));
 }
+
+AddressedJob RandomValues::ChildOrCancel() {
+  const auto role = static_cast<JobRole>(prng_.Between(1, 3));
+  const std::string_view queue = ValidName();
+  const JobId parent(Number() | 1);
+  const std::string_view step = StepName();
+  return *DecodeAddressedJob(
+      kept_.emplace_back(EncodeChild(role, queue, parent, step, {}, Payload(40))));
+}
+
+std::string_view RandomValues::StepName() {
+  return kept_.emplace_back(std::string(Bytes(prng_.Chance(1, 10) ? kStepNameBytesMax - 1 : 1)) +
+                            's');
+}
+
+StepView RandomValues::AnyStep() {
+  constexpr std::array kEndings = {Ending::kDone, Ending::kCancelled, Ending::kExpired,
+                                   Ending::kFailed};
+  StepView step = {.kind = static_cast<StepKind>(prng_.Between(1, 5)), .name = StepName()};
+  if (step.kind == StepKind::kValue || step.kind == StepKind::kEnd) step.result = AnyResult();
+  step.result.only_for_parent = false;
+  if (step.kind == StepKind::kSleep) step.delay = Duration();
+  if (step.kind == StepKind::kCall) {
+    step.queue = ValidName();
+    step.digest = Bytes(kStepDigestBytesMax);
+  } else if (step.kind == StepKind::kEnd) {
+    step.child = JobId(Number());
+    step.ending = kEndings.at(prng_.Below(kEndings.size()));
+    step.failure = {Bytes(2), Bytes(2), Bytes(2), Bytes(2)};
+  }
+  return step;
+}
+
+std::string_view RandomValues::EncodedStep() { return kept_.emplace_back(EncodeStep(AnyStep())); }
 
 BatchRow RandomValues::Batch() {
   return {.queue = std::string(Bytes(kQueueNameBytesMax)),
@@ -88,6 +126,10 @@ std::vector<AddressedJob> RandomValues::FollowUps() {
 }
 
 Arrival RandomValues::AnyArrival() {
+  if (prng_.Chance(1, 8)) {
+    return {
+        .entry = {JobId(Number()), Time()}, .parent = JobId(Number() | 1), .step = EncodedStep()};
+  }
   Arrival arrival = {{JobId(Number()), Time()}, Addressed(), BatchId(Number()), prng_.Chance(1, 2)};
   arrival.failures.resize(prng_.Chance(1, 2) ? 0 : prng_.Below(kFailureSlots + 1));
   uint32_t number = 0;
@@ -98,23 +140,33 @@ Arrival RandomValues::AnyArrival() {
   }
   if (prng_.Chance(1, 4)) arrival.existence = Existence::kRequire;
   arrival.is_retry = prng_.Chance(1, 4);
+  if (prng_.Chance(7, 8)) return arrival;
+  arrival.job = ChildOrCancel();
+  arrival.depth = static_cast<uint32_t>(prng_.Below(kDepthMax + 2));
   return arrival;
+}
+
+CompleteCommand RandomValues::Complete() {
+  CompleteCommand complete = {{JobId(Number()), LeaseToken(Number())},
+                              static_cast<CompleteMode>(prng_.Below(5))};
+  if (prng_.Chance(1, 4)) complete.delay = Duration();
+  complete.failure = {Bytes(1), Bytes(1), Bytes(1), Bytes(1)};
+  complete.follow_ups = FollowUps();
+  if (prng_.Chance(1, 50)) complete.follow_ups.resize(kFewFollowUpsMax + 1, Addressed());
+  if (prng_.Chance(1, 2)) complete.result = AnyResult();
+  if (prng_.Chance(1, 2)) complete.worker = Bytes(20);
+  if (prng_.Chance(2, 3)) return complete;
+  complete.seen_steps = Number32();
+  for (uint64_t i = prng_.Below(4); i > 0; --i) complete.steps.push_back(EncodedStep());
+  for (uint64_t i = prng_.Below(3); i > 0; --i) complete.follow_ups.push_back(ChildOrCancel());
+  return complete;
 }
 
 CommandBody RandomValues::OutboxCommand(size_t kind) {
   const size_t items = prng_.Chance(1, 100) ? kItemsPerCommandMax : prng_.Below(4);
   switch (kind) {
-    case 29: {
-      CompleteCommand complete = {{JobId(Number()), LeaseToken(Number())},
-                                  static_cast<CompleteMode>(prng_.Below(3))};
-      if (prng_.Chance(1, 4)) complete.delay = Duration();
-      complete.failure = {Bytes(1), Bytes(1), Bytes(1), Bytes(1)};
-      complete.follow_ups = FollowUps();
-      if (prng_.Chance(1, 50)) complete.follow_ups.resize(kFewFollowUpsMax + 1, Addressed());
-      if (prng_.Chance(1, 2)) complete.result = AnyResult();
-      if (prng_.Chance(1, 2)) complete.worker = Bytes(20);
-      return complete;
-    }
+    case 29:
+      return Complete();
     case 30: {
       MoveCommand move = {Bytes(kQueueNameBytesMax),
                           static_cast<JobState>(prng_.Below(kJobStates))};
@@ -144,6 +196,12 @@ CommandBody RandomValues::OutboxCommand(size_t kind) {
     }
     case 34:
       return CancelBatchCommand{Bytes(kQueueNameBytesMax), Bytes(kBatchNameBytesMax)};
+    case 40: {
+      CancelChildrenCommand cancel = {std::vector<JobId>(items)};
+      for (JobId& parent : cancel.parents) parent = JobId(Number());
+      for (uint64_t i = prng_.Below(4); i > 0; --i) cancel.follow_ups.push_back(ChildOrCancel());
+      return cancel;
+    }
     default:
       CHECK_EQ(kind, 35U);
       return FinishBatchCommand{BatchId(Number()), FollowUps()};
