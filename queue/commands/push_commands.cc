@@ -12,6 +12,7 @@
 #include "queue/model/job_views.h"
 #include "queue/model/push.h"
 #include "queue/model/state_hash.h"
+#include "queue/model/workflow.h"
 #include "queue/push_queries.h"
 
 namespace holdfast {
@@ -151,8 +152,8 @@ void SendPushLetters(const SettlePushCommand& command, MachineParts* machine) {
   if (node == nullptr || IsHidden(node->job)) return;
   Job& job = node->job;
   Queues& queues = machine->tables.queues;
-  const JobExit exit = {.target = queues.FindOwner(job)->record.options.dead_letter_queue,
-                        .statuses = command.statuses};
+  JobExit exit = {.statuses = command.statuses};
+  if (!IsChild(job)) exit.target = queues.FindOwner(job)->record.options.dead_letter_queue;
   JobNote note = NoteOfExit(job, exit, machine->tables).value_or(JobNote());
   SendLetters(machine);
   if (job.ending == Ending::kNone) return;
