@@ -8,6 +8,7 @@
 #include "base/coding.h"
 #include "gtest/gtest.h"
 #include "queue/model/command.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -47,6 +48,18 @@ TEST(AddressedJob, DecoderFillsEveryField) {
   EXPECT_EQ(job->digest, PayloadDigest(bytes));
 }
 
+TEST(AddressedJob, ChildHasItsRoleAndAKeyThatNamesItsParent) {
+  for (const JobRole role : {JobRole::kChild, JobRole::kWaitingChild, JobRole::kCancel}) {
+    const std::string bytes = EncodeChild(role, "mail", JobId(300), "a");
+    const auto job = DecodeAddressedJob(bytes);
+    ASSERT_TRUE(job.ok()) << job.status();
+    EXPECT_EQ(job->role, role);
+    EXPECT_FALSE(job->joins_batch);
+    EXPECT_EQ(ParentInKey(job->spec.dedup_key), JobId(300));
+    EXPECT_EQ(job->spec.dedup_scope, DedupScope::kDone);
+  }
+}
+
 TEST(AddressedJob, MalformedBytesAreRefused) {
   const std::string bytes = AddressedHello();
   for (size_t size = 0; size < bytes.size(); ++size) {
@@ -71,7 +84,7 @@ TEST(AddressedJob, BatchWithAMalformedFollowUpDoesNotDecode) {
   const auto& enqueue = std::get<EnqueueCommand>(decoded->command.body);
   EXPECT_TRUE(enqueue.jobs.empty());
   EXPECT_EQ(enqueue.batch.value_or(BatchChange()).on_end, follow_up);
-  bytes[bytes.find(follow_up)] = 2;
+  bytes[bytes.find(follow_up)] = 8;
   EXPECT_FALSE(DecodeCommand(bytes).ok());
 }
 

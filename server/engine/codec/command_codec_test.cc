@@ -147,6 +147,23 @@ TEST(CommandCodec, TurnsAndRetriesAreDroppedBelowLevel7) {
 }
 
 // An update of all options with a condition once needed level 7, merely because it named them all.
+TEST(CommandCodec, ResultForAParentIsLostBelowLevel7) {
+  const auto commands = [](const ResultView& result) {
+    return std::vector<CommandBody>{DeleteCommand{{LeaseRef()}, {result}},
+                                    CompleteCommand{.result = result},
+                                    SettlePushCommand{.result = result}};
+  };
+  const std::vector<CommandBody> kept = commands({ResultKind::kText, "long", true});
+  for (size_t i = 0; i < kept.size(); ++i) {
+    std::string bytes = EncodeCommand({{}, kept[i]});
+    EXPECT_TRUE(MayHaveResults(bytes));
+    FitToLevel(FeatureLevel(7), &bytes);
+    EXPECT_EQ(bytes, EncodeCommand({{}, kept[i]}));
+    FitToLevel(FeatureLevel(6), &bytes);
+    EXPECT_EQ(bytes, EncodeCommand({{}, commands(kResultLostToFullDisk)[i]}));
+  }
+}
+
 TEST(CommandCodec, OptionsOfALaterLevelAreDroppedOnlyAtTheirDefaults) {
   const auto check = [](auto command) {
     command.fields = OptionFieldsUpTo(FeatureLevel(6));

@@ -1,6 +1,7 @@
 // The stored bytes of fixed values, against testdata/golden_v<level>.txt: lines of a name and hex.
 // Those bytes are in people's logs and stores. A line never changes; a new version of something
-// adds lines to the file of its feature level (FORMAT.md, "Changing the format").
+// adds lines to the file of its feature level (FORMAT.md, "Changing the format"). The values of
+// level 7 are in testing/golden_level7.h.
 //
 // With HOLDFAST_WRITE_GOLDEN=DIRECTORY the test writes what it made there.
 
@@ -24,18 +25,18 @@
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
+#include "server/engine/testing/golden_level7.h"
 
 namespace holdfast {
 namespace {
 
-using Lines = std::vector<std::pair<std::string, std::string>>;
+using Lines = GoldenLines;
 
 constexpr ShardId kShard(3);
 
 std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
 
 const LogTime kNow = LogTime::FromMicros(1'764'000'000'000'000);
-const GroupOverrides kGoldenOverrides = {300, RateLimit{2, 3, kRatePeriodMin}, true, kNow};
 
 Job GoldenJob() {
   Job job;
@@ -622,95 +623,6 @@ Lines RevisionAndLateRows() {
   };
 }
 
-Lines Level7Commands() {
-  const std::string addressed = EncodeAddressedJob("q", {}, {}, JoinsBatch::kNo);
-  const AddressedJob job = *DecodeAddressedJob(addressed);
-  const Arrival arrival = {.job = job, .is_retry = true};
-  CompleteCommand many = {.held = {JobId(35), LeaseToken(9)}};
-  many.follow_ups.resize(kFewFollowUpsMax + 1, job);
-  const std::string push = EncodePushSettings(
-      {.subscribers = {{"app", "http://localhost/", "", {}, {{"own", LogTime::FromMicros(5)}}},
-                       {"copy", "", "sms"}},
-       .secrets = {{"key"}},
-       .send_attributes = true,
-       .no_retry_statuses = {404, 410},
-       .secret_per_subscriber = true});
-  const auto bytes = [](CommandBody body) { return EncodeCommand({{}, std::move(body)}); };
-  return {
-      {"command.enqueue_strict",
-       bytes(EnqueueCommand{"mail", {}, BatchChange{.name = "june", .strict = true}})},
-      {"command.reserve_turn", bytes(ReserveCommand{{"mail", "sms"}, 1, {}, {}, {}, false, 300})},
-      {"command.complete_many", bytes(many)},
-      {"command.move_letters", bytes(MoveCommand{.queue = "mail",
-                                                 .state = JobState::kBuried,
-                                                 .moves = {{JobId(35), ""}},
-                                                 .as_letters = true})},
-      {"command.deliver_retry", bytes(DeliverCommand{ShardId(2), kShard, 300, {arrival}})},
-      {"command.configure_push_options",
-       bytes(ConfigureQueueCommand{.queue = "mail", .push = push})},
-      {"command.retime_ttl", bytes(ConfigureQueueCommand{.queue = "mail", .retimes_ttl = true})},
-      {"command.change_delay",
-       bytes(ConfigureQueueCommand{.queue = "mail",
-                                   .delay_change = DelayChange{.after = LogDuration::Seconds(1)}})},
-      {"command.delete_issued",
-       bytes(DeleteCommand{.leases = {{JobId(35), LeaseToken(2)}}, .rule = LeaseRule::kIssued})},
-      {"command.enqueue_slot", EncodeCommand({{.session = {}, .digest_low = 7, .slot = {1, 2, 300}},
-                                              EnqueueCommand{"mail", {}}})},
-      {"command.discard", bytes(DiscardCommand{"mail", "sms", {JobId(35), JobId(51)}})},
-      {"command.update_group", bytes(UpdateGroupCommand{"mail", "acme", 7, kGoldenOverrides})},
-  };
-}
-
-Lines Level7Rows() {
-  const auto job_row = [](void (*change)(Job&)) {
-    Job job = GoldenJob();
-    change(job);
-    return EncodeJobRow(job);
-  };
-  QueueRecord queue;
-  queue.flow.Mutable() = {1, 2, 3, 4};
-  QueueRecord retimed;
-  const auto span = LogDuration::Micros;
-  const auto at = LogTime::FromMicros;
-  retimed.retiming.Mutable() = {JobId(1), span(2), span(3), at(4), JobId(5),
-                                span(6),  span(7), at(8),   at(9), RetimingStage::kReady,
-                                {10, 11}, at(12)};
-  BatchRow batch = {.queue = "mail", .name = "june", .failed_members = 2, .stopping = 3};
-  const std::string tied = EncodeSmallRow(batch);
-  batch.is_strict = true;
-  Outcome outcome;
-  outcome.code = OutcomeCode::kInOtherBatch;
-  outcome.items.emplace_back().is_cancelled = true;
-  const JobNote note = {.follow_ups = {{"sms", 300, JobId(51), JobId(67)}, {"mail", 1}}};
-  QueueRecord tenants;
-  tenants.groups.Mutable() = {
-      .groups = 9, .waiting = {0, 0, 0, 0, 0, 0, 0, 5}, .overridden = {1, 2, 3, 4}};
-  GroupRecord group = {.name = "acme", .wait = GroupWait::kPaused};
-  group.state.overrides.Mutable() = kGoldenOverrides;
-  std::string group_row;
-  AppendGroupRow(&group_row, group);
-  return {
-      {"row.group_overrides", group_row},
-      {"row.queue_overrides", EncodeQueueRow(tenants)},
-      {"provenance.predecessor", EncodeProvenance({.predecessor = JobId(35)})},
-      {"row.job_awaits_outbox", job_row([](Job& job) { job.awaits_outbox = true; })},
-      {"row.job_oversized", job_row([](Job& job) { job.is_oversized = true; })},
-      {"row.job_cancelled", job_row([](Job& job) { job.is_cancelled = true; })},
-      {"row.job_tie_failed", job_row([](Job& job) { job.tie = BatchTie::kFailed; })},
-      {"row.job_tie_named", job_row([](Job& job) { job.tie = BatchTie::kNamed; })},
-      {"row.job_tie_stopping", job_row([](Job& job) { job.tie = BatchTie::kStopping; })},
-      {"row.queue_flow", EncodeQueueRow(queue)},
-      {"row.queue_retiming", EncodeQueueRow(retimed)},
-      {"row.job_own_ttl", job_row([](Job& job) { job.has_own_ttl = true; })},
-      {"row.index_at_back", EncodeJobIndexRow({0, 99}, JobId(35))},
-      {"row.batch_ties", tied},
-      {"row.batch_strict", EncodeSmallRow(batch)},
-      {"row.note_follow_ups", EncodeNoteRow(note)},
-      {"row.request_slot", EncodeSmallRow(RequestRow{Outcome(), RequestShare(301), 300, true})},
-      {"row.request_cancelled", EncodeSmallRow(RequestRow{outcome})},
-  };
-}
-
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
@@ -757,15 +669,16 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 // gated (queue/model/feature_level.h).
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
-  for (Lines (*part)() :
-       {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands, &Level6,
-        &GroupCommands, &HistoryLines, &SeriesLines, &RevisionAndLateCommands, &Level7Commands}) {
+  for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands,
+                          &Level6, &GroupCommands, &HistoryLines, &SeriesLines,
+                          &RevisionAndLateCommands, &GoldenLevel7Commands}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
   for (const auto& [name, bytes] : GroupRows()) made[kLevelOfGroups][name] = Hex(bytes);
   for (const auto& [name, bytes] : RevisionAndLateRows()) made[FeatureLevel(6)][name] = Hex(bytes);
-  for (const auto& [name, bytes] : Level7Rows()) made[FeatureLevel(7)][name] = Hex(bytes);
+  for (const auto& [name, bytes] : GoldenLevel7Rows(GoldenJob()))
+    made[FeatureLevel(7)][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxRows()) made[kLevelOfOutbox][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxCommands()) {
     made[name.starts_with("command.") ? LevelOf(bytes) : kLevelOfOutbox][name] = Hex(bytes);

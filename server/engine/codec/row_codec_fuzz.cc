@@ -12,6 +12,7 @@
 #include "server/engine/codec/outcome_codec.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
+#include "server/engine/codec/step_codec.h"
 
 namespace holdfast {
 namespace {
@@ -123,6 +124,9 @@ void DecodeRow(int kind, std::string_view bytes) {
     case 7:
       (void)CheckLayoutRow(bytes);
       Check(bytes, DecodeNoteRow, EncodeNoteRow);
+      Check(bytes, DecodeStepRow, [](const StepView& step) {
+        return EncodeStepRow({step.time, EncodeStep(step)});
+      });
       return Check(bytes, DecodeFailureRow, EncodeFailureRow);
     default:
       return Check(

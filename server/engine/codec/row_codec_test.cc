@@ -20,7 +20,7 @@ void ExpectStrict(const std::string& bytes, Decode decode) {
   }
   EXPECT_FALSE(decode(bytes + '\x01').ok());
   std::string other = bytes;
-  other[0] = 9;
+  other[0] = 99;
   const absl::Status status = decode(other);
   EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
 }
@@ -59,6 +59,7 @@ TEST(JobRow, LongestRowIsWithinTheBound) {
   job.note_bytes = UINT32_MAX;
   job.first_started = job.started = LogTime::Never();
   job.key_scope = DedupScope::kDone;
+  job.kin = UnpackKinship(UINT64_MAX);
   SetMarks(kMarksMax, &job);
   job.failure_records.count = UINT32_MAX;
   job.failure_records.text_bytes.fill(UINT16_MAX);
@@ -88,8 +89,8 @@ TEST(JobRow, IsStrict) {
     row[1] = state;
     EXPECT_FALSE(DecodeJobRow(JobId(1), row).ok());
   }
-  row[0] = 9;
-  EXPECT_NE(DecodeJobRow(JobId(1), row).status().ToString().find("version 9"), std::string::npos);
+  row[0] = 10;
+  EXPECT_NE(DecodeJobRow(JobId(1), row).status().ToString().find("version 10"), std::string::npos);
 }
 
 TEST(FailureRow, RoundTripsAndIsStrict) {

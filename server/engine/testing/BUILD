@@ -16,6 +16,17 @@ holdfast_library(
 )
 
 holdfast_library(
+    name = "golden_level7",
+    srcs = ["golden_level7.cc"],
+    hdrs = ["golden_level7.h"],
+    deps = [
+        "//base:pure",
+        "//queue",
+        "//server/engine/codec",
+    ],
+)
+
+holdfast_library(
     name = "random_values",
     srcs = [
         "random_values.cc",

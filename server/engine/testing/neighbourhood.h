@@ -62,7 +62,10 @@ class Neighbourhood {
     Set(&move->job);
     Set(&move->target);
   }
-  void Set(Arrival* arrival) { Set(&arrival->batch); }
+  void Set(Arrival* arrival) {
+    Set(&arrival->batch);
+    if (arrival->parent != JobId()) Set(&arrival->parent);
+  }
   void Set(AcknowledgeCommand::Receipt* receipt) { Set(&receipt->entry.job); }
   void Set(RequestIdentity* request) {
     if (prng_->Chance(1, 2)) *request = RequestIdentity();
@@ -133,6 +136,7 @@ class Neighbourhood {
   void SetOutboxFields(Body* body) {
     if constexpr (requires { body->held; }) Set(&body->held);
     if constexpr (requires { body->batch; }) Set(&body->batch);
+    if constexpr (requires { body->parents; }) SetAll(&body->parents);
     if constexpr (requires { body->moves; }) SetAll(&body->moves);
     if constexpr (requires { body->transfer; }) {
       Set(&body->to);
