@@ -15,38 +15,64 @@
 namespace holdfast {
 namespace {
 
-constexpr uint64_t kSeeds = 15;
+constexpr uint64_t kSeeds = 23;  // the last eight have workflows
 constexpr size_t kCommands = 2000;
 
 // The streams must reach each of these (Oracle::used_rules).
 constexpr const char* kRareRules[] = {
     "batch waits for cancelled job",
+    "bulk kick stops at a parent",
+    "cancel ends a child",
     "cancel reaches failed member",
+    "cancel waits for a running child",
     "cancelled job is settled",
     "cancelled job loses its lease",
+    "child expires",
+    "child fails",
+    "child is finished by its id",
+    "child is purged",
+    "child is there already",
+    "child stays buried",
+    "child would deadlock",
     "delay is retimed",
     "duplicate is adopted",
     "duplicate is in another batch",
+    "ended parent goes on to its own",
+    "ended root is released",
     "job goes to the back",
     "job goes to the back of its group",
+    "job of a workflow is not moved",
+    "job with steps is not replaced",
     "kicked member is pending again",
     "kicked member stays failed",
+    "kicked parent suspends again",
+    "last result wakes its parent",
     "letter stops waiting",
     "letter waits",
     "letter waits in line",
+    "outbox entry is discarded",
+    "outbox entry names its predecessor",
     "overrides reach their limit",
     "oversized job arrives buried",
     "own follow-up passes",
-    "outbox entry is discarded",
-    "outbox entry names its predecessor",
+    "parent is purged",
     "record lists a follow-up",
     "replaced member leaves the total",
+    "result is dropped",
+    "result is kept for the parent",
+    "result is lost",
+    "result is only stored",
     "resumed group wakes its queue",
     "retry arrives",
+    "steps have too many bytes",
+    "steps have too many rows",
+    "suspension is stale",
+    "suspension waits for room",
     "ttl is retimed",
     "turn beats age",
     "waiting letter is sent",
     "weight fills the request table",
+    "workflow is too deep",
 };
 
 // Machines of every shape: all hot, or hardly anything, with whatever a shard may do to them.

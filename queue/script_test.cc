@@ -188,7 +188,7 @@ class Runner {
   }
 
   // stats QUEUE | job ID | failures ID | jobs QUEUE | queues | outbox entries | batches | ended |
-  // wakeups | records | notes | news | totals
+  // wakeups | records | notes | steps | news | totals
   bool Query(const std::vector<std::string>& words, std::string* printed) {
     const std::string& verb = words[0];
     if ((verb == "stats" || verb == "jobs") && words.size() == 2) {
@@ -219,6 +219,8 @@ class Runner {
           RecordsText(subject_->Histories(), words.size() == 2 ? Detail::kFull : Detail::kBrief);
     } else if (verb == "notes") {
       *printed = NotesText(subject_->Histories().notes);
+    } else if (verb == "steps") {
+      *printed = StepsText(subject_->Histories());
     } else if (verb == "news") {
       *printed = NewsText(subject_->TakeNews());
     } else if (verb == "ended") {

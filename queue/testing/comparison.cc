@@ -89,6 +89,7 @@ class OraclePair {
       const QueueRecord* const queue = driver_.machine().FindQueue(id);
       return queue != nullptr && IsHistory(*queue);
     };
+    report.has_lane = [this](QueueId id) { return driver_.machine().FindQueue(id) != nullptr; };
     report.has_row = [this](JobId id) { return driver_.HasRow(id); };
     report.has_queue = [this](std::string_view name) {
       return driver_.machine().FindQueue(name) != nullptr;
@@ -209,7 +210,11 @@ class OraclePair {
     const auto text = [](const HistoryState& state) {
       return RecordsText(state, Detail::kFull) + NotesText(state.notes);
     };
-    std::string wrong = Both("histories", text(oracle_.history()), text(driver_.Histories()));
+    const HistoryState state = driver_.Histories();
+    std::string wrong = Both("histories", text(oracle_.history()), text(state));
+    if (wrong.empty() && state.steps != oracle_.history().steps) {
+      wrong = Both("steps", StepsText(oracle_.history()), StepsText(state));
+    }
     for (const auto& [queue, records] : oracle_.history().records) {
       for (const auto& [id, record] : records) {
         if (wrong.empty()) wrong = CompareFailures(id);

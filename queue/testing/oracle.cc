@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "queue/model/lost_jobs.h"
 #include "queue/model/retry_delay.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 namespace {
@@ -24,11 +25,6 @@ LogDuration Backoff(const RetryPolicy& retry, uint32_t n) {
     if (wait >= static_cast<uint64_t>(most.micros())) return most;
   }
   return std::min(most, LogDuration::Micros(static_cast<int64_t>(wait)));
-}
-
-bool IsInvalid(const RetryPolicy& retry) {
-  return retry.multiplier_percent < 100 || retry.multiplier_percent > 1000 ||
-         retry.backoff_min < LogDuration() || retry.backoff_max < LogDuration();
 }
 
 }  // namespace
@@ -149,6 +145,7 @@ bool Oracle::FindQueue(std::string_view name, QueueRecord* record) const {
     record->bytes += BytesOfJob(job);
     if (job.is_oversized) record->flow.Mutable().oversized_bytes += BytesOfJob(job);
     if (job.awaits_outbox) ++record->flow.Mutable().waiting_letters;
+    if (IsSuspended(job)) ++record->flow.Mutable().suspended;
     const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
     record->ttl_count += waits && job.expires != LogTime::Never();
     record->urgent += job.state == JobState::kReady && job.priority < kUrgentBelow;
@@ -209,10 +206,14 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   job->due = now_;
   ++job->buries;
   QueueOf(*job)->total_buried += level_ >= FeatureLevel(5);
-  FreeKey(job);
+  if (!IsChild(*job)) FreeKey(job);
   FailInBatch(job);
   news_.push_back({job->id, JobNews::Kind::kBuried});
-  if (reason != BuriedReason::kByWorker) given_up_.push_back(job->id);
+  const bool is_letter = job->kin.empty() && reason != BuriedReason::kByWorker;
+  const bool stops = HasGroup(*job) && QueueOf(*job)->options.group_failure == GroupFailure::kStop;
+  const bool fails = IsChild(*job) && job->kin.stays_buried == 0 && !stops;
+  if (IsChild(*job) && !fails) Use("child stays buried");
+  if (is_letter || fails) given_up_.push_back(job->id);
 }
 
 void Oracle::Fail(Job* job, const std::optional<LogDuration>& delay) {
@@ -297,7 +298,7 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
   job->charged = charged ? now_ : LogTime();
   Refill(QueueOf(*job));
   QueueOf(*job)->bucket.level -= QueueOf(*job)->options.max_rate.period.micros();
-  const BatchRow* const batch = FindBatch(job->batch);
+  const BatchRow* const batch = FindBatch(BatchOf(*job));
   return Grant{*job, QueueOf(*job)->name, batch == nullptr ? "" : batch->name};
 }
 
@@ -313,7 +314,10 @@ Outcome Oracle::Apply(const Command& command, LogTime now, const Report* report)
   const std::vector<JobId> ready_before = ReadyJobs();
   const std::set<QueueId> open_before = OpenQueues();
   const uint64_t first_id = next_sequence_ * shards_ + shard_.value();
+  is_order_open_ = std::holds_alternative<ExpireCommand>(command.body) ||
+                   std::holds_alternative<ReserveCommand>(command.body);
   Outcome outcome = ApplyOnce(command);
+  is_order_open_ = false;
   AdoptPlaces(first_id);
   SendLetters();
   EndBatches();
@@ -408,9 +412,7 @@ Outcome Oracle::Do(const DeleteCommand& command) {
       if (job->state != JobState::kReserved || job->token == lease.token) Settled(*job);
       const ResultView result = results.empty() ? ResultView() : results[outcome.items.size()];
       Finish(lease.job, Ending::kDone,
-             {.result = result.kind,
-              .value = std::string(result.value),
-              .worker = std::string(command.worker)});
+             NoteOfResult(*job, result, {.worker = std::string(command.worker)}));
     }
     outcome.items.push_back(Refused(lease.job, why));
   }
@@ -418,7 +420,10 @@ Outcome Oracle::Do(const DeleteCommand& command) {
 }
 
 Outcome Oracle::Do(const DeleteJobCommand& command) {
-  if (command.keep_seconds > 90 * 86'400) return Just(OutcomeCode::kInvalidArgument);
+  if (command.keep_seconds > 90 * 86'400 ||
+      (command.result.has_value() && command.reserved != ReservedJobs::kRefuse)) {
+    return Just(OutcomeCode::kInvalidArgument);
+  }
   Outcome outcome;
   for (const JobId id : command.jobs) {
     Job* job = Refreshed(Scoped(id));
@@ -427,6 +432,9 @@ Outcome Oracle::Do(const DeleteJobCommand& command) {
       item.code = OutcomeCode::kJobNotFound;
     } else if (job->state == JobState::kReserved && command.reserved == ReservedJobs::kRefuse) {
       item.code = OutcomeCode::kReserved;
+    } else if (command.result.has_value()) {
+      if (IsChild(*job)) Use("child is finished by its id");
+      Finish(id, Ending::kDone, NoteOfResult(*job, *command.result, {}));
     } else {
       if (job->keep_seconds < command.keep_seconds) job->keep_seconds = command.keep_seconds;
       item.is_cancelled = !Cancel(job);
@@ -564,6 +572,10 @@ Outcome Oracle::Do(const KickCommand& command) {
   Outcome outcome;
   for (const Job& job : Range(queue->id, from)) {
     if (outcome.count >= std::min(command.bound, kKickMax)) break;
+    if (IsSuspended(job)) {
+      Use("bulk kick stops at a parent");
+      break;
+    }
     KickJob(Find(job.id));
     ++outcome.count;
   }
@@ -585,112 +597,6 @@ Outcome Oracle::Do(const KickJobsCommand& command) {
     }
   }
   return Summed(std::move(outcome));
-}
-
-Outcome Oracle::Do(const PauseQueueCommand& command) {
-  if (!IsValidQueueName(command.queue) || command.duration < LogDuration()) {
-    return Just(OutcomeCode::kInvalidArgument);
-  }
-  QueueRecord* queue = Queue(command.queue);
-  if (queue == nullptr && command.existence == Existence::kRequire) {
-    return Just(OutcomeCode::kQueueNotFound);
-  }
-  if (queue == nullptr) queue = QueueOrNew(command.queue);
-  if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
-  const bool resume = command.duration == LogDuration();
-  if (resume) queue->held_until = LogTime();
-  if (resume && GroupsOf(queue->id) != nullptr) GroupsOf(queue->id)->EndHolds();
-  if (level_ >= FeatureLevel(5)) {
-    if (!IsPaused(*queue) || queue->paused_since == LogTime()) queue->paused_since = now_;
-    queue->pause_reason = command.reason;
-  }
-  queue->pause = command.duration;
-  queue->paused_until = resume ? LogTime() : now_ + command.duration;
-  ++queue->total_pauses;
-  return Outcome();
-}
-
-Outcome Oracle::Do(const PurgeQueueCommand& command) {
-  const bool with_records = (command.states & 16) != 0;
-  if (with_records && level_ < FeatureLevel(6)) return Just(OutcomeCode::kInvalidArgument);
-  QueueRecord* queue = Queue(command.queue);
-  if (queue == nullptr) return Just(OutcomeCode::kQueueNotFound);
-  Outcome outcome;
-  for (int state = 0; state < kJobStates; ++state) {
-    if ((command.states >> state & 1) == 0) continue;
-    for (const Job& job : Range(queue->id, static_cast<JobState>(state))) {
-      if (job.state == JobState::kReserved) EndLease(job, Machine::EndedLease::Why::kPurged);
-      NotePurgedMember(Find(job.id));
-      Finish(job.id, Ending::kPurged);
-      ++outcome.count;
-    }
-  }
-  if (command.forgets_keys) queue->keys_from = JobId(next_sequence_ * shards_ + shard_.value());
-  if (with_records) outcome.count += PurgeRecords(queue->name);
-  return outcome;
-}
-
-Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
-  const QueueOptions& put = command.options;
-  const uint32_t fields = command.fields;
-  const LogDuration none;
-  const bool bad_lease = (fields & kFieldDefaultLease) && put.default_lease <= none;
-  const bool bad_retry = (fields & kFieldRetry) && IsInvalid(put.retry);
-  const bool bad_ttl = (fields & kFieldTtl) && put.ttl < none;
-  const bool bad_window =
-      (fields & kFieldDedupWindow) &&
-      (put.dedup_window <= none || put.dedup_window > LogDuration::Seconds(30 * 86'400));
-  const bool bad_rate =
-      ((fields & kFieldMaxRate) && !put.max_rate.valid()) ||
-      ((fields & kFieldOf<&QueueOptions::group_max_rate>)&&!put.group_max_rate.valid());
-  constexpr uint32_t kFieldDeadLetters = kFieldOf<&QueueOptions::dead_letter_queue>;
-  const bool bad_target = (fields & kFieldDeadLetters) && !put.dead_letter_queue.empty() &&
-                          !IsValidQueueName(put.dead_letter_queue);
-  const bool bad_keep = (fields & kFieldOf<&QueueOptions::keep_finished>) != 0 &&
-                        put.keep_finished > LogDuration::Seconds(90 * 86'400);
-  const bool bad_labels = (fields & kFieldOf<&QueueOptions::labels>) != 0 && !put.labels.valid();
-  if (!IsValidQueueName(command.queue) || bad_labels || bad_keep || bad_target || bad_lease ||
-      bad_rate || bad_retry || bad_ttl || bad_window) {
-    return Just(OutcomeCode::kInvalidArgument);
-  }
-  const bool existed = Queue(command.queue) != nullptr;
-  QueueRecord* queue = QueueOrNew(command.queue);
-  if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
-  QueueOptions& options = queue->options;
-  const QueueOptions before = options;
-  if (fields & kFieldDefaultLease) options.default_lease = put.default_lease;
-  if (fields & kFieldRetry) options.retry = put.retry;
-  if (fields & kFieldTtl) options.ttl = put.ttl;
-  if (fields & kFieldOnExpiry) options.on_expiry = put.on_expiry;
-  if (fields & kFieldMaxJobs) options.max_jobs = put.max_jobs;
-  if (fields & kFieldMaxBytes) options.max_bytes = put.max_bytes;
-  if (fields & kFieldMaxReserved) options.max_reserved = put.max_reserved;
-  if (fields & kFieldDedupWindow) options.dedup_window = put.dedup_window;
-  if (fields & kFieldMaxRate) PutRate(put.max_rate, queue);
-  if (fields & kFieldAlertAge) options.alert_age = put.alert_age;
-  ForEachOption(fields & kLaterOptionFields,
-                [&](const auto& option) { *option.In(&options) = option.Of(put); });
-  queue->has_options = true;
-  if (existed && options != before && level_ >= FeatureLevel(6)) {
-    queue->changed = queue->changed < now_ ? now_ : queue->changed + LogDuration::Micros(1);
-  }
-  return Outcome();
-}
-
-Outcome Oracle::Do(const DeleteQueueCommand& command) {
-  PurgeQueueCommand purge;
-  purge.queue = command.queue;
-  const Outcome outcome = Do(purge);
-  if (outcome.code != OutcomeCode::kOk) return outcome;
-  PurgeRecords(std::string(command.queue));
-  history_.records.erase(std::string(command.queue));
-  const QueueId id = Queue(command.queue)->id;
-  std::erase_if(dedups_, [id](const auto& entry) { return entry.first.first == id; });
-  std::erase_if(schedules_, [&](const auto& entry) { return entry.first.queue == command.queue; });
-  std::erase_if(travel_.batches,
-                [&](const auto& entry) { return entry.second.queue == command.queue; });
-  queues_.erase(queues_.find(command.queue));
-  return outcome;
 }
 
 Outcome Oracle::Do(const CloseHolderCommand& command) {
@@ -766,12 +672,6 @@ Outcome Oracle::Do(const RaiseLevelCommand& command) {
 
 Outcome Oracle::Do(const PutSettingsCommand& command) {
   settings_ = command.settings;
-  return Outcome();
-}
-
-Outcome Oracle::Do(const PutDefaultRetryCommand& command) {
-  if (IsInvalid(command.retry)) return Just(OutcomeCode::kInvalidArgument);
-  default_retry_ = command.retry;
   return Outcome();
 }
 

@@ -57,6 +57,8 @@ class Oracle {
     std::function<bool(std::string_view)> has_queue;
     // So is the order in which one command sends jobs to the back. 0 unless the job is there.
     std::function<uint64_t(JobId)> place_of;
+    // So is whether an idle lane ends before a child or a parent enters it.
+    std::function<bool(QueueId)> has_lane;
   };
   Outcome Apply(const Command& command, LogTime now, const Report* report = nullptr);
   const std::string& broken_rule() const { return broken_rule_; }
@@ -129,8 +131,9 @@ class Oracle {
     BatchId batch = {};  // exists or is 0
     const Arrival* arrival = nullptr;
     Caps caps = Caps::kAll;
+    Kinship kin = {};  // of a child
   };
-  // Its batch waits for it until it is collected.
+  // Its batch and its relatives wait for it until it is collected.
   struct PurgedMember {
     Job job = {};
     DedupRecord key = {};
@@ -197,7 +200,29 @@ class Oracle {
   Outcome Do(const FinishBatchCommand& command);
   Outcome Do(const ConfigureQueueCommand& command);
   Outcome Do(const SettlePushCommand& command);
-  Outcome Do(const CancelChildrenCommand&) { return Just(OutcomeCode::kRecordChanged); }
+  Outcome Do(const CancelChildrenCommand& command);
+
+  static bool HasRelatives(const Job& job);
+  static bool IsWellFormedComplete(const CompleteCommand& command);
+  // The note's result, for a job that is done with `result`.
+  JobNote NoteOfResult(const Job& job, const ResultView& result, JobNote note);
+  void AppendStep(Job* job, std::string_view step);
+  // Buries the job if it cannot get the command's steps and children, and returns the answer.
+  std::optional<Outcome> BuryAtLimit(const CompleteCommand& command, const Job& job);
+  // Both REQUIRE a valid lease.
+  Outcome AddSteps(const CompleteCommand& command, Job* job);
+  Outcome Suspend(const CompleteCommand& command, Job* job);
+  // A child or its cancel.
+  ItemOutcome SendToChildren(const AddressedJob& job, uint32_t depth);
+  void ReceiveResult(const Arrival& arrival);
+  OutcomeCode ReceiveChildOrCancel(const Arrival& arrival);
+  std::string TargetOfRelatives(const Job& job) const;
+  // The job has left its queue. `source` as in LaneEnds.
+  void TellRelatives(Job job, const std::string& source);
+  // `id` is a buried child, or one of untold_.
+  void SendEnd(JobId id);
+  // True if one of untold_ has entered the machine's lane before that could end.
+  bool IsKeptByUntold(const TravelState::Lane& lane) const;
 
   // REQUIRES: the command may take its step.
   void Refund(Job* job);
@@ -209,6 +234,9 @@ class Oracle {
   void AddOutboxEntry(Job outbox_entry, const LaneEnds& ends);
   // Returns the outbox entry.
   Job& Depart(JobId id, std::string_view target, Travel travel);
+  // nullptr: it has no source, or that queue is gone.
+  const QueueRecord* SourceOf(const Job& outbox_entry);
+  ItemOutcome AddNewOutboxEntry(const AddressedJob& job, const LaneEnds& ends, const Entry& entry);
   void Acknowledge(Job outbox_entry, OutcomeCode code);
   void SendLetters();
   // REQUIRES: the job's queue has a dead letter queue.
@@ -233,7 +261,7 @@ class Oracle {
   // An empty note removes the job's.
   void PutNote(Job* job, const JobNote& note);
   uint64_t BytesOfJob(const Job& job) const;
-  // Removes the failure records and the note of a job that is gone.
+  // Removes the failure records, the note and the steps of a job that is gone.
   void Forget(JobId id);
   // 0: the job keeps no record.
   static LogDuration TimeToKeep(const Job& job, const QueueRecord& queue);
@@ -274,6 +302,7 @@ class Oracle {
   Job* Settling(LeaseRule rule, const LeaseRef& lease, OutcomeCode* why);
   void NotePurgedMember(Job* job);
   bool IsStrict(BatchId id);
+  void CollectPurged(PurgedMember* member);
   void CollectPurgedOwner(const JobSpec& spec, QueueId queue, BatchId batch);
   void ForgetBatches();
   // Ends the members that were purged or cancelled.
@@ -426,7 +455,11 @@ class Oracle {
   BatchId completing_;       // cannot end before the current Complete has added its follow-ups
   std::vector<JobNews> news_;
   std::vector<PurgedMember> purged_members_;
-  std::vector<JobId> given_up_;     // buried by this command, and not by their workers
+  // With their sources: ended children and parents that enter their lanes at the command's end,
+  // because the order in which an expire or a reserve ends jobs is open.
+  std::map<JobId, std::pair<Job, std::string>> untold_;
+  bool is_order_open_ = false;
+  std::vector<JobId> given_up_;     // buried by this command, and due to leave
   const Report* report_ = nullptr;  // of the current command
   std::string broken_rule_;
   std::set<std::string_view> used_rules_;

@@ -61,6 +61,7 @@ ItemOutcome Oracle::JoinBatch(BatchId id, const ItemOutcome& item) {
 }
 
 void Oracle::LeaveBatch(Job* job, MemberEnd end) {
+  if (job->kin.depth != 0) return;
   BatchRow* const batch = FindBatch(std::exchange(job->batch, BatchId()));
   const bool is_awaited = job->tie == BatchTie::kPending || job->tie == BatchTie::kStopping;
   job->tie = BatchTie::kPending;
@@ -71,7 +72,7 @@ void Oracle::LeaveBatch(Job* job, MemberEnd end) {
 }
 
 void Oracle::FailInBatch(Job* job) {
-  if (level_ < FeatureLevel(7) || job->batch == BatchId()) {
+  if (level_ < FeatureLevel(7) || !IsInBatch(*job)) {
     return LeaveBatch(job, MemberEnd::kFailed);
   }
   EndBatches();
@@ -86,7 +87,7 @@ void Oracle::FailInBatch(Job* job) {
 
 void Oracle::Unbury(Job* job) {
   job->awaits_outbox = false;
-  if (job->batch == BatchId()) return;
+  if (!IsInBatch(*job)) return;
   EndBatches();
   BatchRow* const batch = FindBatch(job->batch);
   if (batch == nullptr) return;
@@ -115,13 +116,24 @@ void Oracle::CountTies() {
 }
 
 void Oracle::NotePurgedMember(Job* job) {
-  if (job->batch == BatchId()) return;
+  if (!IsInBatch(*job) && !HasRelatives(*job)) return;
   PurgedMember& member = purged_members_.emplace_back(PurgedMember{.job = *job});
   job->batch = BatchId();
   job->tie = BatchTie::kPending;
   for (const auto& [key, dedup] : dedups_) {
     if (dedup.job == job->id) member.key = dedup;
   }
+}
+
+void Oracle::CollectPurged(PurgedMember* member) {
+  LeaveBatch(&member->job, MemberEnd::kCancelled);
+  Job job = std::exchange(*member, {}).job;
+  if (!HasRelatives(job)) return;
+  job.ending = Ending::kPurged;
+  job.group = GroupId();
+  job.key_scope = DedupScope::kWindow;
+  job.is_oversized = job.is_cancelled = false;
+  TellRelatives(job, ShardEnd(shard_));
 }
 
 // An enqueue that looks at the job behind its key finds that the job was purged.
@@ -131,18 +143,16 @@ void Oracle::CollectPurgedOwner(const JobSpec& spec, QueueId queue, BatchId batc
     if (key.queue != queue || key.key != spec.dedup_key || key.expires <= now_) continue;
     if (HoldsKey(member.job) || spec.on_repeat == OnRepeat::kReplace || spec.keep_seconds != 0 ||
         IsStrict(batch)) {
-      LeaveBatch(&member.job, MemberEnd::kCancelled);
+      CollectPurged(&member);
     }
   }
 }
 
 void Oracle::CollectMembers() {
-  for (PurgedMember& member : std::exchange(purged_members_, {})) {
-    LeaveBatch(&member.job, MemberEnd::kCancelled);
-  }
+  for (PurgedMember& member : std::exchange(purged_members_, {})) CollectPurged(&member);
   std::vector<JobId> cancelled;
   for (const auto& [id, job] : jobs_) {
-    const BatchRow* const batch = FindBatch(job.batch);
+    const BatchRow* const batch = FindBatch(BatchOf(job));
     if (batch == nullptr || !batch->cancel_requested) continue;
     if (job.tie == BatchTie::kPending || job.tie == BatchTie::kFailed) cancelled.push_back(id);
     if (job.tie == BatchTie::kFailed) Use("cancel reaches failed member");
@@ -155,7 +165,7 @@ void Oracle::EndBatches() {
   CountTies();
   for (auto& [id, batch] : travel_.batches) batch.arriving = 0;
   for (const auto& [id, outbox_entry] : travel_.entries) {
-    if (BatchRow* const batch = FindBatch(outbox_entry.batch)) ++batch->arriving;
+    if (BatchRow* const batch = FindBatch(BatchOf(outbox_entry))) ++batch->arriving;
   }
   for (auto& [id, batch] : travel_.batches) {
     const BatchCounts& counts = batch.counts;

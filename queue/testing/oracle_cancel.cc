@@ -17,7 +17,7 @@ bool Oracle::Cancel(Job* job) {
   job->is_cancelled = true;
   FreeKey(job);
   EndLease(*job, Machine::EndedLease::Why::kCancelling);
-  if (job->batch == BatchId()) return false;
+  if (!IsInBatch(*job)) return false;
   const bool is_awaited = job->tie == BatchTie::kPending && FindBatch(job->batch) != nullptr;
   job->tie = is_awaited ? BatchTie::kStopping : BatchTie::kNamed;
   if (is_awaited) Use("batch waits for cancelled job");

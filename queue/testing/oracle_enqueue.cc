@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
@@ -77,6 +78,10 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
   }
   ItemOutcome item = Done(AddJob(job.id, spec, replaces ? &earlier : nullptr, queue));
   item.replaced = replaces;
+  if (!entry.kin.empty()) {
+    Find(job.id)->kin = entry.kin;
+    Find(job.id)->batch = BatchId(ParentInKey(spec.dedup_key).value());
+  }
   if (const Arrival* const arrival = entry.arrival) {
     Find(job.id)->is_letter = arrival->is_letter;
     if (arrival->is_retry) Find(job.id)->reserves = 1;

@@ -7,16 +7,24 @@
 #include <string_view>
 #include <vector>
 
+#include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
 
 bool Oracle::CanTravel(const AddressedJob& job) {
-  return IsValidQueueName(job.queue) && IsWellFormed(job.spec) && !job.spec.past.has_value();
+  const JobSpec& spec = job.spec;
+  const bool suits_child = ParentInKey(spec.dedup_key) != JobId() &&
+                           spec.dedup_scope == DedupScope::kDone &&
+                           spec.on_repeat == OnRepeat::kKeep && !spec.buried && !job.joins_batch;
+  return IsValidQueueName(job.queue) && IsWellFormed(spec) && !spec.past.has_value() &&
+         (job.role == JobRole::kPlain || suits_child);
 }
 
 bool Oracle::AreValidFollowUps(const std::vector<AddressedJob>& jobs, size_t most) {
-  return jobs.size() <= most && std::ranges::all_of(jobs, CanTravel);
+  return jobs.size() <= most && std::ranges::all_of(jobs, [](const AddressedJob& job) {
+           return job.role == JobRole::kPlain && CanTravel(job);
+         });
 }
 
 bool Oracle::HasRoomForFollowUps(const std::vector<AddressedJob>& jobs,
@@ -70,6 +78,11 @@ ItemOutcome Oracle::FollowUp(const AddressedJob& job, std::string_view source, B
     const ItemOutcome item = Arrive(job, {batch});
     if (item.code == OutcomeCode::kOk) return item;
   }
+  return AddNewOutboxEntry(job, {job.queue, source}, {batch});
+}
+
+ItemOutcome Oracle::AddNewOutboxEntry(const AddressedJob& job, const LaneEnds& ends,
+                                      const Entry& entry) {
   Job outbox_entry;
   outbox_entry.id = JobId(next_sequence_++ * shards_ + shard_.value());
   outbox_entry.travel = Travel::kFollowUp;
@@ -77,8 +90,9 @@ ItemOutcome Oracle::FollowUp(const AddressedJob& job, std::string_view source, B
   outbox_entry.expires = LogTime::Never();
   outbox_entry.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
   outbox_entry.payload_digest = job.digest;
-  outbox_entry.batch = batch;
-  AddOutboxEntry(outbox_entry, {job.queue, source});
+  outbox_entry.batch = entry.batch;
+  outbox_entry.kin = entry.kin;
+  AddOutboxEntry(outbox_entry, ends);
   ItemOutcome item;
   item.job = outbox_entry.id;
   item.is_outbox_entry = true;
@@ -86,16 +100,16 @@ ItemOutcome Oracle::FollowUp(const AddressedJob& job, std::string_view source, B
 }
 
 Outcome Oracle::Do(const CompleteCommand& command) {
-  if (!AreValidFollowUps(command.follow_ups, 10'000) ||
-      command.delay.value_or(LogDuration()) < LogDuration()) {
-    return Just(OutcomeCode::kInvalidArgument);
-  }
+  if (!IsWellFormedComplete(command)) return Just(OutcomeCode::kInvalidArgument);
   const LeaseRefs leases = {command.held};
   OutcomeCode why = OutcomeCode::kOk;
-  const Job* const held = Leased(command.held, &why);
+  Job* const held = Leased(command.held, &why);
+  if (held != nullptr && command.mode == CompleteMode::kContinue) return AddSteps(command, held);
   if (held == nullptr || held->is_cancelled) return Do(DeleteCommand{leases});
+  if (command.mode == CompleteMode::kSuspend) return Suspend(command, held);
+  const bool keeps_record = TimeToKeep(*held, *QueueOf(*held)) > LogDuration();
   const std::string source = QueueOf(*held)->name;
-  const BatchId batch = held->tie == BatchTie::kPending ? held->batch : BatchId();
+  const BatchId batch = held->tie == BatchTie::kPending ? BatchOf(*held) : BatchId();
   for (const AddressedJob& job : command.follow_ups) {
     if (job.joins_batch && batch != BatchId() && job.queue != source) {
       return Just(OutcomeCode::kInvalidArgument);
@@ -103,8 +117,9 @@ Outcome Oracle::Do(const CompleteCommand& command) {
   }
   const std::string exempt = level_ >= FeatureLevel(7) && !OutboxHasRoom(source) ? source : "";
   if (!HasRoomForFollowUps(command.follow_ups, exempt)) return Just(OutcomeCode::kOutboxFull);
+  Outcome outcome = AddSteps(command, held);
+  if (outcome.code != OutcomeCode::kOk) return outcome;
   completing_ = batch;
-  Outcome outcome;
   if (command.mode == CompleteMode::kDelete) {
     outcome = Do(DeleteCommand{leases, {command.result}, command.worker});
   } else if (command.mode == CompleteMode::kBury) {
@@ -120,8 +135,7 @@ Outcome Oracle::Do(const CompleteCommand& command) {
                                 : FollowUp(job, source, joined));
   }
   completing_ = BatchId();
-  if (level_ >= FeatureLevel(7) && new_records_.contains(command.held.job) &&
-      command.mode == CompleteMode::kDelete) {
+  if (level_ >= FeatureLevel(7) && keeps_record && command.mode == CompleteMode::kDelete) {
     NoteFollowUps(command, source, outcome);
   }
   return outcome;

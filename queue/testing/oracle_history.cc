@@ -46,7 +46,7 @@ void Oracle::PutNote(Job* job, const JobNote& note) {
 }
 
 uint64_t Oracle::BytesOfJob(const Job& job) const {
-  uint64_t bytes = uint64_t{job.payload_size_bytes} + job.note_bytes;
+  uint64_t bytes = uint64_t{job.payload_size_bytes} + job.note_bytes + job.kin.step_bytes;
   const auto failures = failures_.find(job.id);
   if (failures == failures_.end()) return bytes;
   for (const FailureRecord& failure : failures->second) bytes += failure.text().bytes();
@@ -68,6 +68,8 @@ HistoryTotals Oracle::TotalsOfRecords(const std::string& queue, Records which) c
 void Oracle::Forget(JobId id) {
   failures_.erase(id);
   history_.notes.erase(id);
+  history_.steps.erase(history_.steps.lower_bound({id, 0}),
+                       history_.steps.lower_bound({id, UINT32_MAX}));
 }
 
 // --- The way into a history.
@@ -91,7 +93,7 @@ Job Oracle::TakeOut(JobId id, Ending ending, JobNote note) {
   for (const auto& [name, group] : group_ids_) {
     if (group == live->group) note.group = name;
   }
-  if (const BatchRow* const batch = FindBatch(live->batch)) note.batch = batch->name;
+  if (const BatchRow* const batch = FindBatch(BatchOf(*live))) note.batch = batch->name;
   MemberEnd end = MemberEnd::kCancelled;
   if (ending == Ending::kDone) end = MemberEnd::kDone;
   if (ending == Ending::kExpired || ending == Ending::kLetter) end = MemberEnd::kFailed;
@@ -103,11 +105,14 @@ Job Oracle::TakeOut(JobId id, Ending ending, JobNote note) {
   jobs_.erase(id);
   job.group = GroupId();
   job.awaits_outbox = job.is_oversized = job.is_cancelled = false;
-  const bool is_kept = ending != Ending::kPurged && TimeToKeep(job, *queue) > LogDuration();
-  PutNote(&job, is_kept ? note : JobNote());
+  const bool is_kept =
+      ending != Ending::kPurged && (job.kin.depth != 0 || TimeToKeep(job, *queue) > LogDuration());
+  if (ending != Ending::kPurged) PutNote(&job, is_kept ? note : JobNote());
   if (is_kept) job.ending = ending;
-  if (job.state == JobState::kReserved) job.started = attempt_starts_.at(id);
-  if (job.state == JobState::kReserved && job.reserves == 1) job.first_started = job.started;
+  if (is_kept && job.state == JobState::kReserved) {
+    job.started = attempt_starts_.at(id);
+    if (job.reserves == 1) job.first_started = job.started;
+  }
   attempt_starts_.erase(id);
   return job;
 }
@@ -116,7 +121,9 @@ void Oracle::Finish(JobId id, Ending ending, const JobNote& note) {
   const QueueRecord* const queue = QueueOf(*Find(id));
   Job job = TakeOut(id, ending, note);
   job.due = now_;
-  KeepRecord(job, queue);
+  if (!HasRelatives(job)) return KeepRecord(job, queue);
+  // Those of a purged job are told when it is collected.
+  if (ending != Ending::kPurged) TellRelatives(job, queue->name);
 }
 
 void Oracle::KeepRecord(Job job, const QueueRecord* queue) {
@@ -161,7 +168,9 @@ void Oracle::NoteFollowUps(const CompleteCommand& command, std::string_view sour
     if (span->first == JobId()) span->first = item.job;
     span->last = item.job;
   }
-  PutNote(&history_.records.at(std::string(source)).at(id), note);
+  auto& jobs =
+      travel_.entries.contains(id) ? travel_.entries : history_.records.at(std::string(source));
+  PutNote(&jobs.at(id), note);
 }
 
 void Oracle::PassOverIdsOfHistories() {

@@ -124,7 +124,9 @@ void Oracle::SendLetters() {
   }
   for (const JobId id : letters) {
     const Job* const job = Find(id);
-    if (job == nullptr || job->state != JobState::kBuried) continue;
+    const bool is_buried = job != nullptr && job->state == JobState::kBuried;
+    if (untold_.contains(id) || (is_buried && job->kin.depth != 0)) SendEnd(id);
+    if (!is_buried || Find(id) == nullptr) continue;
     const QueueOptions& options = QueueOf(*job)->options;
     const bool has_expired = job->buried_reason == BuriedReason::kExpired;
     if (job->is_letter && (!options.dead_letter_chain || has_expired)) continue;
@@ -153,6 +155,10 @@ OutcomeCode Oracle::MoveOne(const MoveCommand& command, const MoveCommand::Move&
   if (job == nullptr || job->queue != queue->id) return OutcomeCode::kJobNotFound;
   if (!command.as_letters) job = Refreshed(move.job);
   if (job == nullptr || job->state != command.state) return OutcomeCode::kJobNotFound;
+  if (!job->kin.empty()) {
+    Use("job of a workflow is not moved");
+    return OutcomeCode::kJobNotFound;
+  }
   if (command.as_letters) {
     if (!job->awaits_outbox) return OutcomeCode::kJobNotFound;
     const std::string& target = queue->options.dead_letter_queue;
@@ -208,7 +214,8 @@ void Oracle::DiscardOutboxEntry(JobId id) {
 Outcome Oracle::Do(const DiscardCommand& command) {
   TravelState::Lane* const lane = FindLane({command.target, command.queue});
   // No transfer leaves an empty lane, so a hold would never be passed.
-  if (lane == nullptr || (IsLaneEmpty(lane->id) && !command.jobs.empty())) {
+  if (lane == nullptr || !IsValidQueueName(command.target) ||
+      (IsLaneEmpty(lane->id) && !command.jobs.empty())) {
     return Just(OutcomeCode::kQueueNotFound);
   }
   travel_.outbox.last_departure = travel_.outbox.last_departure + LogDuration::Micros(1);
@@ -233,10 +240,15 @@ Outcome Oracle::Do(const DiscardCommand& command) {
 // --- Transfers.
 
 OutcomeCode Oracle::Receive(const Arrival& arrival, ShardId from) {
+  if (arrival.parent != JobId()) {
+    ReceiveResult(arrival);
+    return OutcomeCode::kOk;
+  }
   if (!CanTravel(arrival.job) || !AreRecordsOfOneJob(arrival.failures) ||
       ShardOfQueue(arrival.job.queue, shards_) != shard_) {
     return OutcomeCode::kInvalidArgument;
   }
+  if (arrival.job.role != JobRole::kPlain) return ReceiveChildOrCancel(arrival);
   if (arrival.existence == Existence::kRequire && Queue(arrival.job.queue) == nullptr) {
     return OutcomeCode::kQueueNotFound;
   }
@@ -256,23 +268,28 @@ Outcome Oracle::Do(const DeliverCommand& command) {
   ++travel_.outbox.traffic;
   latest = Outcome();
   latest.count = command.transfer;
-  std::set<std::string_view> refusing;
+  std::set<std::pair<std::string_view, bool>> refusing;
   for (const Arrival& arrival : command.arrivals) {
-    if (refusing.contains(arrival.job.queue)) continue;
+    const auto lane = std::pair(arrival.job.queue, arrival.job.role == JobRole::kPlain);
+    if (refusing.contains(lane)) continue;
     ItemOutcome item = Refused(arrival.entry.job, Receive(arrival, command.from));
     item.due = arrival.entry.departure;
     if (item.code != OutcomeCode::kOk && item.code != OutcomeCode::kQueueNotFound) {
-      refusing.insert(arrival.job.queue);
+      refusing.insert(lane);
     }
     latest.items.push_back(item);
   }
   return latest;
 }
 
+const QueueRecord* Oracle::SourceOf(const Job& outbox_entry) {
+  const QueueRecord* const source = Queue(travel_.lanes.at(outbox_entry.queue).source);
+  return source != nullptr && source->created <= outbox_entry.due ? source : nullptr;
+}
+
 void Oracle::Acknowledge(Job outbox_entry, OutcomeCode code) {
   TravelState::Lane& lane = travel_.lanes.at(outbox_entry.queue);
-  const QueueRecord* source = Queue(lane.source);
-  if (source != nullptr && source->created > outbox_entry.due) source = nullptr;
+  const QueueRecord* const source = SourceOf(outbox_entry);
   const bool lacks_target = code == OutcomeCode::kQueueNotFound && outbox_entry.needs_target;
   const bool turns_back = lacks_target && source != nullptr;
   if (turns_back && lane.target == lane.source) return;
@@ -300,7 +317,7 @@ Outcome Oracle::Do(const AcknowledgeCommand& command) {
   for (const auto& [outbox_entry, code] : command.receipts) {
     const auto found = travel_.entries.find(outbox_entry.job);
     if (found == travel_.entries.end() || found->second.due != outbox_entry.departure) continue;
-    Acknowledge(found->second, code);
+    if (found->second.travel != Travel::kEnding) Acknowledge(found->second, code);
   }
   return Outcome();
 }

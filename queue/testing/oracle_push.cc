@@ -99,10 +99,8 @@ ItemOutcome Oracle::TakePushStep(const SettlePushCommand& command, Job* job) {
       break;
     case PushStep::kDone:
       Finish(id, Ending::kDone,
-             {.result = command.result.kind,
-              .value = std::string(command.result.value),
-              .worker = std::string(command.target),
-              .statuses = statuses});
+             NoteOfResult(*job, command.result,
+                          {.worker = std::string(command.target), .statuses = statuses}));
       return Refused(id, OutcomeCode::kOk);
     case PushStep::kDiscard:
       if (job->state != JobState::kBuried) job->buried_reason = BuriedReason::kAttemptsExhausted;

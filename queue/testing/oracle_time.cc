@@ -62,7 +62,7 @@ bool Oracle::TtlEnded(const Job& job) const {
 
 void Oracle::ExpireTtl(Job* job) {
   if (level_ >= FeatureLevel(7)) ++QueueOf(*job)->flow.Mutable().total_expired;
-  if (QueueOf(*job)->options.on_expiry == ExpiryAction::kBury) {
+  if (QueueOf(*job)->options.on_expiry == ExpiryAction::kBury && job->kin.depth == 0) {
     BuryJob(job, BuriedReason::kExpired);
   } else {
     Finish(job->id, Ending::kExpired);
@@ -141,8 +141,9 @@ void Oracle::ExpireRest() {
   std::erase_if(requests_, [now](const auto& entry) { return entry.second.expires <= now; });
   ForgetSessions();
   ForgetBatches();
-  std::erase_if(travel_.lanes,
-                [this](const auto& entry) { return HasLingered(entry.second, now_); });
+  std::erase_if(travel_.lanes, [this](const auto& entry) {
+    return HasLingered(entry.second, now_) && !IsKeptByUntold(entry.second);
+  });
   for (auto& [name, queue] : queues_) {
     EndPause(&queue);
   }

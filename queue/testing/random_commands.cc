@@ -12,6 +12,7 @@
 #include "queue/testing/random_history.h"
 #include "queue/testing/random_push.h"
 #include "queue/testing/random_travel.h"
+#include "queue/testing/random_workflows.h"
 #include "queue/testing/text.h"
 
 namespace holdfast {
@@ -64,7 +65,8 @@ class Generator {
                  .spec = [this] { return Spec(); },
                  .id = [this] { return DrawId(); },
                  .lease = [this] { return DrawLease(); },
-                 .failure = [this] { return Failure(); }}),
+                 .failure = [this] { return Failure(); },
+                 .arrival = [this](const Job& entry) { return workflows_.ArrivalOf(entry); }}),
         push_(&prng_, &oracle_,
               {.options = [this] { return PutOptions(); },
                .holder = [this] { return DrawHolder(); },
@@ -91,6 +93,9 @@ class Generator {
     pushes_ = seed % 7 < 3;
     // Groups have overrides in half of the streams that have groups, and in a few with travel.
     overrides_ = seed % 4 == 2 || seed % 16 == 0;
+    // Every second run of 16 seeds has workflows. Their jobs travel.
+    has_workflows_ = seed % 32 >= 16;
+    travels_ = travels_ || has_workflows_;
   }
 
   CommandStream Run(size_t length) {
@@ -115,6 +120,7 @@ class Generator {
       if (i == level7_at) RaiseToLevel7();
       CommandBody body = UsesRecords() ? history_.AddedTo(Body()) : Body();
       if (UsesPush()) push_.AddTo(&body);
+      if (UsesWorkflows()) workflows_.AddTo(&body);
       if (level6_) std::visit([this](auto& command) { this->AddConditions(&command); }, body);
       Emit(Wrap(std::move(body)));
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
@@ -280,6 +286,7 @@ class Generator {
   bool UsesTravel() const { return level6_ && travels_; }
   bool UsesRecords() const { return level6_ && records_; }
   bool UsesPush() const { return level6_ && pushes_; }
+  bool UsesWorkflows() const { return level7_ && has_workflows_; }
   // Some groups are much busier than others.
   std::string_view GroupName() {
     if (!UsesGroups() || prng_.Chance(1, 5)) return {};
@@ -366,6 +373,9 @@ class Generator {
   CommandBody Body() {
     if (level7_ && prng_.Chance(1, 50)) return Retime();
     if (level7_ && overrides_ && prng_.Chance(1, 12)) return UpdateGroup();
+    if (UsesWorkflows() && prng_.Chance(2, 5)) {
+      return prng_.Chance(1, 4) ? travel_.Ship() : workflows_.Draw();
+    }
     if (UsesPush() && prng_.Chance(1, 4)) return push_.Draw();
     if (UsesTravel() && prng_.Chance(1, 3)) return travel_.Draw();
     if (Newer(15)) return ScheduleCommand();
@@ -677,6 +687,7 @@ class Generator {
   RandomTravel travel_;
   RandomPush push_;
   RandomHistory history_{&prng_};
+  RandomWorkflows workflows_{&prng_, &oracle_, [this] { return travel_.FollowUp(); }};
   LogTime now_;
   uint64_t queues_ = 1;
   uint64_t holders_ = 1;
@@ -686,6 +697,7 @@ class Generator {
   bool records_ = false;
   bool pushes_ = false;
   bool overrides_ = false;
+  bool has_workflows_ = false;
   bool calm_ = false;
   bool upgraded_ = false;  // to feature level 5
   bool level6_ = false;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "queue/tables/outbox.h"
 #include "queue/testing/text.h"
 #include "queue/testing/travel_state.h"
 
@@ -238,7 +239,11 @@ std::vector<Job> RandomTravel::OldestOutboxEntriesFor(ShardId to) {
   std::vector<Job> entries;
   for (const auto& [id, entry] : travel.entries) {
     const std::string& target = travel.lanes.at(entry.queue).target;
-    if (ShardOfQueue(target, oracle_.shards()) == to) entries.push_back(entry);
+    // No transfer carries an ended parent, and an answer that names one must be ignored.
+    if (target == kEndingTarget ? to != oracle_.shard()
+                                : ShardOfLaneEnd(target, oracle_.shards()) == to) {
+      entries.push_back(entry);
+    }
   }
   std::ranges::sort(entries, {}, &Job::due);
   entries.resize(std::min<size_t>(entries.size(), prng_.Between(1, 40)));
@@ -271,6 +276,10 @@ CommandBody RandomTravel::Ship() {
   DeliverCommand deliver = {.from = own, .to = own, .transfer = transfer};
   for (const Job& entry : OldestOutboxEntriesFor(own)) {
     const std::string& target = oracle_.travel().lanes.at(entry.queue).target;
+    if (LaneEnds{target, {}}.kind() != LaneKind::kJobs) {
+      deliver.arrivals.push_back(draws_.arrival(entry));
+      continue;
+    }
     deliver.arrivals.push_back({.entry = {entry.id, entry.due},
                                 .job = Addressed(Intern(target)),
                                 .batch = entry.batch,

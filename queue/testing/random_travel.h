@@ -31,6 +31,7 @@ class RandomTravel {
     std::function<JobId()> id;
     std::function<LeaseRef()> lease;
     std::function<FailureText()> failure;
+    std::function<Arrival(const Job&)> arrival;  // for a child, a cancel or a result
   };
 
   // `oracle` has applied the stream so far. It and `prng` must outlive this.
@@ -42,6 +43,8 @@ class RandomTravel {
 
   CommandBody Draw();
   CommandBody PutOutbox();
+  // The dispatcher's next step.
+  CommandBody Ship();
   AddressedJob FollowUp() { return Addressed(Target()); }
 
  private:
@@ -77,8 +80,6 @@ class RandomTravel {
   const TravelState::Lane* HeldLane() const;
   // The next step of a discard. `lane`: one that is held, or nullptr.
   CommandBody Discard(const TravelState::Lane* lane);
-  // The dispatcher's next step.
-  CommandBody Ship();
   CommandBody DeliverForeign();
 
   Prng& prng_;

@@ -240,7 +240,9 @@ std::string JobText(const Job& job, Detail detail) {
   if (job.tie != BatchTie::kPending) out << " tie=" << kTieTexts[static_cast<int>(job.tie)];
   if (job.last_try) out << (job.holder.none() ? " awaits_ack" : " last_try");
   if (HoldsKey(job)) out << " unique=" << DedupScopeText(job.key_scope);
-  if (job.expires != LogTime::Never()) out << " expires=" << TimeText(job.expires);
+  // An ended child or parent keeps a ttl that means nothing, and that a retiming may have missed.
+  if (job.expires != LogTime::Never() && job.travel < Travel::kResult)
+    out << " expires=" << TimeText(job.expires);
   if (detail == Detail::kFull) AppendFullJob(out, job);
   return out.str();
 }

@@ -1,0 +1,242 @@
+// The oracle's steps, children and parents. It has its own copy of each number of workflow.h.
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "queue/model/workflow.h"
+#include "queue/testing/oracle.h"
+
+namespace holdfast {
+
+bool Oracle::HasRelatives(const Job& job) {
+  return job.kin.depth != 0 || job.kin.open_children != 0 || job.kin.has_strays != 0;
+}
+
+JobNote Oracle::NoteOfResult(const Job& job, const ResultView& result, JobNote note) {
+  const bool is_lost = result.only_for_parent && job.kin.depth == 0;
+  if (result.only_for_parent) Use(is_lost ? "result is lost" : "result is kept for the parent");
+  note.result = is_lost ? ResultKind::kLost : result.kind;
+  note.value = is_lost ? "the result was not stored because a disk was nearly full" : result.value;
+  return note;
+}
+
+// --- Steps and suspensions.
+
+bool Oracle::IsWellFormedComplete(const CompleteCommand& command) {
+  const CompleteMode mode = command.mode;
+  if (command.delay.value_or(LogDuration()) < LogDuration()) return false;
+  if (command.steps.size() > (mode == CompleteMode::kDelete ? 0 : 20'000)) return false;
+  if (mode != CompleteMode::kSuspend) {
+    return AreValidFollowUps(command.follow_ups, mode == CompleteMode::kContinue ? 0 : 10'000);
+  }
+  return command.follow_ups.size() <= (command.delay.has_value() ? 0 : 1000) &&
+         std::ranges::all_of(command.follow_ups, [&](const AddressedJob& child) {
+           return (child.role == JobRole::kChild || child.role == JobRole::kWaitingChild) &&
+                  CanTravel(child) && ParentInKey(child.spec.dedup_key) == command.held.job;
+         });
+}
+
+void Oracle::AppendStep(Job* job, std::string_view step) {
+  history_.steps[{job->id, uint32_t{job->kin.steps}}] = {now_, std::string(step)};
+  ++job->kin.steps;
+  job->kin.step_bytes += static_cast<uint32_t>(24 + step.size());
+}
+
+std::optional<Outcome> Oracle::BuryAtLimit(const CompleteCommand& command, const Job& job) {
+  const bool suspends = command.mode == CompleteMode::kSuspend;
+  const uint64_t children = suspends ? command.follow_ups.size() : 0;
+  const uint64_t rows =
+      job.kin.steps + command.steps.size() + (suspends ? children : job.kin.open_children);
+  uint64_t bytes = job.kin.step_bytes;
+  for (const std::string_view step : command.steps) bytes += 24 + step.size();
+  const QueueRecord& queue = *QueueOf(job);
+  const auto waits_behind = [&](const AddressedJob& child) {
+    return HasGroup(job) && queue.options.group_failure != GroupFailure::kNext &&
+           child.queue == queue.name && GroupNamed(child.spec.group) == job.group;
+  };
+  OutcomeCode code = OutcomeCode::kTooManySteps;
+  FailureText failure = {.type = "TooManySteps"};
+  if (children > 0 && job.kin.depth == 15) {
+    Use("workflow is too deep");
+    failure.message = "the job is 15 levels deep, so it cannot have children";
+  } else if (suspends && std::ranges::any_of(command.follow_ups, waits_behind)) {
+    Use("child would deadlock");
+    code = OutcomeCode::kChildWouldDeadlock;
+    failure = {"ChildWouldDeadlock",
+               "a child would wait behind this job, because its queue keeps the order of their "
+               "group; give the child another queue or group"};
+  } else if (!command.steps.empty() && rows > 20'000) {
+    Use("steps have too many rows");
+    failure.message =
+        "the job would have more than 20000 rows of steps, where a call takes two; nest the work "
+        "in children, or continue in a follow-up";
+  } else if (!command.steps.empty() && bytes > 67'108'864) {
+    Use("steps have too many bytes");
+    failure.message =
+        "the job's steps would have more than 64 MiB; pass references instead of data";
+  } else {
+    return std::nullopt;
+  }
+  Outcome outcome = Do(BuryCommand{{command.held}, {}, failure});
+  if (outcome.code == OutcomeCode::kOk) outcome.code = outcome.items[0].code = code;
+  return outcome;
+}
+
+Outcome Oracle::AddSteps(const CompleteCommand& command, Job* job) {
+  if (const std::optional<Outcome> buried = BuryAtLimit(command, *job)) return *buried;
+  for (const std::string_view step : command.steps) AppendStep(job, step);
+  Outcome outcome;
+  outcome.items.emplace_back(Done(*job)).is_cancelled = job->is_cancelled;
+  return outcome;
+}
+
+Outcome Oracle::Suspend(const CompleteCommand& command, Job* job) {
+  for (const AddressedJob& child : command.follow_ups) {
+    if (OutboxHasRoom("*" + std::string(child.queue))) continue;
+    Use("suspension waits for room");
+    return Just(OutcomeCode::kOutboxFull);
+  }
+  const bool is_stale = command.seen_steps != job->kin.steps;
+  Outcome outcome = is_stale ? Outcome() : AddSteps(command, job);
+  if (outcome.code != OutcomeCode::kOk) return outcome;
+  Settled(*job);
+  SpendKey(job);
+  job->attempts = job->failures = job->losses = 0;
+  LogDuration delay;
+  if (is_stale) {
+    Use("suspension is stale");
+  } else {
+    if (job->kin.open_children != 0) Use("kicked parent suspends again");
+    if (job->kin.open_children != 0) job->kin.has_strays = 1;
+    job->kin.open_children = static_cast<uint32_t>(command.follow_ups.size());
+    job->delay = command.delay.value_or(LogDuration());
+    delay = command.follow_ups.empty() ? job->delay : LogDuration::Seconds(int64_t{7300} * 86'400);
+  }
+  MakeReadyOrDelayed(job, delay);
+  outcome.items = {Done(*job)};
+  ItemOutcome dropped;
+  dropped.deduplicated = true;
+  for (const AddressedJob& child : command.follow_ups) {
+    outcome.items.push_back(is_stale ? dropped : SendToChildren(child, job->kin.depth + 1U));
+  }
+  return outcome;
+}
+
+// --- The way to a child.
+
+ItemOutcome Oracle::SendToChildren(const AddressedJob& job, uint32_t depth) {
+  const std::string target = "*" + std::string(job.queue);
+  if (job.role != JobRole::kCancel && ShardOfQueue(job.queue, shards_) == shard_ &&
+      LoadOf(target).jobs == 0) {
+    const ItemOutcome item =
+        Arrive(job, {.caps = Entry::Caps::kNone,
+                     .kin = {.depth = depth, .stays_buried = job.role == JobRole::kWaitingChild}});
+    if (item.deduplicated) Use("child is there already");
+    if (item.code == OutcomeCode::kOk) return item;
+  }
+  return AddNewOutboxEntry(job, {target, ShardEnd(shard_)}, {.kin = {.depth = depth}});
+}
+
+OutcomeCode Oracle::ReceiveChildOrCancel(const Arrival& arrival) {
+  const AddressedJob& job = arrival.job;
+  if (job.role != JobRole::kCancel) {
+    if (arrival.depth < 1 || arrival.depth > 15) return OutcomeCode::kInvalidArgument;
+    const Kinship kin = {.depth = arrival.depth,
+                         .stays_buried = job.role == JobRole::kWaitingChild};
+    return Arrive(job, {.caps = Entry::Caps::kNone, .kin = kin}).code;
+  }
+  const QueueRecord* const queue = Queue(job.queue);
+  if (queue == nullptr) return OutcomeCode::kOk;
+  const auto key = dedups_.find({queue->id, std::string(job.spec.dedup_key)});
+  if (Job* const child = key == dedups_.end() ? nullptr : Refreshed(key->second.job)) {
+    Use(Cancel(child) ? "cancel ends a child" : "cancel waits for a running child");
+  }
+  return OutcomeCode::kOk;
+}
+
+Outcome Oracle::Do(const CancelChildrenCommand& command) {
+  const std::set<JobId> parents(command.parents.begin(), command.parents.end());
+  const auto is_cancel = [](const AddressedJob& job) {
+    return job.role == JobRole::kCancel && CanTravel(job);
+  };
+  if (parents.empty() || parents.size() != command.parents.size() ||
+      !std::ranges::all_of(command.follow_ups, is_cancel)) {
+    return Just(OutcomeCode::kInvalidArgument);
+  }
+  for (const JobId id : parents) {
+    if (!travel_.entries.contains(id) || travel_.entries.at(id).travel != Travel::kEnding) {
+      return Just(OutcomeCode::kRecordChanged);
+    }
+  }
+  Outcome outcome;
+  for (const AddressedJob& job : command.follow_ups)
+    outcome.items.push_back(SendToChildren(job, 0));
+  for (const JobId id : command.parents) {
+    Job parent = travel_.entries.at(id);
+    parent.kin.open_children = parent.kin.has_strays = 0;
+    const QueueRecord* const source = SourceOf(parent);
+    LaneState& lane = travel_.lanes.at(parent.queue).state;
+    lane = {.waiting_since = now_, .arrived = std::max(lane.arrived, parent.due)};
+    travel_.entries.erase(id);
+    Use(parent.kin.depth == 0 ? "ended root is released" : "ended parent goes on to its own");
+    if (parent.kin.depth == 0) {
+      KeepRecord(parent, source);
+    } else {
+      TellRelatives(parent, source == nullptr ? ShardEnd(shard_) : source->name);
+    }
+  }
+  return outcome;
+}
+
+// --- The way back.
+
+std::string Oracle::TargetOfRelatives(const Job& job) const {
+  if (job.kin.open_children != 0 || job.kin.has_strays != 0) return "!";
+  return "#" + std::to_string(job.batch.value() % shards_);
+}
+
+void Oracle::TellRelatives(Job job, const std::string& source) {
+  if (is_order_open_) {
+    untold_[job.id] = {job, source};
+    return given_up_.push_back(job.id);
+  }
+  const std::string target = TargetOfRelatives(job);
+  job.travel = target == "!" ? Travel::kEnding : Travel::kResult;
+  job.last_try = false;
+  if (job.ending == Ending::kPurged) Use(target == "!" ? "parent is purged" : "child is purged");
+  if (job.ending == Ending::kExpired && job.kin.depth != 0) Use("child expires");
+  AddOutboxEntry(job, {target, source});
+}
+
+void Oracle::SendEnd(JobId id) {
+  if (const auto untold = untold_.extract(id)) {
+    return TellRelatives(untold.mapped().first, untold.mapped().second);
+  }
+  Use("child fails");
+  Finish(id, Ending::kFailed, {.statuses = id == pushed_ ? history_.notes.at(id).statuses : ""});
+}
+
+bool Oracle::IsKeptByUntold(const TravelState::Lane& lane) const {
+  return report_ != nullptr && report_->has_lane(lane.id) &&
+         std::ranges::any_of(untold_, [&](const auto& entry) {
+           const auto& [job, source] = entry.second;
+           return lane.source == source && lane.target == TargetOfRelatives(job);
+         });
+}
+
+void Oracle::ReceiveResult(const Arrival& arrival) {
+  Job* const parent = Find(arrival.parent);
+  // A job without steps has called nobody.
+  if (parent == nullptr || parent->kin.steps == 0) return Use("result is dropped");
+  const bool wakes = IsSuspended(*parent) && parent->kin.open_children == 1;
+  if (parent->kin.open_children != 0) --parent->kin.open_children;
+  AppendStep(parent, arrival.step);
+  Use(wakes ? "last result wakes its parent" : "result is only stored");
+  if (wakes) MakeReadyOrDelayed(parent, LogDuration());
+}
+
+}  // namespace holdfast
