@@ -42,7 +42,6 @@ constexpr const char* kRareRules[] = {
     "job goes to the back",
     "job goes to the back of its group",
     "job of a workflow is not moved",
-    "job with steps is not replaced",
     "kicked member is pending again",
     "kicked member stays failed",
     "kicked parent suspends again",

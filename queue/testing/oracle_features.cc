@@ -92,7 +92,6 @@ std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, QueueId queue, Ba
   }
   item.state = earlier->state;
   item.state_known = true;
-  if (replaces && !earlier->kin.empty()) Use("job with steps is not replaced");
   if (!replaces || !earlier->kin.empty() ||
       (item.state != JobState::kReady && item.state != JobState::kDelayed)) {
     item = JoinBatch(batch, item);
