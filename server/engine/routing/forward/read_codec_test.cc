@@ -34,6 +34,9 @@ auto ReadTie(const JobKeyQuery& v) {
   return std::tie(v.queue, v.dedup_key, v.stale, v.failures_max, v.with_finished, v.with_note,
                   v.with_payload);
 }
+auto ReadTie(const StepListQuery& v) {
+  return std::tie(v.job, v.first, v.stale, v.with_outbox_entry);
+}
 auto ReadTie(const JobListQuery& v) {
   return std::tie(v.queue, v.state, v.after, v.limit, v.payload_bytes_max, v.stale, v.failures_max,
                   v.order, v.group, v.in_turn, v.finished, v.with_notes);
@@ -69,7 +72,8 @@ auto ReadTie(const LaneView& v) {
 auto ReadTie(const QueryResult& v) {
   return std::tie(v.status, v.code, v.more, v.last, v.cluster_record.version,
                   v.cluster_record.record, v.default_retry, v.defaults_differ, v.now, v.last_job,
-                  v.applied_time, v.catalog_stamp, v.last_group, v.batches, v.last_departure);
+                  v.applied_time, v.catalog_stamp, v.last_group, v.batches, v.last_departure,
+                  v.step_rows);
 }
 auto ReadTie(const RequestIdentity& v) {
   return std::tie(v.session, v.sequence, v.floor, v.digest_high, v.digest_low, v.lifetime, v.slot);
@@ -122,7 +126,8 @@ class RandomReads : public RandomValues {
         GroupListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag(), Flag()},
         BatchListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag()},
         LaneListQuery{Text(), Limit(), Flag()},
-        JobKeyQuery{Text(), "k" + Text(), Flag(), Number32(), Flag(), Flag(), Flag()}};
+        JobKeyQuery{Text(), "k" + Text(), Flag(), Number32(), Flag(), Flag(), Flag()},
+        StepListQuery{JobId(Number()), Number32(), Flag(), Flag()}};
   }
 
   JobView View() {
@@ -225,7 +230,8 @@ TEST(ReadCodec, EveryQueryKeepsEveryField) {
 TEST(ReadCodec, ResultKeepsEveryField) {
   RandomReads random(2);
   for (int round = 0; round < 200; ++round) {
-    const QueryResult sent = random.Result();
+    QueryResult sent = random.Result();
+    if (random.Flag()) sent.step_rows = {random.Text(), random.Text()};
     const QueryResult back = DecodeAnswerTo(kTwoQueuesQuery, EncodeQueryReply(sent));
     ASSERT_TRUE(ReadTie(back) == ReadTie(sent)) << back.status;
     ASSERT_TRUE(AreTiedAlike(back.jobs, sent.jobs));
@@ -275,6 +281,8 @@ TEST(ReadCodec, BytesAreAsDocumented) {
   EXPECT_EQ(hex(EncodeReadRequest(Query(JobQuery{.job = JobId(300)}))), "100100ac020000000001");
   EXPECT_EQ(hex(EncodeReadRequest(Query(JobKeyQuery{.queue = "q", .dedup_key = "k"}))),
             "10010d0171016b0000000001");
+  EXPECT_EQ(hex(EncodeReadRequest(Query(StepListQuery{JobId(300), 7, false, true}))),
+            "10010eac02070001");
   EXPECT_EQ(hex(EncodeReadRequest(AddWaits{.session = {ReplicaId(2), 5}})), "1201020500");
   EXPECT_EQ(hex(EncodeReadRequest(CancelWaits{{ReplicaId(2), 5}, {WaitId(3)}})), "130102050103");
   EXPECT_EQ(hex(EncodeQueryReply(FailedQuery(absl::UnavailableError("no")))), "0e026e6f");
@@ -311,9 +319,23 @@ TEST(ReadCodec, CutExtendedAndMisshapenResultsAreRefused) {
   }
   EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(kTwoQueuesQuery, bytes + '\0').status));
   EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(TotalsQuery(), bytes).status));
-  for (const Query& query : {Query(JobQuery()), Query(JobKeyQuery())}) {
+  for (const Query& query : {Query(JobQuery()), Query(JobKeyQuery()), Query(StepListQuery())}) {
     EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(query, EncodeQueryReply(QueryResult())).status));
   }
+}
+
+// A reader would ask again forever after an empty page.
+TEST(ReadCodec, PageOfStepsIsEmptyExactlyAtTheEnd) {
+  QueryResult result;
+  result.jobs.emplace_back().job.kin.steps = 2;
+  const auto is_accepted = [&result](uint32_t first) {
+    return DecodeAnswerTo(StepListQuery{.first = first}, EncodeQueryReply(result)).status.ok();
+  };
+  EXPECT_FALSE(is_accepted(1));
+  EXPECT_TRUE(is_accepted(2));
+  result.step_rows = {"row"};
+  EXPECT_TRUE(is_accepted(1));
+  EXPECT_FALSE(is_accepted(2));
 }
 
 }  // namespace

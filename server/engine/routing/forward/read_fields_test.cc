@@ -1,6 +1,7 @@
 // Nodes of two releases exchange these bytes during an upgrade. The hex of level 6 is what release
 // 0.2.0 writes, so it never changes.
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -109,6 +110,12 @@ TEST(ReadFields, EachFieldOfLevel7RoundTripsAlone) {
       [](QueryResult& r) { r.queues[0].flow.Mutable().fence = 1; },
       [](QueryResult& r) { r.queues[0].retiming.Mutable().stage = RetimingStage::kReady; },
       [](QueryResult& r) { r.jobs[0].job.has_own_ttl = true; },
+      [](QueryResult& r) { r.jobs[0].job.kin.stays_buried = 1; },
+      [](QueryResult& r) { r.jobs[0].job.kin = UnpackKinship(UINT64_MAX); },
+      [](QueryResult& r) { r.jobs[0].job.travel = Travel::kEnding; },
+      [](QueryResult& r) { r.jobs[0].job.ending = Ending::kFailed; },
+      [](QueryResult& r) { r.queues[0].flow.Mutable().suspended = 1; },
+      [](QueryResult& r) { r.step_rows = {"row"}; },
       [](QueryResult& r) { r.batches[0].is_strict = true; },
       [](QueryResult& r) { r.batches[0].failed_members = 1; },
       [](QueryResult& r) { r.batches[0].stopping = 1; },
@@ -124,6 +131,7 @@ TEST(ReadFields, EachFieldOfLevel7RoundTripsAlone) {
     EXPECT_TRUE(back.jobs[0].note == sent.jobs[0].note);
     EXPECT_TRUE(Same(back.queues.at(0), sent.queues[0]));
     EXPECT_TRUE(back.batches == sent.batches);
+    EXPECT_EQ(back.step_rows, sent.step_rows);
   }
 }
 

@@ -19,9 +19,11 @@
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/place_codec.h"
 #include "server/engine/codec/row_keys.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 #include "server/engine/shard/overlay/flush_batch.h"
 #include "server/engine/shard/overlay/note_reader.h"
+#include "server/engine/shard/overlay/step_reader.h"
 #include "storage/memory_state/memory_state_store.h"
 
 namespace holdfast {
@@ -37,6 +39,7 @@ struct Model {
     Job job;
     std::string payload;
     std::optional<JobNote> note = std::nullopt;
+    std::vector<std::string> step_rows = {};
   };
   std::map<JobId, JobAndPayload> jobs;
   std::map<std::pair<QueueId, std::string>, DedupRecord> dedups;
@@ -70,6 +73,9 @@ Rows RowsOf(const Model& model) {
     rows[{Table::kJob, JobRowKey(kShard, id)}] = EncodeJobRow(entry.job);
     rows[{Table::kPayload, JobRowKey(kShard, id)}] = entry.payload;
     if (entry.note) rows[{Table::kPayload, NoteRowKey(kShard, id)}] = EncodeNoteRow(*entry.note);
+    for (uint32_t number = 0; number < entry.step_rows.size(); ++number) {
+      rows[{Table::kMeta, StepRowKey(kShard, id, number)}] = entry.step_rows[number];
+    }
     for (const IndexPlace& place : IndexPlacesOf(id, PlacesOf(entry.job))) {
       rows[{Table::kIndex, IndexKey(kShard, place.set, place.key)}] =
           EncodeJobIndexRow(place.key, id);
@@ -136,7 +142,8 @@ class FlushModelTest : public ::testing::Test {
     return job;
   }
 
-  // Reports a change of the job. Its note may change too, to a small one, a large one or none.
+  // Reports a change of the job. Its note may change too, to a small one, a large one or none. It
+  // may gain steps.
   void Report(const JobPlaces* before, Model::JobAndPayload* entry) {
     const bool changes_note = prng_.Chance(1, 2);
     if (changes_note && entry->note.has_value() && prng_.Chance(1, 2)) {
@@ -146,6 +153,11 @@ class FlushModelTest : public ::testing::Test {
           JobNote{.value = std::string(prng_.Below(400), 'r'), .successor = JobId(prng_.Next())};
     }
     entry->job.note_bytes = entry->note ? BytesOf(*entry->note) : 0;
+    for (uint64_t n = prng_.Chance(2, 3) ? 0 : prng_.Between(1, 2); n > 0; --n) {
+      const StepRow row = {LogTime::FromMicros(prng_.Next()), EncodeStep({.name = "a"})};
+      overlay_.StepAdded(entry->job.id, entry->job.kin.steps++, row);
+      entry->step_rows.push_back(EncodeStepRow(row));
+    }
     overlay_.JobChanged(entry->job.id, before, &entry->job);
     if (changes_note) overlay_.NoteChanged(entry->job.id, entry->note ? &*entry->note : nullptr);
   }
@@ -160,6 +172,8 @@ class FlushModelTest : public ::testing::Test {
       if (prng_.Chance(1, 3)) {
         overlay_.JobChanged(slot->first, &before, nullptr);
         if (slot->second.note) overlay_.NoteChanged(slot->first, nullptr);
+        const uint32_t steps = slot->second.job.kin.steps;
+        if (steps != 0) overlay_.StepsGone(slot->first, steps);
         model_.jobs.erase(slot);
       } else {
         slot->second.job = AnyChange(slot->second.job);
@@ -299,7 +313,8 @@ class FlushModelTest : public ::testing::Test {
     at_freeze_.reset();
   }
 
-  // What is not dirty is in the store as in the model; payloads and notes are in one of the two.
+  // What is not dirty is in the store as in the model; payloads, notes and steps are in one of the
+  // two.
   void CheckReads() {
     const auto snapshot = store_.Snapshot();
     const Rows rows = RowsOf(*snapshot);
@@ -315,6 +330,9 @@ class FlushModelTest : public ::testing::Test {
       notes.Add(entry.job, overlay_, &note);
       EXPECT_EQ(notes.ReadStored(*snapshot), absl::OkStatus());
       EXPECT_TRUE(note == entry.note);
+      StepReader steps(kShard, entry.job, 0, overlay_);
+      EXPECT_TRUE(steps.complete() || steps.ReadStored(*snapshot).ok());
+      EXPECT_EQ(steps.TakeRows(), entry.step_rows);
       if (const auto payload = overlay_.FindPayload(id); payload.has_value()) {
         EXPECT_EQ(payload->bytes, entry.payload);
       } else {
@@ -571,11 +589,11 @@ TEST_F(DamageTest, MissingOrChangedNoteIsRefused) {
 
 TEST_F(DamageTest, BadJobRowIsRefusedNamingTableAndKey) {
   ASSERT_TRUE(Scan().ok());
-  Put(Table::kJob, key_, "\x09");
+  Put(Table::kJob, key_, "\x0a");
   ExpectDataLoss(Scan(), "table kJob, key 00000001");
   Needs needs;
   needs.jobs.push_back(id_);
-  ExpectDataLoss(FetchNeeds(*store_.Snapshot(), kShard, needs).status(), "version 9");
+  ExpectDataLoss(FetchNeeds(*store_.Snapshot(), kShard, needs).status(), "version 10");
 }
 
 TEST_F(DamageTest, IndexRowWithoutItsJobIsRefused) {
