@@ -7,14 +7,16 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "base/status_macros.h"
+#include "absl/status/statusor.h"
 #include "server/engine/codec/step_codec.h"
 
 namespace holdfast {
 
 absl::Status OpenCalls::Add(const std::vector<std::string>& step_rows) {
   for (const std::string& row : step_rows) {
-    ASSIGN_OR_RETURN(const StepView step, DecodeStepRow(row));
+    const absl::StatusOr<StepView> decoded = DecodeStepRow(row);
+    if (!decoded.ok()) return decoded.status();
+    const StepView& step = *decoded;
     const std::pair<std::string, std::string> key(step.name, step.queue);
     if (step.kind == StepKind::kCall) {
       calls_[key] = {.row = rows_, .time = step.time, .is_open = true};
