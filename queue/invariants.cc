@@ -37,7 +37,8 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   if (job.needs_target) CHECK(IsOutboxEntry(job));
   if (job.awaits_outbox) CHECK(IsBuried(job));
   if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
-    CHECK(job.state == JobState::kReserved && !HoldsKey(job) && !IsBatchMember(job));
+    CHECK(job.state == JobState::kReserved && (!HoldsKey(job) || IsChild(job)) &&
+          !IsBatchMember(job));
   }
   if (job.tie != BatchTie::kPending) CHECK(IsInBatch(job));
   if (job.travel == Travel::kResult) CHECK(IsChild(job) && job.ending != Ending::kNone);

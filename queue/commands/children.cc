@@ -94,7 +94,8 @@ OutcomeCode DeliverResult(const Arrival& arrival, MachineParts* machine) {
   Job& job = node->job;
   QueueState* const queue = machine->tables.queues.FindOwner(job);
   // After a forced recovery that has reused ids, this may be an unrelated job.
-  if (queue == nullptr || job.kin.steps == 0) return OutcomeCode::kOk;
+  if (queue == nullptr || (job.kin.steps == 0 && job.kin.open_children == 0))
+    return OutcomeCode::kOk;
   if (MutantIs(Mutant::kResultNeedsRoom) && !HasRoomForJob(queue->record)) {
     return OutcomeCode::kQueueFullJobs;
   }

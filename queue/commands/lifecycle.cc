@@ -212,7 +212,9 @@ bool Lifecycle::Cancel(QueueState* queue, JobNode* node, uint32_t keep_seconds) 
   ChangeInPlace(queue, node, [&] {
     job.is_cancelled = true;
     if (keep_seconds > job.keep_seconds) job.keep_seconds = keep_seconds;
-    FreeKey(queue, &job);  // a new job with its key must not count as a duplicate of this one
+    // A new job with its key must not count as a duplicate of this one. A child that is sent again
+    // must, because its parent still gets this one's end.
+    if (!IsChild(job)) FreeKey(queue, &job);
     if (!IsBatchMember(job)) return;
     tables_->batches.Retie(&job, IsAwaitedByBatch(job) ? BatchTie::kStopping : BatchTie::kNamed,
                            globals_->now());

@@ -575,7 +575,7 @@ struct Arrival {
   uint32_t depth = 0;     // of a child: 1 to kDepthMax
   // Not 0: a child's end, in place of a job. The step is appended to this job, which becomes ready
   // if it is suspended and that was its last open child. It is never refused, but dropped if the
-  // job has left its queue.
+  // job has left its queue, or has neither steps nor open children.
   JobId parent = {};
   std::string_view step = {};  // encoded
 };

@@ -20,6 +20,10 @@ std::string_view TargetOfLane(const QueueRecord& lane) {
   return std::string_view(lane.name).substr(1, lane.name.find(' ') - 1);
 }
 
+size_t KindOfTarget(std::string_view target) {
+  return static_cast<size_t>(LaneEnds{.target = target, .source = {}}.kind());
+}
+
 std::optional<ShardId> ShardInLaneEnd(std::string_view end) {
   uint32_t shard = 0;
   if (!end.starts_with('#')) return std::nullopt;
@@ -77,12 +81,13 @@ std::optional<LaneEnds> ParseLaneName(std::string_view name) {
 }
 
 bool Outbox::HasRoom(std::string_view target) const {
+  const Load& all = by_kind_[KindOfTarget(target)];
   const auto found = by_target_.find(target);
   if (found == by_target_.end()) {
-    return load_.jobs / 2 < row_.jobs_max && load_.bytes / 2 < row_.bytes_max;
+    return all.jobs / 2 < row_.jobs_max && all.bytes / 2 < row_.bytes_max;
   }
   const Load& own = found->second;
-  return load_.jobs + 3 * own.jobs < row_.jobs_max && load_.bytes + 3 * own.bytes < row_.bytes_max;
+  return all.jobs + 3 * own.jobs < row_.jobs_max && all.bytes + 3 * own.bytes < row_.bytes_max;
 }
 
 const ChannelRow& Outbox::channel(ShardId peer) const {
@@ -112,7 +117,7 @@ void Outbox::Entered(const QueueRecord& lane, const Load& load) {
   const std::string_view target = TargetOfLane(lane);
   auto own = by_target_.find(target);
   if (own == by_target_.end()) own = by_target_.emplace(target, Load()).first;
-  for (Load* const sum : {&load_, &own->second}) {
+  for (Load* const sum : {&load_, &by_kind_[KindOfTarget(target)], &own->second}) {
     sum->jobs += load.jobs;
     sum->bytes += load.bytes;
   }
@@ -125,7 +130,7 @@ void Outbox::Left(const QueueRecord& lane, const Load& load) {
   const std::string_view target = TargetOfLane(lane);
   const auto own = by_target_.find(target);
   CHECK(own != by_target_.end());
-  for (Load* const sum : {&load_, &own->second}) {
+  for (Load* const sum : {&load_, &by_kind_[KindOfTarget(target)], &own->second}) {
     sum->jobs -= load.jobs;
     sum->bytes -= load.bytes;
   }

@@ -33,6 +33,8 @@
 #ifndef HOLDFAST_QUEUE_TABLES_OUTBOX_H_
 #define HOLDFAST_QUEUE_TABLES_OUTBOX_H_
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -101,7 +103,8 @@ class Outbox {
   bool HasOutboxEntriesFor(std::string_view target) const { return by_target_.contains(target); }
   // A target may take a quarter of the room that the others leave, and one command may exceed that.
   // A target without outbox entries has room up to twice the limit, so blocked ones do not shut it
-  // out.
+  // out. Plain jobs count only against each other, and so do children with their cancels. Results
+  // and ended parents count against neither, because no limit holds them back.
   bool HasRoom(std::string_view target) const;
   // Children have their own share, so follow-ups that wait for a full queue do not stop them.
   bool HasRoomForChild(std::string_view queue) const {
@@ -136,6 +139,7 @@ class Outbox {
   OutboxRow row_;
   bool changed_ = false;
   Load load_;
+  std::array<Load, 4> by_kind_;  // LaneKind
   absl::btree_map<std::string, Load, std::less<>> by_target_;
   BusyLanes busy_lanes_;
   absl::btree_set<std::string, std::less<>> ending_lanes_;

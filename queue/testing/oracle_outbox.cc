@@ -47,7 +47,14 @@ bool Oracle::OutboxHasRoom(std::string_view target) const {
     return others < most && 4 * own < most - others;
   };
   const Outbox::Load own = LoadOf(target);
-  const Outbox::Load all = LoadOf({});
+  // Children compete only with children, and plain jobs with plain jobs.
+  Outbox::Load all;
+  for (const auto& [id, entry] : travel_.entries) {
+    const std::string& other = travel_.lanes.at(entry.queue).target;
+    if (target.starts_with('*') ? !other.starts_with('*') : !IsValidQueueName(other)) continue;
+    ++all.jobs;
+    all.bytes += BytesOfJob(entry);
+  }
   if (own.jobs == 0) {
     return all.jobs < 2 * travel_.outbox.jobs_max && all.bytes < 2 * travel_.outbox.bytes_max;
   }

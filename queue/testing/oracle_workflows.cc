@@ -230,8 +230,10 @@ bool Oracle::IsKeptByUntold(const TravelState::Lane& lane) const {
 
 void Oracle::ReceiveResult(const Arrival& arrival) {
   Job* const parent = Find(arrival.parent);
-  // A job without steps has called nobody.
-  if (parent == nullptr || parent->kin.steps == 0) return Use("result is dropped");
+  // A job without steps and open children has called nobody.
+  if (parent == nullptr || (parent->kin.steps == 0 && parent->kin.open_children == 0)) {
+    return Use("result is dropped");
+  }
   const bool wakes = IsSuspended(*parent) && parent->kin.open_children == 1;
   if (parent->kin.open_children != 0) --parent->kin.open_children;
   AppendStep(parent, arrival.step);

@@ -210,7 +210,7 @@ void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey
   }
   const auto* const complete = std::get_if<CompleteCommand>(&command.body);
   if (complete != nullptr && caller().limits().limits_storage() &&
-      (complete->mode == CompleteMode::kSuspend || complete->mode == CompleteMode::kContinue)) {
+      (complete->mode == CompleteMode::kSuspend || BytesOfValues(complete->steps) > 0)) {
     if (const auto full = CountWorkflow(*complete, &done))
       return std::move(done)(Refuse(*full, ""));
     return options_.engine->Execute(confined, std::move(done), client);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -104,6 +105,14 @@ absl::StatusOr<StepView> DecodeStepRow(std::string_view row) {
   absl::StatusOr<StepView> step = DecodeStep(StepOfRow(row));
   if (step.ok()) step->time = LogTime::FromMicros(micros);
   return step;
+}
+
+size_t BytesOfValues(const std::vector<std::string_view>& steps) {
+  size_t bytes = 0;
+  for (const std::string_view step : steps) {
+    if (step.starts_with(static_cast<char>(StepKind::kValue))) bytes += step.size();
+  }
+  return bytes;
 }
 
 std::string_view StepOfRow(std::string_view row) { return row.substr(kStepRowHeadBytes); }

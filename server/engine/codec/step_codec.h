@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
@@ -46,6 +47,8 @@ std::string EncodeStep(const StepView& step);
 absl::StatusOr<StepView> DecodeStep(std::string_view bytes);
 absl::StatusOr<StepView> DecodeStepRow(std::string_view row);
 std::string EncodeStepRow(const StepRow& row);
+// Of the encoded steps of StepKind::kValue. The other kinds that a worker adds are short.
+size_t BytesOfValues(const std::vector<std::string_view>& steps);
 // The encoded step within a row. REQUIRES: the row decodes.
 std::string_view StepOfRow(std::string_view row);
 

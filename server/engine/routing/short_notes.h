@@ -7,19 +7,16 @@
 #include <algorithm>
 #include <cstddef>
 #include <string_view>
-#include <variant>
 
 #include "queue/model/command.h"
 #include "queue/model/job_note.h"
-#include "queue/model/workflow.h"
+#include "server/engine/shard/disk_pass.h"
 
 namespace holdfast {
 
 // A value of this size stays: the reason for its loss would take about as much room.
 inline constexpr size_t kShortNoteBytesMax = 64;
 static_assert(kResultLostToFullDisk.value.size() <= kShortNoteBytesMax);
-// A workflow cannot go on without its results, so these may be longer.
-inline constexpr size_t kShortStepBytesMax = 4 << 10;
 
 inline bool IsLongResult(const ResultView& result) {
   return result.value.size() > kShortNoteBytesMax && !result.only_for_parent;
@@ -29,14 +26,6 @@ inline void ShortenResult(ResultView* result) {
   if (!IsLongResult(*result)) return;
   result->only_for_parent = true;
   if (result->value.size() > kShortStepBytesMax) *result = kResultLostToFullDisk;
-}
-// True of steps that wait for room. Those that end a lease never do.
-inline bool AddsLongSteps(const CommandBody& body) {
-  const auto* const complete = std::get_if<CompleteCommand>(&body);
-  if (complete == nullptr || complete->mode != CompleteMode::kContinue) return false;
-  size_t bytes = 0;
-  for (const std::string_view step : complete->steps) bytes += step.size();
-  return bytes > kShortStepBytesMax + kStepNameBytesMax + kShortNoteBytesMax;
 }
 
 inline bool HasLongNote(const DeleteJobCommand& command) {

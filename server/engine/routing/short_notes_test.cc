@@ -26,13 +26,16 @@ TEST(ShortNotes, OnlyAChildKeepsAResultOfUpTo4KiB) {
   }
 }
 
-TEST(ShortNotes, LongStepsWaitUnlessTheyEndALease) {
-  const std::string step(4096 + 200, 's');
+TEST(ShortNotes, LongValuesWaitAndOtherStepsDoNot) {
+  const std::string step(4096 + 200, static_cast<char>(StepKind::kValue));
   CompleteCommand complete = {.mode = CompleteMode::kContinue, .steps = {step}};
   EXPECT_FALSE(AddsLongSteps(complete));
   complete.steps.push_back(step);
   EXPECT_TRUE(AddsLongSteps(complete));
   complete.mode = CompleteMode::kBury;
+  EXPECT_TRUE(AddsLongSteps(complete));
+  const std::string reset(200, static_cast<char>(StepKind::kReset));
+  complete.steps.assign(1000, reset);
   EXPECT_FALSE(AddsLongSteps(complete));
 }
 

@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_SERVER_ENGINE_SHARD_DISK_PASS_H_
 #define HOLDFAST_SERVER_ENGINE_SHARD_DISK_PASS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <variant>
@@ -13,6 +14,7 @@
 #include "base/mutant.h"
 #include "queue/model/command.h"
 #include "queue/model/job.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/exchange.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 
@@ -23,6 +25,16 @@ enum class DiskPass : uint8_t {
   kYes,     // a transfer from a shard that is nearly full too, and so gains what the target loses
   kIfFits,  // an exchange: see FitsOnFullDisk
 };
+
+// A workflow cannot go on without its results, so those of this size pass.
+inline constexpr size_t kShortStepBytesMax = 4 << 10;
+// True of values of steps that wait for room, as new jobs do.
+inline bool AddsLongSteps(const CommandBody& body) {
+  const auto* const complete = std::get_if<CompleteCommand>(&body);
+  constexpr size_t kNameAndFramingBytes = 256;
+  return complete != nullptr &&
+         BytesOfValues(complete->steps) > kShortStepBytesMax + kNameAndFramingBytes;
+}
 
 // REQUIRES: the gate is closed for the command's shard.
 inline DiskPass DiskPassOf(const CommandBody& body, const EnqueueGate& gate) {

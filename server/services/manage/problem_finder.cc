@@ -100,6 +100,13 @@ FoundProblem ProblemOfStuckWorkflows(const LaneView& lane) {
       .kind = ProblemKind::kOutboxStuck,
       .queues = {queue},
       .message = absl::StrCat(lane.entries, jobs, ": ", AdviceOnRefusal(lane.state.refusal))};
+  if (ends.kind() == LaneKind::kEnding) {
+    problem.message = absl::StrCat("the children of ", lane.entries, " ended ",
+                                   lane.entries == 1 ? "parent" : "parents",
+                                   " are not being cancelled, because the shard's leader cannot "
+                                   "read the steps or write to its "
+                                   "log. Run: holdfast cluster status");
+  }
   FillWallTime(MonotonicTime::Now() - absl::Microseconds(lane.waited.micros()), &problem.since);
   return problem;
 }

@@ -160,6 +160,7 @@ std::optional<Failure> ListTransitPairs(BlockingEngine* engine, const auth::Call
   const std::string& only = request.queue();
   for (const LaneView& lane : result.lanes) {
     const LaneEnds ends = {.target = lane.target, .source = lane.source};
+    if (ends.kind() == LaneKind::kEnding) continue;  // nothing travels from there
     if (!only.empty() && ends.source_queue() != only && ends.target_queue() != only) continue;
     const std::string source = shown(ends.source_queue());
     const std::string target = shown(ends.target_queue());
@@ -210,7 +211,7 @@ std::optional<Failure> DeleteJobsInTransit(BlockingEngine* engine, const auth::C
     return FailureOf(*MakeViolation(
         "kind",
         "must be empty: children and results in transit cannot be deleted, because their parents "
-        "would wait forever. Delete the parent instead"));
+        "would wait forever. Remove the cause that `holdfast why` gives for the parent"));
   }
   if (auto failure = CheckLaneAccess(caller, auth::Permission::kManage, request)) return failure;
   if (request.all() != request.job_ids().empty()) {

@@ -120,7 +120,7 @@ class TasksTest(WorkflowCase):
     def test_children_in_transit_cannot_be_deleted(self) -> None:
         refusal = self.node.post("Manage/DeleteTransitJobs", 400, target_queue="leaves",
                                  kind="children", all=True)
-        self.assertIn("Delete the parent instead", json.dumps(refusal))
+        self.assertIn("parents would wait forever", json.dumps(refusal))
 
 
 class QuotaTest(WorkflowCase):

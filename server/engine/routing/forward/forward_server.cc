@@ -52,8 +52,10 @@ bool AreWhole(const DecodedCommand& decoded) {
   } else if (const auto* finish = std::get_if<FinishBatchCommand>(&body)) {
     return std::all_of(finish->follow_ups.begin(), finish->follow_ups.end(), IsWholeJob);
   } else if (const auto* deliver = std::get_if<DeliverCommand>(&body)) {
-    return std::all_of(deliver->arrivals.begin(), deliver->arrivals.end(),
-                       [](const Arrival& arrival) { return IsWholeJob(arrival.job); });
+    return std::all_of(
+        deliver->arrivals.begin(), deliver->arrivals.end(), [](const Arrival& arrival) {
+          return arrival.parent != JobId() || IsWholeJob(arrival.job);  // a result has no job
+        });
   }
   return true;
 }
@@ -168,7 +170,8 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   const uint32_t added_jobs = JobsAddedBy(command.body).count;
   const bool has_follow_up =
       enqueue != nullptr && enqueue->batch && enqueue->batch->has_follow_up();
-  if (options_.gate != nullptr && (added_jobs > 0 || has_follow_up)) {
+  if (options_.gate != nullptr &&
+      (added_jobs > 0 || has_follow_up || AddsLongSteps(command.body))) {
     absl::Status full = enqueue != nullptr ? options_.gate->Check(options_.shard)
                                            : options_.gate->CheckStartedWork(options_.shard);
     if (!full.ok() && !PassesFullDisk(command.body, *options_.gate, shard_->machine())) {
