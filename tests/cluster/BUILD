@@ -338,3 +338,31 @@ holdfast_python_test(
         "no-tsan",
     ],
 )
+
+# Takes packages from PyPI.
+holdfast_python_test(
+    name = "workflow_kills_test",
+    size = "large",
+    srcs = [
+        "workflow_kills_worker.py",
+        "//tests/harness:python",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//client/python:sources",
+        "//proto/google/rpc:sources",
+        "//proto/holdfast/manage/v1:sources",
+        "//proto/holdfast/placement/v1:sources",
+        "//proto/holdfast/push/v1:sources",
+        "//proto/holdfast/schedule/v1:sources",
+        "//proto/holdfast/v1:sources",
+        "//server:holdfast",
+    ],
+    main = "workflow_kills_test.py",
+    tags = [
+        "no-asan",
+        "no-tsan",
+        "requires-network",
+        "slow",
+    ],
+)
