@@ -21,7 +21,8 @@ worker = Worker(hf, concurrency=1, lease="3s", on_disconnect="release")
 
 def pause(job: Job, moment: str) -> None:
     """The number of rows tells a job's replays apart."""
-    point = f"{job.queue} {job.step_name or 'root'} {len(hf.list_steps(job.id))} {moment}"
+    rows = len(list(hf.list_steps(job.id)))
+    point = f"{job.queue} {job.step_name or 'root'} {rows} {moment}"
     seen, deadline = FOLDER / f"{point}.seen", time.monotonic() + PAUSE_S_MAX
     if not seen.exists():
         (FOLDER / f"{point}.{job.id}.paused").touch()
