@@ -81,6 +81,11 @@ void AddCausesOfChildren(const WaitFacts& facts, const MayInspectFn& may_inspect
     if (!child.job.has_value() || !IsSuspended(child.job->job)) {
       if (cause.job == JobId()) cause.job = child.subject.job;
       if (cause.other_queue.empty()) cause.other_queue = awaited.call.queue;
+      if (cause.kind == WaitKind::kNoWorker) {
+        absl::StrAppend(&cause.message,
+                        ". If it is an approval, answer it with: holdfast jobs finish ",
+                        child.subject.job.value());
+      }
     }
     causes->push_back(std::move(cause));
   }
