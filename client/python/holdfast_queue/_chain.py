@@ -28,6 +28,7 @@ from ._loop import Loop, OnResult, Task, outlast
 from ._outcomes import HandlerCancelled, Outcome, Skip, as_outcome, decisive, leaves
 from ._results import encode_result
 from ._returned_work import Ended, ReturnedWork, is_pending
+from ._step_rows import ChildFailed
 
 
 @dataclass(frozen=True)
@@ -47,8 +48,8 @@ class Step:
 
 
 def _is_unforgivable(error: BaseException) -> bool:
-    """Whether the error is or holds a cancellation, or an outcome that keeps the job."""
-    kinds = (Outcome, asyncio.CancelledError, HandlerCancelled)
+    """Whether the error is or holds a cancellation, or anything that keeps the job."""
+    kinds = (Outcome, ChildFailed, asyncio.CancelledError, HandlerCancelled)
     return any(isinstance(one, kinds) and not isinstance(one, Skip) for one in leaves(error))
 
 

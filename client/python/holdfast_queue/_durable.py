@@ -17,14 +17,14 @@ import hashlib
 import inspect
 import itertools
 import threading
-from collections.abc import Generator, Iterator
+from collections.abc import Awaitable, Generator, Iterator
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
 from . import _checks
 from ._durations import to_proto
 from ._job_rules import check_job, check_queue, label
 from ._limits import CHILDREN_MAX, STEP_NAME_BYTES_MAX
-from ._loop import outlast
+from ._loop import outcome_of, outlast, start_task
 from ._outcomes import Bury, HandlerCancelled, Suspended, leaves
 from ._protocol import COMPLETE_BURY, COMPLETE_SUSPEND, messages
 from ._results import decode_result, encode_result
@@ -57,7 +57,9 @@ class Handle:
         return self._get()
 
     def __await__(self) -> Generator[None, None, Any]:
-        yield from ()
+        # The other branches of a gather() make their calls before this one suspends the job. A
+        # finished handle waits too, so that a replay makes the calls in the same order.
+        yield
         return self._get()
 
 
@@ -68,6 +70,10 @@ def _running_task() -> object:
     except RuntimeError:
         return None
     return asyncio.current_task() if getattr(loop, "_thread_id", here) == here else None
+
+
+async def _awaited(work: Awaitable[Any]) -> Any:
+    return await work
 
 
 def _checked_name(name: object) -> str:
@@ -92,6 +98,7 @@ class Flow:
         # For each failed step that was asked for, the task that asked last. The oldest comes first.
         self._asked: dict[str, object] = {}
         self._running = 0
+        self._has_raised = False
         self._idle = Alarm()
         self.signal: Callable[[], BaseException] | None = None
 
@@ -119,7 +126,7 @@ class Flow:
         flow, name = _inside.get()
         if flow == id(self):
             raise RuntimeError(
-                f"job.{method} was called inside the step {name!r}, so a replay would skip it; "
+                f"{method} was called inside the step {name!r}, so a replay would skip it; "
                 "call it from the handler"
             )
 
@@ -129,7 +136,7 @@ class Flow:
 
     def _check_open(self) -> None:
         self.check_signal()
-        if self._job._ended:
+        if self._job._ended or self._has_raised:
             raise RuntimeError(f"the handler of {self._job!r} has ended: it is too late for a step")
 
     def _raise(self, signal: Callable[[], BaseException]) -> NoReturn:
@@ -176,6 +183,7 @@ class Flow:
         )
 
     def _results(self, steps: list[str]) -> list[Any]:
+        self.check_outside_step("Handle.result")
         with self._lock:
             self.check_signal()
             if not all(step in self._decided for step in steps):
@@ -265,8 +273,10 @@ class Flow:
         if name in self._decided:
             return self._results([name])[0]
         with self._running_step(name):
-            value = function()
-            row = self._row(name, await value if inspect.isawaitable(value) else value)
+            value, was_cancelled = function(), False
+            if inspect.isawaitable(value):
+                value, was_cancelled = await self._outlast_suspension(value)
+            row = self._row(name, value)
             stored = Alarm()
 
             def store() -> None:
@@ -277,9 +287,29 @@ class Flow:
 
             threading.Thread(target=store, name="holdfast-step", daemon=True).start()
             # The work is done, so a cancellation must not lose its value.
-            if await outlast([asyncio.wrap_future(stored)], lambda: None):
+            if await outlast([asyncio.wrap_future(stored)], lambda: None) or was_cancelled:
                 raise asyncio.CancelledError
         return self._stored(name)
+
+    async def _outlast_suspension(self, work: Awaitable[Any]) -> tuple[Any, bool]:
+        """Returns the work's value, and whether this task was cancelled in the meantime.
+
+        A TaskGroup cancels its other tasks at a suspension, and each replay would repeat the work.
+        """
+        task = start_task(_awaited(work))
+        was_cancelled = is_deferred = False
+        while not task.done():
+            try:
+                await asyncio.wait([task], timeout=_CANCEL_CHECK_S if is_deferred else None)
+            except asyncio.CancelledError:
+                was_cancelled = is_deferred = True
+            if is_deferred and (self.signal is not Suspended or self._job.cancelled.is_set()):
+                is_deferred = False
+                task.cancel()
+        value, error = outcome_of(task)
+        if error is not None:
+            raise error
+        return value, was_cancelled
 
     @contextlib.contextmanager
     def _running_step(self, name: str) -> Iterator[None]:
@@ -330,9 +360,14 @@ class Flow:
 
     def raised(self, error: BaseException) -> Steps[BaseException]:
         """The outermost middleware has raised this. Returns the error of the attempt."""
-        while self.signal is Suspended and self._running and not self._job.cancelled.is_set():
+        with self._lock:
+            self._has_raised, signal = True, self.signal
+        # The next attempt would repeat the running steps, so their values must be stored first.
+        while self._running and not self._job.cancelled.is_set():
             self._idle = Alarm()
             yield self._idle.sleep(_CANCEL_CHECK_S if self._running else 0)
+        if signal is None and self.signal is not None:
+            return self.signal()
         parts = leaves(error)
         failures = [one for one in parts if isinstance(one, ChildFailed)]
         if self.signal is not None or len(failures) < len(parts):

@@ -159,7 +159,7 @@ class Job:
         if self._ended:
             raise RuntimeError(f"the handler of {self!r} has ended: it is too late for a follow-up")
         if self._flow is not None:
-            self._flow.check_outside_step("follow_up")
+            self._flow.check_outside_step("job.follow_up")
         follow_up = FollowUp(queue, data, join_batch=join_batch, **options)
         if follow_up.join_batch and self.batch and follow_up.queue != self.queue:
             raise ValueError(f"join_batch: the batch is in {self.queue}, not in {follow_up.queue}")
@@ -184,7 +184,8 @@ class Job:
         calls return their stored results. Code outside steps therefore repeats.
 
         name: identifies the call in later runs; default: the queue. A repeated name gets a counter.
-        Without a name, the attempt fails if `data` differs from that of an earlier run.
+        Without a name, the attempt fails if `data` differs from that of an earlier run. Give
+        distinct names to the steps and calls of concurrent tasks, because their order can change.
         on_failure: with "fail", a failed child raises ChildFailed. With "wait", it stays buried,
         and this job waits until someone kicks or cancels it.
         options: those of Client.enqueue, except for deduplication. The child inherits this job's
@@ -220,12 +221,14 @@ class Job:
         """Runs `function` at least once, stores its value, and returns that value in later runs.
 
         In a `def` handler it blocks. In an `async def` handler, await it: `function` then runs on
-        the event loop, and may return an awaitable, such as that of asyncio.to_thread.
+        the event loop, and may return an awaitable, such as that of asyncio.to_thread. That runs
+        in its own task.
 
         The value is encoded and decoded as a result is, also in the first run, so a tuple becomes a
         list. If that fails or gives more than 256 KiB, the job is buried. If `function` raises,
-        nothing is stored. It must not call step, call, map, sleep or follow_up. Steps may run
-        concurrently. No further step starts once job.cancelled is set.
+        nothing is stored. It must not call step, call, map, sleep or follow_up, or ask a Handle
+        for its result. Steps may run concurrently. Running steps are stored before the job is
+        suspended or fails. No further step starts once job.cancelled is set.
         """
         return self._workflow("step").step(name, function)
 
@@ -250,7 +253,7 @@ class Job:
             raise RuntimeError(f"job.{method} needs a handler of Worker.job, not {where}")
         flow: Flow = self._flow or vars(self).setdefault("_flow", Flow(self))
         flow.check_signal()
-        flow.check_outside_step(method)
+        flow.check_outside_step(f"job.{method}")
         return flow
 
     def _end_with(self, ending: Any) -> None:

@@ -26,8 +26,8 @@ _ENDINGS = {
 class ChildFailed(Exception):
     """A child of job.call or job.map has ended without a result.
 
-    If it ends the handler, the job is buried without retries. A kick then repeats the calls whose
-    failures the handler did not catch, and keeps all other steps.
+    If it ends the handler, the job is buried without retries, even if middleware catches it. A kick
+    then repeats the calls whose failures the handler did not catch, and keeps all other steps.
 
     step, queue, child_id: the call and its job.
     outcome: "failed", "cancelled", "expired", or "lost" if the child's result could not be kept.

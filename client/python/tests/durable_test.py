@@ -237,6 +237,44 @@ class ReplayTest(FlowCase):
         self.assertEqual((self.result(), self.runs), (["slow", "p"], {"slow": 1, "p": 1}))
         self.assertEqual(self.kinds().count("suspended"), 1)
 
+    async def slow_step(self, job: Job) -> None:
+        async def slow() -> None:
+            self.runs["slow"] += 1
+            await asyncio.sleep(0.2)
+
+        await job.step("slow", slow)
+
+    def test_a_running_step_is_stored_before_a_failure(self) -> None:
+        async def root(job: Job) -> None:
+            await asyncio.gather(self.slow_step(job), job.step("bad", lambda: 1 / 0))
+
+        self.start(root)
+        self.assertRegex(self.failure(), "^ZeroDivisionError")
+        self.assertEqual(self.names("value"), ["slow"])
+
+    @unittest.skipIf(sys.version_info < (3, 11), "needs TaskGroup")
+    def test_only_a_suspension_does_not_cancel_a_running_step(self) -> None:
+        async def root(job: Job) -> None:
+            with contextlib.suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(job.step("endless", asyncio.Event().wait), 0.01)
+            async with asyncio.TaskGroup() as group:
+                group.create_task(self.slow_step(job))
+                await job.call("part", "p")
+
+        self.start(root)
+        self.assertEqual((self.result(), self.runs), (None, {"slow": 1, "p": 1}))
+
+    def test_gathered_coroutines_share_their_suspensions(self) -> None:
+        async def branch(job: Job, n: int) -> Any:
+            return await job.call("part", await job.call("part", n) + 10)
+
+        async def root(job: Job) -> Any:
+            return await asyncio.gather(*(branch(job, n) for n in range(5)))
+
+        self.start(root)
+        self.assertEqual(self.result(), [10, 11, 12, 13, 14])
+        self.assertEqual(self.kinds().count("suspended"), 2)
+
     def test_middleware_can_repeat_a_handler_without_repeating_its_steps(self) -> None:
         def twice(job: Job, run: Callable[[], Any]) -> Any:
             with contextlib.suppress(BaseException):
@@ -310,6 +348,16 @@ class FailuresTest(FlowCase):
         self.assertEqual(sorted(self.kinds()), ["buried", "suspended"])
         self.assertEqual(self.names("reset"), ["part"])
 
+    def test_middleware_cannot_forgive_a_failed_child(self) -> None:
+        def rescue(job: Job, run: Callable[[], Any]) -> None:
+            with contextlib.suppress(ChildFailed):
+                run()
+
+        self.broken = {"a"}
+        self.start(lambda job: job.call("part", "a").result(), middleware=[rescue])
+        self.assertRegex(self.failure(), "^ChildFailed: ")
+        self.assertEqual(self.names("reset"), ["part"])
+
     def test_a_lost_result_is_a_failure(self) -> None:
         self.start(lambda job: job.call("part", "x" * 300_000))
         self.assertRegex(self.failure(), "^ChildFailed: .* lost its result: .* 256 KiB")
@@ -333,6 +381,7 @@ class FailuresTest(FlowCase):
         cases: list[tuple[Handler, str]] = [
             (lambda job: job.step("s", lambda: job.call("part", 0)), "call .* inside the step 's'"),
             (lambda job: job.step("s", lambda: job.follow_up("q", 0)), "follow_up .* inside"),
+            (lambda job: job.step("s", job.call("part", 0).result), "result .* inside"),
             (lambda job: job.step("s", lambda: 1 / 0), "^ZeroDivisionError"),
             (lambda job: job.step("s", lambda: asyncio.sleep(0)), "needs an `async def`"),
             (lambda job: job.call("part", 0, name="n" * 201), "more than 200 bytes"),
