@@ -118,7 +118,7 @@ export class Durable implements HandleOwner {
       while (this.runningSteps > 0) await new Promise<void>((resolve) => (this.onIdle = resolve));
       if (!this.isOver && !this.fatal && this.unfinished.length > 0) this.suspendForCalls();
     }
-    this.isOver = true;
+    await this.end();
     if (this.job.suspended) return undefined;
     if (this.fatal !== undefined) throw this.fatal;
     const [first, ...others] = this.failures.filter((failure) => !this.deliveries.has(failure));
@@ -129,7 +129,7 @@ export class Durable implements HandleOwner {
   /** For a handler that has thrown. Ends as the run does. */
   async threw(error: unknown): Promise<unknown> {
     if (this.job.suspended || this.fatal !== undefined) return this.returned(undefined);
-    this.isOver = true;
+    await this.end();
     const thrown = singleErrors(error);
     if (!thrown.every((one) => one instanceof ChildFailed) || thrown[0] === undefined) throw error;
     // Promise.all takes all failures and throws only the first. Nothing survives the others.
@@ -139,6 +139,16 @@ export class Durable implements HandleOwner {
         thrown.some((one) => one.failures === failure.failures),
     );
     throw burial(thrown[0], uncaught);
+  }
+
+  /** Waits for the running steps, which the next attempt would repeat, until the job's signal. */
+  private async end(): Promise<void> {
+    this.isOver = true;
+    if (this.runningSteps === 0 || this.job.signal.aborted) return;
+    await new Promise<void>((resolve) => {
+      this.onIdle = resolve;
+      this.job.signal.addEventListener('abort', () => resolve(), { once: true });
+    });
   }
 
   /** False: the run is over, so the action must do nothing. */
@@ -193,7 +203,8 @@ export class Durable implements HandleOwner {
     for (const child of children) this.unfinished.push(child);
     if (children.length > 0) return new CallHandle(this);
     const read = (): R => {
-      const values = ends.map((end) => this.valueOf(end));
+      // An array with undefined could not be returned or passed on, because JSON has no such value.
+      const values = ends.map((end) => this.valueOf(end) ?? null);
       return (how === 'call' ? values[0] : values) as R;
     };
     return new CallHandle(this, read, this.failureIn(ends, queue));

@@ -10,7 +10,8 @@ import type { Suspension } from './verdicts';
 /**
  * A job that waits for a call or a sleep is suspended, and frees its slot. Later its handler runs
  * again from the top, and finished steps return their stored results. So clocks, random numbers and
- * side effects belong in steps. Steps match by name, and a repeated name becomes `NAME#2`.
+ * side effects belong in steps. Steps match by name, and a repeated name becomes `NAME#2`. So
+ * give distinct names to the steps and calls of concurrent branches, whose order can change.
  *
  * At a suspension, the awaited promise stays pending, so `catch` and `finally` blocks do not run.
  * The job is suspended whatever the handler or its middleware does afterwards, and later calls,
@@ -47,7 +48,8 @@ export abstract class DurableJob {
    * with unfinished calls is suspended too. If it throws, the children that were not added are
    * dropped.
    *
-   * The handle rejects with ChildFailed if the child fails, is cancelled or expires.
+   * The handle resolves with null if the child returns nothing. It rejects with ChildFailed if the
+   * child fails, is cancelled or expires.
    */
   call<R = unknown>(this: Job, queue: string, data?: unknown, options?: CallOptions): Handle<R> {
     return this.run('call').call(queue, data, options);
@@ -74,6 +76,7 @@ export abstract class DurableJob {
    *
    * Steps may run concurrently. Inside `work`, it is a TypeError to use `call`, `map`, `step`,
    * `sleep` or `followUp`, or to await a handle. After the job's signal, no new step starts.
+   * Running steps are stored before the job is suspended or fails.
    */
   step<R>(this: Job, name: string, work: () => R | PromiseLike<R>): Promise<R> {
     return this.run('step').step(name, work);

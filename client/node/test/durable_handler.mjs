@@ -65,6 +65,10 @@ export const HANDLERS = {
     const second = job.step('second', async () => typeof (await slow));
     return Promise.all([slow, second, job.call('echo', 1)]);
   },
+  halfway: (job) =>
+    Promise.all([job.step('slow', () => pause(100)), job.step('bad', HANDLERS.broken)]),
+  nothing() {},
+  nothings: (job) => [job.call('nothing', 0), job.map('nothing', [0])],
   async misuse(job) {
     const handle = job.call('echo', 0);
     const inside = [

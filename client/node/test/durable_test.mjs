@@ -107,6 +107,18 @@ for (const processes of [false, true]) {
   });
 }
 
+test('a running step is stored before its job fails', async (t) => {
+  const { add, drain, rows, count } = await start(t);
+  const id = await add('halfway');
+  await drain();
+  assert.deepEqual([count('buried'), await rows(id)], [1, ['value slow']]);
+});
+
+test('a parent can return the results of children that return nothing', async (t) => {
+  const { run } = await start(t);
+  assert.deepEqual(await run('nothings'), [null, [null]]);
+});
+
 test('a failure that nobody asked for buries the job, and another error resets nothing', async (t) => {
   const { hf, add, drain, rows } = await start(t);
   const ids = [await add('unasked'), await add('wrapped')];
