@@ -270,9 +270,12 @@ func (w *workflow) addCall(children []*pb.Child) (*calling, error) {
 
 // await returns nil if all children have results.
 func (c *calling) await() error {
+	c.w.mu.Lock()
+	defer c.w.mu.Unlock()
+	if err := c.w.refuseInsideStep(context.Background(), "Result"); err != nil {
+		return err
+	}
 	if len(c.unfinished) > 0 {
-		c.w.mu.Lock()
-		defer c.w.mu.Unlock()
 		if c.w.stopped() == nil && !c.w.suspendForChildren() {
 			return invalid("future", "belongs to an earlier run of the handler")
 		}

@@ -61,6 +61,8 @@ func conclude(ctx context.Context, job *RawJob, end ending, rollBack func()) end
 	case ctx.Err() != nil && job.supervised.Err() == nil: // The worker sees its own cancellations.
 		end.unforgivable = errCancelled(ctx)
 		end.err = cmp.Or(end.err, end.unforgivable)
+	case end.err != nil: // A workflow that was stopped has not run to its end.
+		end.unforgivable = cmp.Or(end.unforgivable, job.attempt.flow.point().refusal)
 	}
 	if OutcomeOf(end.err) != Done {
 		rollBack()

@@ -24,10 +24,12 @@ import (
 //
 // A name has 1 to 200 bytes. If a run repeats it, it becomes NAME#2, NAME#3 and so on. So steps on
 // different goroutines need different names. The worker waits for running steps before it ends or
-// suspends the job.
+// suspends the job. Do not pass the context of an errgroup: [ErrSuspended] from another goroutine
+// would cancel fn, and the next run would repeat it.
 //
-// Inside fn, Step, [Call], [Map], [Sleep] and [RawJob.FollowUp] fail the job with [ErrInvalid],
-// because a replay would skip them. Pass the context of fn to any goroutines that it starts.
+// Inside fn, Step, [Call], [Map], [Sleep], [Future.Result] and [RawJob.FollowUp] fail the job with
+// [ErrInvalid], because a replay would skip them. Pass the context of fn to any goroutines that it
+// starts.
 func Step[R any](
 	ctx context.Context, job AnyJob, name string, fn func(context.Context) (R, error),
 ) (value R, _ error) {

@@ -232,6 +232,7 @@ func TestLargeChildrenRunInRounds(t *testing.T) {
 
 func TestMisuseFailsTheJobEvenIfItIsIgnored(t *testing.T) {
 	f := startFlows(t)
+	f.options.Middleware = []holdfast.Middleware{rescue}
 	f.options.MaxAttempts = 1
 	type action = func(context.Context, *textJob)
 	call := func(options ...holdfast.CallOption) action {
@@ -267,6 +268,10 @@ func TestMisuseFailsTheJobEvenIfItIsIgnored(t *testing.T) {
 		"Step cannot be used inside": inStep(inStep(call())),
 		"the server refused the job's suspension": func(ctx context.Context, job *textJob) {
 			holdfast.Call[int](ctx, job, "double", make([]byte, 2<<20))
+		},
+		"Result cannot be used inside": func(ctx context.Context, job *textJob) {
+			child := holdfast.Call[int](ctx, job, "double", 1)
+			inStep(func(context.Context, *textJob) { _, _ = child.Result() })(ctx, job)
 		},
 		"waits for nothing": func(_ context.Context, job *textJob) { job.Fail(holdfast.ErrSuspended) },
 	}
