@@ -86,8 +86,8 @@ final class Chain<T> {
       throw new IllegalStateException("a middleware returned before the handler had ended; "
           + "wait for next.call(), or throw Verdict.skip()");
     }
-    if (next.verdict != null) {
-      throw next.verdict;
+    if (next.unforgivable != null) {
+      throw next.unforgivable;
     }
     Returned inner = next.returned;
     if (cutShort && !inner.skipped) {
@@ -105,7 +105,7 @@ final class Chain<T> {
     final AtomicInteger running = new AtomicInteger();
     volatile boolean called;
     volatile Returned returned = new Returned(null, false);
-    volatile Verdict verdict;
+    volatile RuntimeException unforgivable;
     private final int index;
 
     Next(int index) {
@@ -116,13 +116,13 @@ final class Chain<T> {
     public Object call() throws Exception {
       running.incrementAndGet();
       called = true;
-      verdict = null;
+      unforgivable = null;
       returned = new Returned(null, false);
       try {
         returned = runFrom(index);
         return returned.value;
-      } catch (Verdict thrown) {
-        verdict = thrown;
+      } catch (Verdict | ChildFailedException thrown) {
+        unforgivable = thrown;
         throw thrown;
       } finally {
         running.decrementAndGet();

@@ -22,6 +22,7 @@ public final class Handle<R> {
    * @throws Suspension if a child has not ended. The job then waits for all its calls so far
    * @throws ChildFailedException if a child has ended without a result
    * @throws IllegalArgumentException if the result does not fit the type
+   * @throws IllegalStateException inside a step's function
    */
   public R result() {
     return source.apply(Thread.currentThread());

@@ -151,7 +151,7 @@ final class Invocation {
       error = thrown;
     }
     if (whole.workflow != null) {
-      whole.workflow.awaitStepsIfSuspended();
+      whole.workflow.close();
     }
     Cancel reason = bind(null);
     Thread.interrupted();

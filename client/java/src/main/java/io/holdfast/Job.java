@@ -277,8 +277,8 @@ public final class Job<T> {
 
   /**
    * Starts a {@link #step} whose function returns a future. The returned future ends once the value
-   * is stored. A suspension waits for running steps. The future's callbacks must not add steps,
-   * children or follow-ups either, but the library cannot detect that on other threads.
+   * is stored. A suspension or a failure waits for running steps. The future's callbacks must not
+   * add steps, children or follow-ups either, but the library cannot detect that on other threads.
    */
   public <R> CompletableFuture<R> stepAsync(
       String name, Class<R> type, Callable<? extends CompletionStage<? extends R>> function) {

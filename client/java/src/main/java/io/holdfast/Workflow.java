@@ -36,6 +36,7 @@ final class Workflow {
   private CompleteRequest.Builder suspension;
   private RuntimeException fatal;
   private int runningSteps;
+  private boolean closed;
 
   Workflow(Job<?> job) {
     this.job = job;
@@ -133,12 +134,11 @@ final class Workflow {
     }
   }
 
-  /** Lets the steps that were running at a suspension finish. An interrupt ends the wait. */
-  synchronized void awaitStepsIfSuspended() {
+  /** Waits for the running steps, which the next run would repeat. An interrupt ends the wait. */
+  synchronized void close() {
+    closed = true;
     try {
-      if (suspension != null) {
-        awaitSteps();
-      }
+      awaitSteps();
     } catch (InterruptedException cancelled) {
       Thread.currentThread().interrupt();
     }
@@ -227,6 +227,7 @@ final class Workflow {
   }
 
   private <R> List<R> await(List<String> steps, Type type, Thread asker) {
+    StepRun.checkOutside(job, "result");
     synchronized (this) {
       checkMark();
       if (!rows.decided.keySet().containsAll(steps)) {
@@ -301,7 +302,7 @@ final class Workflow {
 
   private void checkOpen() {
     checkMark();
-    if (job.ended) {
+    if (closed || job.ended) {
       throw new IllegalStateException(job + " takes steps only while its handler runs");
     }
   }

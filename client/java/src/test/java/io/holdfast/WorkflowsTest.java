@@ -149,6 +149,30 @@ class WorkflowsTest {
   }
 
   @Test
+  void failureWaitsForRunningStep() {
+    var later = CompletableFuture.delayedExecutor(300, TimeUnit.MILLISECONDS);
+    drain(job -> {
+      job.stepAsync("slow", String.class, () -> CompletableFuture.supplyAsync(() -> "s", later));
+      throw new IOException("down");
+    });
+    expectBuried("down");
+    assertEquals(List.of("slow"), steps(StepKind.STEP_KIND_VALUE));
+  }
+
+  @Test
+  void middlewareCannotForgiveFailedChild() {
+    drain(worker(job -> upper(job, "bad").result()).use((job, next) -> {
+      try {
+        return next.call();
+      } catch (ChildFailedException forgiven) {
+        return null;
+      }
+    }));
+    expectBuried("no bad");
+    assertEquals(List.of("upper"), steps(StepKind.STEP_KIND_RESET));
+  }
+
+  @Test
   void approvalIsAnswered() {
     ReturningHandler<String> handler = job -> job.call(APPROVAL, "order").result();
     assertEquals(new DrainResult(0, 0, 0, 1), drain(handler));
@@ -300,7 +324,8 @@ class WorkflowsTest {
     drain(job -> {
       var messages = new ArrayList<String>();
       for (Job.Action wrong : List.<Job.Action>of(() -> upper(job, "x"), () -> job.sleep(DAYS),
-          () -> job.step("inner", () -> 1), () -> job.followUp("upper", "x"))) {
+          () -> job.step("inner", () -> 1), () -> job.followUp("upper", "x"),
+          job.map("upper", List.of(), String.class)::result)) {
         messages.add(assertThrows(IllegalStateException.class, () -> job.step("outer", wrong))
             .getMessage().replaceAll(".*(inside the step).*", "$1"));
       }
@@ -308,7 +333,7 @@ class WorkflowsTest {
       assertThrows(IllegalArgumentException.class, () -> job.sleep(DAYS, "a\nb"));
       return messages;
     });
-    assertEquals(Collections.nCopies(4, "inside the step"), result());
+    assertEquals(Collections.nCopies(5, "inside the step"), result());
     assertEquals(List.of(), hf.listSteps(root));
   }
 
