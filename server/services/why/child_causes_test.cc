@@ -92,7 +92,8 @@ TEST_F(ChildCausesTest, EndsWithTheCauseOfTheDeepestChild) {
   Add(3, JobState::kReady);
   ASSERT_EQ(Why(), "children 2 q2;children 3 q3;no_worker 3 q3;");
   EXPECT_EQ(causes_[2].message,
-            "job 3 in q3 is ready, but no worker is taking jobs from the queue");
+            "job 3 in q3 is ready, but no worker is taking jobs from the queue. If it is an "
+            "approval, answer it with: holdfast jobs finish 3");
   Add(3, JobState::kBuried);
   EXPECT_EQ(Why(), "children 2 q2;children 3 q3;buried 3 q3;");
 }
