@@ -18,7 +18,9 @@ CLI::Option* ResultFlags::AddTo(CLI::App* command) {
       "What the job produced, for its record or its parent; '-' reads it from standard input");
   command
       ->add_option("--result-format", format,
-                   "How libraries read the result; default: text if it is UTF-8")
+                   prefers_json
+                       ? "How libraries read the result; default: json if it is valid, else text"
+                       : "How libraries read the result; default: text if it is UTF-8")
       ->check(CLI::IsMember({"text", "json", "bytes"}))
       ->needs(result);
   return result;
@@ -30,13 +32,15 @@ absl::StatusOr<v1::WorkResult> ResultFlags::Read() const {
     ASSIGN_OR_RETURN(bytes, InputFile::StandardInput().ReadAll(kInputBytesMax));
   }
   // Windows programs begin JSON with a byte-order mark, which most readers of the result reject.
-  if (format == "json" && bytes.starts_with("\xef\xbb\xbf")) bytes.erase(0, 3);
+  const bool guesses_json = prefers_json && format.empty();
+  if ((format == "json" || guesses_json) && bytes.starts_with("\xef\xbb\xbf")) bytes.erase(0, 3);
+  const bool is_json = format == "json" || (guesses_json && IsUtf8(bytes) && HasJsonSyntax(bytes));
   if ((format == "json" && !HasJsonSyntax(bytes)) || (format == "text" && !IsUtf8(bytes))) {
     return absl::InvalidArgumentError(
         absl::StrCat("the result is not valid ", format == "json" ? "JSON" : "UTF-8"));
   }
   v1::WorkResult result;
-  result.set_format(format == "json"                      ? v1::RESULT_FORMAT_JSON
+  result.set_format(is_json                               ? v1::RESULT_FORMAT_JSON
                     : format == "bytes" || !IsUtf8(bytes) ? v1::RESULT_FORMAT_BYTES
                                                           : v1::RESULT_FORMAT_TEXT);
   result.set_value(std::move(bytes));

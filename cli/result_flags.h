@@ -17,6 +17,7 @@ namespace holdfast {
 struct ResultFlags {
   std::optional<std::string> value;  // "-": standard input
   std::string format;                // empty: text if it is UTF-8
+  bool prefers_json = false;         // without a format, valid JSON counts as that
 
   // Returns --result. The command writes to this object when it is parsed.
   CLI::Option* AddTo(CLI::App* command);

@@ -74,7 +74,8 @@ class ChildrenTest(unittest.TestCase):
         self.assertEqual(self.ask("jobs", "tree", *named(middle, "leaf", "leaves"), "--root"), tree)
         self.assertIn("failed: Boom", self.cli("jobs", "wait", bad["id"], codes=[8]).stderr)
 
-        self.cli("jobs", "finish", middle, "--result", "€" * 400)
+        self.assertIn("--cancel-children", self.cli("jobs", "finish", middle, codes=[1]).stderr)
+        self.cli("jobs", "finish", middle, "--cancel-children", "--result", "€" * 400)
         self.await_rows(self.root, 6)
         self.cli("jobs", "cancel", self.root)
         tree = self.ask("jobs", "tree", self.root)
@@ -138,12 +139,13 @@ class ChildrenTest(unittest.TestCase):
             self.cli("jobs", "finish", *words, codes=[2])
         self.cli("jobs", "delete", *boss, "--dry-run", codes=[2])
         self.cli("jobs", "finish", *boss, "--result", "-", stdin="x" * 262_145, codes=[1])
-        self.assertEqual(self.cli("jobs", "finish", *boss, "--result", "-", "--result-format",
-                                  "json", stdin="[1]").stdout, f"{child['id']} finished\n")
+        self.assertEqual(self.cli("jobs", "finish", *boss, "--result", "-", stdin="[1]").stdout,
+                         f"{child['id']} finished\n")
         self.cli("jobs", "finish", child["id"], codes=[3])
         self.cli("work", "kids", "--max-jobs", 1, "--", "sh", "-c",
                  'printf %s "$HOLDFAST_JOB_PARENT_ID/$HOLDFAST_JOB_STEP"')
         self.await_rows(self.root, 4)
+        self.assertIn("already ended: done", self.cli("jobs", "finish", *boss, codes=[1]).stderr)
         self.assertEqual([step["result"] for step in self.ask("jobs", "tree", self.root)["steps"]],
                          [{"format": "text", "value": f"{self.root}/shell"},
                           {"format": "json", "value": "[1]"}])
