@@ -77,6 +77,7 @@ holdfast_library(
         "//server/engine/shard/pacing",
         "//server/services/why",
         "//tests/sim/messages",
+        "//tests/sim/workflows",
         "//tests/support",
         "@absl",
     ],

@@ -1,13 +1,16 @@
 #include "tests/sim/engine_node.h"
 
 #include <cstddef>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/disk_full.h"
 #include "replication/node/testing/simulated_clocks.h"
 #include "server/engine/routing/router.h"
 #include "server/engine/shard/overlay/flush_batch.h"
+#include "server/engine/shard/pacing/submission.h"
 
 namespace holdfast::sim {
 namespace {
@@ -161,6 +164,27 @@ void EngineNode::Pause(SimTime until) {
 void EngineNode::SlowDisk(SimTime until, uint64_t micros) {
   slow_disk_until_ = until;
   slow_disk_ = micros;
+}
+
+void EngineNode::SetFullDisks(uint64_t shards) {
+  std::map<ShardId, absl::Status> reasons;
+  for (uint32_t i = 0; i < shards_.size(); ++i) {
+    if ((shards >> i & 1) != 0) reasons[ShardId(i)] = DiskFullError("a simulated disk");
+  }
+  // Without placement, the gate is closed as a whole.
+  const bool is_whole = reasons.size() == shards_.size();
+  enqueue_gate().Set(EnqueueGate::Keeper::kReserve,
+                     is_whole ? reasons.begin()->second : absl::OkStatus());
+  if (is_whole) reasons.clear();
+  enqueue_gate().SetShards(std::move(reasons));
+}
+
+void EngineNode::Submit(ShardId shard, std::string command) {
+  OnLoop([works = at(shard).shard().works(), command = std::move(command)] {
+    Submission submission;
+    submission.command = command;
+    works->Submit(std::move(submission));
+  });
 }
 
 void EngineNode::StepClock(int64_t micros) {

@@ -58,6 +58,10 @@ class EngineNode {
   void Pause(SimTime until);
   void FailNextWrite(absl::Status with) { fail_next_write_ = std::move(with); }
   void SlowDisk(SimTime until, uint64_t micros);
+  // Bit n: the disks of shard n are nearly full. A restart forgets it. REQUIRES: up().
+  void SetFullDisks(uint64_t shards);
+  // Proposes an encoded command, as a leader's own work does. REQUIRES: up().
+  void Submit(ShardId shard, std::string command);
   void StepClock(int64_t micros);
   void Flush();
   void Heal();

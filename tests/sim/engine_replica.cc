@@ -12,6 +12,7 @@
 #include "server/engine/codec/entry_time.h"
 #include "server/engine/routing/forward/forward_server.h"
 #include "server/services/outbox/batch_finisher.h"
+#include "server/services/outbox/child_canceller.h"
 #include "server/services/outbox/outbox_dispatcher.h"
 #include "server/services/schedule/ticker.h"
 #include "tests/sim/engine_node.h"
@@ -172,6 +173,7 @@ struct EngineReplica::Run {
   Ticker ticker;
   BatchFinisher finisher;
   std::optional<OutboxDispatcher> dispatcher;  // needs the router, which is made later
+  std::optional<ChildCanceller> canceller;     // likewise
   std::shared_ptr<void> further_work;
 };
 
@@ -266,6 +268,7 @@ void EngineReplica::Start() {
     if (setup.shards == 1 && setup.history_per_100 == 0 && !setup.pushes) return;
     run_->finisher.Start();
     run_->dispatcher.emplace(shard().works(), &node_->engine()).Start();
+    run_->canceller.emplace(shard().works(), &node_->engine()).Start();
   });
 }
 

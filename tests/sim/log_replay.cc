@@ -28,6 +28,9 @@ class JobChangeCollector final : public ChangeSink {
   void NoteChanged(JobId id, const JobNote* after) override {
     out_->notes.push_back({id, after == nullptr ? std::nullopt : std::optional(*after)});
   }
+  void StepAdded(JobId id, uint32_t /*number*/, const StepRow& row) override {
+    out_->steps.push_back({id, row.step});
+  }
   void QueueChanged(QueueId, const QueueRecord*) override {}
   void DedupChanged(QueueId, std::string_view, const DedupRecord*, const DedupRecord*) override {}
   void GroupChanged(const GroupRecord&, const GroupPlaces*, bool) override {}

@@ -41,6 +41,10 @@ struct AppliedCommand {
     JobId job;
     std::optional<JobNote> after;  // nullopt: gone
   };
+  struct NewStep {
+    JobId job;
+    std::string step;  // encoded
+  };
 
   ShardId shard;
   LogIndex index;
@@ -50,6 +54,7 @@ struct AppliedCommand {
   std::vector<JobChange> jobs = {};
   std::vector<NewFailure> failures = {};
   std::vector<NoteChange> notes = {};
+  std::vector<NewStep> steps = {};
 };
 
 // One line for a trace.

@@ -1,16 +1,10 @@
 #include "tests/sim/pipeline_limits.h"
 
-#include <optional>
-#include <utility>
-
-#include "absl/status/status.h"
-#include "base/disk_full.h"
 #include "queue/model/job.h"
 #include "server/auth/audit_log.h"
 #include "server/auth/caller.h"
 #include "server/auth/confined_engine.h"
 #include "server/auth/login.h"
-#include "server/engine/shard/pacing/enqueue_gate.h"
 
 namespace holdfast::sim {
 
@@ -31,8 +25,7 @@ struct PipelineLimits::Identity {
   }
 };
 
-PipelineLimits::PipelineLimits(const PipelinePlan* plan, uint32_t shards)
-    : plan_(plan), shards_(shards) {}
+PipelineLimits::PipelineLimits(const PipelinePlan* plan) : plan_(plan) {}
 
 PipelineLimits::~PipelineLimits() = default;
 
@@ -47,17 +40,7 @@ void PipelineLimits::Lift() {
 }
 
 void PipelineLimits::Apply(EngineNode* node) const {
-  if (plan_->full_shards == 0) return;
-  std::map<ShardId, absl::Status> reasons;
-  for (uint32_t i = 0; i < shards_; ++i) {
-    if (IsFull(ShardId(i))) reasons[ShardId(i)] = DiskFullError("a simulated disk");
-  }
-  // Without placement, the gate is closed as a whole.
-  const bool is_whole = reasons.size() == shards_;
-  node->enqueue_gate().Set(EnqueueGate::Keeper::kReserve,
-                           is_whole ? reasons.begin()->second : absl::OkStatus());
-  if (is_whole) reasons.clear();
-  node->enqueue_gate().SetShards(std::move(reasons));
+  if (plan_->full_shards != 0) node->SetFullDisks(full_shards_);
 }
 
 Engine* PipelineLimits::EngineOf(EngineNode* node) {

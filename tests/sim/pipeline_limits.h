@@ -23,7 +23,7 @@ namespace holdfast::sim {
 
 class PipelineLimits {
  public:
-  PipelineLimits(const PipelinePlan* plan, uint32_t shards);
+  explicit PipelineLimits(const PipelinePlan* plan);
   ~PipelineLimits();
 
   void BeginQuota();
@@ -47,7 +47,6 @@ class PipelineLimits {
   struct Audit;
 
   const PipelinePlan* const plan_;
-  const uint32_t shards_;
   uint64_t full_shards_ = 0;
   bool has_quota_ = false;
   uint64_t stored_jobs_ = 0;

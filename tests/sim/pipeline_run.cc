@@ -54,7 +54,7 @@ class PipelineRun {
         timeline_(&events_),
         trace_(trace, &timeline_),
         plan_(PlanOfSchedule(schedule)),
-        limits_(&plan_, schedule.setup.shards),
+        limits_(&plan_),
         cluster_(std::make_unique<EngineCluster>(
             schedule, &events_, &timeline_, &stats_, &trace_,
             [this](ShardId shard, const raft::Entry& entry) { OnCommitted(shard, entry); },

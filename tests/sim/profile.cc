@@ -142,6 +142,16 @@ void DrawPush(Prng& random, Setup* setup) {
   if (setup->gentle) setup->loss_per_1000 = 0;
 }
 
+// A call takes six commits, so these runs are shorter still.
+void DrawWorkflows(Prng& random, Workload workload, Setup* setup) {
+  DrawShards(random, setup);
+  setup->faults_end = SimTime(random.Between(700'000, 1'200'000));
+  setup->shards = Pick<uint32_t>(random, {2, 2, 2, 2, 2, 3});
+  setup->nodes = Pick<uint32_t>(random, {3, 3, 3, 1});
+  if (workload == Workload::kTightWorkflows) setup->window_jobs_max = random.Chance(1, 2) ? 1 : 2;
+  if (workload == Workload::kLastingWorkflows) setup->nodes = random.Chance(1, 12) ? 5 : 3;
+}
+
 // The kinds of fault that one seed has.
 std::vector<ActionKind> DrawKinds(Prng& random, const Profile& profile, const Setup& setup) {
   if (setup.gentle) return {ActionKind::kTransfer, ActionKind::kFlush, ActionKind::kCrash};
@@ -364,6 +374,14 @@ Profile MessageProfile() {
           Workload::kMessages};
 }
 
+Profile WorkflowProfile(Workload workload, std::string_view name, const char* what) {
+  Profile profile = PipelineProfile();
+  profile.name = name;
+  profile.what = what;
+  profile.workload = workload;
+  return profile;
+}
+
 std::vector<Profile> MakeProfiles() {
   std::vector<Profile> profiles = CoreProfiles();
   for (Profile& profile : EngineProfiles()) profiles.push_back(std::move(profile));
@@ -371,6 +389,13 @@ std::vector<Profile> MakeProfiles() {
   profiles.push_back(PipelineProfile());
   profiles.push_back(MessageProfile());
   profiles.push_back(TopicProfile());
+  profiles.push_back(
+      WorkflowProfile(Workload::kWorkflows, "workflows",
+                      "trees of steps and children, with kicks, cancels and purges"));
+  profiles.push_back(WorkflowProfile(Workload::kTightWorkflows, "workflows-tight",
+                                     "the same with full queues, outboxes and disks"));
+  profiles.push_back(WorkflowProfile(Workload::kLastingWorkflows, "workflows-lasting",
+                                     "the same beside a minority that never heals"));
   return profiles;
 }
 
@@ -406,6 +431,7 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   }
   if (profile.workload == Workload::kHistory) DrawHistory(random, &setup);
   if (profile.workload == Workload::kPush) DrawPush(random, &setup);
+  if (HasWorkflows(profile.workload)) DrawWorkflows(random, profile.workload, &setup);
   if (!setup.gentle) DrawLostMinority(random, &setup);
   std::vector<ActionKind> kinds = DrawKinds(random, profile, setup);
   const auto has_any = [&kinds](std::initializer_list<ActionKind> any) {

@@ -28,8 +28,12 @@ enum class Workload : uint8_t {
   kTopics,
   kStories,
   kPipelines,
-  kMessages
+  kMessages,
+  kWorkflows,
+  kTightWorkflows,
+  kLastingWorkflows,
 };
+inline bool HasWorkflows(Workload workload) { return workload >= Workload::kWorkflows; }
 
 struct Profile {
   std::string_view name;

@@ -10,6 +10,7 @@
 #include "tests/sim/story_run.h"
 #include "tests/sim/topic_run.h"
 #include "tests/sim/travel_run.h"
+#include "tests/sim/workflows/workflow_run.h"
 
 namespace holdfast::sim {
 
@@ -22,6 +23,7 @@ RunResult Run(const Schedule& schedule, std::FILE* trace) {
   if (profile->workload == Workload::kStories) return RunStories(schedule, trace);
   if (profile->workload == Workload::kPipelines) return RunPipelines(schedule, trace);
   if (profile->workload == Workload::kMessages) return RunMessages(schedule, trace);
+  if (HasWorkflows(profile->workload)) return RunWorkflows(schedule, trace);
   return profile->layer == Layer::kCore ? RunCore(schedule, trace) : RunEngine(schedule, trace);
 }
 

@@ -116,6 +116,22 @@ void ExpectMessages(const RunStats& stats) {
   for (const uint64_t rare : {stats.reserves_during_changes, stats.snapshots}) EXPECT_GT(rare, 0u);
 }
 
+// What the judges of workflows/ have seen.
+void ExpectWorkflows(Workload workload, const RunStats& stats) {
+  for (const uint64_t common : {stats.suspensions, stats.children, stats.backups}) {
+    EXPECT_GT(common, stats.runs);
+  }
+  for (const uint64_t rare :
+       {stats.evaluated_roots, stats.stale_suspensions, stats.resent_children, stats.stray_ends,
+        stats.cancelled_children, stats.approvals, stats.resets, stats.late_steps,
+        stats.caught_failures, stats.stored_steps, stats.snapshots}) {
+    EXPECT_GT(rare, 0u);
+  }
+  EXPECT_EQ(stats.lost_transfers > 0, workload == Workload::kWorkflows);
+  EXPECT_EQ(stats.outbox_refusals > 0, workload == Workload::kTightWorkflows);
+  EXPECT_EQ(stats.lost_results > 0, workload == Workload::kTightWorkflows);
+}
+
 TEST_P(Sim, NoPromiseIsBroken) {
   const Profile& profile = GetParam();
   const SeedRange seeds = SeedsToRun(profile);
@@ -139,6 +155,7 @@ TEST_P(Sim, NoPromiseIsBroken) {
   if (profile.workload == Workload::kPush) ExpectPush(stats);
   if (profile.workload == Workload::kTopics) ExpectTopics(stats);
   if (profile.workload == Workload::kMessages) ExpectMessages(stats);
+  if (HasWorkflows(profile.workload)) ExpectWorkflows(profile.workload, stats);
   if (profile.workload != Workload::kJobsAndFeatures) return;
   EXPECT_GT(stats.limited_hand_outs, stats.runs);
   EXPECT_GT(stats.unique_enqueues, stats.runs);

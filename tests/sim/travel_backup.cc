@@ -111,8 +111,7 @@ class BackupRows {
 
 struct RunningBackup {
   EngineNode* node;
-  BackupJudges judges;
-  std::function<void()> judged;
+  std::function<void(const StateSnapshot&)> pinned;
   BackupCut cut;
   int polls = 0;
 };
@@ -120,17 +119,15 @@ struct RunningBackup {
 void PollBackup(const std::shared_ptr<RunningBackup>& backup) {
   const absl::StatusOr<BackupCut::Rows> rows = backup->cut.Poll();
   if (!rows.ok()) return;
-  if (*rows != nullptr) {
-    BackupRows(**rows, backup->judges).Judge();
-    return backup->judged();
-  }
+  if (*rows != nullptr) return backup->pinned(**rows);
   if (++backup->polls == kBackupPollsMax) return backup->cut.Abandon();
   backup->node->Later(kBackupPollEvery, [backup] { PollBackup(backup); });
 }
 
 }  // namespace
 
-void TakeBackup(EngineNode* node, const BackupJudges& judges, std::function<void()> judged) {
+void PinBackup(EngineNode* node, uint32_t shards,
+               std::function<void(const StateSnapshot&)> pinned) {
   const auto find_position = [node](ShardId id, BackupCut::Freshness,
                                     const BackupCut::PositionDone& done) {
     node->loop().Post([shard = &node->at(id).shard(), done] {
@@ -145,9 +142,15 @@ void TakeBackup(EngineNode* node, const BackupJudges& judges, std::function<void
                                   .store = &node->state(),
                                   .find_position = find_position,
                                   .flush_soon = [node] { node->Flush(); }};
-  PollBackup(std::make_shared<RunningBackup>(
-      RunningBackup{node, judges, std::move(judged),
-                    BackupCut(parts, judges.shards, BackupCut::Freshness::kAcknowledged)}));
+  PollBackup(std::make_shared<RunningBackup>(RunningBackup{
+      node, std::move(pinned), BackupCut(parts, shards, BackupCut::Freshness::kAcknowledged)}));
+}
+
+void TakeBackup(EngineNode* node, const BackupJudges& judges, std::function<void()> judged) {
+  PinBackup(node, judges.shards, [judges, judged = std::move(judged)](const StateSnapshot& rows) {
+    BackupRows(rows, judges).Judge();
+    judged();
+  });
 }
 
 }  // namespace holdfast::sim

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "storage/state_store.h"
 #include "tests/sim/engine_node.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"
@@ -22,7 +23,8 @@ struct BackupJudges {
   RunStats* stats;
 };
 
-// Calls `judged` only if the backup succeeds. It gives up after a second. REQUIRES: the node is up.
+// Both call back only if the backup succeeds, and give up after a second. REQUIRES: the node is up.
+void PinBackup(EngineNode* node, uint32_t shards, std::function<void(const StateSnapshot&)> pinned);
 void TakeBackup(EngineNode* node, const BackupJudges& judges, std::function<void()> judged);
 
 }  // namespace holdfast::sim

@@ -15,7 +15,6 @@
 #include "queue/model/command.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
-#include "server/engine/shard/pacing/submission.h"
 #include "tests/sim/engine_cluster.h"
 #include "tests/sim/executor_timeline.h"
 #include "tests/sim/ledger.h"
@@ -106,12 +105,7 @@ class TravelRun {
     client_.Think(kEchoWithin, [this, shard = command.shard,
                                 bytes = EncodeCommand({.request = {}, .body = body})] {
       EngineNode* const leader = cluster_.Find(kLeaderSlot, shard);
-      if (leader == nullptr) return;
-      leader->loop().Post([works = leader->at(shard).shard().works(), bytes] {
-        Submission submission;
-        submission.command = bytes;
-        works->Submit(std::move(submission));
-      });
+      if (leader != nullptr) leader->Submit(shard, bytes);
     });
   }
 
