@@ -74,7 +74,6 @@ holdfast_library(
         "//server/engine",
         "//server/engine/codec",
         "//server/engine/shard",
-        "//server/engine/shard/pacing",
         "//server/services/why",
         "//tests/sim/messages",
         "//tests/sim/workflows",
