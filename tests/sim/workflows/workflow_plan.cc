@@ -63,15 +63,15 @@ class WorkflowDrawer {
     plan_.outbox_jobs_max = random_.Between(1, 6);
     if (random_.Chance(1, 2)) return;
     plan_.full_shards = random_.Between(1, (uint64_t{1} << setup.shards) - 1);
-    plan_.full_from =
-        SimTime(random_.Between(300'000, static_cast<uint64_t>(setup.faults_end.count()) - 1));
+    plan_.full_at_child = random_.Between(1, 8);
   }
 
   const Routine* AddRoutine(Routine given, Ancestry above) {
     Routine& routine = plan_.routines.emplace_back(std::move(given));
     routine.number = plan_.routines.size() - 1;
     // Above what a full disk keeps of a root's result, or of a child's.
-    if (random_.Chance(1, 4)) routine.padding = random_.Chance(1, 2) ? 100 : 5000;
+    if (random_.Chance(1, plan_.full_shards == 0 ? 4 : 2))
+      routine.padding = random_.Chance(1, 2) ? 100 : 5000;
     const bool is_approval = above.depth > 0 && random_.Chance(1, 4);
     if (random_.Chance(1, is_approval ? 3 : 10)) {
       routine.ttl = LogDuration::Millis(static_cast<int64_t>(random_.Between(50, 600)));

@@ -58,8 +58,8 @@ struct WorkflowPlan {
   std::vector<const Routine*> roots;
   size_t round_max = 1000;       // children of one suspension
   uint64_t outbox_jobs_max = 0;  // 0: the default
-  uint64_t full_shards = 0;      // bit n: the disks of shard n are nearly full from `full_from` on
-  SimTime full_from{0};
+  uint64_t full_shards = 0;      // bit n: the disks of shard n fill up
+  uint64_t full_at_child = 0;    // when there are so many, so that some are still at work
   bool loses_transfers = false;  // as a forced recovery does
 };
 

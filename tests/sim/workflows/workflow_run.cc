@@ -80,9 +80,6 @@ class WorkflowRun {
         action.kind == ActionKind::kJobs ? Operate() : cluster_.Do(action);
       });
     }
-    if (plan_.full_shards != 0) {
-      timeline_.At(plan_.full_from, [this] { SetFullDisks(plan_.full_shards); });
-    }
     timeline_.At(schedule_.setup.faults_end, [this] { Heal(); });
     workers_.Start();
     while (phase_ != Phase::kDone && !cluster_.violation().has_value()) {
@@ -118,6 +115,10 @@ class WorkflowRun {
       MaybeEcho(command);
     });
     if (is_new) cluster_.checker(shard).OnState(ReplicaId(), entry.index, replay.StateHash());
+    if (plan_.full_shards != full_shards_ && stats_.children >= plan_.full_at_child &&
+        phase_ == Phase::kFaults) {
+      SetFullDisks(plan_.full_shards);
+    }
   }
 
   // --- Faults.
