@@ -20,7 +20,8 @@ import (
 
 const (
 	suspensionBytesMax = 15 << 20
-	queueInNameMax     = 180 // Leaves room for a counter and an index.
+	queueInNameMax     = 180    // Leaves room for a counter and an index.
+	stepRowsMax        = 20_000 // The server's limit for one job.
 )
 
 // A CallOption is [StepName], [WaitOnFailure], or any [JobOption] except those for deduplication.
@@ -37,7 +38,8 @@ type callOption func(*callSettings)
 func (o callOption) applyTo(s *callSettings) { o(s) }
 func (o JobOption) applyTo(s *callSettings)  { s.job = append(s.job, o) }
 
-// StepName names a call, whose data may then differ between runs. Default: the name of the queue.
+// StepName names a call, whose data may then differ between runs. As for a [Step], a run may use
+// the name only once. Default: the name of the queue, with a counter if that is in use.
 func StepName(name string) CallOption {
 	return callOption(func(s *callSettings) { s.name = &name })
 }
@@ -71,7 +73,7 @@ func (f *Future[R]) Result() (none R, _ error) {
 // child inherits the job's group and priority, unless the options set others.
 //
 // A call without a [StepName] must have the same encoded data in each run, or the attempt fails. So
-// name the calls if your codec is not deterministic. Calls are matched by name as a [Step] is, so
+// name the calls if your codec is not deterministic. Unnamed calls are numbered in their order, so
 // also name those that different goroutines make to one queue.
 //
 // [Future.Result] returns any error in the arguments. Such an error stops all further steps and
@@ -88,7 +90,8 @@ func Call[R any](
 
 // Map is like [Call], with one child for each item. The steps are named NAME[0], NAME[1] and so on.
 // The results are in the order of the items, and are available once all children have ended. More
-// than 1,000 children, or 15 MiB of them, run in several rounds.
+// than 1,000 children, or 15 MiB of them, run in several rounds. A job has room for 10,000 calls,
+// and is buried before it sends a map that does not fit.
 func Map[R, T any](
 	ctx context.Context, job AnyJob, queue string, items []T, options ...CallOption,
 ) *Future[[]R] {
@@ -187,8 +190,8 @@ func (j *RawJob) call(
 			option.applyTo(&settings)
 		}
 	}
-	name := cut(queue, queueInNameMax)
-	if settings.name != nil {
+	name, explicit := cut(queue, queueInNameMax), settings.name != nil
+	if explicit {
 		name = *settings.name
 	}
 	children, err := j.client.newChildren(ctx, queue, data, settings)
@@ -197,12 +200,12 @@ func (j *RawJob) call(
 	if err != nil {
 		return nil, w.refuse(fmt.Errorf("the call %q is invalid: %w", name, err))
 	}
-	if name, err = w.begin(ctx, function, name); err != nil {
+	if name, err = w.begin(ctx, function, name, explicit); err != nil {
 		return nil, err
 	}
 	for i, child := range children {
 		if child.Step = name; function == "Map" {
-			if child.Step, err = w.claim(fmt.Sprintf("%s[%d]", name, i)); err != nil {
+			if child.Step, err = w.claim(fmt.Sprintf("%s[%d]", name, i), explicit); err != nil {
 				return nil, err
 			}
 		}
@@ -246,7 +249,7 @@ func (w *workflow) addCall(children []*pb.Child) (*calling, error) {
 		if old := stored.call.GetDigest(); old != "" && child.Digest != "" && old != child.Digest {
 			return nil, w.refuse(fmt.Errorf("the call %q has other data than in an earlier run: "+
 				"code outside steps must give the same data each time; "+
-				"compute the data in a Step, or give the call a StepName", child.Step))
+				"compute the data in a Step, or give each call its own distinct StepName", child.Step))
 		}
 		if stored.call != nil {
 			child.Queue, child.Resend = stored.call.Queue, true
@@ -288,7 +291,8 @@ func (c *calling) await() error {
 	return c.failure
 }
 
-// suspendForChildren sets the mark, unless all calls have ended. The caller holds mu.
+// suspendForChildren sets the mark, or buries a job whose calls cannot fit. It returns false if all
+// calls have ended. The caller holds mu.
 func (w *workflow) suspendForChildren() bool {
 	var open, unsent []*pb.Child
 	for _, call := range w.calls {
@@ -299,6 +303,14 @@ func (w *workflow) suspendForChildren() bool {
 				unsent = append(unsent, child)
 			}
 		}
+	}
+	// The server checks only one round, so it would run the earlier rounds in vain.
+	rows := int(w.rows) + len(open) + 2*len(unsent)
+	if len(unsent) > 0 && rows > stepRowsMax && w.suspension == nil {
+		verdict := Bury(fmt.Errorf("the job's calls would give it %d rows of steps, but the limit is "+
+			"%d, and a call takes two; nest maps, so that each child maps a part", rows, stepRowsMax))
+		w.fatal = cmp.Or(w.fatal, &verdict)
+		return true
 	}
 	children, bytes := slices.Concat(open, unsent), 0
 	for i, child := range children {

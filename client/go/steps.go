@@ -22,10 +22,12 @@ import (
 // If fn returns an error, Step returns it and stores nothing. A value that cannot be encoded, or
 // has more than 256 KiB, buries the job, because a retry would repeat the side effect.
 //
-// A name has 1 to 200 bytes. If a run repeats it, it becomes NAME#2, NAME#3 and so on. So steps on
-// different goroutines need different names. The worker waits for running steps before it ends or
-// suspends the job. Do not pass the context of an errgroup: [ErrSuspended] from another goroutine
-// would cancel fn, and the next run would repeat it.
+// A name has 1 to 200 bytes. A second use in one run fails the job, even if the handler ignores the
+// error. So in a loop, put the index or the item's id into the name.
+//
+// The worker waits for running steps before it ends or suspends the job. Do not pass the context of
+// an errgroup: [ErrSuspended] from another goroutine would cancel fn, and the next run would repeat
+// it.
 //
 // Inside fn, Step, [Call], [Map], [Sleep], [Future.Result] and [RawJob.FollowUp] fail the job with
 // [ErrInvalid], because a replay would skip them. Pass the context of fn to any goroutines that it
@@ -43,13 +45,17 @@ func Step[R any](
 
 // Sleep suspends the job for d, which is cut to between 0 and 3650 days. It first waits for the
 // unfinished calls of this run. It returns [ErrSuspended], and nil once the sleep is over. A kick
-// ends the sleep early.
+// ends the sleep early. Sleeps are numbered in their order, so goroutines need [SleepNamed].
 func Sleep(ctx context.Context, job AnyJob, d time.Duration) error {
-	return SleepNamed(ctx, job, "sleep", d)
+	return sleepAs(ctx, job, "sleep", false, d)
 }
 
 // SleepNamed is like [Sleep], with a name as for a [Step].
 func SleepNamed(ctx context.Context, job AnyJob, name string, d time.Duration) error {
+	return sleepAs(ctx, job, name, true, d)
+}
+
+func sleepAs(ctx context.Context, job AnyJob, name string, explicit bool, d time.Duration) error {
 	w, err := workflowOf(job, "Sleep")
 	if err != nil {
 		return err
@@ -57,7 +63,7 @@ func SleepNamed(ctx context.Context, job AnyJob, name string, d time.Duration) e
 	job.raw().client.warnOfMissingUnit("Sleep", d)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if name, err = w.begin(ctx, "Sleep", name); err != nil || w.stored[name].end != nil {
+	if name, err = w.begin(ctx, "Sleep", name, explicit); err != nil || w.stored[name].end != nil {
 		return err
 	}
 	if !w.suspendForChildren() {
@@ -67,7 +73,7 @@ func SleepNamed(ctx context.Context, job AnyJob, name string, d time.Duration) e
 			Steps: []*pb.Step{{Kind: pb.StepKind_STEP_KIND_SLEEP, Name: name, Delay: delay}},
 		}
 	}
-	return ErrSuspended
+	return w.stopped()
 }
 
 type stepFunc = func(context.Context) (any, error)
@@ -108,7 +114,7 @@ func (j *RawJob) step(ctx context.Context, name string, fn stepFunc) (*pb.Step, 
 func (w *workflow) beginStep(ctx context.Context, name string) (string, *pb.Step, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	name, err := w.begin(ctx, "Step", name)
+	name, err := w.begin(ctx, "Step", name, true)
 	if err != nil {
 		return "", nil, err
 	}

@@ -110,15 +110,22 @@ func (w *workflow) refuse(err error) error {
 }
 
 // begin admits a step, call or sleep, and returns its unique name. The caller holds mu.
-func (w *workflow) begin(ctx context.Context, function, name string) (string, error) {
+func (w *workflow) begin(
+	ctx context.Context, function, name string, explicit bool,
+) (string, error) {
 	if err := cmp.Or(w.stopped(), w.refuseInsideStep(ctx, function)); err != nil {
 		return "", err
 	}
-	return w.claim(name)
+	return w.claim(name, explicit)
 }
 
-// claim adds a counter to a name that this run has used. The caller holds mu.
-func (w *workflow) claim(name string) (string, error) {
+// claim adds a counter to an automatic name that this run has used. An explicit name gets none,
+// because a counter follows timing and would swap the results of goroutines. The caller holds mu.
+func (w *workflow) claim(name string, explicit bool) (string, error) {
+	if explicit && w.used[name] > 0 {
+		return "", w.refuse(invalid("name", "%q is used twice in one run: each step, call, map and "+
+			"sleep needs a distinct name; put the loop's index or the item's id into the name", name))
+	}
 	if w.used == nil {
 		w.used = map[string]int{}
 	}

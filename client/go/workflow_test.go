@@ -293,6 +293,63 @@ func TestMisuseFailsTheJobEvenIfItIsIgnored(t *testing.T) {
 	}
 }
 
+func returnOne(context.Context) (int, error) { return 1, nil }
+
+func TestSecondUseOfANameFailsEvenIfItIsIgnored(t *testing.T) {
+	f := startFlows(t)
+	f.options.MaxAttempts = 1
+	on(f, "q", func(ctx context.Context, job *textJob) (int, error) {
+		for use := range strings.FieldsSeq(job.Data) {
+			switch use {
+			case "call":
+				holdfast.Call[int](ctx, job, "inbox", 1, holdfast.StepName("x"))
+			case "map":
+				holdfast.Map[int](ctx, job, "inbox", []int{1}, holdfast.StepName("x"))
+			case "sleep":
+				_ = holdfast.SleepNamed(ctx, job, "x", 0)
+			case "unnamed":
+				holdfast.Call[int](ctx, job, "x", 1)
+			default:
+				_, _ = holdfast.Step(ctx, job, use, returnOne)
+			}
+		}
+		return 0, nil
+	})
+	var ids []uint64
+	for _, uses := range []string{
+		"x x", "call call", "map map", "sleep sleep", "unnamed x", "x[0] map",
+	} {
+		ids = append(ids, f.root(uses))
+	}
+	avoiding := f.root("x x#2 unnamed")
+	equal(t, f.drain(), drained{Failed: len(ids), Buried: len(ids), Left: 1})
+	for _, id := range ids {
+		equal(t, strings.Contains(f.lastFailure(id).Message, "put the loop's index"), true)
+	}
+	equal(t, must(f.hf.ListSteps(f.ctx, avoiding))[2].Name, "x#3")
+}
+
+func TestMapThatCannotFitBuriesBeforeAnyChildIsSent(t *testing.T) {
+	f := startFlows(t)
+	on(f, "q", func(ctx context.Context, job *textJob) (int, error) {
+		if job.Data != "fits" {
+			_, _ = holdfast.Step(ctx, job, "one more row", returnOne)
+		}
+		all := holdfast.Map[int](ctx, job, "inbox", make([]int, 10_000))
+		if job.Data != "returns" {
+			_, _ = all.Result()
+		}
+		return 0, nil
+	})
+	ids := []uint64{f.root("ignores"), f.root("returns")}
+	f.root("fits")
+	equal(t, f.drain(), drained{Failed: 2, Buried: 2, Left: 1})
+	for _, id := range ids {
+		equal(t, strings.Contains(f.lastFailure(id).Message, "limit is 20000"), true)
+		equal(t, f.peek(id).StepCount, 1)
+	}
+}
+
 func TestWorkflowNeedsAHandlerOfSingleJobs(t *testing.T) {
 	f := startFlows(t)
 	is(t, video(f.ctx, holdfast.NewJob("v")), holdfast.ErrInvalid, "not modelled")

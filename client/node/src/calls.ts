@@ -21,6 +21,7 @@ export interface CallOptions extends Omit<EnqueueOptions, DedupOption | 'timeout
   /**
    * The step's name. By default it is the queue's, and a replay fails unless the encoded data is
    * the same. So set a name if the data may change, or if your codec encrypts with a random nonce.
+   * A run may use a name only once.
    */
   name?: string;
   /**

@@ -33,6 +33,8 @@ export interface StepKeeper {
 
 /** Leaves room for a counter and an index. */
 const QUEUE_IN_NAME_MAX = 180;
+/** The server's limit for one job. */
+const ROWS_MAX = 20_000;
 
 /** The run whose step is executing. Async hooks slow down all promises, so it is often disabled. */
 const insideStep = new AsyncLocalStorage<Durable>();
@@ -41,6 +43,7 @@ let stepsInProcess = 0;
 export class Durable implements HandleOwner {
   isOver = false;
   private readonly stored: Map<string, StoredStep>;
+  private rowCount: number;
   private readonly names = new StepNames();
   private readonly unfinished: Child[] = [];
   /** One for each failed call or map, in order. */
@@ -58,7 +61,9 @@ export class Durable implements HandleOwner {
     private readonly job: Job,
     private readonly keeper: StepKeeper,
   ) {
-    this.stored = fold(keeper.storedSteps());
+    const rows = keeper.storedSteps();
+    this.stored = fold(rows);
+    this.rowCount = rows.length;
   }
 
   call<R>(queue: string, data: unknown, options: CallOptions | undefined): CallHandle<R> {
@@ -72,7 +77,7 @@ export class Durable implements HandleOwner {
   step<R>(given: string, work: () => R | PromiseLike<R>): Promise<R> {
     if (!this.begin('job.step')) return never();
     toFunction(work, 'the second argument of step');
-    const name = this.names.claim(toStepName(given, 'name'));
+    const name = this.claim(toStepName(given, 'name'), true);
     const end = this.stored.get(name)?.end;
     if (end !== undefined) return Promise.resolve(this.valueOf(end) as R);
     if (this.job.cancellation.reason !== undefined) throw this.job.cancellation.reason;
@@ -87,18 +92,21 @@ export class Durable implements HandleOwner {
     return promise;
   }
 
-  sleep(duration: Span, given: string): Promise<void> {
+  sleep(duration: Span, given: string | undefined): Promise<void> {
     if (!this.begin('job.sleep')) return never();
     const delay = toDuration(toWaitMs(duration, 'duration'));
-    const name = this.names.claim(toStepName(given, 'name'));
+    const name = this.claim(toStepName(given ?? 'sleep', 'name'), given !== undefined);
     if (this.stored.get(name)?.end !== undefined) return Promise.resolve();
     if (this.unfinished.length > 0) this.suspendForCalls();
     else this.suspend({ kind: 'suspend', delay, steps: [{ kind: StepKind.SLEEP, name, delay }] });
+    if (this.fatal !== undefined) throw this.fatal;
     return never();
   }
 
   awaited(isFinished: boolean): void {
-    if (this.begin('awaiting a call') && !isFinished) this.suspendForCalls();
+    if (!this.begin('awaiting a call') || isFinished) return;
+    this.suspendForCalls();
+    if (this.fatal !== undefined) throw this.fatal;
   }
 
   delivered(failure: ChildFailed): void {
@@ -160,6 +168,15 @@ export class Durable implements HandleOwner {
     return true;
   }
 
+  /** A counter follows timing, so it would swap the results of concurrent branches. */
+  private claim(name: string, isExplicit: boolean): string {
+    if (!isExplicit || !this.names.has(name)) return this.names.claim(name);
+    throw (this.fatal = new Unfinished(
+      `the name '${name}' is used twice in one run; each step, call, map and sleep needs a ` +
+        "distinct name, so put the loop's index or the item's id into the name",
+    ));
+  }
+
   private add<R>(
     how: 'call' | 'map',
     given: string,
@@ -170,24 +187,24 @@ export class Durable implements HandleOwner {
     const { job } = this;
     const queue = toText(given, 'queue');
     const setup = toCallSetup(job, options);
-    const isCompared = setup.name === undefined;
-    const name = this.names.claim(setup.name ?? queue.slice(0, QUEUE_IN_NAME_MAX));
+    const isNamed = setup.name !== undefined;
+    const name = this.claim(setup.name ?? queue.slice(0, QUEUE_IN_NAME_MAX), isNamed);
     const children: Child[] = [];
     const ends: Step[] = [];
     for (const item of toItems(items)) {
       const index = children.length + ends.length;
-      const step = how === 'call' ? name : this.names.claim(`${name}[${index}]`);
+      const step = how === 'call' ? name : this.claim(`${name}[${index}]`, isNamed);
       const { call, end } = this.stored.get(step) ?? {};
       if (end !== undefined) {
         // A replay needs no more than the body, and only to compare it.
-        if (isCompared && call?.digest) {
+        if (!isNamed && call?.digest) {
           this.compare(call, digestOf(toBody(dataOf(item), job.encoder.codec)));
         }
         ends.push(end);
         continue;
       }
       const spec = toChildSpec(job, queue, item, setup);
-      const digest = isCompared ? digestOf(spec.body) : '';
+      const digest = isNamed ? '' : digestOf(spec.body);
       if (call !== undefined) this.compare(call, digest);
       const [resend, { waitOnFailure }] = [call !== undefined, setup];
       children.push({
@@ -214,7 +231,7 @@ export class Durable implements HandleOwner {
     if (!stored || !digest || stored === digest) return;
     throw (this.fatal = new Unfinished(
       `the step '${name}' was first called with other data; code outside steps must give the same ` +
-        'data each time, so move what changes into a step, or give the call a name',
+        'data each time, so move what changes into a step, or give each call its own distinct name',
     ));
   }
 
@@ -247,6 +264,7 @@ export class Durable implements HandleOwner {
       await this.keeper.storeStep(row).catch((error: unknown) => {
         throw (this.fatal ??= error as Error);
       });
+      this.rowCount += 1;
       return row;
     } finally {
       if (--this.runningSteps === 0) this.onIdle?.();
@@ -263,8 +281,18 @@ export class Durable implements HandleOwner {
     }
   }
 
+  /** Sets `fatal` instead if the calls cannot fit. The server checks only one round. */
   private suspendForCalls(): void {
-    this.suspend({ kind: 'suspend', children: nextRound(this.unfinished) });
+    const unsent = this.unfinished.filter((child) => !child.resend).length;
+    const rows = this.rowCount + this.unfinished.length + unsent;
+    if (unsent > 0 && rows > ROWS_MAX) {
+      this.fatal = new Bury(
+        `the job's calls would give it ${rows} rows of steps, but the limit is ${ROWS_MAX}, ` +
+          'and a call takes two; nest maps, so that each child maps a part',
+      );
+    } else {
+      this.suspend({ kind: 'suspend', children: nextRound(this.unfinished) });
+    }
   }
 
   private suspend(suspension: Suspension): void {

@@ -10,8 +10,11 @@ import type { Suspension } from './verdicts';
 /**
  * A job that waits for a call or a sleep is suspended, and frees its slot. Later its handler runs
  * again from the top, and finished steps return their stored results. So clocks, random numbers and
- * side effects belong in steps. Steps match by name, and a repeated name becomes `NAME#2`. So
- * give distinct names to the steps and calls of concurrent branches, whose order can change.
+ * side effects belong in steps.
+ *
+ * Steps match by name. A second use of a name in one run fails the attempt, even if the handler
+ * catches the error. Unnamed calls and sleeps get a counter, as in `QUEUE#2`, so name them in
+ * concurrent branches, whose order can change.
  *
  * At a suspension, the awaited promise stays pending, so `catch` and `finally` blocks do not run.
  * The job is suspended whatever the handler or its middleware does afterwards, and later calls,
@@ -59,6 +62,7 @@ export abstract class DurableJob {
    * Calls a child for each item, which is data or an `Item`. Its steps are `NAME[0]`, `NAME[1]` and
    * so on. When all have ended, the handle gives their results in order, or rejects with the
    * ChildFailed of the first failed item. Children are added in rounds of up to 1,000 and 15 MiB.
+   * A job has room for 10,000 calls, and is buried before it sends a map that does not fit.
    */
   map<R = unknown>(
     this: Job,
@@ -83,7 +87,7 @@ export abstract class DurableJob {
   }
 
   /** Waits for the unfinished calls, and then suspends the job for `duration`. */
-  sleep(this: Job, duration: Span, name = 'sleep'): Promise<void> {
+  sleep(this: Job, duration: Span, name?: string): Promise<void> {
     return this.run('sleep').sleep(duration, name);
   }
 

@@ -37,6 +37,10 @@ export class StepNames {
   /** For each name, the last counter that was tried with it. */
   private readonly used = new Map<string, number>();
 
+  has(name: string): boolean {
+    return this.used.has(name);
+  }
+
   /** Returns the first unused one of NAME, NAME#2, NAME#3 and so on. */
   claim(wanted: string): string {
     let name = wanted;

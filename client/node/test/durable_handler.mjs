@@ -5,6 +5,15 @@ import { Bury, ChildFailed, Item } from '../dist/index.mjs';
 
 const messageOf = (work) => work().catch((error) => error.message);
 
+const USES = {
+  step: (job) => job.step('x', () => 0),
+  call: (job) => void job.call('echo', 0, { name: 'x' }),
+  map: (job) => void job.map('echo', [0], { name: 'x' }),
+  sleep: (job) => job.sleep(0, 'x'),
+  unnamed: (job) => void job.call('x', 0),
+  item: (job) => job.step('x[0]', () => 0),
+};
+
 export const HANDLERS = {
   echo: ({ data }) => data,
   double: ({ data }) => data * 2,
@@ -85,8 +94,18 @@ export const HANDLERS = {
       () => job.step('a\n', () => 0),
       () => job.sleep(1, 'x'.repeat(201)),
     ];
-    const tries = [...inside.map((work) => () => job.step('outer', work)), ...outside];
+    const tries = [...inside.map((work, i) => () => job.step(`outer ${i}`, work)), ...outside];
     return tries.map((work) => messageOf(async () => work()));
+  },
+  async twice(job) {
+    await USES[job.data[0]](job);
+    await messageOf(async () => USES[job.data[1]](job));
+  },
+  avoiding: (job) => [job.step('echo', () => 1), job.step('echo#2', () => 2), job.call('echo', 3)],
+  async widest(job) {
+    if (job.data !== 'fits') await job.step('one more row', () => 0);
+    const handle = job.map('inbox', Array(10_000).keys());
+    if (job.data !== 'returns') await messageOf(async () => await handle);
   },
   huge: (job) => job.step('huge', () => 'x'.repeat(300_000)).catch(() => {}),
 };

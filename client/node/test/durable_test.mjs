@@ -102,8 +102,27 @@ for (const processes of [false, true]) {
       /200 bytes/,
     ];
     expected.forEach((pattern, i) => assert.match(messages[i], pattern));
-    await assert.rejects(run('random'), /the step 'echo' was first called with other data/);
+    await assert.rejects(run('random'), /'echo' was first called with other data.* distinct name/);
     await assert.rejects(run('huge'), /buried: Bury: the value of the step 'huge' .* 256 KiB/);
+  });
+
+  test(`a second use of a name fails even if it is caught, ${where}`, async (t) => {
+    const { run } = await start(t, { processes });
+    const pairs = ['step', 'call', 'map', 'sleep'].map((use) => [use, use]);
+    for (const pair of [...pairs, ['unnamed', 'step'], ['item', 'map']]) {
+      await assert.rejects(run('twice', pair), /the name 'x.*' is used twice.* loop's index/);
+    }
+    assert.deepEqual(await run('avoiding'), [1, 2, 3]);
+  });
+
+  test(`a map that cannot fit buries the job before any child is sent, ${where}`, async (t) => {
+    const { hf, add, drain, run } = await start(t, { processes });
+    for (const how of ['catches', 'returns']) {
+      await assert.rejects(run('widest', how), /Bury: .* 20001 rows .* limit is 20000.* nest maps/);
+    }
+    const id = await add('widest', 'fits');
+    await drain();
+    assert.equal((await hf.getJob(id)).openChildren, 1_000);
   });
 }
 

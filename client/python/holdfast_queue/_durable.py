@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 
 _CHILDREN_BYTES_MAX = 15 << 20
 _QUEUE_IN_NAME_MAX = 180  # leaves room for a counter and an index
+_ROWS_MAX = 20_000  # the server's limit for one job
 _CANCEL_CHECK_S = 0.1
 _NAME = label(STEP_NAME_BYTES_MAX)
 # The step whose function is running: the id() of its Flow, and its name.
@@ -44,6 +45,10 @@ _inside = contextvars.ContextVar("holdfast_inside_step", default=(0, ""))
 
 class StepMismatch(Exception):
     """Recorded as the failure of a job whose unnamed call has other data than in an earlier run."""
+
+
+class DuplicateStep(Exception):
+    """Recorded as the failure of a job whose handler gives a name that this run has used."""
 
 
 class Handle:
@@ -93,6 +98,7 @@ class Flow:
         self._job = job
         self._lock = threading.RLock()
         self._calls, self._decided = fold(job._rows)
+        self._row_count = len(job._rows)
         self._used: dict[str, Any] = {}  # the names of this run in order, each with a Child or None
         self._counters: dict[str, int] = {}
         # For each failed step that was asked for, the task that asked last. The oldest comes first.
@@ -114,7 +120,14 @@ class Flow:
             self._used = dict(itertools.islice(self._used.items(), count))
             self._counters.clear()
 
-    def _claim(self, wanted: str) -> str:
+    def _claim(self, wanted: str, is_explicit: bool) -> str:
+        """A counter follows timing, so it would swap the results of concurrent branches."""
+        if is_explicit and wanted in self._used:
+            why = (
+                f"the name {wanted!r} is used twice in one run. Each step, call, map and sleep "
+                "needs a distinct name: put the loop's index or the item's id into the name"
+            )
+            self._raise(lambda: DuplicateStep(why))
         name = wanted
         while name in self._used:
             self._counters[wanted] = self._counters.get(wanted, 1) + 1
@@ -157,10 +170,12 @@ class Flow:
                 raise ValueError("dedup_key: a child cannot have one, because it has one parent")
             check_job(spec)
         base = queue[:_QUEUE_IN_NAME_MAX] if name is None else _checked_name(name)
+        is_explicit = name is not None
         with self._lock:
             self._check_open()
-            base = self._claim(base)
-            steps = [self._claim(f"{base}[{i}]") for i in range(len(specs))] if is_map else [base]
+            base = self._claim(base, is_explicit)
+            items = (self._claim(f"{base}[{i}]", is_explicit) for i in range(len(specs)))
+            steps = list(items) if is_map else [base]
             for step, spec in zip(steps, specs):
                 digest = hashlib.sha256(spec.body).hexdigest()[:16] if name is None else ""
                 self._add(step, queue, digest, job=spec, wait_on_failure=waits)
@@ -171,7 +186,8 @@ class Flow:
         if sent is not None and sent.digest and digest and sent.digest != digest:
             why = (
                 f"the step {step!r} has other data than in an earlier run. Code outside steps must "
-                "give the same data each time: move what changes into job.step, or pass name="
+                "give the same data each time: move what changes into job.step, or give each call "
+                "its own distinct name with name="
             )
             self._raise(lambda: StepMismatch(why))
         self._used[step] = messages.Child(
@@ -215,6 +231,14 @@ class Flow:
     def _suspend_for_children(self) -> None:
         """Returns only if no call of this run is unfinished."""
         unfinished = [c for c in self._used.values() if c and c.step not in self._decided]
+        unsent = sum(not child.resend for child in unfinished)
+        # The server checks only one round, so it would run the earlier rounds in vain.
+        if unsent and (rows := self._row_count + len(unfinished) + unsent) > _ROWS_MAX:
+            why = (
+                f"the job's calls would give it {rows} rows of steps, but the limit is "
+                f"{_ROWS_MAX}, and a call takes two. Nest maps: let each child map a part"
+            )
+            self._raise(lambda: Bury(why))
         children: list[Any] = []
         size = 0
         for child in sorted(unfinished, key=lambda one: not one.resend)[:CHILDREN_MAX]:
@@ -231,13 +255,13 @@ class Flow:
 
     # --- Steps and sleeps. On an event loop, they return coroutines.
 
-    def _begin(self, name: str) -> str:
+    def _begin(self, name: str, is_explicit: bool) -> str:
         with self._lock:
             self._check_open()
-            return self._claim(_checked_name(name))
+            return self._claim(_checked_name(name), is_explicit)
 
-    def sleep(self, length: float, name: str) -> Any:
-        name = self._begin(name)
+    def sleep(self, length: float, given: str | None) -> Any:
+        name = self._begin("sleep" if given is None else given, is_explicit=given is not None)
 
         # The argument lets _dropped.py notice a missing `await`.
         async def sleep(job: Job) -> None:
@@ -256,7 +280,7 @@ class Flow:
     def step(self, name: str, function: Callable[[], Any]) -> Any:
         if not callable(function):
             raise _checks.wrong_type("function", function, "a function without arguments")
-        name = self._begin(name)
+        name = self._begin(name, is_explicit=True)
         if _running_task():
             return self._step_async(self._job, name, function)
         if name in self._decided:
@@ -341,6 +365,7 @@ class Flow:
         with self._lock:
             if error is None:
                 self._decided[row.name] = row
+                self._row_count += 1
             else:
                 self.signal = self.signal or (lambda: error)
 

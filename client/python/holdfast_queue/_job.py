@@ -183,9 +183,10 @@ class Job:
         does returning. When they have ended, the handler runs again from the top, and finished
         calls return their stored results. Code outside steps therefore repeats.
 
-        name: identifies the call in later runs; default: the queue. A repeated name gets a counter.
-        Without a name, the attempt fails if `data` differs from that of an earlier run. Give
-        distinct names to the steps and calls of concurrent tasks, because their order can change.
+        name: identifies the call in later runs; a second use in one run fails the attempt, even if
+        the handler catches the error. The default is the queue, with a counter if that is in use.
+        Without a name, the attempt fails if `data` differs from that of an earlier run. Name the
+        calls and sleeps of concurrent tasks, because their order can change.
         on_failure: with "fail", a failed child raises ChildFailed. With "wait", it stays buried,
         and this job waits until someone kicks or cancels it.
         options: those of Client.enqueue, except for deduplication. The child inherits this job's
@@ -211,7 +212,8 @@ class Job:
 
         The result is a list in the order of the items, once all have ended. ChildFailed then names
         the first failed item, and lists all. The steps are named NAME[0], NAME[1] and so on.
-        Children are added in rounds of up to 1,000 and 15 MiB.
+        Children are added in rounds of up to 1,000 and 15 MiB. A job has room for 10,000 calls, and
+        is buried before it sends a map that does not fit.
         """
         flow = self._workflow("map")
         specs = make_specs(self._codec, items, self._inherited(options), trace_attributes())
@@ -219,6 +221,8 @@ class Job:
 
     def step(self, name: str, function: Callable[[], Any]) -> Any:
         """Runs `function` at least once, stores its value, and returns that value in later runs.
+
+        A run may use `name` only once, so in a loop add the index or the item's id.
 
         In a `def` handler it blocks. In an `async def` handler, await it: `function` then runs on
         the event loop, and may return an awaitable, such as that of asyncio.to_thread. That runs
@@ -232,10 +236,12 @@ class Job:
         """
         return self._workflow("step").step(name, function)
 
-    def sleep(self, duration: Duration, *, name: str = "sleep") -> Any:
+    def sleep(self, duration: Duration, *, name: str | None = None) -> Any:
         """Waits for the unfinished calls, and then delays the job without holding a worker.
 
         In an `async def` handler, await it. A kick ends the sleep early.
+
+        name: as for call; default: "sleep". Sleeps in concurrent tasks need names.
         """
         flow = self._workflow("sleep")
         if (length := seconds(duration, "duration")) > DELAY_MAX_S:

@@ -222,7 +222,49 @@ class ReplayTest(FlowCase):
                 job.call("part", next(numbers)).result()
 
         self.start(catching)
-        self.assertRegex(self.failure(), "^StepMismatch: the step 'part' .* name=")
+        self.assertRegex(self.failure(), "^StepMismatch: the step 'part' .* own distinct name")
+
+    def test_a_second_use_of_a_name_fails_even_if_it_is_caught(self) -> None:
+        uses: dict[str, Handler] = {
+            "step": lambda job: job.step("x", lambda: 0),
+            "call": lambda job: job.call("part", 0, name="x"),
+            "map": lambda job: job.map("part", [0], name="x"),
+            "sleep": lambda job: job.sleep(0, name="x"),
+            "unnamed": lambda job: job.call("x", 0),
+            "item": lambda job: job.step("x[0]", lambda: 0),
+        }
+
+        def root(job: Job) -> None:
+            uses[job.data[0]](job)
+            with contextlib.suppress(Exception):
+                uses[job.data[1]](job)
+
+        pairs = [[use, use] for use in ("step", "call", "map", "sleep")]
+        for pair in [*pairs, ["unnamed", "step"], ["item", "map"]]:
+            with self.subTest(pair):
+                self.start(root, pair)
+                self.assertRegex(self.failure(), "^DuplicateStep: the name 'x.* loop's index")
+                self.assertEqual(self.names("call"), [])
+
+    def test_an_automatic_name_avoids_the_explicit_ones(self) -> None:
+        def root(job: Job) -> Any:
+            return [job.step("part", lambda: 1), job.step("part#2", lambda: 2), job.call("part", 3)]
+
+        self.start(root)
+        self.assertEqual((self.result(), self.names("call")), ([1, 2, 3], ["part#3"]))
+
+    def test_a_map_that_cannot_fit_buries_the_job_before_any_child_is_sent(self) -> None:
+        def root(job: Job) -> None:
+            if job.data:
+                job.step("one more row", lambda: 0)
+            with contextlib.suppress(Exception):
+                job.map("inbox", range(10_000)).result()
+
+        self.start(root, True)
+        self.assertRegex(self.failure(), "^Bury: .* 20001 rows .* limit is 20000.* Nest maps")
+        self.assertEqual(self.names("call"), [])
+        self.start(root, False)
+        self.assertEqual(self.hf.get_job(self.root).open_children, 1000)
 
     def test_a_running_step_is_stored_before_the_suspension(self) -> None:
         async def slow() -> str:
@@ -403,7 +445,7 @@ class FailuresTest(FlowCase):
         self.assertEqual(sum(getattr(e, "reason", "") == "TOO_MANY_STEPS" for e in errors), 1)
 
     def test_the_server_buries_a_job_with_too_many_steps(self) -> None:
-        self.start(lambda job: [job.step("s", lambda: bytes(1 << 18)) and 0 for _ in range(300)])
+        self.start(lambda job: [job.step(str(i), lambda: bytes(1 << 18))[0] for i in range(300)])
         self.assertEqual(self.kinds(), ["buried"])
         self.assertEqual(self.hf.get_job(self.root).state, "buried")
 
@@ -446,9 +488,10 @@ class WorkerTest(NodeTest):
         ended, steps = threading.Event(), []
 
         def handler(job: Job) -> None:
-            for function in (lambda: self.hf.release(job, delay="1h"), lambda: steps.append(2)):
-                with contextlib.suppress(Exception):
-                    job.step("s", function)
+            with contextlib.suppress(Exception):
+                job.step("first", lambda: self.hf.release(job, delay="1h"))
+            with contextlib.suppress(Exception):
+                job.step("second", lambda: steps.append(2))
             ended.set()
 
         self.work(handler)

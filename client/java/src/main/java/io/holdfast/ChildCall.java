@@ -35,7 +35,7 @@ public final class ChildCall<R> {
 
   /**
    * Names the step, with 1 to 200 bytes and no control characters. The default is the queue's name.
-   * A replay does not compare the data of a named call.
+   * A replay does not compare the data of a named call. A run may use a name only once.
    */
   public ChildCall<R> named(String step) {
     return new ChildCall<>(queue, type, StepNames.check(step), waitsOnFailure);

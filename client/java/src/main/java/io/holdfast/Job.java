@@ -20,8 +20,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>With {@link #call}, {@link #map}, {@link #step} and {@link #sleep}, its handler is a workflow.
  * They require feature level 7. After each {@link Suspension} the handler runs again from the top,
- * and finished steps return their stored results. Steps match by name, and a repeated name becomes
- * NAME#2, NAME#3 and so on. So give distinct names to steps that different threads start.
+ * and finished steps return their stored results. Steps match by name. A second use of a name in
+ * one run fails the attempt, even if the handler catches the exception. Unnamed calls and sleeps
+ * get a counter, as in QUEUE#2, so name those that different threads start.
  *
  * <p>Those methods throw an IllegalStateException inside a step's function, in a handler for many
  * jobs, and after the handler has ended. A returned future must also end if its work throws a
@@ -233,7 +234,8 @@ public final class Job<T> {
 
   /**
    * Calls a child for each item, as {@link #call} does. The steps are NAME[0], NAME[1] and so on,
-   * and the results keep that order. The children run in rounds of at most 1,000 and 15 MiB.
+   * and the results keep that order. The children run in rounds of at most 1,000 and 15 MiB. A job
+   * has room for 10,000 calls, and is buried before it sends a map that does not fit.
    */
   public <R> Handle<List<R>> map(String queue, Iterable<?> items, Class<R> type) {
     return map(ChildCall.to(queue, type), items);
@@ -298,12 +300,12 @@ public final class Job<T> {
    * @throws Suspension unless the sleep is over
    */
   public void sleep(Duration length) {
-    sleep(length, "sleep");
+    workflow("sleep").sleep(Checks.present(length, "length"), "sleep", false);
   }
 
   /** Sleeps as a step with this name. */
   public void sleep(Duration length, String name) {
-    workflow("sleep").sleep(Checks.present(length, "length"), name);
+    workflow("sleep").sleep(Checks.present(length, "length"), name, true);
   }
 
   /**

@@ -33,6 +33,10 @@ final class StepNames {
     return name;
   }
 
+  boolean contains(String name) {
+    return counters.containsKey(name);
+  }
+
   int size() {
     return inOrder.size();
   }

@@ -25,7 +25,7 @@ final class StepRun<R> {
     this.job = job;
     this.type = Checks.present(type, "type");
     workflow = job.workflow("step");
-    this.name = workflow.claim(name);
+    this.name = workflow.claim(name, true);
   }
 
   static void checkOutside(Job<?> job, String method) {

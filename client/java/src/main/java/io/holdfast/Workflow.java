@@ -25,6 +25,7 @@ import java.util.concurrent.CancellationException;
  */
 final class Workflow {
   private static final int QUEUE_IN_NAME_MAX = 180; // leaves room for a counter and an index
+  private static final int ROWS_MAX = 20_000; // the server's limit for one job
 
   private final Job<?> job;
   private final StepRows rows = new StepRows();
@@ -46,8 +47,14 @@ final class Workflow {
     rows.add(row);
   }
 
-  synchronized String claim(String name) {
+  /** A counter follows timing, so it would swap the results of threads that share a name. */
+  synchronized String claim(String name, boolean isExplicit) {
     checkOpen();
+    if (isExplicit && names.contains(name)) {
+      throw fail(new IllegalStateException("the name \"" + name + "\" is used twice in one run. "
+          + "Each step, call, map and sleep needs a distinct name: put the loop's index or the "
+          + "item's id into the name"));
+    }
     return names.claim(name);
   }
 
@@ -72,8 +79,8 @@ final class Workflow {
     return new Handle<>(asker -> await(steps, call.type, asker));
   }
 
-  synchronized void sleep(Duration length, String wanted) {
-    String name = claim(wanted);
+  synchronized void sleep(Duration length, String wanted, boolean isExplicit) {
+    String name = claim(wanted, isExplicit);
     if (!rows.decided.containsKey(name)) {
       suspendForChildren();
       var delay = Times.toProto(Times.clamp(length, Duration.ZERO, Times.LONGEST));
@@ -197,12 +204,13 @@ final class Workflow {
   private synchronized List<String> addCalls(
       ChildCall<?> call, List<Child.Builder> added, boolean isMap) {
     int before = names.size();
-    String base = claim(call.name != null
-        ? call.name : call.queue.substring(0, Math.min(call.queue.length(), QUEUE_IN_NAME_MAX)));
+    boolean isNamed = call.name != null;
+    String automatic = call.queue.substring(0, Math.min(call.queue.length(), QUEUE_IN_NAME_MAX));
+    String base = claim(isNamed ? call.name : automatic, isNamed);
     var steps = new ArrayList<String>();
     try {
       for (Child.Builder child : added) {
-        String step = isMap ? names.claim(base + "[" + steps.size() + "]") : base;
+        String step = isMap ? claim(base + "[" + steps.size() + "]", isNamed) : base;
         children.put(step, matchWithStored(child.setStep(step)));
         steps.add(step);
       }
@@ -221,7 +229,8 @@ final class Workflow {
         && !sent.getDigest().equals(child.getDigest())) {
       throw fail(new IllegalStateException("the step \"" + child.getStep() + "\" has other data "
           + "than in an earlier run. Code outside steps must give the same data each time: move "
-          + "what changes into job.step, or give the call a name with ChildCall.named"));
+          + "what changes into job.step, or give each call its own distinct name with "
+          + "ChildCall.named"));
     }
     return child.setQueue(sent.getQueue()).setResend(true).build();
   }
@@ -274,18 +283,30 @@ final class Workflow {
     List<Child> unfinished = children.values().stream()
         .filter(child -> !rows.decided.containsKey(child.getStep()))
         .sorted(Comparator.comparing(child -> !child.getResend()))
-        .limit(ServerLimits.CHILDREN_MAX)
         .toList();
+    checkRoom(unfinished);
     var request = CompleteRequest.newBuilder();
     long bytes = 0;
     for (Child child : unfinished) {
       bytes += child.getSerializedSize();
-      if (request.getChildrenCount() == 0 || bytes <= Job.ADDED_BYTES_MAX) {
+      int count = request.getChildrenCount();
+      if (count == 0 || count < ServerLimits.CHILDREN_MAX && bytes <= Job.ADDED_BYTES_MAX) {
         request.addChildren(child);
       }
     }
     if (!unfinished.isEmpty()) {
       suspend(request);
+    }
+  }
+
+  /** The server checks only one round, so it would run the earlier rounds in vain. */
+  private void checkRoom(List<Child> unfinished) {
+    long unsent = unfinished.stream().filter(child -> !child.getResend()).count();
+    long needed = rows.count + unfinished.size() + unsent;
+    if (unsent > 0 && needed > ROWS_MAX) {
+      throw fail(Verdict.bury("the job's calls would give it " + needed + " rows of steps, but the "
+          + "limit is " + ROWS_MAX + ", and a call takes two. "
+          + "Nest maps: let each child map a part"));
     }
   }
 

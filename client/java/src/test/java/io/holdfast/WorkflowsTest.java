@@ -290,6 +290,52 @@ class WorkflowsTest {
   }
 
   @Test
+  void secondUseOfNameFailsEvenIfCaught() {
+    var named = ChildCall.to("upper", String.class).named("x");
+    ReturningHandler<String> step = job -> job.step("x", Integer.class, () -> 1);
+    ReturningHandler<String> call = job -> job.call(named, "a");
+    ReturningHandler<String> map = job -> job.map(named, List.of("a"));
+    ReturningHandler<String> sleep = job -> {
+      job.sleep(DAYS, "x");
+      return null;
+    };
+    ReturningHandler<String> unnamed = job -> job.call("x", "a", String.class);
+    ReturningHandler<String> item = job -> job.step("x[0]", Integer.class, () -> 1);
+    for (var pair : List.of(List.of(step, step), List.of(call, call), List.of(map, map),
+        List.of(sleep, sleep), List.of(unnamed, step), List.of(item, map))) {
+      drain(job -> {
+        pair.get(0).call(job);
+        return assertThrows(IllegalStateException.class, () -> pair.get(1).call(job)) != null;
+      });
+      expectBuried("put the loop's index");
+      root = hf.enqueue("root", "a").id();
+    }
+    assertEquals(List.of(), ran);
+  }
+
+  @Test
+  void automaticNameAvoidsExplicitOnes() {
+    drain(job -> List.of(job.step("upper", Integer.class, () -> 1),
+        job.step("upper#2", Integer.class, () -> 2), upper(job, "x")));
+    assertEquals(List.of(1, 2, "X"), result());
+    assertEquals(List.of("upper#3"), steps(StepKind.STEP_KIND_CALL));
+  }
+
+  @Test
+  void mapThatCannotFitBuriesBeforeAnyChildIsSent() {
+    List<String> items = Collections.nCopies(10_000, "x");
+    drain(worker(job -> {
+      job.step("one more row", Integer.class, () -> 1);
+      return assertThrows(Verdict.class, job.map("inbox", items, Void.class)::result) != null;
+    }).maxAttempts(9));
+    expectBuried("20001 rows of steps, but the limit is 20000");
+    assertEquals(List.of(), steps(StepKind.STEP_KIND_CALL));
+    root = hf.enqueue("root", "a").id();
+    drain(job -> job.map("inbox", items, Void.class).result());
+    assertEquals(1000, steps(StepKind.STEP_KIND_CALL).size());
+  }
+
+  @Test
   void digestIgnoresTheOrderOfMapOf() {
     Job<String> job = hf.getJob(root, String.class);
     var call = ChildCall.to("q", Void.class);
@@ -326,7 +372,8 @@ class WorkflowsTest {
       for (Job.Action wrong : List.<Job.Action>of(() -> upper(job, "x"), () -> job.sleep(DAYS),
           () -> job.step("inner", () -> 1), () -> job.followUp("upper", "x"),
           job.map("upper", List.of(), String.class)::result)) {
-        messages.add(assertThrows(IllegalStateException.class, () -> job.step("outer", wrong))
+        String name = "outer " + messages.size();
+        messages.add(assertThrows(IllegalStateException.class, () -> job.step(name, wrong))
             .getMessage().replaceAll(".*(inside the step).*", "$1"));
       }
       assertThrows(IllegalArgumentException.class, () -> upper(job, NewJob.of("").dedupKey("k")));
