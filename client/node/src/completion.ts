@@ -5,7 +5,8 @@
 //              └───┤ no answer, or another limit: the same request id
 //                  └ refused: the job fails
 //
-// This is a call of its own, so a refusal cannot affect the Work stream or another job.
+// This is a call of its own, so a refusal cannot affect the Work stream or another job. Only a small
+// suspension tries the stream first, because a call costs several times as much CPU.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from './errors';
@@ -20,11 +21,14 @@ import {
 import type { Job } from './job';
 import type { Service } from './nodes';
 import { RequestSlot } from './request_slot';
+import type { Tried } from './settlements';
 import type { Suspension, Verdict } from './verdicts';
 
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 2_000;
 const LEASE_ENDED = ['JOB_NOT_FOUND', 'LEASE_INVALID'];
+/** Fifty of these still fit beside a message's results. */
+const SMALL_SUSPENSION_BYTES = 2 << 10;
 const BURIED = ['TOO_MANY_STEPS', 'CHILD_WOULD_DEADLOCK'];
 
 /** `subject` names the request's contents in errors. */
@@ -38,6 +42,8 @@ interface Sending {
 export type End = 'done' | 'lost' | Exclude<Verdict, Suspension | { kind: 'done' }>;
 /** Gets each error that a retry may cure. */
 export type GoOn = (error: HoldfastError) => boolean;
+/** undefined: there is no stream. */
+export type TryOnStream = (request: CompleteRequest) => Promise<Tried> | undefined;
 
 async function attempt(
   service: Service,
@@ -100,14 +106,35 @@ function toSending(job: Job, verdict: Verdict, worker: string): Sending {
  * Tries for as long as `goOn` says so, while the caller renews the lease. Never rejects.
  * REQUIRES: `needsComplete(job, verdict)`.
  */
-export function sendComplete(
+export async function sendComplete(
   service: Service,
   job: Job,
   verdict: Verdict,
   worker: string,
   goOn: GoOn,
+  tryOnStream?: TryOnStream,
 ): Promise<End> {
-  return send(service, toSending(job, verdict, worker), goOn);
+  const sending = toSending(job, verdict, worker);
+  const trying = isSmallSuspension(verdict) ? tryOnStream?.(sending.request) : undefined;
+  if (trying === undefined) return send(service, sending, goOn);
+  const tried = await trying;
+  if (tried === undefined) return 'done';
+  if (tried !== 'unanswered' && BURIED.includes(tried.reason)) return afterRefusal(tried, sending);
+  // The call meets any other error again. It finds no lease if the first try was executed.
+  const end = await send(service, sending, goOn);
+  const perhapsDone = tried === 'unanswered' || !tried.outcomeKnown;
+  return end === 'lost' && perhapsDone ? 'done' : end;
+}
+
+function isSmallSuspension(verdict: Verdict): boolean {
+  if (verdict.kind !== 'suspend') return false;
+  let bytes = 0;
+  for (const { job } of verdict.children ?? []) {
+    if (job?.typedAttributes?.length) return false;
+    bytes += 200 + (job?.body?.length ?? 0) + JSON.stringify(job?.attributes ?? {}).length;
+    if (bytes > SMALL_SUSPENSION_BYTES) return false;
+  }
+  return true;
 }
 
 /** Tries as `sendComplete` does. */

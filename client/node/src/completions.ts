@@ -1,7 +1,7 @@
 // The jobs of a worker whose Completes have no answer yet, and what they cost it in credits.
 
 import { Blocked } from './blocked';
-import { type End, sendComplete, sendStep } from './completion';
+import { type End, type GoOn, type TryOnStream, sendComplete, sendStep } from './completion';
 import { describeError } from './error_text';
 import type { Step } from './generated/holdfast/v1/settle';
 import type { HeldJob } from './held_job';
@@ -30,14 +30,16 @@ export class Completions {
   }
 
   /** Resolves as `sendComplete` does. */
-  async send(held: HeldJob, verdict: Verdict): Promise<End> {
+  async send(held: HeldJob, verdict: Verdict, onStream: TryOnStream): Promise<End> {
     this.jobs.add(held);
-    const end = await sendComplete(this.service, held.job, verdict, this.options.name, (error) => {
+    const goOn: GoOn = (error) => {
       if (!this.mayRepeat(held)) return false;
       this.blocked.note(held, error);
       this.onWait();
       return true;
-    });
+    };
+    const { name } = this.options;
+    const end = await sendComplete(this.service, held.job, verdict, name, goOn, onStream);
     this.blocked.forget(held);
     return end;
   }

@@ -10,7 +10,11 @@ import { toDuration } from './duration';
 import { type HoldfastError, fromStatus } from './errors';
 import { toReport } from './failures';
 import type { Status } from './generated/google/rpc/status';
-import { type LeaseResult, ReleaseMode } from './generated/holdfast/v1/settle';
+import {
+  type CompleteRequest,
+  type LeaseResult,
+  ReleaseMode,
+} from './generated/holdfast/v1/settle';
 import type { Settlement, SettlementResult } from './generated/holdfast/v1/work';
 import type { Lease, WorkResult } from './generated/holdfast/v1/job';
 import { ITEMS_MAX } from './limits';
@@ -37,13 +41,18 @@ interface Entry extends Unsettled {
   perhapsDone: boolean;
 }
 
+/** The end of a single try on a stream: an error, none, or no answer. */
+export type Tried = HoldfastError | undefined | 'unanswered';
+
 interface Sent {
   entries: Entry[];
+  tried?: (end: Tried) => void;
   stream: WorkStream;
   ticks: number;
 }
 
 const SETTLEMENTS_PER_MESSAGE = 100;
+const TRIES_PER_MESSAGE = 50;
 /** Proxies commonly allow 1 MiB. */
 const RESULT_BYTES_PER_MESSAGE = 800 << 10;
 const RETRY_MS = 200;
@@ -51,6 +60,7 @@ const LATE_TICKS = 20;
 
 export class Settlements {
   private unsent: Entry[] = [];
+  private toTry: { completeJob: CompleteRequest; tried: (end: Tried) => void }[] = [];
   private readonly sent = new Map<bigint, Sent>();
   private sequence = 0n;
 
@@ -62,7 +72,7 @@ export class Settlements {
   }
 
   get hasUnsent(): boolean {
-    return this.unsent.length > 0;
+    return this.unsent.length + this.toTry.length > 0;
   }
 
   add(unsettled: Unsettled): void {
@@ -71,16 +81,26 @@ export class Settlements {
     this.unsent.push({ lease, verdict, worker, notes, settled, notBefore: 0, perhapsDone: false });
   }
 
+  /** Sends a small Complete on the next stream, and never repeats it. */
+  tryOnce(completeJob: CompleteRequest): Promise<Tried> {
+    return new Promise((tried) => this.toTry.push({ completeJob, tried }));
+  }
+
   /**
    * Takes what can be sent now: all deletions in one settlement, the others one by one. Failures
    * that shared a settlement would also share its room for stacks and logs.
    */
   take(stream: WorkStream): Settlement[] {
-    if (this.unsent.length === 0) return [];
+    if (!this.hasUnsent) return [];
     const now = performance.now();
     const rest: Entry[] = [];
     const deletions: Entry[] = [];
-    const settlements: Settlement[] = [];
+    const settlements = this.toTry
+      .splice(0, TRIES_PER_MESSAGE)
+      .map(({ completeJob, tried }): Settlement => ({
+        sequence: this.remember([], stream, tried),
+        completeJob,
+      }));
     let room = RESULT_BYTES_PER_MESSAGE;
     for (const entry of this.unsent) {
       const bytes = resultOf(entry)?.value?.length ?? 0;
@@ -115,6 +135,8 @@ export class Settlements {
     const sent = this.sent.get(sequence);
     if (sent === undefined) return;
     this.sent.delete(sequence);
+    const status = result.error ?? itemError(result.results, 0);
+    sent.tried?.(status && fromStatus(status));
     sent.entries.forEach((entry, i) => {
       this.answer(entry, result.error ?? itemError(result.results, i));
     });
@@ -125,6 +147,7 @@ export class Settlements {
     for (const [sequence, sent] of this.sent) {
       if (sent.stream !== stream) continue;
       this.sent.delete(sequence);
+      sent.tried?.('unanswered');
       for (const entry of sent.entries) this.again(entry, 0, true);
     }
   }
@@ -132,6 +155,7 @@ export class Settlements {
   /** Forgets all and returns it. */
   abandon(): Unsettled[] {
     const open = [...this.unsent, ...[...this.sent.values()].flatMap(({ entries }) => entries)];
+    for (const { tried } of [...this.toTry.splice(0), ...this.sent.values()]) tried?.('unanswered');
     this.unsent = [];
     this.sent.clear();
     return open;
@@ -146,9 +170,9 @@ export class Settlements {
     return late;
   }
 
-  private remember(entries: Entry[], stream: WorkStream): bigint {
+  private remember(entries: Entry[], stream: WorkStream, tried?: Sent['tried']): bigint {
     this.sequence += 1n;
-    this.sent.set(this.sequence, { entries, stream, ticks: 0 });
+    this.sent.set(this.sequence, { entries, stream, ticks: 0, ...(tried && { tried }) });
     return this.sequence;
   }
 

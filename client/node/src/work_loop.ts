@@ -204,7 +204,12 @@ export class WorkLoop implements Conversation, Loop {
   }
 
   private async complete(held: HeldJob, verdict: Verdict): Promise<void> {
-    const end = await this.completions.send(held, verdict);
+    const end = await this.completions.send(held, verdict, (request) => {
+      if (this.over || this.connection.stream === undefined) return undefined;
+      const trying = this.settlements.tryOnce(request);
+      this.connection.flush();
+      return trying;
+    });
     if (typeof end !== 'string' && end.kind === 'bury') held.burial = end;
     if (typeof end === 'string') this.settled(held, verdict, end);
     else await this.conclude(held, end);
