@@ -6,14 +6,12 @@ public enum Ending {
   DONE,
   /** It failed. The retry policy decides whether it runs again. */
   FAILED,
-  /** It went back to its queue without a failure. */
+  /** It went back to its queue without a failure, or waits for its children or sleeps. */
   RETURNED,
   /** It is set aside until someone kicks or deletes it. */
   BURIED,
   /** It was cancelled. Or it may run again: its lease ended, or its outcome is unconfirmed. */
-  LOST,
-  /** It waits for its children or sleeps, and then runs again. */
-  SUSPENDED;
+  LOST;
 
   boolean isFailure() {
     return this == FAILED || this == BURIED;

@@ -156,7 +156,7 @@ final class Workflow {
     RuntimeException error;
     synchronized (this) {
       if (suspension != null) {
-        return Outcome.plain(Ending.SUSPENDED, null)
+        return Outcome.plain(Ending.RETURNED, null)
             .sentAs(suspension.setSeenSteps(rows.count).build());
       }
       error = fatal;

@@ -130,7 +130,7 @@ class WorkflowsTest {
     node.drain(worker);
     assertEquals("AUAO", result());
     assertEquals(List.of("upper", "upper#2", "upper#3", "upper#4"), steps(StepKind.STEP_KIND_CALL));
-    assertEquals(3, worker.status().ended().get(Ending.SUSPENDED));
+    assertEquals(3, worker.status().ended().get(Ending.RETURNED));
   }
 
   @Test
