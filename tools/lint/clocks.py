@@ -17,6 +17,7 @@ _WALL_CLOCK = {
     "cli/group_command.cc": "the age of a job is the time since a time of day",
     "cli/import_command.cc": "beanstalkd's binlog stores times of day",
     "cli/support/bundle_command.cc": "a bundle says when it was collected",
+    "cli/tree_command.cc": "an open step has run since a time of day",
     "cli/typed_time.cc": "people type times of day",
     "client/client_jobs.cc": "run_at is a time of day, and older servers need it as a delay",
     "client/id_slot.cc": "the monotonic clock stands still while a snapshot is stored",
