@@ -3,6 +3,9 @@
 //   cached settings --> enqueue, if the queue has their revision --> respond
 //         | none, or they refuse     | it has changed
 //         +--------------------------+--> read the queue --> enqueue, if it exists --> respond
+//
+// A FIFO queue must have the revision then, too. Otherwise a message could get a delay that has
+// just been lowered, and later messages would pass it.
 
 #include <algorithm>
 #include <cstddef>
@@ -68,11 +71,17 @@ class Sending : public std::enable_shared_from_this<Sending> {
   };
 
   void Load() {
+    constexpr int kLoadsMax = 10;
+    if (++loads_ > kLoadsMax) {
+      return call_->Fail(ErrorCode::kInternalFailure,
+                         "The queue's attributes keep changing, so nothing was sent. Try again.");
+    }
     LoadSettings(call_, [self = shared_from_this()](const QueueSettings& settings) {
       if (const auto error = self->Check(settings)) return self->call_->Fail(*error);
       if (self->accepted_ == 0) return self->Respond();
-      // The queue had these settings during this call, so a concurrent change need not stop it.
-      self->call_->Convert(self->bytes_, [self, settings] { self->Enqueue(settings, {}); });
+      // A standard queue had these settings during this call, which is enough for it.
+      const QueueRevision revision = settings.is_fifo ? settings.revision : QueueRevision();
+      self->call_->Convert(self->bytes_, [=] { self->Enqueue(settings, revision); });
     });
   }
 
@@ -183,6 +192,7 @@ class Sending : public std::enable_shared_from_this<Sending> {
   absl::InlinedVector<Entry, 1> entries_;
   size_t bytes_ = 0;
   size_t accepted_ = 0;
+  int loads_ = 0;
 };
 
 }  // namespace
