@@ -78,8 +78,8 @@ std::vector<std::string_view> RandomWorkflows::Steps(const Job* job) {
   static const std::string_view kMebibyte = Intern(std::string(1 << 20, 's'));
   std::vector<std::string_view> steps;
   if (job != nullptr && prng_.Chance(1, 40)) {
-    prng_.Chance(1, 2) ? steps.assign(kStepRowsMax + 1 - job->kin.steps, "s")
-                       : steps.assign(64, kMebibyte);
+    const bool by_rows = prng_.Chance(1, 2) || job->kin.steps > 0;
+    by_rows ? steps.assign(kStepRowsMax + 1 - job->kin.steps, "s") : steps.assign(64, kMebibyte);
     return steps;
   }
   for (uint64_t n = prng_.Chance(1, 20) ? 0 : prng_.Between(1, 3); n > 0; --n) {

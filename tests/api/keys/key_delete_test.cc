@@ -68,7 +68,7 @@ class KeyDeleteTest : public testing::Test {
     std::promise<ExecuteResult> promise;
     std::future<ExecuteResult> result = promise.get_future();
     DeleteByKey(
-        &engine_, request, std::move(command),
+        &engine_, {"DeleteJobs", &request.key(), request.request_id()}, std::move(command),
         [promise = std::move(promise)](ExecuteResult answer) mutable {
           promise.set_value(std::move(answer));
         },
