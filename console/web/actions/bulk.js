@@ -120,7 +120,13 @@ async function showCount(verb, selection, confirm, status) {
  */
 function command(verb, { queue, state, filter, ids = [] }, { target, rate = '' }) {
   const perSecond = Number(parseCount(rate));
-  const flags = { queue, state: filter.suspended ? 'suspended' : state, to: target?.trim(), bound: filter.bound, rate: perSecond };
+  const flags = {
+    queue,
+    state: filter.suspended ? 'suspended' : state,
+    to: target?.trim(),
+    bound: filter.bound,
+    rate: perSecond,
+  };
   return [
     'jobs',
     actionOf(verb),
@@ -145,7 +151,12 @@ export function bulk(verb, selection, onStart) {
   const owner = [group && 'group', batch && 'batch'].filter(Boolean).join(' and ');
   const which = filter.suspended ? 'suspended' : state;
   const cancels = verb === 'delete' && state === 'delayed';
-  const effect = h('p', {}, EFFECTS[verb], cancels && ' The children of suspended jobs are cancelled.');
+  const effect = h(
+    'p',
+    {},
+    EFFECTS[verb],
+    cancels && ' The children of suspended jobs are cancelled.',
+  );
   const dialog = ask({
     title: `${verbLabel(verb)} ${which} jobs`,
     content: [

@@ -99,11 +99,20 @@ export function finishJob({ id, queue }) {
       choice('Format', 'as', { text: 'Text', json: 'JSON' }),
     ],
     confirm: `Finish job ${id} of ${queue}`,
-    command: ({ text, as }) => ['jobs', 'finish', id, ...(text ? [`--result=${text}`, `--result-format=${as}`] : [])],
+    command: ({ text, as }) => [
+      'jobs',
+      'finish',
+      id,
+      ...(text ? [`--result=${text}`, `--result-format=${as}`] : []),
+    ],
     async action({ text, as }, request_id) {
       if (as === 'json') JSON.parse(text);
       const format = as === 'json' ? 'RESULT_FORMAT_JSON' : 'RESULT_FORMAT_TEXT';
-      await call('Holdfast/FinishJob', { job_id: id, result: text ? { value: encodeBody(text), format } : undefined, request_id });
+      await call('Holdfast/FinishJob', {
+        job_id: id,
+        result: text ? { value: encodeBody(text), format } : undefined,
+        request_id,
+      });
       notify(`Finished job ${id}.`);
     },
   });

@@ -97,7 +97,8 @@ async function askByName(name, { title, effect, command, action }) {
         'p',
         {},
         `This deletes every job, including those that workers hold and those that arrive before you confirm. ${effect} You cannot undo this.`,
-        Number(counts?.suspended) > 0 && ` The children of ${plural(counts?.suspended ?? 0, 'suspended job')} are cancelled.`,
+        Number(counts?.suspended) > 0 &&
+          ` The children of ${plural(counts?.suspended ?? 0, 'suspended job')} are cancelled.`,
       ),
     ],
     confirm: `${title} (${plural(jobs, 'job')})`,

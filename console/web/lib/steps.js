@@ -84,7 +84,12 @@ export class StepList {
     if (mapName === name) return this.collapsed.set(name, step);
     // No step's name has a newline.
     const key = `\n${mapName}`;
-    const map = this.collapsed.get(key) ?? { ...step, name: mapName, kind: 'map', items: new Map() };
+    const map = this.collapsed.get(key) ?? {
+      ...step,
+      name: mapName,
+      kind: 'map',
+      items: new Map(),
+    };
     if (map.queue !== step.queue) map.queue = '';
     map.items?.set(name, step);
     this.collapsed.set(key, map);

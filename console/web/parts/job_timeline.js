@@ -104,7 +104,8 @@ function present(job, pushes) {
     case 'JOB_STATE_BURIED':
       return item('bad', `Buried: ${words(job.buried_reason)}`, note(time(job.bury_time)));
     case 'JOB_STATE_DELAYED':
-      if (job.suspend_time) return item('muted', 'Suspended', note('Since ', time(job.suspend_time)));
+      if (job.suspend_time)
+        return item('muted', 'Suspended', note('Since ', time(job.suspend_time)));
       return item('muted', 'Delayed', note('Ready ', time(job.ready_time)));
     case 'JOB_STATE_RESERVED':
       return item(

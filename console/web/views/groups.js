@@ -39,7 +39,10 @@ const isSuspension = (end = '') => Date.parse(end) - now() > 15 * 365 * 86_400_0
  * @param {Api.JobGroup} group
  * @returns {Wait | undefined}
  */
-function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved, overrides, wait_end_time }) {
+function waitOf(
+  queue,
+  { name, wait, holding_job_id: id, buried, reserved, overrides, wait_end_time },
+) {
   const job = ['job ', jobLink(id)];
   const retry = button(`Retry job ${id}`, () => retryJob(id));
   const remove = (/** @type {string} */ state) =>
@@ -71,7 +74,8 @@ function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved, overr
         actions: [retry, remove('buried')],
       };
     case 'GROUP_WAIT_RETRY':
-      if (isSuspension(wait_end_time)) return { tone: 'muted', reason: ['Waiting for suspended ', job] };
+      if (isSuspension(wait_end_time))
+        return { tone: 'muted', reason: ['Waiting for suspended ', job] };
       return {
         tone: 'warning',
         reason: ['Waiting for the retry of ', job],

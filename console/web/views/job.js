@@ -200,7 +200,10 @@ function groupBanner({ queue, group }, why) {
  */
 async function drawJob(job, why) {
   const { id, queue, origin, ended_batch, end } = job;
-  const error = end?.outcome !== 'JOB_OUTCOME_DONE' && !job.suspend_time && errorText(job.failure_records.at(-1));
+  const error =
+    end?.outcome !== 'JOB_OUTCOME_DONE' &&
+    !job.suspend_time &&
+    errorText(job.failure_records.at(-1));
   const attributes = attributeFacts(job);
   const [options] = await Promise.all([
     call('Holdfast/GetQueue', { name: queue }).catch(ignoring(404)),

@@ -61,7 +61,11 @@ const PRIORITY_COLUMN = {
 /** @type {Record<string, Column<Row>>} */
 const TIME_COLUMNS = {
   ready: { title: 'Enqueued', cell: ({ job }) => time(job.create_time) },
-  delayed: { title: 'Ready', cell: ({ job }) => job.suspend_time ? ['Suspended ', time(job.suspend_time)] : time(job.ready_time) },
+  delayed: {
+    title: 'Ready',
+    cell: ({ job }) =>
+      job.suspend_time ? ['Suspended ', time(job.suspend_time)] : time(job.ready_time),
+  },
   reserved: { title: 'Lease ends', cell: ({ job }) => time(job.lease_expire_time) },
   buried: { title: 'Buried', cell: ({ job }) => time(job.bury_time) },
   finished: { title: 'Finished', cell: ({ job }) => time(job.end?.time) },

@@ -53,7 +53,13 @@ function tabs({ name: queue, counts }, params) {
       tab(
         params.tab
           ? href('queue', { queue, state })
-          : hrefWith({ state, group: undefined, outcome: undefined, suspended: '', bound: undefined }),
+          : hrefWith({
+              state,
+              group: undefined,
+              outcome: undefined,
+              suspended: '',
+              bound: undefined,
+            }),
         [`${capitalize(state)} `, badge(number(counts?.[state]), 'muted')],
         state === current,
       ),

@@ -42,7 +42,10 @@ const endLink = (queue) => (queue ? queueLink(queue) : 'another queue');
 /** @param {Pair} pair */
 function ends({ source_queue, target_queue, kind, parent_shard }) {
   const parents = `parents in shard ${parent_shard}`;
-  return [kind === 'children' ? parents : endLink(source_queue), kind === 'results' ? parents : endLink(target_queue)];
+  return [
+    kind === 'children' ? parents : endLink(source_queue),
+    kind === 'results' ? parents : endLink(target_queue),
+  ];
 }
 
 /**
@@ -139,7 +142,11 @@ export function transitView({ queue, from = '', to = '', kind, shard, page }) {
       live(() => drawPairs(queue)),
     ];
   }
-  const pair = { source_queue: from, target_queue: to, ...(kind && { kind, parent_shard: Number(shard) }) };
+  const pair = {
+    source_queue: from,
+    target_queue: to,
+    ...(kind && { kind, parent_shard: Number(shard) }),
+  };
   const [source, target] = ends(pair);
   return [
     heading(

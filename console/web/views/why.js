@@ -35,7 +35,8 @@ export function isTransit({ kind }) {
  */
 function causeLinks(cause, queue, ownJob, ofChild) {
   const { kind, job_id, group, batch, other_queue } = cause;
-  const waitsForOutbox = isTransit(cause) || (other_queue && !ofChild) || kind === 'dead_letter_waits';
+  const waitsForOutbox =
+    isTransit(cause) || (other_queue && !ofChild) || kind === 'dead_letter_waits';
   return [
     Number(job_id) > 0 && job_id !== ownJob && ['Job ', jobLink(job_id)],
     group && ['Group ', groupLink(queue, 'ready', group)],
@@ -43,7 +44,9 @@ function causeLinks(cause, queue, ownJob, ofChild) {
     other_queue && ['Queue ', queueLink(other_queue)],
     waitsForOutbox && link(href('transit', { queue }), 'See jobs in transit'),
     WORKER_KINDS.includes(kind) && link(href('workers', { queue }), 'See workers'),
-    kind === 'children' && !ownJob && link(href('queue', { queue, state: 'delayed', suspended: '1' }), 'See suspended jobs'),
+    kind === 'children' &&
+      !ownJob &&
+      link(href('queue', { queue, state: 'delayed', suspended: '1' }), 'See suspended jobs'),
     kind === 'no_leader' && link(href('cluster'), 'See cluster'),
   ];
 }

@@ -70,7 +70,10 @@ function resultCell({ node, parent }) {
   if (items) {
     const states = [...items.values()].map(({ state }) => state);
     const count = (/** @type {string} */ state) => states.filter((each) => each === state).length;
-    return box('row', [...new Set(states)].sort().map((state) => wordBadge(state, count(state))));
+    return box(
+      'row',
+      [...new Set(states)].sort().map((state) => wordBadge(state, count(state))),
+    );
   }
   const result = (row ?? job?.end)?.result;
   const isFine = stateOf(node) === 'done' || job?.suspend_time;
@@ -111,7 +114,10 @@ function actionsCell({ node: { job, row } }) {
 const DETAILS = [
   { title: 'Kind', cell: ({ node }) => node.kind },
   { title: 'State', cell: ({ node }) => wordBadge(stateOf(node)) },
-  { title: 'Job', cell: ({ node: { job, row } }) => (job ? jobLink(job.id) : row?.child_id.replace(/^0$/, '')) },
+  {
+    title: 'Job',
+    cell: ({ node: { job, row } }) => (job ? jobLink(job.id) : row?.child_id.replace(/^0$/, '')),
+  },
   { title: 'Queue', kind: 'text named', cell: ({ node: { queue } }) => queue && queueLink(queue) },
   { title: 'Time', kind: 'number', cell: ({ node }) => timeTaken(node) },
   { title: 'Result', kind: 'text', cell: resultCell },
@@ -120,7 +126,10 @@ const DETAILS = [
 /** @type {typeof DETAILS} */
 const COLUMNS = [
   { title: 'Step', kind: 'text', cell: stepCell },
-  ...DETAILS.map((each) => ({ ...each, cell: (/** @type {Line} */ line) => !line.total && each.cell(line) })),
+  ...DETAILS.map((each) => ({
+    ...each,
+    cell: (/** @type {Line} */ line) => !line.total && each.cell(line),
+  })),
 ];
 
 /** @param {import('../lib/route.js').Params} params */
@@ -143,5 +152,8 @@ export function workflowView({ id = '' }) {
       lines.length >= LINES_MAX && note('The table is full. Close some steps to see others.'),
     ];
   }
-  return [heading(['Workflow of job ', jobLink(id)], searchBox('Find a step')), live(draw, INTERVAL_MS)];
+  return [
+    heading(['Workflow of job ', jobLink(id)], searchBox('Find a step')),
+    live(draw, INTERVAL_MS),
+  ];
 }

@@ -47,7 +47,10 @@ async function findChild(node, parent_id, queues) {
   if (status !== 404 || node.state !== 'open') return;
   // Without any permission for a queue, neither it nor its jobs exist.
   if (!queues.has(queue))
-    queues.set(queue, call('Holdfast/GetQueue', { name: queue }).catch(() => false));
+    queues.set(
+      queue,
+      call('Holdfast/GetQueue', { name: queue }).catch(() => false),
+    );
   node.note = (await queues.get(queue)) ? 'in transit' : 'No details';
 }
 
