@@ -331,6 +331,7 @@ tests:
       - {series: 'holdfast_problems{job="good",kind="worker_blocked"}', values: '0x43 1x1'}
       - {series: 'holdfast_problems{job="good",kind="worker_stuck"}', values: '0x40 1x4'}
       - {series: 'holdfast_problems{job="good",kind="batch_open"}', values: '0x30 1x14'}
+      - {series: 'holdfast_problems{job="good",kind="group_suspended"}', values: '1x20 0x39'}
       - {series: 'holdfast_problems{job="good",kind="queue_held"}', values: '1x60'}
     promql_expr_test:
       - expr: sum by (job, alertname) (ALERTS{alertstate="firing"})

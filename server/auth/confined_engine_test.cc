@@ -92,11 +92,14 @@ TEST(ConfinedEngineTest, WorkflowsMayUseTwiceTheStorageLimits) {
   command.steps.pop_back();  // so the last child is resent
   EXPECT_TRUE(passes(command, {.stored_jobs = 1}));
 
-  command.mode = CompleteMode::kContinue;
   command.follow_ups.clear();
+  command.steps.assign(2, parts.emplace_back(EncodeStep({.kind = StepKind::kValue, .name = "v"})));
   const uint64_t half = CountedBytesOfStep(command.steps.front());
-  EXPECT_TRUE(passes(command, {.stored_bytes = half}));
-  EXPECT_FALSE(passes(command, {.stored_bytes = half - 1}));
+  for (const CompleteMode mode : {CompleteMode::kContinue, CompleteMode::kFail}) {
+    command.mode = mode;
+    EXPECT_TRUE(passes(command, {.stored_bytes = half}));
+    EXPECT_FALSE(passes(command, {.stored_bytes = half - 1}));
+  }
 }
 
 TEST(RequestOfCaller, CallersDoNotShareSlots) {
