@@ -20,10 +20,11 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -134,20 +135,20 @@ class EnvironmentTest extends WithNode {
 
   /** Describes a connection to another machine, without making one. */
   private static Metadata headersFor(BearerToken bearer, SecurityLevel level) {
-    var applied = new ArrayList<Metadata>();
+    var applied = new CompletableFuture<Metadata>();
     bearer.applyRequestMetadata(new Remote(level), Runnable::run,
         new CallCredentials.MetadataApplier() {
           @Override
           public void apply(Metadata headers) {
-            applied.add(headers);
+            applied.complete(headers);
           }
 
           @Override
           public void fail(Status status) {
-            throw status.asRuntimeException();
+            applied.completeExceptionally(status.asRuntimeException());
           }
         });
-    return applied.get(0);
+    return applied.orTimeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS).join();
   }
 
   private static final class Remote extends CallCredentials.RequestInfo {
