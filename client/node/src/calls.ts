@@ -95,3 +95,17 @@ export function nextRound(unfinished: readonly Child[]): Child[] {
   }
   return round;
 }
+
+/** The server's limit for one job. */
+const ROWS_MAX = 20_000;
+
+/** Says why the unfinished calls do not fit beside the stored rows, if they do not. */
+export function overflow(unfinished: readonly Child[], stored: number): string | undefined {
+  const unsent = unfinished.filter((child) => !child.resend).length;
+  const rows = stored + unfinished.length + unsent;
+  if (unsent === 0 || rows <= ROWS_MAX) return undefined;
+  return (
+    `the job's calls would give it ${rows} rows of steps, but the limit is ${ROWS_MAX}, ` +
+    'and a call takes two; nest maps, so that each child maps a part'
+  );
+}

@@ -2,6 +2,7 @@
 
 import { JobOutcome, ResultFormat } from './generated/holdfast/v1/job';
 import { type Step, StepKind } from './generated/holdfast/v1/settle';
+import { asBurial } from './verdicts';
 
 /** Found on the errors of every copy of this package. A child process always has two copies. */
 const CHILD_FAILED = Symbol.for('holdfast.childFailed');
@@ -66,4 +67,10 @@ export class ChildFailed extends Error {
   static override [Symbol.hasInstance](value: unknown): value is ChildFailed {
     return typeof value === 'object' && value !== null && CHILD_FAILED in value;
   }
+}
+
+/** `repeated`: the calls that a kick is to run again. */
+export function burial(error: ChildFailed, repeated: readonly ChildFailed[]): Error {
+  const resets = repeated.flatMap(({ failures }) => failures.map(({ step }) => step));
+  return asBurial(error, resets);
 }

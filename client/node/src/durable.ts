@@ -7,8 +7,8 @@
 // runs where the handler does, so it reaches the server only through a StepKeeper.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { type CallOptions, digestOf, nextRound, toCallSetup, toChildSpec } from './calls';
-import { ChildFailed, isFailure } from './child_failed';
+import { type CallOptions, digestOf, nextRound, overflow, toCallSetup, toChildSpec } from './calls';
+import { ChildFailed, burial, isFailure } from './child_failed';
 import { toBody } from './codec';
 import { type Span, toDuration, toWaitMs } from './duration';
 import { type Child, type Step, StepKind } from './generated/holdfast/v1/settle';
@@ -19,7 +19,7 @@ import type { Job } from './job';
 import { decodeResult, encodeResult } from './results';
 import { StepNames, type StoredStep, fold, toStepName } from './step_names';
 import { toFunction, toText } from './values';
-import { Bury, type Suspension, Unfinished, asBurial, singleErrors, verdictIn } from './verdicts';
+import { Bury, type Suspension, Unfinished, singleErrors, verdictIn } from './verdicts';
 
 /** A job's rows of steps on the server. */
 export interface StepKeeper {
@@ -33,8 +33,6 @@ export interface StepKeeper {
 
 /** Leaves room for a counter and an index. */
 const QUEUE_IN_NAME_MAX = 180;
-/** The server's limit for one job. */
-const ROWS_MAX = 20_000;
 
 /** The run whose step is executing. Async hooks slow down all promises, so it is often disabled. */
 const insideStep = new AsyncLocalStorage<Durable>();
@@ -283,16 +281,9 @@ export class Durable implements HandleOwner {
 
   /** Sets `fatal` instead if the calls cannot fit. The server checks only one round. */
   private suspendForCalls(): void {
-    const unsent = this.unfinished.filter((child) => !child.resend).length;
-    const rows = this.rowCount + this.unfinished.length + unsent;
-    if (unsent > 0 && rows > ROWS_MAX) {
-      this.fatal = new Bury(
-        `the job's calls would give it ${rows} rows of steps, but the limit is ${ROWS_MAX}, ` +
-          'and a call takes two; nest maps, so that each child maps a part',
-      );
-    } else {
-      this.suspend({ kind: 'suspend', children: nextRound(this.unfinished) });
-    }
+    const refusal = overflow(this.unfinished, this.rowCount);
+    if (refusal !== undefined) this.fatal = new Bury(refusal);
+    else this.suspend({ kind: 'suspend', children: nextRound(this.unfinished) });
   }
 
   private suspend(suspension: Suspension): void {
@@ -301,10 +292,4 @@ export class Durable implements HandleOwner {
     this.keeper.marked?.(suspension);
     this.job.unwind?.(undefined);
   }
-}
-
-/** `repeated`: the calls that a kick is to run again. */
-function burial(error: ChildFailed, repeated: readonly ChildFailed[]): Error {
-  const resets = repeated.flatMap(({ failures }) => failures.map(({ step }) => step));
-  return asBurial(error, resets);
 }
