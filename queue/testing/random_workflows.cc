@@ -77,8 +77,9 @@ std::string_view RandomWorkflows::GroupOf(const Job& job) const {
 std::vector<std::string_view> RandomWorkflows::Steps(const Job* job) {
   static const std::string_view kMebibyte = Intern(std::string(1 << 20, 's'));
   std::vector<std::string_view> steps;
-  if (job != nullptr && prng_.Chance(1, 40)) {
-    const bool by_rows = prng_.Chance(1, 2) || job->kin.steps > 0;
+  // One command alone cannot pass the limit of rows, and few jobs have steps.
+  const bool by_rows = job != nullptr && job->kin.steps > 0;
+  if (job != nullptr && prng_.Chance(1, by_rows ? 5 : 40)) {
     by_rows ? steps.assign(kStepRowsMax + 1 - job->kin.steps, "s") : steps.assign(64, kMebibyte);
     return steps;
   }

@@ -16,7 +16,7 @@ import {
 import { all, startCluster, until } from './cluster.mjs';
 import handle, { ENDINGS } from './follow_up_handler.mjs';
 
-const { sendFollowUps } = createRequire(import.meta.url)('../dist/completion.js');
+const { sendComplete } = createRequire(import.meta.url)('../dist/completion.js');
 const OPTIONS = { codec: TypedJson, inject: (to) => (to.trace = 't'), onEvent: () => {} };
 
 let cluster;
@@ -324,7 +324,8 @@ test('a repeat keeps its request id, and an old server is named', async () => {
     new HoldfastError('', { reason: 'OUTCOME_UNKNOWN', code: 'UNIMPLEMENTED' }),
   ];
   const call = (_, __, { requestId }) => ids.push(requestId) && Promise.reject(errors.shift());
-  const { kind, error } = await sendFollowUps({ call }, new FakeHoldfast().makeJob(0), () => true);
+  const job = new FakeHoldfast().makeJob(0);
+  const { kind, error } = await sendComplete({ call }, job, { kind: 'done' }, 'w', () => true);
   assert.deepEqual([kind, error.reason, ids], ['fail', 'SERVER_TOO_OLD', [ids[0], ids[0]]]);
 });
 
