@@ -249,7 +249,7 @@ inline constexpr std::tuple kOptionTable = {
         .help = "Send jobs that run out of attempts or expire to this queue; empty: bury them",
         .label = "Dead letter queue",
         .unset = "none",
-        .applies_to = "jobs that fail or expire from now on; see [workflows](workflows.md)",
+        .applies_to = "jobs that fail or expire from now on; see [retries](retries.md)",
     },
     QueueOption<&QueueOptions::keep_finished>{
         .name = "keep_finished",
