@@ -241,7 +241,8 @@ class WorkflowsTest {
   @Test
   void failuresThatNobodyGotAreReset() {
     drain(job -> List.of(upper(job, "bad1"), upper(job, "bad2")));
-    assertEquals(List.of("upper", "upper#2"), steps(StepKind.STEP_KIND_RESET));
+    assertEquals(
+        List.of("upper", "upper#2"), steps(StepKind.STEP_KIND_RESET).stream().sorted().toList());
     kick(root);
     drain(job -> upper(job, "bad3") != null);
     expectBuried("no bad3");
