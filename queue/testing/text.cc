@@ -384,8 +384,8 @@ std::string EndedLeasesText(std::vector<Machine::EndedLease> ended) {
   const auto key = [](const Machine::EndedLease& lease) {
     return std::tuple(lease.job, lease.token, lease.why != Machine::EndedLease::Why::kCancelling);
   };
-  std::sort(ended.begin(), ended.end(),
-            [&key](const auto& a, const auto& b) { return key(a) < key(b); });
+  // A lease that was resumed ends twice, and those two ends keep their order.
+  std::ranges::stable_sort(ended, {}, key);
   std::ostringstream out;
   for (const Machine::EndedLease& lease : ended) {
     out << lease.job.value() << "/" << lease.token.value() << " " << HolderText(lease.holder) << " "

@@ -154,10 +154,11 @@ class PushQueues(unittest.TestCase):
         self.assertEqual(self.statuses(message, "deleted", "deleted")[0]["status_code"], 200)
 
     def test_a_push_without_a_name_settles_only_its_subscriber(self) -> None:
-        self.api.create("q", push={"subscribers": [self.subscriber(name, 202) for name in "abc"],
+        # The subscriber d never answers, so the message outlasts the other three.
+        self.api.create("q", push={"subscribers": [self.subscriber(name, 202) for name in "abcd"],
                                    "retries_delay": 3600})
         message, = self.api.post("q", "x")
-        self.statuses(message, "reserved", "reserved", "reserved")
+        self.statuses(message, "reserved", "reserved", "reserved", "reserved")
         a, b, c = ({"id": message, "reservation_id": self.receiver.first(
             f"/202/{self.project}/{name}").headers["Iron-Reservation-Id"]} for name in "abc")
         path = f"/q/messages/{message}"
@@ -167,9 +168,9 @@ class PushQueues(unittest.TestCase):
             self.assertIn("A push cannot be touched or released", reply.json["msg"])
         for _ in range(2):
             self.api.ok("DELETE", path, b)
-            self.statuses(message, "reserved", "deleted", "reserved")
+            self.statuses(message, "reserved", "deleted", "reserved", "reserved")
         self.api.ok("DELETE", "/q/messages", {"ids": [a]})
-        self.statuses(message, "deleted", "deleted", "reserved")
+        self.statuses(message, "deleted", "deleted", "reserved", "reserved")
         self.api.ok("DELETE", "/q/subscribers", {"subscribers": [{"name": "c"}]})
         self.assertEqual(self.api.send("DELETE", path, c).status, 403)
 
