@@ -38,7 +38,7 @@ CLI::Option* AddJobKeyFlags(CLI::App* command, std::optional<v1::JobKey>* key) {
       "The job's dedup key, instead of its id");
   CLI::Option* const parent = command->add_option_function<uint64_t>(
       "--parent", [started_key](uint64_t id) { started_key().set_parent_id(id); },
-      "The id of the job's parent, instead of its own");
+      "Identify the job by its parent's id");
   CLI::Option* const step = command->add_option_function<std::string>(
       "--step", [started_key](const std::string& text) { started_key().set_step(text); },
       "The parent's step that waits for the job");

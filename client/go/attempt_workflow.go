@@ -10,7 +10,10 @@ import (
 
 // loadSteps reads the job's steps. Its error is a verdict that gives the job back.
 func (a *attempt) loadSteps(ctx context.Context) error {
-	if a.lease.job.StepCount == 0 {
+	if sent := a.lease.job.Steps; len(sent) >= int(a.lease.job.StepCount) {
+		if len(sent) > 0 {
+			a.flow.fold(sent...)
+		}
 		return nil
 	}
 	rows, err := a.w.client.ListSteps(ctx, a.lease.job.Id)

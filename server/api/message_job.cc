@@ -1,6 +1,7 @@
 #include "server/api/message_job.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <cstdlib>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "server/api/message_attributes.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_options.h"
+#include "server/api/message_step.h"
 #include "server/api/stack_arena.h"
 #include "server/api/wire_fields.h"
 #include "server/engine/codec/payload_codec.h"
@@ -246,8 +248,9 @@ absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime no
   return FillJob(grant.job, grant.queue, payload, JobParts::kHandOut, now, shift, out);
 }
 
-absl::Status AppendGrant(int field, const Grant& grant, const PayloadRef& payload, LogTime now,
-                         LogDuration shift, std::string* out) {
+absl::Status AppendGrant(int field, const Grant& grant, const PayloadRef& payload,
+                         absl::Span<const std::string> step_rows, LogTime now, LogDuration shift,
+                         std::string* out) {
   if (const auto view = DecodePayload(payload.bytes); view.ok() && IsPlainGrant(grant, *view)) {
     AppendPlainGrant(field, grant, *view, now, shift, out);
     return absl::OkStatus();
@@ -255,6 +258,9 @@ absl::Status AppendGrant(int field, const Grant& grant, const PayloadRef& payloa
   StackArena arena;
   auto* const job = arena.New<v1::Job>();
   absl::Status status = FillGrant(grant, payload, now, shift, job);
+  for (const std::string& row : step_rows) {
+    status.Update(FillStep(row, SIZE_MAX, shift, job->add_steps()));
+  }
   if (status.ok()) AppendMessageField(field, *job, out);
   return status;
 }

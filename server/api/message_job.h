@@ -48,10 +48,11 @@ absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& p
 // FillJob for a job that is handed out.
 absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime now,
                        LogDuration shift, v1::Job* out);
-// Appends the bytes of FillGrant's message as `field` of the message that `out` holds. After an
-// error, `out` is unchanged.
-absl::Status AppendGrant(int field, const Grant& grant, const PayloadRef& payload, LogTime now,
-                         LogDuration shift, std::string* out);
+// Appends the bytes of FillGrant's message, with these rows of steps, as `field` of the message
+// that `out` holds. After an error, `out` is unchanged.
+absl::Status AppendGrant(int field, const Grant& grant, const PayloadRef& payload,
+                         absl::Span<const std::string> step_rows, LogTime now, LogDuration shift,
+                         std::string* out);
 // Job.first_start_time and Job.start_time, which the three above leave unset.
 void FillStartTimes(const Job& job, LogDuration shift, v1::Job* out);
 

@@ -67,7 +67,7 @@ std::pair<v1::WorkResponse, std::string> GrantBothWays(const PayloadView& view, 
   std::pair<v1::WorkResponse, std::string> both;
   EXPECT_TRUE(FillGrant(grant, payload, now, shift, both.first.add_jobs()).ok());
   EXPECT_TRUE(
-      AppendGrant(v1::WorkResponse::kJobsFieldNumber, grant, payload, now, shift, &both.second)
+      AppendGrant(v1::WorkResponse::kJobsFieldNumber, grant, payload, {}, now, shift, &both.second)
           .ok());
   return both;
 }
@@ -101,7 +101,7 @@ TEST(WireFields, AGrantWithSeveralAttributesParsesToItsMessage) {
 }
 
 // AppendGrant lists the fields itself. Decide whether a grant has the new one, and extend both.
-TEST(WireFields, JobHasNoNewField) { EXPECT_EQ(v1::Job::descriptor()->field_count(), 41); }
+TEST(WireFields, JobHasNoNewField) { EXPECT_EQ(v1::Job::descriptor()->field_count(), 42); }
 
 TEST(WireFields, AnAcknowledgementHasTheBytesOfItsMessage) {
   Prng prng(3);

@@ -1,7 +1,6 @@
 // The error of a call whose child has no result.
 
-import { JobOutcome, ResultFormat } from './generated/holdfast/v1/job';
-import { type Step, StepKind } from './generated/holdfast/v1/settle';
+import { JobOutcome, ResultFormat, type Step, StepKind } from './generated/holdfast/v1/job';
 import { asBurial } from './verdicts';
 
 /** Found on the errors of every copy of this package. A child process always has two copies. */

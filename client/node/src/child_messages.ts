@@ -1,8 +1,7 @@
 // What a worker and its child processes say to each other. Messages are structured clones.
 
 import { describeError, isError } from './error_text';
-import type { FollowUp, Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
-import type { Step } from './generated/holdfast/v1/settle';
+import type { FollowUp, Job as JobMessage, Step, WorkResult } from './generated/holdfast/v1/job';
 import type { Job } from './job';
 import type { Relayed } from './progress';
 import {

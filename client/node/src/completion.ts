@@ -12,12 +12,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from './errors';
 import { resultBeside } from './follow_ups';
 import { toReport } from './failures';
-import {
-  CompleteMode,
-  type CompleteRequest,
-  type Step,
-  StepKind,
-} from './generated/holdfast/v1/settle';
+import { type Step, StepKind } from './generated/holdfast/v1/job';
+import { CompleteMode, type CompleteRequest } from './generated/holdfast/v1/settle';
 import type { Job } from './job';
 import type { Service } from './nodes';
 import { RequestSlot } from './request_slot';

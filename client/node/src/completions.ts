@@ -3,7 +3,7 @@
 import { Blocked } from './blocked';
 import { type End, type GoOn, type TryOnStream, sendComplete, sendStep } from './completion';
 import { describeError } from './error_text';
-import type { Step } from './generated/holdfast/v1/settle';
+import type { Step } from './generated/holdfast/v1/job';
 import type { HeldJob } from './held_job';
 import type { LoopSetup } from './loop_setup';
 import type { Service } from './nodes';

@@ -11,8 +11,8 @@ import { type CallOptions, digestOf, nextRound, overflow, toCallSetup, toChildSp
 import { ChildFailed, burial, isFailure } from './child_failed';
 import { toBody } from './codec';
 import { type Span, toDuration, toWaitMs } from './duration';
-import { type Child, type Step, StepKind } from './generated/holdfast/v1/settle';
-import { ResultFormat } from './generated/holdfast/v1/job';
+import type { Child } from './generated/holdfast/v1/settle';
+import { ResultFormat, type Step, StepKind } from './generated/holdfast/v1/job';
 import { CallHandle, type HandleOwner, ignore, never } from './handle';
 import { dataOf, toItems } from './item';
 import type { Job } from './job';

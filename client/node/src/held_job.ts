@@ -8,8 +8,7 @@
 import { Cancellation, type CancelledBy } from './cancellation';
 import type { StepKeeper } from './durable';
 import { fromDuration } from './duration';
-import type { Job as JobMessage, Lease } from './generated/holdfast/v1/job';
-import type { Step } from './generated/holdfast/v1/settle';
+import type { Job as JobMessage, Lease, Step } from './generated/holdfast/v1/job';
 import { CancelReason, type CancelledLease } from './generated/holdfast/v1/work';
 import { Job, type JobHost } from './job';
 import type { HeldLease } from './lease_table';
@@ -73,6 +72,7 @@ export class HeldJob implements StepKeeper {
   ) {
     const { leases, owner, host } = holder;
     this.lease = message.lease ?? {};
+    if (message.steps?.length) this.steps = message.steps.splice(0);
     this.job = new Job(message, new Cancellation(), host);
     this.runsAlone = Boolean(message.failures || message.losses);
     this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, owner, (news) => {
@@ -123,8 +123,8 @@ export class HeldJob implements StepKeeper {
     return this.holder.leases.table.wasTaken(this.renewed);
   }
 
-  get hasSteps(): boolean {
-    return Boolean(this.message.stepCount);
+  get lacksSteps(): boolean {
+    return Boolean(this.message.stepCount) && this.steps === undefined;
   }
 
   async loadSteps(): Promise<void> {

@@ -96,7 +96,7 @@ export class SingleSlots implements Slots {
     this.running.add(held);
     // The start of a child does not count toward the timeout. If it fails, the pool tries again.
     if (pool !== undefined) await pool.grow(this.running.active.size).catch(() => undefined);
-    let verdict = held.hasSteps ? await this.loadSteps(held) : undefined;
+    let verdict = held.lacksSteps ? await this.loadSteps(held) : undefined;
     if (verdict === undefined) {
       held.job.keeper = held;
       held.start();

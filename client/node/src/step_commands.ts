@@ -3,8 +3,7 @@
 import type { Codec } from './codec';
 import { fromDuration, fromTimestamp } from './duration';
 import { type HoldfastError, tooOld } from './errors';
-import { ResultFormat } from './generated/holdfast/v1/job';
-import { type Step, StepKind } from './generated/holdfast/v1/settle';
+import { ResultFormat, type Step, StepKind } from './generated/holdfast/v1/job';
 import { HistoryCommands } from './history_commands';
 import { type JobOutcome, toOutcome } from './job_info';
 import { type ChildKey, type JobKey, asKey } from './job_key';

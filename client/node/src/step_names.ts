@@ -1,6 +1,6 @@
 // The names of a workflow's steps, and what the stored rows say about each name.
 
-import { type Step, StepKind } from './generated/holdfast/v1/settle';
+import { type Step, StepKind } from './generated/holdfast/v1/job';
 import { STEP_NAME_BYTES_MAX } from './limits';
 import { show, toText } from './values';
 

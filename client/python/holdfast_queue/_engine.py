@@ -231,7 +231,7 @@ class Engine:
             if attempts_max and run.job.failures >= attempts_max:
                 # It has ended its workers, so that none could bury it. GetQueue may take a while.
                 threading.Thread(target=self._judge, args=(run,), daemon=True).start()
-            elif run.job._step_count:
+            elif run.job._step_count > len(run.job._rows):
                 threading.Thread(target=self._resume, args=(run,), daemon=True).start()
             else:
                 self._launch(run)
@@ -243,10 +243,10 @@ class Engine:
             self._on_end(run.job, Bury(f"its {run.job.failures} attempts did not end"))
 
     def _resume(self, run: Run) -> None:
-        """Reads the job's steps, if it has any, and then starts its handler."""
+        """Reads the job's steps, unless they came with it, and then starts its handler."""
         job = run.job
         try:
-            if job._step_count:
+            if job._step_count > len(job._rows):
                 self._steps.load(job)
         except HoldfastError as error:
             log.warning("could not read the steps of %r, so it goes back: %s", job, error)

@@ -350,6 +350,8 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
         step_name=message.step or None,
     )
     job._step_count = message.step_count
+    if job._step_count:
+        job._rows = list(message.steps)
     job._needs_result = bool(message.keeps_record or message.dedup_key)
     job._lease = from_proto(message.lease_duration)
     job._report = report

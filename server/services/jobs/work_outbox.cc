@@ -142,7 +142,7 @@ void WorkOutbox::MoveMessageTo(WorkOutbox* message) {
   size_t bytes = 0;
   size_t jobs_taken = 0;
   MoveWhile(&jobs, &message->jobs, [&](const GrantedJob& job) {
-    bytes += job.payload.bytes.size();
+    bytes += job.payload.bytes.size() + (job.step_rows.empty() ? 0 : job.grant.job.kin.step_bytes);
     return jobs_taken++ == 0 || (bytes <= kPayloadBytesMax && jobs_taken <= kJobsPerMessageMax);
   });
   message->hand_out = std::move(hand_out);
@@ -175,8 +175,8 @@ absl::Status WorkOutbox::Encode(LogDuration shift, std::string* out, HandOut* le
   absl::Status status;
   for (size_t i = 0; i < jobs.size(); ++i) {
     const GrantedJob& job = jobs[i];
-    status = AppendGrant(v1::WorkResponse::kJobsFieldNumber, job.grant, job.payload, job.now, shift,
-                         out);
+    status = AppendGrant(v1::WorkResponse::kJobsFieldNumber, job.grant, job.payload, job.step_rows,
+                         job.now, shift, out);
     if (status.ok()) continue;
     jobs.resize(i);
     *left_out = hand_out.SplitOff(i);

@@ -57,6 +57,7 @@ struct WorkOutbox {
     PayloadRef payload;
     LogTime now;  // in its shard, at the moment `at`
     MonotonicTime at;
+    std::vector<std::string> step_rows;  // see grant_steps.h
   };
   struct CancelledLease {
     JobId job;

@@ -37,6 +37,7 @@
 #include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
 #include "server/services/jobs/call_registry.h"
+#include "server/services/jobs/grant_steps.h"
 #include "server/services/jobs/push_budget.h"
 #include "server/services/jobs/result_order.h"
 #include "server/services/jobs/service.h"
@@ -103,9 +104,10 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   // --- Pushing.
   void DecideReserve(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Reserve(uint64_t number, uint32_t max);
-  void Reserved(uint64_t number, ExecuteResult&& result);
+  void Reserved(uint64_t number, ExecuteResult&& result, GrantSteps steps);
   // Takes in what a reserve brought; REQUIRES that its Waiting is gone from waiting_.
-  void TakeGrants(ExecuteResult&& result, Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void TakeGrants(ExecuteResult&& result, GrantSteps steps, Next* next)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void CancelReserves(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // For good. Jobs that are not written go back.
   void StopPushing(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

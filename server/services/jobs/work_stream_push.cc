@@ -68,9 +68,14 @@ void WorkStreamCall::Reserve(uint64_t number, uint32_t max) {
     absl::MutexLock lock(&mutex_);
     request.queues = wanted_queues_;
   }
-  const ReserveId id = environment_.engine->Reserve(
-      std::move(request),
-      [this, number](ExecuteResult&& result) { Reserved(number, std::move(result)); });
+  const ReserveId id =
+      environment_.engine->Reserve(std::move(request), [this, number](ExecuteResult&& result) {
+        if (!HasStepsToSend(result)) return Reserved(number, std::move(result), {});
+        ReadGrantSteps(environment_.engine, std::move(result),
+                       [this, number](ExecuteResult&& same, GrantSteps steps) {
+                         Reserved(number, std::move(same), std::move(steps));
+                       });
+      });
   bool cancel = false;
   {
     absl::MutexLock lock(&mutex_);
@@ -83,7 +88,7 @@ void WorkStreamCall::Reserve(uint64_t number, uint32_t max) {
   if (cancel) environment_.engine->CancelReserve(id);
 }
 
-void WorkStreamCall::Reserved(uint64_t number, ExecuteResult&& result) {
+void WorkStreamCall::Reserved(uint64_t number, ExecuteResult&& result, GrantSteps steps) {
   Next next;
   {
     absl::MutexLock lock(&mutex_);
@@ -95,13 +100,13 @@ void WorkStreamCall::Reserved(uint64_t number, ExecuteResult&& result) {
     budget_.Reserved(waiting->jobs, granted);
     plenty_ = granted == waiting->jobs;
     waiting_.erase(waiting);
-    TakeGrants(std::move(result), &next);
+    TakeGrants(std::move(result), std::move(steps), &next);
     Decide(&next);
   }
   Act(&next);
 }
 
-void WorkStreamCall::TakeGrants(ExecuteResult&& result, Next* next) {
+void WorkStreamCall::TakeGrants(ExecuteResult&& result, GrantSteps steps, Next* next) {
   std::vector<Grant>& grants = result.outcome.grants;
   CHECK_EQ(grants.size(), result.payloads.size());
   HandOut granted(returns_, grants);
@@ -125,6 +130,7 @@ void WorkStreamCall::TakeGrants(ExecuteResult&& result, Next* next) {
     if (grants[i].job.started != LogTime()) has_recorded_jobs_ = true;
     outbox_.jobs.emplace_back(std::move(grants[i]), std::move(result.payloads[i]), result.TimeOf(i),
                               now);
+    if (!steps.empty()) outbox_.jobs.back().step_rows = std::move(steps[i]);
   }
   for (const LeaseRef& lease : early_ends_) {
     if (outbox_.Withdraw(lease)) budget_.Refund(lease);

@@ -204,6 +204,26 @@ class Crossings(child_promises.ChildContract):
         self.await_child(parent, "d")
 
     @promise(*OWNED)
+    def test_a_parent_holds_no_slot_and_resumes_only_as_its_queue_allows(self) -> None:
+        def assert_parent_waits() -> None:
+            self.eventually(lambda: self.counts().ready == 1)
+            self.assertEqual(self.reserve(wait=span(0)), [])
+
+        self.set_queue(max_reserved=1, max_rate={"jobs": 1, "period": span(86400), "burst": 3})
+        parent = self.parent("a")
+        other = self.running()
+        self.finish(parent, "a")
+        assert_parent_waits()
+        self.settle("Release", other.lease, delay=span(LONG_S), hold_queue=span(LONG_S))
+        assert_parent_waits()
+        self.call("PauseQueue", queue=self.queue)
+        assert_parent_waits()
+        self.call("ResumeQueue", queue=self.queue)
+        self.suspend(self.resumed(parent, a=DONE), "b")
+        self.finish(parent, "b")
+        assert_parent_waits()  # Each run has spent a token of the rate.
+
+    @promise(*OWNED)
     def test_a_batch_waits_for_a_suspended_job_and_its_cancel_reaches_the_children(self) -> None:
         self.call("Enqueue", queue=self.queue, jobs=[{}], batch={"name": "b", "close": True})
         (job,) = self.reserve()

@@ -6,6 +6,7 @@ from tests.api.contract import child_promises
 from tests.api.contract.child_promises import DONE, RESULT_BYTES_MAX, SUSPEND, value
 from tests.api.contract.complete_promises import follow_up
 from tests.api.contract.contract import LONG_S, promise, span
+from tests.api.contract.streams import Stream
 from tests.api.contract.stubs import v1
 
 
@@ -22,7 +23,7 @@ class Steps(child_promises.ChildContract):
     @promise("AddSteps", "leaves the lease as it is")
     @promise("ListSteps", "oldest first. A stored step never changes.")
     @promise("CompleteRequest.steps", "Stored before the lease ends.")
-    @promise("Job.step_count", "Its rows in ListSteps.")
+    @promise("Job.step_count", "The number of its rows in ListSteps.")
     def test_steps_outlast_failures_burials_and_the_job(self) -> None:
         job = self.running(keep_finished=span(LONG_S))
         self.assertEqual(self.steps(job.id), [])
@@ -58,6 +59,21 @@ class Steps(child_promises.ChildContract):
         self.assertEqual(len(self.steps(job.id)), 2)
         self.call("DeleteJobs", job_ids=[job.id])
         self.assert_item(self.add_steps(job, value("b")), "NOT_FOUND", "JOB_NOT_FOUND")
+
+    @promise("Job.steps", "All its rows of steps, or none. Only Work sets them")
+    def test_a_stream_sends_small_steps_with_their_job(self) -> None:
+        self.enqueue(b"small", b"large", b"plain")
+        small, large, plain = self.reserve(3)
+        self.add_steps(small, value("a", b"1"), value("b", b"2"))
+        self.add_steps(large, value("a"), value("b", b"x" * (8 << 10)))
+        self.settle("Release", small.lease, large.lease, plain.lease)
+        subscribe = {"queues": [self.queue], "max_held_jobs": 3, "lease": span(LONG_S)}
+        with Stream(self.nodes.method("Work"), v1.WorkRequest(subscribe=subscribe)) as stream:
+            jobs = stream.until_parts("jobs", 3)
+        self.assertEqual(
+            [(job.step_count, [(row.name, row.result.value) for row in job.steps]) for job in jobs],
+            [(2, [("a", b"1"), ("b", b"2")]), (2, []), (0, [])])
+        self.assertEqual(list(self.peek(small.id).steps), [])
 
     @promise("CompleteRequest.delay", "with SUSPEND and no children: how long the job sleeps")
     @promise("Step.delay", "With SLEEP, for people.")

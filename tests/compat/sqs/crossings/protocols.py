@@ -72,6 +72,20 @@ class OtherProtocols(Case):
             self.assertEqual(self.take(name)["Body"], "back")
         self.assertEqual(self.counts(name), (0, 1, 0))
 
+    def test_a_consumer_runs_the_child_of_a_workflow(self) -> None:
+        url, parents = self.create(), new_name()
+        self.native("Enqueue", queue=parents, jobs=[{"text": "parent"}])
+        parent, = self.native("Reserve", queues=[parents])["jobs"]
+        self.native("Complete", lease=parent["lease"], mode="COMPLETE_MODE_SUSPEND",
+                    children=[{"step": "a", "queue": name_of(url), "job": {"text": "child"}}])
+        self.wait_visible(url)
+        message = self.take(url)
+        self.assertEqual((message["Body"], self.counts(parents)), ("child", (0, 0, 1)))
+        self.delete(url, message)
+        self.wait_visible(parents)
+        self.assertEqual(self.native("ListSteps", job_id=parent["id"])["steps"][-1]["outcome"],
+                         "JOB_OUTCOME_DONE")
+
     def test_a_push_queue_passes_a_message_on_and_gives_receivers_none(self) -> None:
         url, copy, attributes = self.create(), self.create(), {"b": binary(b"\xff")}
         self.node.cli("queue", "set", name_of(url), "--push", f"queue:{name_of(copy)}")

@@ -178,7 +178,9 @@ final class Invocation {
       return true;
     }
     try {
-      StepRows.read(whole.settler.calls, whole.id()).forEach(whole.workflow("replay")::add);
+      var sent = whole.info().getStepsList();
+      (sent.isEmpty() ? StepRows.read(whole.settler.calls, whole.id()) : sent)
+          .forEach(whole.workflow("replay")::add);
       return true;
     } catch (HoldfastException error) {
       LOG.warn("{} goes back, because its steps could not be read: {}", whole, error.getMessage());
