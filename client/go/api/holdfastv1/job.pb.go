@@ -208,6 +208,71 @@ func (JobView) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
 }
 
+// The kind of event that a row records for a step. Skip rows of unknown kinds.
+type StepKind int32
+
+const (
+	// Not a kind.
+	StepKind_STEP_KIND_UNSPECIFIED StepKind = 0
+	// The worker has run the step, and `result` is its value.
+	StepKind_STEP_KIND_VALUE StepKind = 1
+	// A child was added to `queue`. Only the server writes it.
+	StepKind_STEP_KIND_CALL StepKind = 2
+	// The child has ended. Only the server writes it.
+	StepKind_STEP_KIND_END StepKind = 3
+	// The job began to sleep for `delay`. The sleep is over when the job is handed out again.
+	StepKind_STEP_KIND_SLEEP StepKind = 4
+	// The earlier rows with this name no longer count, so the step runs again.
+	StepKind_STEP_KIND_RESET StepKind = 5
+)
+
+// Enum value maps for StepKind.
+var (
+	StepKind_name = map[int32]string{
+		0: "STEP_KIND_UNSPECIFIED",
+		1: "STEP_KIND_VALUE",
+		2: "STEP_KIND_CALL",
+		3: "STEP_KIND_END",
+		4: "STEP_KIND_SLEEP",
+		5: "STEP_KIND_RESET",
+	}
+	StepKind_value = map[string]int32{
+		"STEP_KIND_UNSPECIFIED": 0,
+		"STEP_KIND_VALUE":       1,
+		"STEP_KIND_CALL":        2,
+		"STEP_KIND_END":         3,
+		"STEP_KIND_SLEEP":       4,
+		"STEP_KIND_RESET":       5,
+	}
+)
+
+func (x StepKind) Enum() *StepKind {
+	p := new(StepKind)
+	*p = x
+	return p
+}
+
+func (x StepKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StepKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_v1_job_proto_enumTypes[3].Descriptor()
+}
+
+func (StepKind) Type() protoreflect.EnumType {
+	return &file_holdfast_v1_job_proto_enumTypes[3]
+}
+
+func (x StepKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StepKind.Descriptor instead.
+func (StepKind) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
 // How to read a result. The server does not check it. Treat unknown values as BYTES.
 type ResultFormat int32
 
@@ -257,11 +322,11 @@ func (x ResultFormat) String() string {
 }
 
 func (ResultFormat) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[3].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[4].Descriptor()
 }
 
 func (ResultFormat) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[3]
+	return &file_holdfast_v1_job_proto_enumTypes[4]
 }
 
 func (x ResultFormat) Number() protoreflect.EnumNumber {
@@ -270,7 +335,7 @@ func (x ResultFormat) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResultFormat.Descriptor instead.
 func (ResultFormat) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 // How a job left its queue. Treat unknown values as UNKNOWN.
@@ -338,11 +403,11 @@ func (x JobOutcome) String() string {
 }
 
 func (JobOutcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[4].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[5].Descriptor()
 }
 
 func (JobOutcome) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[4]
+	return &file_holdfast_v1_job_proto_enumTypes[5]
 }
 
 func (x JobOutcome) Number() protoreflect.EnumNumber {
@@ -351,7 +416,7 @@ func (x JobOutcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use JobOutcome.Descriptor instead.
 func (JobOutcome) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 // How an attempt failed. Treat unknown values as UNSPECIFIED.
@@ -399,11 +464,11 @@ func (x FailureCause) String() string {
 }
 
 func (FailureCause) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[5].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[6].Descriptor()
 }
 
 func (FailureCause) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[5]
+	return &file_holdfast_v1_job_proto_enumTypes[6]
 }
 
 func (x FailureCause) Number() protoreflect.EnumNumber {
@@ -412,7 +477,7 @@ func (x FailureCause) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FailureCause.Descriptor instead.
 func (FailureCause) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 // How long a dedup_key keeps other jobs with that key out of the queue.
@@ -457,11 +522,11 @@ func (x DedupScope) String() string {
 }
 
 func (DedupScope) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[6].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[7].Descriptor()
 }
 
 func (DedupScope) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[6]
+	return &file_holdfast_v1_job_proto_enumTypes[7]
 }
 
 func (x DedupScope) Number() protoreflect.EnumNumber {
@@ -470,7 +535,7 @@ func (x DedupScope) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DedupScope.Descriptor instead.
 func (DedupScope) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 // The action of an enqueue whose dedup_key is taken.
@@ -511,11 +576,11 @@ func (x OnRepeat) String() string {
 }
 
 func (OnRepeat) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[7].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[8].Descriptor()
 }
 
 func (OnRepeat) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[7]
+	return &file_holdfast_v1_job_proto_enumTypes[8]
 }
 
 func (x OnRepeat) Number() protoreflect.EnumNumber {
@@ -524,7 +589,7 @@ func (x OnRepeat) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use OnRepeat.Descriptor instead.
 func (OnRepeat) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 // The state of a batch. Treat unknown values as CLOSED.
@@ -568,11 +633,11 @@ func (x BatchState) String() string {
 }
 
 func (BatchState) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[8].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[9].Descriptor()
 }
 
 func (BatchState) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[8]
+	return &file_holdfast_v1_job_proto_enumTypes[9]
 }
 
 func (x BatchState) Number() protoreflect.EnumNumber {
@@ -581,7 +646,7 @@ func (x BatchState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use BatchState.Descriptor instead.
 func (BatchState) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 // The right to work on a job for a while, and the proof of it.
@@ -964,7 +1029,7 @@ type Job struct {
 	Envelope *JobEnvelope `protobuf:"bytes,35,opt,name=envelope,proto3" json:"envelope,omitempty"`
 	// True if it was cancelled under CANCEL_MODE_WAIT, and ends with its lease.
 	CancelRequested bool `protobuf:"varint,36,opt,name=cancel_requested,json=cancelRequested,proto3" json:"cancel_requested,omitempty"`
-	// Its rows in ListSteps. A worker reads them before it runs the job again. 0: none.
+	// The number of its rows in ListSteps. A worker needs them to run the job again. 0: none.
 	StepCount uint32 `protobuf:"varint,37,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
 	// Its children that have not ended yet. 0..1000.
 	OpenChildren uint32 `protobuf:"varint,38,opt,name=open_children,json=openChildren,proto3" json:"open_children,omitempty"`
@@ -973,7 +1038,10 @@ type Job struct {
 	// The job that waits for this child. 0: it is no child.
 	ParentId uint64 `protobuf:"varint,40,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
 	// The name of the parent's step. Empty: it is no child, or JOB_VIEW_BASIC.
-	Step          string `protobuf:"bytes,41,opt,name=step,proto3" json:"step,omitempty"`
+	Step string `protobuf:"bytes,41,opt,name=step,proto3" json:"step,omitempty"`
+	// All its rows of steps, or none. Only Work sets them, and only if they are small. If they are
+	// missing although `step_count` is not 0, call ListSteps.
+	Steps         []*Step `protobuf:"bytes,42,rep,name=steps,proto3" json:"steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1295,6 +1363,141 @@ func (x *Job) GetStep() string {
 	return ""
 }
 
+func (x *Job) GetSteps() []*Step {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+// One row of a job's steps. The first VALUE, END or SLEEP of a name decides the step, until a
+// RESET. A worker sets only kind, name, result and delay.
+type Step struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The event that this row records. Required.
+	Kind StepKind `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.StepKind" json:"kind,omitempty"`
+	// The step's name. 1..200 bytes without control characters. Required.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// With VALUE and END. A VALUE above 256 KiB is refused. Unset: there is none.
+	Result *WorkResult `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
+	// With SLEEP, for people. 0..3650 days.
+	Delay *durationpb.Duration `protobuf:"bytes,4,opt,name=delay,proto3" json:"delay,omitempty"`
+	// When the row was stored. Set by the server.
+	Time *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=time,proto3" json:"time,omitempty"`
+	// With CALL: the child's queue. Set by the server.
+	Queue string `protobuf:"bytes,6,opt,name=queue,proto3" json:"queue,omitempty"`
+	// With CALL: Child.digest, by which a worker notices that its code now makes another call.
+	Digest string `protobuf:"bytes,7,opt,name=digest,proto3" json:"digest,omitempty"`
+	// With END: the child's id. Set by the server.
+	ChildId uint64 `protobuf:"varint,8,opt,name=child_id,json=childId,proto3" json:"child_id,omitempty"`
+	// With END: DONE, FAILED, EXPIRED, or CANCELLED, which includes a purge. Set by the server.
+	Outcome JobOutcome `protobuf:"varint,9,opt,name=outcome,proto3,enum=holdfast.v1.JobOutcome" json:"outcome,omitempty"`
+	// With END, unless the child is done: its newest failure. Unset: it had none.
+	Failure       *FailureReport `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Step) Reset() {
+	*x = Step{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Step) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Step) ProtoMessage() {}
+
+func (x *Step) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Step.ProtoReflect.Descriptor instead.
+func (*Step) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Step) GetKind() StepKind {
+	if x != nil {
+		return x.Kind
+	}
+	return StepKind_STEP_KIND_UNSPECIFIED
+}
+
+func (x *Step) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Step) GetResult() *WorkResult {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *Step) GetDelay() *durationpb.Duration {
+	if x != nil {
+		return x.Delay
+	}
+	return nil
+}
+
+func (x *Step) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *Step) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *Step) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+func (x *Step) GetChildId() uint64 {
+	if x != nil {
+		return x.ChildId
+	}
+	return 0
+}
+
+func (x *Step) GetOutcome() JobOutcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return JobOutcome_JOB_OUTCOME_UNSPECIFIED
+}
+
+func (x *Step) GetFailure() *FailureReport {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
 // How far a worker has come with a job.
 type JobProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1312,7 +1515,7 @@ type JobProgress struct {
 
 func (x *JobProgress) Reset() {
 	*x = JobProgress{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1324,7 +1527,7 @@ func (x *JobProgress) String() string {
 func (*JobProgress) ProtoMessage() {}
 
 func (x *JobProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1337,7 +1540,7 @@ func (x *JobProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobProgress.ProtoReflect.Descriptor instead.
 func (*JobProgress) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *JobProgress) GetFraction() float64 {
@@ -1384,7 +1587,7 @@ type WorkResult struct {
 
 func (x *WorkResult) Reset() {
 	*x = WorkResult{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1396,7 +1599,7 @@ func (x *WorkResult) String() string {
 func (*WorkResult) ProtoMessage() {}
 
 func (x *WorkResult) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1409,7 +1612,7 @@ func (x *WorkResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkResult.ProtoReflect.Descriptor instead.
 func (*WorkResult) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WorkResult) GetValue() []byte {
@@ -1461,7 +1664,7 @@ type JobEnd struct {
 
 func (x *JobEnd) Reset() {
 	*x = JobEnd{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1473,7 +1676,7 @@ func (x *JobEnd) String() string {
 func (*JobEnd) ProtoMessage() {}
 
 func (x *JobEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1486,7 +1689,7 @@ func (x *JobEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnd.ProtoReflect.Descriptor instead.
 func (*JobEnd) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *JobEnd) GetOutcome() JobOutcome {
@@ -1562,7 +1765,7 @@ type FollowUpsInQueue struct {
 
 func (x *FollowUpsInQueue) Reset() {
 	*x = FollowUpsInQueue{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1574,7 +1777,7 @@ func (x *FollowUpsInQueue) String() string {
 func (*FollowUpsInQueue) ProtoMessage() {}
 
 func (x *FollowUpsInQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1587,7 +1790,7 @@ func (x *FollowUpsInQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUpsInQueue.ProtoReflect.Descriptor instead.
 func (*FollowUpsInQueue) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *FollowUpsInQueue) GetQueue() string {
@@ -1638,7 +1841,7 @@ type FailureReport struct {
 
 func (x *FailureReport) Reset() {
 	*x = FailureReport{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +1853,7 @@ func (x *FailureReport) String() string {
 func (*FailureReport) ProtoMessage() {}
 
 func (x *FailureReport) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1866,7 @@ func (x *FailureReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureReport.ProtoReflect.Descriptor instead.
 func (*FailureReport) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *FailureReport) GetType() string {
@@ -1719,7 +1922,7 @@ type FailureRecord struct {
 
 func (x *FailureRecord) Reset() {
 	*x = FailureRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +1934,7 @@ func (x *FailureRecord) String() string {
 func (*FailureRecord) ProtoMessage() {}
 
 func (x *FailureRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +1947,7 @@ func (x *FailureRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureRecord.ProtoReflect.Descriptor instead.
 func (*FailureRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *FailureRecord) GetNumber() uint32 {
@@ -1822,7 +2025,7 @@ type JobCounters struct {
 
 func (x *JobCounters) Reset() {
 	*x = JobCounters{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1834,7 +2037,7 @@ func (x *JobCounters) String() string {
 func (*JobCounters) ProtoMessage() {}
 
 func (x *JobCounters) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1847,7 +2050,7 @@ func (x *JobCounters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCounters.ProtoReflect.Descriptor instead.
 func (*JobCounters) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JobCounters) GetReserves() uint32 {
@@ -1905,7 +2108,7 @@ type JobKey struct {
 
 func (x *JobKey) Reset() {
 	*x = JobKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +2120,7 @@ func (x *JobKey) String() string {
 func (*JobKey) ProtoMessage() {}
 
 func (x *JobKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +2133,7 @@ func (x *JobKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobKey.ProtoReflect.Descriptor instead.
 func (*JobKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *JobKey) GetQueue() string {
@@ -1977,7 +2180,7 @@ type WorkerIdentity struct {
 
 func (x *WorkerIdentity) Reset() {
 	*x = WorkerIdentity{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1989,7 +2192,7 @@ func (x *WorkerIdentity) String() string {
 func (*WorkerIdentity) ProtoMessage() {}
 
 func (x *WorkerIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2002,7 +2205,7 @@ func (x *WorkerIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerIdentity.ProtoReflect.Descriptor instead.
 func (*WorkerIdentity) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WorkerIdentity) GetName() string {
@@ -2041,7 +2244,7 @@ type JobHolder struct {
 
 func (x *JobHolder) Reset() {
 	*x = JobHolder{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2053,7 +2256,7 @@ func (x *JobHolder) String() string {
 func (*JobHolder) ProtoMessage() {}
 
 func (x *JobHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2066,7 +2269,7 @@ func (x *JobHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobHolder.ProtoReflect.Descriptor instead.
 func (*JobHolder) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *JobHolder) GetNodeId() uint64 {
@@ -2124,7 +2327,7 @@ type JobFilter struct {
 
 func (x *JobFilter) Reset() {
 	*x = JobFilter{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2339,7 @@ func (x *JobFilter) String() string {
 func (*JobFilter) ProtoMessage() {}
 
 func (x *JobFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2352,7 @@ func (x *JobFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFilter.ProtoReflect.Descriptor instead.
 func (*JobFilter) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobFilter) GetAttributes() map[string]string {
@@ -2265,7 +2468,7 @@ type JobOrigin struct {
 
 func (x *JobOrigin) Reset() {
 	*x = JobOrigin{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2277,7 +2480,7 @@ func (x *JobOrigin) String() string {
 func (*JobOrigin) ProtoMessage() {}
 
 func (x *JobOrigin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2290,7 +2493,7 @@ func (x *JobOrigin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobOrigin.ProtoReflect.Descriptor instead.
 func (*JobOrigin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *JobOrigin) GetQueue() string {
@@ -2381,7 +2584,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2393,7 +2596,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2406,7 +2609,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FollowUp) GetQueue() string {
@@ -2459,7 +2662,7 @@ type BatchSpec struct {
 
 func (x *BatchSpec) Reset() {
 	*x = BatchSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2471,7 +2674,7 @@ func (x *BatchSpec) String() string {
 func (*BatchSpec) ProtoMessage() {}
 
 func (x *BatchSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2484,7 +2687,7 @@ func (x *BatchSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSpec.ProtoReflect.Descriptor instead.
 func (*BatchSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BatchSpec) GetName() string {
@@ -2564,7 +2767,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2576,7 +2779,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2589,7 +2792,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Batch) GetQueue() string {
@@ -2692,7 +2895,7 @@ type TypedAttribute struct {
 
 func (x *TypedAttribute) Reset() {
 	*x = TypedAttribute{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2704,7 +2907,7 @@ func (x *TypedAttribute) String() string {
 func (*TypedAttribute) ProtoMessage() {}
 
 func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2717,7 +2920,7 @@ func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypedAttribute.ProtoReflect.Descriptor instead.
 func (*TypedAttribute) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TypedAttribute) GetName() string {
@@ -2758,7 +2961,7 @@ type JobEnvelope struct {
 
 func (x *JobEnvelope) Reset() {
 	*x = JobEnvelope{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2770,7 +2973,7 @@ func (x *JobEnvelope) String() string {
 func (*JobEnvelope) ProtoMessage() {}
 
 func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2783,7 +2986,7 @@ func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnvelope.ProtoReflect.Descriptor instead.
 func (*JobEnvelope) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *JobEnvelope) GetSender() string {
@@ -2840,7 +3043,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_priority\"\x89\x0f\n" +
+	"\t_priority\"\xb2\x0f\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -2891,10 +3094,23 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\ropen_children\x18& \x01(\rR\fopenChildren\x12=\n" +
 	"\fsuspend_time\x18' \x01(\v2\x1a.google.protobuf.TimestampR\vsuspendTime\x12\x1b\n" +
 	"\tparent_id\x18( \x01(\x04R\bparentId\x12\x12\n" +
-	"\x04step\x18) \x01(\tR\x04step\x1a=\n" +
+	"\x04step\x18) \x01(\tR\x04step\x12'\n" +
+	"\x05steps\x18* \x03(\v2\x11.holdfast.v1.StepR\x05steps\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x89\x03\n" +
+	"\x04Step\x12)\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x15.holdfast.v1.StepKindR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12/\n" +
+	"\x06result\x18\x03 \x01(\v2\x17.holdfast.v1.WorkResultR\x06result\x12/\n" +
+	"\x05delay\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05delay\x12.\n" +
+	"\x04time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x14\n" +
+	"\x05queue\x18\x06 \x01(\tR\x05queue\x12\x16\n" +
+	"\x06digest\x18\a \x01(\tR\x06digest\x12\x19\n" +
+	"\bchild_id\x18\b \x01(\x04R\achildId\x121\n" +
+	"\aoutcome\x18\t \x01(\x0e2\x17.holdfast.v1.JobOutcomeR\aoutcome\x124\n" +
+	"\afailure\x18\n" +
+	" \x01(\v2\x1a.holdfast.v1.FailureReportR\afailure\"\x99\x01\n" +
 	"\vJobProgress\x12\x1f\n" +
 	"\bfraction\x18\x01 \x01(\x01H\x00R\bfraction\x88\x01\x01\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12.\n" +
@@ -3044,7 +3260,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aJobView\x12\x18\n" +
 	"\x14JOB_VIEW_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eJOB_VIEW_BASIC\x10\x01\x12\x11\n" +
-	"\rJOB_VIEW_FULL\x10\x02*\xa6\x01\n" +
+	"\rJOB_VIEW_FULL\x10\x02*\x8b\x01\n" +
+	"\bStepKind\x12\x19\n" +
+	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
+	"\x0fSTEP_KIND_VALUE\x10\x01\x12\x12\n" +
+	"\x0eSTEP_KIND_CALL\x10\x02\x12\x11\n" +
+	"\rSTEP_KIND_END\x10\x03\x12\x13\n" +
+	"\x0fSTEP_KIND_SLEEP\x10\x04\x12\x13\n" +
+	"\x0fSTEP_KIND_RESET\x10\x05*\xa6\x01\n" +
 	"\fResultFormat\x12\x1d\n" +
 	"\x19RESULT_FORMAT_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13RESULT_FORMAT_BYTES\x10\x01\x12\x16\n" +
@@ -3100,109 +3323,118 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 	return file_holdfast_v1_job_proto_rawDescData
 }
 
-var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: holdfast.v1.JobState
 	(BuriedReason)(0),             // 1: holdfast.v1.BuriedReason
 	(JobView)(0),                  // 2: holdfast.v1.JobView
-	(ResultFormat)(0),             // 3: holdfast.v1.ResultFormat
-	(JobOutcome)(0),               // 4: holdfast.v1.JobOutcome
-	(FailureCause)(0),             // 5: holdfast.v1.FailureCause
-	(DedupScope)(0),               // 6: holdfast.v1.DedupScope
-	(OnRepeat)(0),                 // 7: holdfast.v1.OnRepeat
-	(BatchState)(0),               // 8: holdfast.v1.BatchState
-	(*Lease)(nil),                 // 9: holdfast.v1.Lease
-	(*JobSpec)(nil),               // 10: holdfast.v1.JobSpec
-	(*Job)(nil),                   // 11: holdfast.v1.Job
-	(*JobProgress)(nil),           // 12: holdfast.v1.JobProgress
-	(*WorkResult)(nil),            // 13: holdfast.v1.WorkResult
-	(*JobEnd)(nil),                // 14: holdfast.v1.JobEnd
-	(*FollowUpsInQueue)(nil),      // 15: holdfast.v1.FollowUpsInQueue
-	(*FailureReport)(nil),         // 16: holdfast.v1.FailureReport
-	(*FailureRecord)(nil),         // 17: holdfast.v1.FailureRecord
-	(*JobCounters)(nil),           // 18: holdfast.v1.JobCounters
-	(*JobKey)(nil),                // 19: holdfast.v1.JobKey
-	(*WorkerIdentity)(nil),        // 20: holdfast.v1.WorkerIdentity
-	(*JobHolder)(nil),             // 21: holdfast.v1.JobHolder
-	(*JobFilter)(nil),             // 22: holdfast.v1.JobFilter
-	(*JobOrigin)(nil),             // 23: holdfast.v1.JobOrigin
-	(*FollowUp)(nil),              // 24: holdfast.v1.FollowUp
-	(*BatchSpec)(nil),             // 25: holdfast.v1.BatchSpec
-	(*Batch)(nil),                 // 26: holdfast.v1.Batch
-	(*TypedAttribute)(nil),        // 27: holdfast.v1.TypedAttribute
-	(*JobEnvelope)(nil),           // 28: holdfast.v1.JobEnvelope
-	nil,                           // 29: holdfast.v1.JobSpec.AttributesEntry
-	nil,                           // 30: holdfast.v1.Job.AttributesEntry
-	nil,                           // 31: holdfast.v1.JobFilter.AttributesEntry
-	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 33: google.protobuf.Timestamp
+	(StepKind)(0),                 // 3: holdfast.v1.StepKind
+	(ResultFormat)(0),             // 4: holdfast.v1.ResultFormat
+	(JobOutcome)(0),               // 5: holdfast.v1.JobOutcome
+	(FailureCause)(0),             // 6: holdfast.v1.FailureCause
+	(DedupScope)(0),               // 7: holdfast.v1.DedupScope
+	(OnRepeat)(0),                 // 8: holdfast.v1.OnRepeat
+	(BatchState)(0),               // 9: holdfast.v1.BatchState
+	(*Lease)(nil),                 // 10: holdfast.v1.Lease
+	(*JobSpec)(nil),               // 11: holdfast.v1.JobSpec
+	(*Job)(nil),                   // 12: holdfast.v1.Job
+	(*Step)(nil),                  // 13: holdfast.v1.Step
+	(*JobProgress)(nil),           // 14: holdfast.v1.JobProgress
+	(*WorkResult)(nil),            // 15: holdfast.v1.WorkResult
+	(*JobEnd)(nil),                // 16: holdfast.v1.JobEnd
+	(*FollowUpsInQueue)(nil),      // 17: holdfast.v1.FollowUpsInQueue
+	(*FailureReport)(nil),         // 18: holdfast.v1.FailureReport
+	(*FailureRecord)(nil),         // 19: holdfast.v1.FailureRecord
+	(*JobCounters)(nil),           // 20: holdfast.v1.JobCounters
+	(*JobKey)(nil),                // 21: holdfast.v1.JobKey
+	(*WorkerIdentity)(nil),        // 22: holdfast.v1.WorkerIdentity
+	(*JobHolder)(nil),             // 23: holdfast.v1.JobHolder
+	(*JobFilter)(nil),             // 24: holdfast.v1.JobFilter
+	(*JobOrigin)(nil),             // 25: holdfast.v1.JobOrigin
+	(*FollowUp)(nil),              // 26: holdfast.v1.FollowUp
+	(*BatchSpec)(nil),             // 27: holdfast.v1.BatchSpec
+	(*Batch)(nil),                 // 28: holdfast.v1.Batch
+	(*TypedAttribute)(nil),        // 29: holdfast.v1.TypedAttribute
+	(*JobEnvelope)(nil),           // 30: holdfast.v1.JobEnvelope
+	nil,                           // 31: holdfast.v1.JobSpec.AttributesEntry
+	nil,                           // 32: holdfast.v1.Job.AttributesEntry
+	nil,                           // 33: holdfast.v1.JobFilter.AttributesEntry
+	(*durationpb.Duration)(nil),   // 34: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 35: google.protobuf.Timestamp
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
-	32, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
-	32, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
-	32, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
-	29, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
-	32, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
-	6,  // 5: holdfast.v1.JobSpec.dedup_scope:type_name -> holdfast.v1.DedupScope
-	7,  // 6: holdfast.v1.JobSpec.on_repeat:type_name -> holdfast.v1.OnRepeat
-	32, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
-	33, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
-	32, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
-	27, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
-	28, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
+	34, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
+	34, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
+	34, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
+	31, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
+	34, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
+	7,  // 5: holdfast.v1.JobSpec.dedup_scope:type_name -> holdfast.v1.DedupScope
+	8,  // 6: holdfast.v1.JobSpec.on_repeat:type_name -> holdfast.v1.OnRepeat
+	34, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
+	35, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
+	34, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
+	29, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	30, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
 	0,  // 12: holdfast.v1.Job.state:type_name -> holdfast.v1.JobState
-	30, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
-	9,  // 14: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
-	33, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
-	32, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
-	33, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
-	33, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
-	33, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
-	33, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
+	32, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
+	10, // 14: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
+	35, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
+	34, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
+	35, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
+	35, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
+	35, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
+	35, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
 	1,  // 21: holdfast.v1.Job.buried_reason:type_name -> holdfast.v1.BuriedReason
-	18, // 22: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
-	32, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
-	17, // 24: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
-	21, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
-	23, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
-	26, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
-	33, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
-	33, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
-	12, // 30: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
-	14, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
-	27, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
-	28, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
-	33, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
-	33, // 35: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
-	3,  // 36: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
-	4,  // 37: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	33, // 38: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
-	13, // 39: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	33, // 40: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
-	15, // 41: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
-	5,  // 42: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	33, // 43: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	33, // 44: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
-	20, // 45: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	31, // 46: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
-	4,  // 47: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	33, // 48: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	33, // 49: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
-	1,  // 50: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	33, // 51: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
-	10, // 52: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
-	24, // 53: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
-	24, // 54: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	32, // 55: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
-	8,  // 56: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	33, // 57: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	33, // 58: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
-	59, // [59:59] is the sub-list for method output_type
-	59, // [59:59] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	20, // 22: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
+	34, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
+	19, // 24: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
+	23, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
+	25, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
+	28, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
+	35, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
+	35, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	14, // 30: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
+	16, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
+	29, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	30, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
+	35, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
+	13, // 35: holdfast.v1.Job.steps:type_name -> holdfast.v1.Step
+	3,  // 36: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
+	15, // 37: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
+	34, // 38: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
+	35, // 39: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
+	5,  // 40: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
+	18, // 41: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
+	35, // 42: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	4,  // 43: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
+	5,  // 44: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
+	35, // 45: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	15, // 46: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
+	35, // 47: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	17, // 48: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
+	6,  // 49: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
+	35, // 50: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	35, // 51: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	22, // 52: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
+	33, // 53: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	5,  // 54: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
+	35, // 55: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	35, // 56: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	1,  // 57: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
+	35, // 58: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	11, // 59: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
+	26, // 60: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
+	26, // 61: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
+	34, // 62: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	9,  // 63: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
+	35, // 64: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	35, // 65: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	66, // [66:66] is the sub-list for method output_type
+	66, // [66:66] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -3211,14 +3443,14 @@ func file_holdfast_v1_job_proto_init() {
 		return
 	}
 	file_holdfast_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[3].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   23,
+			NumEnums:      10,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

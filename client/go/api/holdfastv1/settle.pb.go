@@ -144,71 +144,6 @@ func (CompleteMode) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{1}
 }
 
-// What a row of steps says about the step with its name. Skip rows of unknown kinds.
-type StepKind int32
-
-const (
-	// Not a kind.
-	StepKind_STEP_KIND_UNSPECIFIED StepKind = 0
-	// The worker has run the step, and `result` is its value.
-	StepKind_STEP_KIND_VALUE StepKind = 1
-	// A child was added to `queue`. Only the server writes it.
-	StepKind_STEP_KIND_CALL StepKind = 2
-	// The child has ended. Only the server writes it.
-	StepKind_STEP_KIND_END StepKind = 3
-	// The job began to sleep for `delay`. The sleep is over when the job is handed out again.
-	StepKind_STEP_KIND_SLEEP StepKind = 4
-	// The earlier rows with this name no longer count, so the step runs again.
-	StepKind_STEP_KIND_RESET StepKind = 5
-)
-
-// Enum value maps for StepKind.
-var (
-	StepKind_name = map[int32]string{
-		0: "STEP_KIND_UNSPECIFIED",
-		1: "STEP_KIND_VALUE",
-		2: "STEP_KIND_CALL",
-		3: "STEP_KIND_END",
-		4: "STEP_KIND_SLEEP",
-		5: "STEP_KIND_RESET",
-	}
-	StepKind_value = map[string]int32{
-		"STEP_KIND_UNSPECIFIED": 0,
-		"STEP_KIND_VALUE":       1,
-		"STEP_KIND_CALL":        2,
-		"STEP_KIND_END":         3,
-		"STEP_KIND_SLEEP":       4,
-		"STEP_KIND_RESET":       5,
-	}
-)
-
-func (x StepKind) Enum() *StepKind {
-	p := new(StepKind)
-	*p = x
-	return p
-}
-
-func (x StepKind) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (StepKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_settle_proto_enumTypes[2].Descriptor()
-}
-
-func (StepKind) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_settle_proto_enumTypes[2]
-}
-
-func (x StepKind) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use StepKind.Descriptor instead.
-func (StepKind) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{2}
-}
-
 // For Delete, and a settlement in Work.
 type DeleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1236,134 +1171,6 @@ func (x *Child) GetWaitOnFailure() bool {
 	return false
 }
 
-// One row of a job's steps. The first VALUE, END or SLEEP of a name decides the step, until a
-// RESET. A worker sets only kind, name, result and delay.
-type Step struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// What the row says. Required.
-	Kind StepKind `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.StepKind" json:"kind,omitempty"`
-	// The step's name. 1..200 bytes without control characters. Required.
-	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// With VALUE and END. A VALUE above 256 KiB is refused. Unset: there is none.
-	Result *WorkResult `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
-	// With SLEEP, for people. 0..3650 days.
-	Delay *durationpb.Duration `protobuf:"bytes,4,opt,name=delay,proto3" json:"delay,omitempty"`
-	// When the row was stored. Set by the server.
-	Time *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=time,proto3" json:"time,omitempty"`
-	// With CALL: the child's queue. Set by the server.
-	Queue string `protobuf:"bytes,6,opt,name=queue,proto3" json:"queue,omitempty"`
-	// With CALL: Child.digest, by which a worker notices that its code now makes another call.
-	Digest string `protobuf:"bytes,7,opt,name=digest,proto3" json:"digest,omitempty"`
-	// With END: the child's id. Set by the server.
-	ChildId uint64 `protobuf:"varint,8,opt,name=child_id,json=childId,proto3" json:"child_id,omitempty"`
-	// With END: DONE, FAILED, EXPIRED, or CANCELLED, which includes a purge. Set by the server.
-	Outcome JobOutcome `protobuf:"varint,9,opt,name=outcome,proto3,enum=holdfast.v1.JobOutcome" json:"outcome,omitempty"`
-	// With END, unless the child is done: its newest failure. Unset: it had none.
-	Failure       *FailureReport `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Step) Reset() {
-	*x = Step{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[12]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Step) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Step) ProtoMessage() {}
-
-func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[12]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Step.ProtoReflect.Descriptor instead.
-func (*Step) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{12}
-}
-
-func (x *Step) GetKind() StepKind {
-	if x != nil {
-		return x.Kind
-	}
-	return StepKind_STEP_KIND_UNSPECIFIED
-}
-
-func (x *Step) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *Step) GetResult() *WorkResult {
-	if x != nil {
-		return x.Result
-	}
-	return nil
-}
-
-func (x *Step) GetDelay() *durationpb.Duration {
-	if x != nil {
-		return x.Delay
-	}
-	return nil
-}
-
-func (x *Step) GetTime() *timestamppb.Timestamp {
-	if x != nil {
-		return x.Time
-	}
-	return nil
-}
-
-func (x *Step) GetQueue() string {
-	if x != nil {
-		return x.Queue
-	}
-	return ""
-}
-
-func (x *Step) GetDigest() string {
-	if x != nil {
-		return x.Digest
-	}
-	return ""
-}
-
-func (x *Step) GetChildId() uint64 {
-	if x != nil {
-		return x.ChildId
-	}
-	return 0
-}
-
-func (x *Step) GetOutcome() JobOutcome {
-	if x != nil {
-		return x.Outcome
-	}
-	return JobOutcome_JOB_OUTCOME_UNSPECIFIED
-}
-
-func (x *Step) GetFailure() *FailureReport {
-	if x != nil {
-		return x.Failure
-	}
-	return nil
-}
-
 // For AddSteps.
 type AddStepsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1383,7 +1190,7 @@ type AddStepsRequest struct {
 
 func (x *AddStepsRequest) Reset() {
 	*x = AddStepsRequest{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[13]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +1202,7 @@ func (x *AddStepsRequest) String() string {
 func (*AddStepsRequest) ProtoMessage() {}
 
 func (x *AddStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[13]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +1215,7 @@ func (x *AddStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStepsRequest.ProtoReflect.Descriptor instead.
 func (*AddStepsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AddStepsRequest) GetLease() *Lease {
@@ -1459,7 +1266,7 @@ type AddStepsResponse struct {
 
 func (x *AddStepsResponse) Reset() {
 	*x = AddStepsResponse{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[14]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +1278,7 @@ func (x *AddStepsResponse) String() string {
 func (*AddStepsResponse) ProtoMessage() {}
 
 func (x *AddStepsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[14]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +1291,7 @@ func (x *AddStepsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStepsResponse.ProtoReflect.Descriptor instead.
 func (*AddStepsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AddStepsResponse) GetResults() []*LeaseResult {
@@ -1519,7 +1326,7 @@ type ListStepsRequest struct {
 
 func (x *ListStepsRequest) Reset() {
 	*x = ListStepsRequest{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[15]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1531,7 +1338,7 @@ func (x *ListStepsRequest) String() string {
 func (*ListStepsRequest) ProtoMessage() {}
 
 func (x *ListStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[15]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1544,7 +1351,7 @@ func (x *ListStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepsRequest.ProtoReflect.Descriptor instead.
 func (*ListStepsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListStepsRequest) GetJobId() uint64 {
@@ -1588,7 +1395,7 @@ type ListStepsResponse struct {
 
 func (x *ListStepsResponse) Reset() {
 	*x = ListStepsResponse{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[16]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1600,7 +1407,7 @@ func (x *ListStepsResponse) String() string {
 func (*ListStepsResponse) ProtoMessage() {}
 
 func (x *ListStepsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[16]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1613,7 +1420,7 @@ func (x *ListStepsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepsResponse.ProtoReflect.Descriptor instead.
 func (*ListStepsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListStepsResponse) GetSteps() []*Step {
@@ -1649,7 +1456,7 @@ type FinishJobRequest struct {
 
 func (x *FinishJobRequest) Reset() {
 	*x = FinishJobRequest{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[17]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1661,7 +1468,7 @@ func (x *FinishJobRequest) String() string {
 func (*FinishJobRequest) ProtoMessage() {}
 
 func (x *FinishJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[17]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1674,7 +1481,7 @@ func (x *FinishJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishJobRequest.ProtoReflect.Descriptor instead.
 func (*FinishJobRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FinishJobRequest) GetJobId() uint64 {
@@ -1725,7 +1532,7 @@ type FinishJobResponse struct {
 
 func (x *FinishJobResponse) Reset() {
 	*x = FinishJobResponse{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[18]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1737,7 +1544,7 @@ func (x *FinishJobResponse) String() string {
 func (*FinishJobResponse) ProtoMessage() {}
 
 func (x *FinishJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[18]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1750,7 +1557,7 @@ func (x *FinishJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishJobResponse.ProtoReflect.Descriptor instead.
 func (*FinishJobResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FinishJobResponse) GetJobId() uint64 {
@@ -1861,19 +1668,7 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x03job\x18\x03 \x01(\v2\x14.holdfast.v1.JobSpecR\x03job\x12\x16\n" +
 	"\x06digest\x18\x04 \x01(\tR\x06digest\x12\x16\n" +
 	"\x06resend\x18\x05 \x01(\bR\x06resend\x12&\n" +
-	"\x0fwait_on_failure\x18\x06 \x01(\bR\rwaitOnFailure\"\x89\x03\n" +
-	"\x04Step\x12)\n" +
-	"\x04kind\x18\x01 \x01(\x0e2\x15.holdfast.v1.StepKindR\x04kind\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12/\n" +
-	"\x06result\x18\x03 \x01(\v2\x17.holdfast.v1.WorkResultR\x06result\x12/\n" +
-	"\x05delay\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05delay\x12.\n" +
-	"\x04time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x14\n" +
-	"\x05queue\x18\x06 \x01(\tR\x05queue\x12\x16\n" +
-	"\x06digest\x18\a \x01(\tR\x06digest\x12\x19\n" +
-	"\bchild_id\x18\b \x01(\x04R\achildId\x121\n" +
-	"\aoutcome\x18\t \x01(\x0e2\x17.holdfast.v1.JobOutcomeR\aoutcome\x124\n" +
-	"\afailure\x18\n" +
-	" \x01(\v2\x1a.holdfast.v1.FailureReportR\afailure\"\xfb\x01\n" +
+	"\x0fwait_on_failure\x18\x06 \x01(\bR\rwaitOnFailure\"\xfb\x01\n" +
 	"\x0fAddStepsRequest\x12(\n" +
 	"\x05lease\x18\x01 \x01(\v2\x12.holdfast.v1.LeaseR\x05lease\x12'\n" +
 	"\x05steps\x18\x02 \x03(\v2\x11.holdfast.v1.StepR\x05steps\x12\x1d\n" +
@@ -1912,14 +1707,7 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x14COMPLETE_MODE_DELETE\x10\x01\x12\x16\n" +
 	"\x12COMPLETE_MODE_FAIL\x10\x02\x12\x16\n" +
 	"\x12COMPLETE_MODE_BURY\x10\x03\x12\x19\n" +
-	"\x15COMPLETE_MODE_SUSPEND\x10\x04*\x8b\x01\n" +
-	"\bStepKind\x12\x19\n" +
-	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
-	"\x0fSTEP_KIND_VALUE\x10\x01\x12\x12\n" +
-	"\x0eSTEP_KIND_CALL\x10\x02\x12\x11\n" +
-	"\rSTEP_KIND_END\x10\x03\x12\x13\n" +
-	"\x0fSTEP_KIND_SLEEP\x10\x04\x12\x13\n" +
-	"\x0fSTEP_KIND_RESET\x10\x05BK\n" +
+	"\x15COMPLETE_MODE_SUSPEND\x10\x04BK\n" +
 	"\x0eio.holdfast.v1B\vSettleProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
 var (
@@ -1934,100 +1722,92 @@ func file_holdfast_v1_settle_proto_rawDescGZIP() []byte {
 	return file_holdfast_v1_settle_proto_rawDescData
 }
 
-var file_holdfast_v1_settle_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_holdfast_v1_settle_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_holdfast_v1_settle_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_holdfast_v1_settle_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_holdfast_v1_settle_proto_goTypes = []any{
 	(ReleaseMode)(0),              // 0: holdfast.v1.ReleaseMode
 	(CompleteMode)(0),             // 1: holdfast.v1.CompleteMode
-	(StepKind)(0),                 // 2: holdfast.v1.StepKind
-	(*DeleteRequest)(nil),         // 3: holdfast.v1.DeleteRequest
-	(*DeleteResponse)(nil),        // 4: holdfast.v1.DeleteResponse
-	(*ReleaseRequest)(nil),        // 5: holdfast.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),       // 6: holdfast.v1.ReleaseResponse
-	(*TouchRequest)(nil),          // 7: holdfast.v1.TouchRequest
-	(*TouchResponse)(nil),         // 8: holdfast.v1.TouchResponse
-	(*BuryRequest)(nil),           // 9: holdfast.v1.BuryRequest
-	(*BuryResponse)(nil),          // 10: holdfast.v1.BuryResponse
-	(*LeaseResult)(nil),           // 11: holdfast.v1.LeaseResult
-	(*CompleteRequest)(nil),       // 12: holdfast.v1.CompleteRequest
-	(*CompleteResponse)(nil),      // 13: holdfast.v1.CompleteResponse
-	(*Child)(nil),                 // 14: holdfast.v1.Child
-	(*Step)(nil),                  // 15: holdfast.v1.Step
-	(*AddStepsRequest)(nil),       // 16: holdfast.v1.AddStepsRequest
-	(*AddStepsResponse)(nil),      // 17: holdfast.v1.AddStepsResponse
-	(*ListStepsRequest)(nil),      // 18: holdfast.v1.ListStepsRequest
-	(*ListStepsResponse)(nil),     // 19: holdfast.v1.ListStepsResponse
-	(*FinishJobRequest)(nil),      // 20: holdfast.v1.FinishJobRequest
-	(*FinishJobResponse)(nil),     // 21: holdfast.v1.FinishJobResponse
-	(*Lease)(nil),                 // 22: holdfast.v1.Lease
-	(*durationpb.Duration)(nil),   // 23: google.protobuf.Duration
-	(*WorkResult)(nil),            // 24: holdfast.v1.WorkResult
-	(*FailureReport)(nil),         // 25: holdfast.v1.FailureReport
-	(*JobProgress)(nil),           // 26: holdfast.v1.JobProgress
-	(*status.Status)(nil),         // 27: google.rpc.Status
-	(JobState)(0),                 // 28: holdfast.v1.JobState
-	(*timestamppb.Timestamp)(nil), // 29: google.protobuf.Timestamp
-	(*FollowUp)(nil),              // 30: holdfast.v1.FollowUp
-	(*JobSpec)(nil),               // 31: holdfast.v1.JobSpec
-	(JobOutcome)(0),               // 32: holdfast.v1.JobOutcome
-	(*JobKey)(nil),                // 33: holdfast.v1.JobKey
+	(*DeleteRequest)(nil),         // 2: holdfast.v1.DeleteRequest
+	(*DeleteResponse)(nil),        // 3: holdfast.v1.DeleteResponse
+	(*ReleaseRequest)(nil),        // 4: holdfast.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),       // 5: holdfast.v1.ReleaseResponse
+	(*TouchRequest)(nil),          // 6: holdfast.v1.TouchRequest
+	(*TouchResponse)(nil),         // 7: holdfast.v1.TouchResponse
+	(*BuryRequest)(nil),           // 8: holdfast.v1.BuryRequest
+	(*BuryResponse)(nil),          // 9: holdfast.v1.BuryResponse
+	(*LeaseResult)(nil),           // 10: holdfast.v1.LeaseResult
+	(*CompleteRequest)(nil),       // 11: holdfast.v1.CompleteRequest
+	(*CompleteResponse)(nil),      // 12: holdfast.v1.CompleteResponse
+	(*Child)(nil),                 // 13: holdfast.v1.Child
+	(*AddStepsRequest)(nil),       // 14: holdfast.v1.AddStepsRequest
+	(*AddStepsResponse)(nil),      // 15: holdfast.v1.AddStepsResponse
+	(*ListStepsRequest)(nil),      // 16: holdfast.v1.ListStepsRequest
+	(*ListStepsResponse)(nil),     // 17: holdfast.v1.ListStepsResponse
+	(*FinishJobRequest)(nil),      // 18: holdfast.v1.FinishJobRequest
+	(*FinishJobResponse)(nil),     // 19: holdfast.v1.FinishJobResponse
+	(*Lease)(nil),                 // 20: holdfast.v1.Lease
+	(*durationpb.Duration)(nil),   // 21: google.protobuf.Duration
+	(*WorkResult)(nil),            // 22: holdfast.v1.WorkResult
+	(*FailureReport)(nil),         // 23: holdfast.v1.FailureReport
+	(*JobProgress)(nil),           // 24: holdfast.v1.JobProgress
+	(*status.Status)(nil),         // 25: google.rpc.Status
+	(JobState)(0),                 // 26: holdfast.v1.JobState
+	(*timestamppb.Timestamp)(nil), // 27: google.protobuf.Timestamp
+	(*FollowUp)(nil),              // 28: holdfast.v1.FollowUp
+	(*Step)(nil),                  // 29: holdfast.v1.Step
+	(*JobSpec)(nil),               // 30: holdfast.v1.JobSpec
+	(*JobKey)(nil),                // 31: holdfast.v1.JobKey
 }
 var file_holdfast_v1_settle_proto_depIdxs = []int32{
-	22, // 0: holdfast.v1.DeleteRequest.leases:type_name -> holdfast.v1.Lease
-	23, // 1: holdfast.v1.DeleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	24, // 2: holdfast.v1.DeleteRequest.results:type_name -> holdfast.v1.WorkResult
-	11, // 3: holdfast.v1.DeleteResponse.results:type_name -> holdfast.v1.LeaseResult
-	22, // 4: holdfast.v1.ReleaseRequest.leases:type_name -> holdfast.v1.Lease
+	20, // 0: holdfast.v1.DeleteRequest.leases:type_name -> holdfast.v1.Lease
+	21, // 1: holdfast.v1.DeleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	22, // 2: holdfast.v1.DeleteRequest.results:type_name -> holdfast.v1.WorkResult
+	10, // 3: holdfast.v1.DeleteResponse.results:type_name -> holdfast.v1.LeaseResult
+	20, // 4: holdfast.v1.ReleaseRequest.leases:type_name -> holdfast.v1.Lease
 	0,  // 5: holdfast.v1.ReleaseRequest.mode:type_name -> holdfast.v1.ReleaseMode
-	23, // 6: holdfast.v1.ReleaseRequest.delay:type_name -> google.protobuf.Duration
-	23, // 7: holdfast.v1.ReleaseRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	25, // 8: holdfast.v1.ReleaseRequest.failure:type_name -> holdfast.v1.FailureReport
-	23, // 9: holdfast.v1.ReleaseRequest.hold_queue:type_name -> google.protobuf.Duration
-	23, // 10: holdfast.v1.ReleaseRequest.hold_group:type_name -> google.protobuf.Duration
-	11, // 11: holdfast.v1.ReleaseResponse.results:type_name -> holdfast.v1.LeaseResult
-	22, // 12: holdfast.v1.TouchRequest.leases:type_name -> holdfast.v1.Lease
-	23, // 13: holdfast.v1.TouchRequest.lease:type_name -> google.protobuf.Duration
-	26, // 14: holdfast.v1.TouchRequest.progress:type_name -> holdfast.v1.JobProgress
-	11, // 15: holdfast.v1.TouchResponse.results:type_name -> holdfast.v1.LeaseResult
-	22, // 16: holdfast.v1.BuryRequest.leases:type_name -> holdfast.v1.Lease
-	23, // 17: holdfast.v1.BuryRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	25, // 18: holdfast.v1.BuryRequest.failure:type_name -> holdfast.v1.FailureReport
-	11, // 19: holdfast.v1.BuryResponse.results:type_name -> holdfast.v1.LeaseResult
-	27, // 20: holdfast.v1.LeaseResult.error:type_name -> google.rpc.Status
-	28, // 21: holdfast.v1.LeaseResult.state:type_name -> holdfast.v1.JobState
-	29, // 22: holdfast.v1.LeaseResult.lease_expire_time:type_name -> google.protobuf.Timestamp
-	29, // 23: holdfast.v1.LeaseResult.ready_time:type_name -> google.protobuf.Timestamp
-	23, // 24: holdfast.v1.LeaseResult.lease_remaining:type_name -> google.protobuf.Duration
-	22, // 25: holdfast.v1.CompleteRequest.lease:type_name -> holdfast.v1.Lease
+	21, // 6: holdfast.v1.ReleaseRequest.delay:type_name -> google.protobuf.Duration
+	21, // 7: holdfast.v1.ReleaseRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	23, // 8: holdfast.v1.ReleaseRequest.failure:type_name -> holdfast.v1.FailureReport
+	21, // 9: holdfast.v1.ReleaseRequest.hold_queue:type_name -> google.protobuf.Duration
+	21, // 10: holdfast.v1.ReleaseRequest.hold_group:type_name -> google.protobuf.Duration
+	10, // 11: holdfast.v1.ReleaseResponse.results:type_name -> holdfast.v1.LeaseResult
+	20, // 12: holdfast.v1.TouchRequest.leases:type_name -> holdfast.v1.Lease
+	21, // 13: holdfast.v1.TouchRequest.lease:type_name -> google.protobuf.Duration
+	24, // 14: holdfast.v1.TouchRequest.progress:type_name -> holdfast.v1.JobProgress
+	10, // 15: holdfast.v1.TouchResponse.results:type_name -> holdfast.v1.LeaseResult
+	20, // 16: holdfast.v1.BuryRequest.leases:type_name -> holdfast.v1.Lease
+	21, // 17: holdfast.v1.BuryRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	23, // 18: holdfast.v1.BuryRequest.failure:type_name -> holdfast.v1.FailureReport
+	10, // 19: holdfast.v1.BuryResponse.results:type_name -> holdfast.v1.LeaseResult
+	25, // 20: holdfast.v1.LeaseResult.error:type_name -> google.rpc.Status
+	26, // 21: holdfast.v1.LeaseResult.state:type_name -> holdfast.v1.JobState
+	27, // 22: holdfast.v1.LeaseResult.lease_expire_time:type_name -> google.protobuf.Timestamp
+	27, // 23: holdfast.v1.LeaseResult.ready_time:type_name -> google.protobuf.Timestamp
+	21, // 24: holdfast.v1.LeaseResult.lease_remaining:type_name -> google.protobuf.Duration
+	20, // 25: holdfast.v1.CompleteRequest.lease:type_name -> holdfast.v1.Lease
 	1,  // 26: holdfast.v1.CompleteRequest.mode:type_name -> holdfast.v1.CompleteMode
-	30, // 27: holdfast.v1.CompleteRequest.follow_ups:type_name -> holdfast.v1.FollowUp
-	25, // 28: holdfast.v1.CompleteRequest.failure:type_name -> holdfast.v1.FailureReport
-	23, // 29: holdfast.v1.CompleteRequest.delay:type_name -> google.protobuf.Duration
-	23, // 30: holdfast.v1.CompleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	24, // 31: holdfast.v1.CompleteRequest.result:type_name -> holdfast.v1.WorkResult
-	14, // 32: holdfast.v1.CompleteRequest.children:type_name -> holdfast.v1.Child
-	15, // 33: holdfast.v1.CompleteRequest.steps:type_name -> holdfast.v1.Step
-	11, // 34: holdfast.v1.CompleteResponse.results:type_name -> holdfast.v1.LeaseResult
-	31, // 35: holdfast.v1.Child.job:type_name -> holdfast.v1.JobSpec
-	2,  // 36: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
-	24, // 37: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
-	23, // 38: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
-	29, // 39: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
-	32, // 40: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
-	25, // 41: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
-	22, // 42: holdfast.v1.AddStepsRequest.lease:type_name -> holdfast.v1.Lease
-	15, // 43: holdfast.v1.AddStepsRequest.steps:type_name -> holdfast.v1.Step
-	23, // 44: holdfast.v1.AddStepsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	11, // 45: holdfast.v1.AddStepsResponse.results:type_name -> holdfast.v1.LeaseResult
-	15, // 46: holdfast.v1.ListStepsResponse.steps:type_name -> holdfast.v1.Step
-	33, // 47: holdfast.v1.FinishJobRequest.key:type_name -> holdfast.v1.JobKey
-	24, // 48: holdfast.v1.FinishJobRequest.result:type_name -> holdfast.v1.WorkResult
-	23, // 49: holdfast.v1.FinishJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	50, // [50:50] is the sub-list for method output_type
-	50, // [50:50] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	28, // 27: holdfast.v1.CompleteRequest.follow_ups:type_name -> holdfast.v1.FollowUp
+	23, // 28: holdfast.v1.CompleteRequest.failure:type_name -> holdfast.v1.FailureReport
+	21, // 29: holdfast.v1.CompleteRequest.delay:type_name -> google.protobuf.Duration
+	21, // 30: holdfast.v1.CompleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	22, // 31: holdfast.v1.CompleteRequest.result:type_name -> holdfast.v1.WorkResult
+	13, // 32: holdfast.v1.CompleteRequest.children:type_name -> holdfast.v1.Child
+	29, // 33: holdfast.v1.CompleteRequest.steps:type_name -> holdfast.v1.Step
+	10, // 34: holdfast.v1.CompleteResponse.results:type_name -> holdfast.v1.LeaseResult
+	30, // 35: holdfast.v1.Child.job:type_name -> holdfast.v1.JobSpec
+	20, // 36: holdfast.v1.AddStepsRequest.lease:type_name -> holdfast.v1.Lease
+	29, // 37: holdfast.v1.AddStepsRequest.steps:type_name -> holdfast.v1.Step
+	21, // 38: holdfast.v1.AddStepsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	10, // 39: holdfast.v1.AddStepsResponse.results:type_name -> holdfast.v1.LeaseResult
+	29, // 40: holdfast.v1.ListStepsResponse.steps:type_name -> holdfast.v1.Step
+	31, // 41: holdfast.v1.FinishJobRequest.key:type_name -> holdfast.v1.JobKey
+	22, // 42: holdfast.v1.FinishJobRequest.result:type_name -> holdfast.v1.WorkResult
+	21, // 43: holdfast.v1.FinishJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	44, // [44:44] is the sub-list for method output_type
+	44, // [44:44] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_settle_proto_init() }
@@ -2043,8 +1823,8 @@ func file_holdfast_v1_settle_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_settle_proto_rawDesc), len(file_holdfast_v1_settle_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   19,
+			NumEnums:      2,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
