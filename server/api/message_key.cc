@@ -32,8 +32,7 @@ Failure UnknownKeyFailure(const v1::JobKey& key) {
   if (key.parent_id() != 0) {
     failure.message =
         "The queue has no such child. Either the parent has not reached that step yet, or the "
-        "child "
-        "has already ended. `holdfast jobs tree` shows the parent's steps.";
+        "child has already ended. `holdfast jobs tree` shows the parent's steps.";
     return failure;
   }
   failure.message =
