@@ -207,7 +207,7 @@ class Crossings(child_promises.ChildContract):
     def test_a_parent_holds_no_slot_and_resumes_only_as_its_queue_allows(self) -> None:
         def assert_parent_waits() -> None:
             self.eventually(lambda: self.counts().ready == 1)
-            self.assertEqual(self.reserve(wait=span(0)), [])
+            self.assertFalse(self.call("Reserve", queues=[self.queue]).jobs)
 
         self.set_queue(max_reserved=1, max_rate={"jobs": 1, "period": span(86400), "burst": 3})
         parent = self.parent("a")
