@@ -3,6 +3,8 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 filegroup(
     name = "suite",
     srcs = [
+        "abilities.py",
+        "ability_table.py",
         "cluster.py",
         "conformance.py",
         "direct.py",
@@ -18,6 +20,7 @@ filegroup(
         "starters.py",
         "values.py",
         "verdicts.py",
+        "//docs:reference/libraries.md",
         "//tests/harness:python",
     ],
     visibility = ["//tests:__subpackages__"],

@@ -5,6 +5,7 @@ import time
 from collections.abc import Mapping, Sequence
 
 from tests.clients import (
+    abilities,
     conformance,
     direct,
     endings,
@@ -15,7 +16,8 @@ from tests.clients import (
     values,
 )
 
-PARTS = ("features", "handler_endings", "endings", "direct", "request_ids", "conformance")
+PARTS = ("features", "abilities", "handler_endings", "endings", "direct", "request_ids",
+         "conformance")
 
 
 def check(holdfast: str, language: str, command: Sequence[str], long: bool = False,
@@ -31,6 +33,7 @@ def check(holdfast: str, language: str, command: Sequence[str], long: bool = Fal
 
     checks = {
         "features": check_features,
+        "abilities": lambda: abilities.check(holdfast, language, command),
         "handler_endings":
             lambda: handler_endings.check(holdfast, handler_endings.Subject(language, command)),
         "endings": lambda: endings.check_library(holdfast, language, command, failures),
