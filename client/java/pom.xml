@@ -108,6 +108,8 @@
           <!-- grpc-protobuf already brings the classes of google/rpc. -->
           <includes>
             <include>holdfast/v1/*.proto</include>
+            <include>holdfast/manage/v1/manage.proto</include>
+            <include>holdfast/manage/v1/waits.proto</include>
             <include>holdfast/push/v1/*.proto</include>
             <include>holdfast/schedule/v1/*.proto</include>
           </includes>

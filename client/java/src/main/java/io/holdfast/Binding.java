@@ -7,9 +7,10 @@ import java.time.Duration;
  *
  * @param maxJobs the most jobs of one call, or 0 for a handler of single jobs
  * @param timeout of one call; zero is never
+ * @param slots the same object for all queues that share the worker's concurrency
  */
 record Binding(Class<?> type, Payloads payloads, Body body, int maxJobs, Duration maxWait,
-    Duration timeout) {
+    Duration timeout, Slots slots) {
   /** Calls the handler inside its middleware, on the handler's thread. */
   interface Body {
     /** Throws a real error, or a verdict other than skip. */

@@ -32,7 +32,7 @@ final class Collector implements Feed.Room {
     this.loop = loop;
     this.onDue = onDue;
     maxWait = binding.maxWait();
-    concurrency = settings.concurrency();
+    concurrency = binding.slots().size;
     prefetchedCalls = (settings.prefetch() + binding.maxJobs() - 1) / binding.maxJobs();
   }
 

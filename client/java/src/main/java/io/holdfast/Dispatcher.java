@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  *                                               \ cancelled, and runs on after the grace: abandoned
  * </pre>
  *
- * <p>The calls of all queues get their slots in the order in which they became due.
+ * <p>The queues that share {@link Slots} get them in the order in which their calls became due.
  */
 final class Dispatcher implements Feed.Receiver {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
@@ -56,10 +56,11 @@ final class Dispatcher implements Feed.Receiver {
   private final Settler settler;
   private final ExecutorService threads;
   private final Map<String, Runs> runs = new HashMap<>();
-  private final Places places;
+  private final List<Slots> allSlots;
+  private final int concurrency; // Of all queues together.
+  private final Map<Slots, Places> places = new HashMap<>();
   private final Map<String, Collector> collectors = new HashMap<>();
   private final Set<Attempt> held = new LinkedHashSet<>();
-  private final Set<Invocation> due = new LinkedHashSet<>();
   private final Set<Invocation> running = ConcurrentHashMap.newKeySet();
   private final Set<Invocation> abandoned = ConcurrentHashMap.newKeySet();
   private boolean topUpPosted;
@@ -74,8 +75,9 @@ final class Dispatcher implements Feed.Receiver {
     leases = new Leases(calls, loop, this::onLost, this::onCancel);
     settler = new Settler(calls, settings.retries(), settings.subscription().getWorker().getName());
     threads = Executors.newCachedThreadPool(factory);
-    places = new Places(settings, blocked, runs);
-    Subscribe.Builder singles = settings.subscription().toBuilder();
+    allSlots = settings.bindings().values().stream().map(Binding::slots).distinct().toList();
+    concurrency = allSlots.stream().mapToInt(slots -> slots.size).sum();
+    var singles = new HashMap<Slots, Subscribe.Builder>();
     settings.bindings().forEach((queue, binding) -> {
       runs.put(queue, new Runs(calls, loop, this::advance, this::giveBack));
       if (binding.takesMany()) {
@@ -84,12 +86,14 @@ final class Dispatcher implements Feed.Receiver {
         Subscribe own = settings.subscription().toBuilder().addQueues(queue).build();
         feeds.add(new Feed(calls.nodes, loop, this, collector, events, own));
       } else {
-        singles.addQueues(queue);
+        singles.computeIfAbsent(binding.slots(), unused -> settings.subscription().toBuilder())
+            .addQueues(queue);
       }
     });
-    if (singles.getQueuesCount() > 0) {
-      feeds.add(new Feed(calls.nodes, loop, this, places, events, singles.build()));
-    }
+    singles.forEach((slots, subscription) -> {
+      places.put(slots, new Places(slots, settings, blocked, runs));
+      feeds.add(new Feed(calls.nodes, loop, this, places.get(slots), events, subscription.build()));
+    });
   }
 
   void start() {
@@ -111,7 +115,7 @@ final class Dispatcher implements Feed.Receiver {
   public WorkerHealth health() {
     return WorkerHealth.newBuilder()
         .setAbandonedHandlers(abandoned.size())
-        .setStuck(abandoned.size() >= settings.concurrency())
+        .setStuck(abandoned.size() >= concurrency)
         .build();
   }
 
@@ -158,8 +162,9 @@ final class Dispatcher implements Feed.Receiver {
 
   private Attempt hold(io.holdfast.v1.Job job) {
     Collector collector = collectors.get(job.getQueue());
-    var attempt = new Attempt(job, settings.bindings().get(job.getQueue()),
-        collector == null ? places.tally : collector.tally);
+    Binding binding = settings.bindings().get(job.getQueue());
+    var attempt = new Attempt(job, binding,
+        collector == null ? places.get(binding.slots()).tally : collector.tally);
     attempt.job.settler = settler;
     held.add(attempt);
     leases.add(attempt);
@@ -179,24 +184,16 @@ final class Dispatcher implements Feed.Receiver {
 
   private void onDue(Invocation call) {
     call.timer.cancel(false);
-    due.add(call);
+    call.binding.slots().due.add(call);
     fillSlots();
   }
 
   private void fillSlots() {
-    while (running.size() < settings.concurrency() && !due.isEmpty()) {
-      Invocation call = due.iterator().next();
-      due.remove(call);
-      running.add(call);
-      call.start();
-      countRunning(call, 1);
-      if (!call.binding.timeout().isZero()) {
-        call.timer = loop.after(call.binding.timeout(), () -> cancel(call, Cancel.TIMEOUT));
+    for (Slots slots : allSlots) {
+      Invocation call;
+      while ((call = slots.takeNext()) != null) {
+        run(call);
       }
-      loop.when(CompletableFuture.supplyAsync(call::run, threads), (result, error) -> {
-        abandoned.remove(call);
-        freeSlot(call, error == null ? result : call.failed(error));
-      });
     }
     // Handlers that end together share one message of credits.
     if (!topUpPosted) {
@@ -208,6 +205,19 @@ final class Dispatcher implements Feed.Receiver {
     }
   }
 
+  private void run(Invocation call) {
+    running.add(call);
+    call.start();
+    countRunning(call, 1);
+    if (!call.binding.timeout().isZero()) {
+      call.timer = loop.after(call.binding.timeout(), () -> cancel(call, Cancel.TIMEOUT));
+    }
+    loop.when(CompletableFuture.supplyAsync(call::run, threads), (result, error) -> {
+      abandoned.remove(call);
+      freeSlot(call, error == null ? result : call.failed(error));
+    });
+  }
+
   private void countRunning(Invocation call, int change) {
     if (call.binding.takesMany()) {
       collectors.get(call.whole.queue()).running += change;
@@ -217,6 +227,7 @@ final class Dispatcher implements Feed.Receiver {
   private void freeSlot(Invocation call, Invocation.Result result) {
     call.timer.cancel(false);
     if (running.remove(call)) {
+      call.binding.slots().free();
       countRunning(call, -1);
       call.attempts.forEach(attempt -> leaveCall(attempt, State.RAN));
       Outcome shared = result.shared();
@@ -283,7 +294,7 @@ final class Dispatcher implements Feed.Receiver {
   private void abandon(Invocation call) {
     abandoned.add(call);
     events.stuck(call);
-    if (abandoned.size() > Math.max(ABANDONED_TOLERATED, settings.concurrency())) {
+    if (abandoned.size() > Math.max(ABANDONED_TOLERATED, concurrency)) {
       fail(new IllegalStateException(
           abandoned.size() + " handlers are stuck, and only a restart can end their threads"));
     }
@@ -316,7 +327,7 @@ final class Dispatcher implements Feed.Receiver {
     if (attempt.is(State.READY) && call.attempts.remove(attempt) && call.attempts.isEmpty()) {
       call.open = false;
       call.timer.cancel(false);
-      due.remove(call);
+      call.binding.slots().due.remove(call);
     }
     attempt.call = null;
     attempt.moveTo(next);

@@ -12,6 +12,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -84,6 +85,23 @@ public final class Job<T> {
     this.message = message;
     this.type = type;
     this.payloads = payloads;
+  }
+
+  /**
+   * Makes a job with which a unit test calls a handler for one job. It needs no node, and runs no
+   * workflows. Data that an enqueue would reject causes an IllegalArgumentException.
+   */
+  public static <T> Job<T> forTest(T data) {
+    return forTest(data, facts -> {});
+  }
+
+  /** Makes a job for a unit test with further facts, as in {@code facts -> facts.attempt(3)}. */
+  public static <T> Job<T> forTest(T data, Consumer<JobFacts> describe) {
+    var facts = new JobFacts();
+    Checks.present(describe, "describe").accept(facts);
+    Job<T> job = facts.job(data);
+    job.data = data;
+    return job;
   }
 
   /** Decodes the body at the first call. Throws IllegalArgumentException if it does not fit. */
@@ -210,6 +228,12 @@ public final class Job<T> {
   /** Adds a follow-up to this job's queue. This job's batch then waits for it, too. */
   public void followUpInBatch(Object next) {
     add(payloads.followUp(queue(), next).setJoinBatch(true).build());
+  }
+
+  /** Returns the data of the follow-ups that the handler has named for a queue, in order. */
+  public <D> List<D> followUpsTo(String queue, Class<D> dataType) {
+    return followUps().stream().filter(one -> one.getQueue().equals(queue))
+        .map(one -> payloads.<D>decode(one.getJob().getBody(), dataType)).toList();
   }
 
   /**
@@ -345,6 +369,9 @@ public final class Job<T> {
     if (amongMany) {
       throw new IllegalStateException(
           method + " needs a handler for one job, because a call with many cannot be suspended");
+    } else if (settler == null && !ended) {
+      throw new IllegalStateException(
+          method + " is not modelled for a job from forTest; test workflows with a TemporaryNode");
     } else if (workflow == null) {
       workflow = new Workflow(this);
     }

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The room for the queues with handlers of single jobs, which share one stream. Bound to the loop.
+ * The room for those handlers of single jobs that share slots, and one stream. Bound to the loop.
  *
  * <p>A job whose follow-ups wait at a limit needs no place, and neither do the jobs in line in its
  * queue. The worker skips a queue that has twice as many of those as it has places.
@@ -13,13 +13,16 @@ import java.util.Map;
 final class Places implements Feed.Room {
   final Attempt.Tally tally = new Attempt.Tally();
 
+  private final Slots slots;
   private final int places;
   private final Map<String, Binding> bindings;
   private final BlockedQueues blocked;
   private final Map<String, Runs> runs;
 
-  Places(WorkerBuilder.Settings settings, BlockedQueues blocked, Map<String, Runs> runs) {
-    places = settings.concurrency() + settings.prefetch();
+  Places(
+      Slots slots, WorkerBuilder.Settings settings, BlockedQueues blocked, Map<String, Runs> runs) {
+    this.slots = slots;
+    places = slots.size + settings.prefetch();
     bindings = settings.bindings();
     this.blocked = blocked;
     this.runs = runs;
@@ -31,7 +34,8 @@ final class Places implements Feed.Room {
     int inLine = 0;
     var skipped = new ArrayList<String>();
     for (BlockedQueue queue : canSkip ? blocked.list() : List.<BlockedQueue>of()) {
-      if (!bindings.get(queue.queue()).takesMany()) {
+      Binding binding = bindings.get(queue.queue());
+      if (binding.slots() == slots && !binding.takesMany()) {
         int waiting = runs.get(queue.queue()).waiting();
         completing += queue.jobs();
         inLine += waiting;

@@ -38,7 +38,7 @@ final class TestClock {
 
   DrainResult drain(Worker worker, DrainOptions options) {
     var step = new StringBuilder(options.advances ? "step skip" : "step keep");
-    for (String queue : worker.queues) {
+    for (String queue : worker.bindings.keySet()) {
       Checks.that(FollowUps.QUEUE.matcher(queue).matches(), "not a queue name: " + queue);
       step.append(' ').append(queue);
     }

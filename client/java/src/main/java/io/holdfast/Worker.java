@@ -2,6 +2,7 @@ package io.holdfast;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -17,7 +18,7 @@ import org.slf4j.LoggerFactory;
 public final class Worker implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
 
-  final List<String> queues;
+  final Map<String, Binding> bindings;
   private final Client client;
   private final Dispatcher dispatcher;
   private final AtomicBoolean used = new AtomicBoolean();
@@ -25,7 +26,7 @@ public final class Worker implements AutoCloseable {
 
   Worker(Client client, WorkerBuilder.Settings settings, ThreadFactory threads) {
     this.client = client;
-    queues = List.copyOf(settings.bindings().keySet());
+    bindings = settings.bindings();
     dispatcher = new Dispatcher(client.calls, settings, task -> threads.newThread(() -> {
       ownThread.set(true);
       task.run();

@@ -25,12 +25,12 @@ public final class WorkerBuilder {
   private static final int DEFAULT_MAX_JOBS = 100;
   private static final Duration DEFAULT_MAX_WAIT = Duration.ofSeconds(1);
   private static final int JOBS_HANDLERS_MAX = 100; // Each has a stream.
+  private static final int OWN_CONCURRENCIES_MAX = 100; // So has each of these.
 
   /** The settings, fixed when the worker is built. The subscription names no queues. */
   record Settings(
       Subscribe subscription,
       Map<String, Binding> bindings,
-      int concurrency,
       int prefetch,
       Duration grace,
       Duration stopTimeout,
@@ -43,6 +43,7 @@ public final class WorkerBuilder {
   private final Client client;
   private final Map<String, Registration> handlers = new LinkedHashMap<>();
   private final Map<String, Duration> timeouts = new HashMap<>();
+  private final Map<String, Integer> concurrencies = new HashMap<>();
   private final Map<String, Integer> maxJobs = new HashMap<>();
   private final Map<String, Duration> maxWaits = new HashMap<>();
   private final List<Middleware> middleware = new ArrayList<>();
@@ -164,8 +165,19 @@ public final class WorkerBuilder {
   }
 
   /**
-   * Sets how many more jobs to hold. The default is 0. Raise it for jobs under 5 ms. Each queue of
-   * onJobs holds that many more, rounded up to whole calls.
+   * Gives one queue its own slots, apart from those that the other queues share. A backlog in it
+   * never delays the others, nor the reverse. A worker can have 100 such queues.
+   */
+  public WorkerBuilder concurrency(String queue, int jobs) {
+    Checks.nonEmpty(queue, "queue");
+    Checks.range(jobs, 1, ServerLimits.CREDITS_MAX, "the concurrency of " + queue);
+    concurrencies.put(queue, jobs);
+    return this;
+  }
+
+  /**
+   * Sets how many more jobs to hold. The default is 0. Raise it for jobs under 5 ms. Each queue
+   * with its own concurrency holds that many more. So does each of onJobs, in whole calls.
    */
   public WorkerBuilder prefetch(int jobs) {
     Checks.range(jobs, 0, ServerLimits.CREDITS_MAX, "prefetch");
@@ -255,15 +267,17 @@ public final class WorkerBuilder {
     for (String queue : timeouts.keySet()) {
       Checks.that(handlers.containsKey(queue), "the queue " + queue + " has only a timeout");
     }
+    checkConcurrencies();
     checkJobsHandlers();
+    var shared = new Slots(concurrency);
     var bindings = new LinkedHashMap<String, Binding>();
     handlers.forEach((queue, handler) -> bindings.put(queue, new Binding(
         handler.type, client.payloads, handler.body.get(),
         handler.takesMany ? maxJobs.getOrDefault(queue, DEFAULT_MAX_JOBS) : 0,
-        maxWaits.getOrDefault(queue, DEFAULT_MAX_WAIT), timeouts.getOrDefault(queue, timeout))));
+        maxWaits.getOrDefault(queue, DEFAULT_MAX_WAIT), timeouts.getOrDefault(queue, timeout),
+        concurrencies.containsKey(queue) ? new Slots(concurrencies.get(queue)) : shared)));
     var settings = new Settings(subscription.clone().setWorker(identity()).build(), bindings,
-        concurrency, prefetch, grace, stopTimeout, new Retries(client.calls, maxAttempts, backoff),
-        listener);
+        prefetch, grace, stopTimeout, new Retries(client.calls, maxAttempts, backoff), listener);
     return new Worker(client, settings, threads);
   }
 
@@ -272,6 +286,17 @@ public final class WorkerBuilder {
     Checks.that(!handlers.containsKey(queue), "the queue " + queue + " already has a handler");
     handlers.put(Checks.nonEmpty(queue, "queue"), handler);
     return this;
+  }
+
+  private void checkConcurrencies() {
+    Checks.range(concurrencies.size(), 0, OWN_CONCURRENCIES_MAX,
+        "the number of queues with their own concurrency");
+    concurrencies.forEach((queue, jobs) -> {
+      Checks.that(handlers.containsKey(queue),
+          "the queue " + queue + " has a concurrency, but no handler");
+      Checks.range(jobs + prefetch, 1, ServerLimits.CREDITS_MAX,
+          "the concurrency of " + queue + " plus prefetch");
+    });
   }
 
   private void checkJobsHandlers() {
