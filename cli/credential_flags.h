@@ -10,14 +10,10 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "base/input_file.h"
+#include "client/credential_files.h"
 #include "client/credentials.h"
 
 namespace holdfast {
-
-// Drops what editors add: a byte-order mark, CRLF, blank lines and indentation. Each line of the
-// result ends with LF. Errors: those of the file; INVALID_ARGUMENT if it is empty or above 4 MiB.
-absl::StatusOr<std::string> ReadCredentialText(InputFile file);
 
 class CredentialFlags {
  public:

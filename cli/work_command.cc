@@ -163,20 +163,6 @@ std::string LastLineOf(const std::string& text) {
   return trimmed.substr(trimmed.rfind('\n') + 1);
 }
 
-// Only the first job that has a group is asked about, so a busy worker makes no further calls.
-void WarnOfRuns(const v1::Job& job, CliContext* context) {
-  static std::atomic<bool> asked{false};
-  if (job.group().empty() || asked.exchange(true)) return;
-  v1::GetQueueRequest request;
-  request.set_name(job.queue());
-  const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, request);
-  if (!queue.ok() || !queue->group_runs() || queue->group_max_reserved() == 1) return;
-  std::fprintf(stderr,
-               "holdfast work: queue %s hands out runs, and --parallel starts their jobs at once, "
-               "out of order. Use --group-ordered on the queue, or workers without --parallel\n",
-               job.queue().c_str());
-}
-
 // The job still runs, because most commands add no follow-ups.
 void WarnOfNoFollowUpFile() {
   static std::atomic<bool> warned{false};
@@ -221,7 +207,6 @@ void WarnOfLostOutput(const v1::Job& job, int error) {
 Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBackoffs* backoffs,
                CliContext* context) {
   const v1::Job& job = item.job();
-  if (arguments.parallel > 1) WarnOfRuns(job, context);
   const FollowUpFile follow_ups;
   if (follow_ups.path().empty()) WarnOfNoFollowUpFile();
   const absl::StatusOr<ChildResult> result = RunChild(
@@ -235,14 +220,14 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBacko
                  Printable(std::string(result.status().message())).c_str());
     cannot_run.store(absl::IsNotFound(result.status()) ? kExitUsage : kExitRefused);
     if (Worker* worker = running_worker.load()) worker->Stop();
-    return Verdict::Returned();  // the job is not to blame
+    return Verdict::Snooze();  // the job is not to blame
   }
   if (item.cancel_requested()) {
     if (!arguments.quiet) {
       std::fprintf(stderr, "holdfast work: job %llu was cancelled\n",
                    static_cast<unsigned long long>(job.id()));
     }
-    return Verdict::Returned();
+    return Verdict::Snooze();
   }
   if (result->left_running && !arguments.quiet) WarnOfChildren(job);
   // A command that traps SIGTERM may exit with 0 in the middle of its work.
@@ -255,7 +240,7 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBacko
     return verdict.WithResult(
         result->output, IsUtf8(result->output) ? v1::RESULT_FORMAT_TEXT : v1::RESULT_FORMAT_BYTES);
   }
-  if (result->killed && !item.cancelled()) return Verdict::Returned();  // in a hurry
+  if (result->killed && !item.cancelled()) return Verdict::Snooze();  // in a hurry
   const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
                                               : absl::StrCat("exit code ", result->exit_code);
   if (!arguments.quiet) {

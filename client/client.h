@@ -81,6 +81,13 @@ class Client {
     // False: connect only to `endpoint`, even if nodes name the leader of a queue. A client with a
     // token and without TLS never follows them.
     bool follow_leaders = true;
+
+    // The default options, with the endpoint and credentials from the command line's variables:
+    // HOLDFAST_ENDPOINT, _USE_TLS, _CA, _CERT, _KEY, _SERVER_NAME, _TOKEN and _TOKEN_FILE. An empty
+    // one counts as unset. A token file wins over HOLDFAST_TOKEN. If it holds a JWT, token_source
+    // is set, and reads the file again whenever it has changed.
+    // INVALID_ARGUMENT: the message names the cause, but never a secret.
+    static absl::StatusOr<Options> FromEnvironment();
   };
   explicit Client(const Options& options);
 

@@ -44,7 +44,7 @@ void JobHandle::GiveBack() {
   if (client_ == nullptr) return;
   const bool unwinding = std::uncaught_exceptions() > exceptions_at_start_;
   Settle(unwinding ? Verdict::Failed().Because({.message = "an exception interrupted the job"})
-                   : Verdict::Returned())
+                   : Verdict::Snooze())
       .IgnoreError();
 }
 

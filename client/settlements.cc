@@ -44,7 +44,7 @@ void Settlements::Replace(Open* open, const Verdict& verdict) {
 }
 
 void Settlements::WaitForRoom(Open* open, const absl::Status& why, MonotonicTime now) {
-  if (open->is_cancelled) return Replace(open, Verdict::Returned());
+  if (open->is_cancelled) return Replace(open, Verdict::Snooze());
   open->blocked_since = std::min(open->blocked_since, now);
   const absl::Duration pause =
       std::clamp(now - open->blocked_since, kRetryPause, kOutboxRetryPauseMax);
@@ -79,7 +79,7 @@ void Settlements::RefuseFollowUps(Open* open, const absl::Status& why) {
 
 void Settlements::ReturnBlocked(MonotonicTime time) {
   for (auto& [sequence, open] : verdicts_) {
-    if (open.stream == nullptr && open.blocked_since < time) Replace(&open, Verdict::Returned());
+    if (open.stream == nullptr && open.blocked_since < time) Replace(&open, Verdict::Snooze());
   }
 }
 
@@ -89,20 +89,22 @@ void Settlements::ReturnCancelled(LeaseKey lease) {
     if (!settlement.has_complete_job() || KeyOf(settlement.complete_job().lease()) != lease)
       continue;
     open.is_cancelled = true;
-    if (open.stream == nullptr) Replace(&open, Verdict::Returned());
+    if (open.stream == nullptr) Replace(&open, Verdict::Snooze());
   }
 }
 
-void Settlements::Settle(const v1::Job& job, const Verdict& verdict, WorkStream* stream) {
+void Settlements::Settle(const v1::Job& job, const Verdict& verdict, WorkStream* stream,
+                         Slot slot) {
   Open open;
+  open.key = KeyOf(job.lease());
   open.settlement = ToJobSettlement(verdict, job);
   open.settlement.set_sequence(++sequence_);
+  open.keeps_slot = slot == Slot::kKept || open.settlement.has_complete_job();
+  if (open.keeps_slot) ++slots_kept_;
   if (open.settlement.has_complete_job()) {
-    open.completes = true;
     open.queue = job.queue();
     open.lease = FromProto(job.lease_duration());
     open.delay = verdict.delay;
-    ++completing_;
     const absl::Status fits = CheckFitsStream(open.settlement.complete_job());
     if (!fits.ok()) RefuseFollowUps(&open, fits);
   }
@@ -140,17 +142,17 @@ void Settlements::StreamEnded(const WorkStream* stream) {
   std::erase_if(touches_, [stream](const auto& touch) { return touch.second.stream == stream; });
 }
 
-std::optional<Settlements::Touched> Settlements::Take(const v1::SettlementResult& result,
+std::optional<Settlements::Outcome> Settlements::Take(const v1::SettlementResult& result,
                                                       MonotonicTime now, const WorkStream* in_use) {
   if (const auto touch = touches_.find(result.sequence()); touch != touches_.end()) {
-    Touched touched = {.lease = touch->second.lease};
+    Outcome touched = {.lease = touch->second.lease};
     touches_.erase(touch);
     if (result.has_error()) {
-      touched.result = Touched::Result::kNotNow;
+      touched.result = Outcome::Result::kNotNow;
     } else if (result.results_size() == 1 && result.results(0).has_error()) {
-      touched.result = Touched::Result::kLeaseEnded;
+      touched.result = Outcome::Result::kLeaseEnded;
     } else if (result.results_size() == 1 && result.results(0).cancel_requested()) {
-      touched.result = Touched::Result::kCancelRequested;
+      touched.result = Outcome::Result::kCancelRequested;
     }
     return touched;
   }
@@ -176,15 +178,17 @@ std::optional<Settlements::Touched> Settlements::Take(const v1::SettlementResult
     RefuseFollowUps(&open, error);
     return std::nullopt;
   }
-  Count(open, result);
+  const Outcome outcome = {
+      .result = Count(open, result) ? Outcome::Result::kDeleted : Outcome::Result::kNotDeleted,
+      .lease = open.key};
   LeaveLimit(&open);
-  if (open.completes) --completing_;
+  if (open.keeps_slot) --slots_kept_;
   verdicts_.erase(sent);
   ++settled_;
-  return std::nullopt;
+  return outcome;
 }
 
-void Settlements::Count(const Open& open, const v1::SettlementResult& result) {
+bool Settlements::Count(const Open& open, const v1::SettlementResult& result) {
   const v1::Settlement& settlement = open.settlement;
   const bool answered = !result.has_error() && result.results_size() == 1;
   const v1::CompleteMode mode = settlement.complete_job().mode();
@@ -207,6 +211,7 @@ void Settlements::Count(const Open& open, const v1::SettlementResult& result) {
   } else {
     ++counts_.returned;
   }
+  return ok && deletes;
 }
 
 }  // namespace holdfast

@@ -49,25 +49,35 @@ struct SettlementCounts {
 
 class Settlements {
  public:
-  // What a touch came to.
-  struct Touched {
-    // kCancelRequested: the lease is renewed, but the job is cancelled.
-    enum class Result : uint8_t { kRenewed, kCancelRequested, kLeaseEnded, kNotNow };
+  // What a touch or a verdict came to.
+  struct Outcome {
+    enum class Result : uint8_t {
+      // For a touch. kCancelRequested: the lease is renewed, but the job is cancelled.
+      kRenewed,
+      kCancelRequested,
+      kLeaseEnded,
+      kNotNow,
+      // For a verdict.
+      kDeleted,
+      kNotDeleted,
+    };
     Result result = Result::kRenewed;
     LeaseKey lease;
   };
+  // Whether a job keeps its slot until its verdict has a result. With follow-ups it always does.
+  enum class Slot : uint8_t { kFreed, kKept };
 
   // `stream`: the one in use; nullptr: none, and SendDue sends it later.
-  void Settle(const v1::Job& job, const Verdict& verdict, WorkStream* stream);
+  void Settle(const v1::Job& job, const Verdict& verdict, WorkStream* stream, Slot slot);
   void Touch(const v1::Job& job, WorkStream* stream,
              const std::optional<v1::JobProgress>& progress = std::nullopt);
   // Sends what waits for longer than until `now`.
   void SendDue(MonotonicTime now, WorkStream* stream);
   // What it has not answered will be sent on another one.
   void StreamEnded(const WorkStream* stream);
-  // Takes a result in, from any stream. `in_use`: where SendDue will send next. Returns something
-  // if it was a touch.
-  std::optional<Touched> Take(const v1::SettlementResult& result, MonotonicTime now,
+  // Takes a result in, from any stream. `in_use`: where SendDue will send next. Returns nothing
+  // if the verdict stays open.
+  std::optional<Outcome> Take(const v1::SettlementResult& result, MonotonicTime now,
                               const WorkStream* in_use);
 
   // Gives back the jobs that found the outbox full before `time`, and still wait for it.
@@ -75,8 +85,8 @@ class Settlements {
   // Gives back a cancelled job if its follow-ups wait for room. They will never be added.
   void ReturnCancelled(LeaseKey lease);
 
-  // Verdicts with follow-ups that have no result.
-  uint64_t completing() const { return completing_; }
+  // Verdicts that have no result and keep their slot.
+  uint64_t slots_kept() const { return slots_kept_; }
   // Those of them that wait at a limit, by queue.
   const std::map<std::string, BlockedQueue>& blocked() const { return blocked_; }
   // No verdict is without a result.
@@ -93,12 +103,13 @@ class Settlements {
     const WorkStream* stream = nullptr;  // that owes the result; nullptr: to be sent
     MonotonicTime send_at;
     bool perhaps_done = false;  // by an earlier attempt whose result is lost
-    bool completes = false;     // it began with follow-ups
+    bool keeps_slot = false;
+    LeaseKey key = {};
     absl::Duration lease = {};
     std::optional<absl::Duration> delay = std::nullopt;  // the verdict's, for RefuseFollowUps
     MonotonicTime blocked_since = MonotonicTime::InfiniteFuture();  // by a full outbox
-    std::string queue = {};                                         // the job's, if it completes
-    bool is_at_limit = false;                                       // it counts in blocked_
+    std::string queue = {};    // the job's, if it has follow-ups
+    bool is_at_limit = false;  // it counts in blocked_
     bool is_cancelled = false;
   };
   struct OpenTouch {
@@ -113,14 +124,15 @@ class Settlements {
   void RefuseFollowUps(Open* open, const absl::Status& why);
   void WaitForRoom(Open* open, const absl::Status& why, MonotonicTime now);
   void LeaveLimit(Open* open);
-  void Count(const Open& open, const v1::SettlementResult& result);
+  // Returns whether the job was deleted.
+  bool Count(const Open& open, const v1::SettlementResult& result);
 
   uint64_t sequence_ = 0;
   std::map<uint64_t, Open> verdicts_;      // by sequence
   std::map<uint64_t, OpenTouch> touches_;  // by sequence
   std::map<std::string, BlockedQueue> blocked_;
   uint64_t settled_ = 0;
-  uint64_t completing_ = 0;
+  uint64_t slots_kept_ = 0;
   SettlementCounts counts_;
 };
 

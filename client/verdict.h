@@ -35,8 +35,13 @@ struct Verdict {
   static Verdict Skipped() { return {.delay = std::nullopt, .is_skip = true}; }
   // Counts a failure; the queue's retry policy applies.
   static Verdict Failed() { return {.kind = Kind::kFail, .delay = std::nullopt}; }
-  // Given back untried, for no fault of the job.
-  static Verdict Returned() { return {.kind = Kind::kReturn, .delay = std::nullopt}; }
+  // The job goes back without a failure, and is ready again after `wait`. After a timeout, a
+  // snooze without a delay fails the job instead.
+  static Verdict Snooze(std::optional<absl::Duration> wait = std::nullopt) {
+    return {.kind = Kind::kReturn, .delay = wait};
+  }
+  // Another name for Snooze().
+  static Verdict Returned() { return Snooze(); }
   static Verdict Buried() { return {.kind = Kind::kBury, .delay = std::nullopt}; }
 
   // Verdict::Failed().Because({.type = "Timeout", .message = "no answer from the mail server"})
@@ -45,7 +50,7 @@ struct Verdict {
   // 256 KiB, the job is still done, and its record says that the result was lost.
   [[nodiscard]] Verdict WithResult(std::string value,
                                    v1::ResultFormat format = v1::RESULT_FORMAT_BYTES) const;
-  // The returned or failed job is ready again after `wait`. This includes a job that a Worker
+  // The snoozed or failed job is ready again after `wait`. This includes a job that a Worker
   // fails because its follow-ups are refused.
   [[nodiscard]] Verdict After(absl::Duration wait) const;
   // The queue hands out no jobs for `length`, at most an hour, for example after an HTTP 429.
@@ -54,7 +59,7 @@ struct Verdict {
   [[nodiscard]] Verdict HoldingGroup(absl::Duration length) const;
   // Adds a follow-up: a job that is enqueued exactly once if this verdict takes effect, and
   // otherwise not at all. At most 10,000. Requires feature level 6, and 7 for more than 100. A
-  // returned job has no follow-ups, and a verdict with follow-ups holds no queue or group.
+  // snoozed job has no follow-ups, and a verdict with follow-ups holds no queue or group.
   [[nodiscard]] Verdict Then(std::string queue, std::string body,
                              const EnqueueOptions& options = {}) const;
   // The same, and the follow-up joins the job's batch if it has one. `queue` must be the job's.

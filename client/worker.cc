@@ -14,6 +14,7 @@ constexpr absl::Duration kLookEvery = absl::Milliseconds(50);
 constexpr absl::Duration kWorkerRetryPause = absl::Milliseconds(200);
 constexpr absl::Duration kStopWaitsForOutbox = absl::Seconds(10);
 constexpr absl::Duration kSendProgressEvery = absl::Seconds(1);
+constexpr uint64_t kFollowersWithoutSlotMax = 1000;
 
 }  // namespace
 
@@ -75,6 +76,7 @@ absl::Status Worker::Run() {
       if (MayConnect(now)) Connect(now);
       LookAfterLink(now);
       FollowLeader(now);
+      AskAboutRuns(now);
       if (stop_.load()) settlements_.ReturnBlocked(now - kStopWaitsForOutbox);
       settlements_.SendDue(now, stream());
       const absl::Duration until_touch = TouchLeases(now) - now;
@@ -88,24 +90,11 @@ absl::Status Worker::Run() {
     ReplaceThreads();
   }
   probe_.reset();
+  runs_probes_.clear();
   EndStreams();
   ReturnLate();
   absl::MutexLock lock(&mutex_);
   return failure_.ok() ? thread_error_ : failure_;
-}
-
-void Worker::ReturnLate() {
-  v1::ReleaseRequest release;
-  {
-    absl::MutexLock lock(&mutex_);
-    for (const auto& item : waiting_) *release.add_leases() = item->job().lease();
-    settlements_.CountReturned(waiting_.size());
-    waiting_.clear();
-  }
-  if (release.leases_size() == 0) return;
-  release.set_mode(v1::RELEASE_MODE_RETURN);
-  // If it does not work their leases end them.
-  client_->Call(&v1::Holdfast::Stub::Release, release).IgnoreError();
 }
 
 bool Worker::HasBeenIdle(MonotonicTime now) {
@@ -113,7 +102,7 @@ bool Worker::HasBeenIdle(MonotonicTime now) {
          now - std::max(last_job_, connected_since_) >= options_.idle_exit;
 }
 
-bool Worker::IsIdle() { return waiting_.empty() && running_.empty() && settlements_.empty(); }
+bool Worker::IsIdle() { return unstarted_.empty() && running_.empty() && settlements_.empty(); }
 
 bool Worker::ShouldEnd(MonotonicTime now) {
   if (!failure_.ok() && running_.empty()) return true;
@@ -122,11 +111,7 @@ bool Worker::ShouldEnd(MonotonicTime now) {
                                       absl::FormatDuration(options_.give_up));
     return true;
   }
-  if (stop_.load() && !waiting_.empty()) {
-    // What no handler has begun goes back.
-    for (const auto& item : waiting_) Settle(item->job(), Verdict::Returned());
-    waiting_.clear();
-  }
+  while (stop_.load() && !unstarted_.empty()) ReturnUnstarted(unstarted_.begin()->first);
   if (!IsIdle()) return false;
   if (stop_.load()) return true;
   if (options_.jobs_max > 0 && settlements_.settled() >= options_.jobs_max) return true;
@@ -146,13 +131,10 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
     unreachable_since_ = MonotonicTime::InfiniteFuture();
     connected_since_ = std::min(connected_since_, now);
   }
-  for (const v1::Job& job : response.jobs()) {
-    last_job_ = now;
-    ++taken_;
-    waiting_.push_back(std::make_shared<WorkItem>(job));
-  }
+  for (const v1::Job& job : response.jobs()) Receive(job, now);
   for (const v1::SettlementResult& result : response.results()) Take(result, now);
   for (const v1::CancelledLease& cancelled : response.cancelled()) TakeCancel(cancelled);
+  FollowRuns();
   AskForJobs();
   // No job follows on the old stream, so the new one keeps their order and their number.
   if (response.pushing_stopped() && link.follows && !stop_.load()) MoveFrom(number, &link);
@@ -166,13 +148,8 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
 
 void Worker::TakeCancel(const v1::CancelledLease& cancelled) {
   const LeaseKey lease = KeyOf(cancelled.lease());
-  const auto unstarted = std::ranges::find_if(
-      waiting_, [&](const auto& item) { return KeyOf(item->job().lease()) == lease; });
-  if (unstarted != waiting_.end()) {
-    const std::shared_ptr<WorkItem> item = *unstarted;
-    waiting_.erase(unstarted);
-    Settle(item->job(), Verdict::Returned());
-  } else if (cancelled.lease_continues()) {
+  if (ReturnUnstarted(lease)) return;
+  if (cancelled.lease_continues()) {
     RequestCancel(lease);
   } else if (const auto running = running_.find(lease); running != running_.end()) {
     running->second.item->Cancel();
@@ -186,32 +163,44 @@ void Worker::RequestCancel(LeaseKey lease) {
 }
 
 void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
-  const auto touched = settlements_.Take(result, now, stream());
-  if (!touched.has_value()) return;
-  if (touched->result == Settlements::Touched::Result::kCancelRequested) {
-    RequestCancel(touched->lease);
-  }
-  const auto running = running_.find(touched->lease);
-  if (running == running_.end()) return;
-  running->second.touching = false;
-  if (touched->result == Settlements::Touched::Result::kLeaseEnded) {
+  using Result = Settlements::Outcome::Result;
+  const auto outcome = settlements_.Take(result, now, stream());
+  if (!outcome.has_value()) return;
+  const auto [what, lease] = *outcome;
+  if (what == Result::kDeleted) return runs_.Pass(lease);
+  if (what == Result::kNotDeleted) return runs_.Break(lease, now);
+  const bool must_end = what == Result::kCancelRequested || what == Result::kLeaseEnded;
+  if (must_end && ReturnUnstarted(lease)) return;
+  if (what == Result::kCancelRequested) RequestCancel(lease);
+  std::map<LeaseKey, Held>& jobs = running_.contains(lease) ? running_ : unstarted_;
+  const auto held = jobs.find(lease);
+  if (held == jobs.end()) return;
+  held->second.touching = false;
+  if (what == Result::kLeaseEnded) {
     // The server's word of it may have been lost with an earlier stream.
-    running->second.item->Cancel();
-  } else if (touched->result == Settlements::Touched::Result::kNotNow) {
-    running->second.touch_at = std::min(running->second.touch_at, now + kWorkerRetryPause);
-    running->second.reports_sent = 0;
+    held->second.item->Cancel();
+  } else if (what == Result::kNotNow) {
+    held->second.touch_at = std::min(held->second.touch_at, now + kWorkerRetryPause);
+    held->second.reports_sent = 0;
   }
 }
 
 void Worker::Settle(const v1::Job& job, const Verdict& verdict) {
-  settlements_.Settle(job, verdict, stream());
+  // The next job of its run will need the slot.
+  const bool keeps_slot = runs_.HasFollower(KeyOf(job.lease()));
+  settlements_.Settle(job, verdict, stream(),
+                      keeps_slot ? Settlements::Slot::kKept : Settlements::Slot::kFreed);
   AskForJobs();
 }
 
 uint64_t Worker::FreeSlots(uint64_t at_limit) {
+  const uint64_t parallel = options_.parallel;
+  const uint64_t followers =
+      std::min({runs_.followers(), parallel * (parallel - 1), kFollowersWithoutSlotMax});
   // A job with follow-ups keeps its slot until the server has responded.
-  const uint64_t held = running_.size() + waiting_.size() + settlements_.completing() - at_limit;
-  const uint64_t free = options_.parallel - std::min<uint64_t>(options_.parallel, held);
+  const uint64_t held =
+      running_.size() + unstarted_.size() - followers + settlements_.slots_kept() - at_limit;
+  const uint64_t free = parallel - std::min(parallel, held);
   if (options_.jobs_max == 0) return free;
   return std::min(free, options_.jobs_max - std::min(options_.jobs_max, taken_));
 }
@@ -236,34 +225,36 @@ void Worker::AskForJobs() {
   link.credits = free;
 }
 
-std::optional<v1::JobProgress> Worker::TakeProgress(MonotonicTime now, Running* running) {
-  const WorkItem& item = *running->item;
-  if (item.reports_.load() == running->reports_sent || running->touching ||
-      now < running->progress_at) {
+std::optional<v1::JobProgress> Worker::TakeProgress(MonotonicTime now, Held* held) {
+  const WorkItem& item = *held->item;
+  if (item.reports_.load() == held->reports_sent || held->touching || now < held->progress_at) {
     return std::nullopt;
   }
   const absl::MutexLock lock(&item.mutex_);
-  running->reports_sent = item.reports_.load();
-  running->progress_at = now + kSendProgressEvery;
+  held->reports_sent = item.reports_.load();
+  held->progress_at = now + kSendProgressEvery;
   return MakeProgress(item.fraction_, item.text_);
+}
+
+bool Worker::TouchIfDue(MonotonicTime now, Held* held) {
+  const std::optional<v1::JobProgress> progress = TakeProgress(now, held);
+  if (held->touch_at > now && !progress.has_value()) return true;
+  const v1::Job& job = held->item->job();
+  settlements_.Touch(job, stream(), progress);
+  held->touch_at = now + FromProto(job.lease_duration()) / 3;
+  return !std::exchange(held->touching, true);
 }
 
 MonotonicTime Worker::TouchLeases(MonotonicTime now) {
   MonotonicTime next = MonotonicTime::InfiniteFuture();
-  WorkStream* const stream = this->stream();
-  if (stream == nullptr) return next;
+  if (stream() == nullptr) return next;
   bool unanswered = false;
-  for (auto& [lease, running] : running_) {
-    if (running.item->cancelled_.load() && !running.item->timed_out()) continue;
-    const std::optional<v1::JobProgress> progress = TakeProgress(now, &running);
-    if (running.touch_at <= now || progress.has_value()) {
-      const v1::Job& job = running.item->job();
-      unanswered |= running.touching;
-      running.touching = true;
-      settlements_.Touch(job, stream, progress);
-      running.touch_at = now + FromProto(job.lease_duration()) / 3;
+  for (auto* jobs : {&running_, &unstarted_}) {
+    for (auto& [lease, held] : *jobs) {
+      if (held.item->cancelled_.load() && !held.item->timed_out()) continue;
+      unanswered |= !TouchIfDue(now, &held);
+      next = std::min(next, held.touch_at);
     }
-    next = std::min(next, running.touch_at);
   }
   if (unanswered) SuspectLink(now);
   return next;

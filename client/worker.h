@@ -16,13 +16,17 @@
 // queue wait like that, the worker skips that queue. With a server that cannot skip queues, such
 // jobs keep their slots.
 //
+// The jobs of a group's run start one after another (runs.h). Those that wait keep their leases,
+// and leave their slots to other groups.
+//
 // A worker of one queue moves its stream to the queue's leader, if the nodes name it.
 //
 //   running ──job_timeout──▶ cancelled ──timeout_grace──▶ stuck: the job fails, and a new thread
 //                            (fails when it returns)      takes the handler's place
 //
 // Bounds: `parallel` threads that serve, and at most twice as many that are stuck. Fewer than
-// 2 * `parallel` jobs of each queue wait for room.
+// 2 * `parallel` jobs of each queue wait for room. At most `parallel` * (`parallel` - 1) jobs wait
+// in runs without a slot, and never more than 1,000.
 // Thread-safety: Run once; the others from any thread. The handler runs on several threads.
 
 #ifndef HOLDFAST_CLIENT_WORKER_H_
@@ -32,6 +36,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -50,6 +55,8 @@
 #include "client/blocked_queue.h"
 #include "client/client.h"
 #include "client/leader_hint.h"
+#include "client/runs.h"
+#include "client/runs_probe.h"
 #include "client/settlements.h"
 #include "client/verdict.h"
 #include "client/work_stream.h"
@@ -151,10 +158,11 @@ class Worker {
   std::vector<BlockedQueue> blocked() const;
 
  private:
-  struct Running {
+  // A job whose lease the worker renews.
+  struct Held {
     std::shared_ptr<WorkItem> item;
     MonotonicTime touch_at;
-    MonotonicTime started;
+    MonotonicTime started = {};
     bool touching = false;      // the stream in use owes the result of a touch
     uint64_t reports_sent = 0;  // WorkItem::reports_ as of the latest touch; 0 if that was lost
     MonotonicTime progress_at = {};  // the earliest time for the next progress
@@ -190,7 +198,9 @@ class Worker {
   bool HasBeenIdle(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsIdle() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The progress that the next touch should carry, if any. It then counts as sent.
-  static std::optional<v1::JobProgress> TakeProgress(MonotonicTime now, Running* running);
+  static std::optional<v1::JobProgress> TakeProgress(MonotonicTime now, Held* held);
+  // Touches one lease if that is due. False: the previous touch has no result yet.
+  bool TouchIfDue(MonotonicTime now, Held* held) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns when the next one is due.
   MonotonicTime TouchLeases(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Cancels the handlers that have timed out, and gives up on those that do not return.
@@ -200,6 +210,13 @@ class Worker {
   // Settles a running job. False: the worker has already given up on its handler.
   bool Finish(const WorkItem& item, Verdict verdict) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Settle(const v1::Job& job, const Verdict& verdict) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Takes a job that has arrived. FollowRuns must follow.
+  void Receive(const v1::Job& job, MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Starts or gives back the jobs that runs_ has decided on. A stopping worker starts none.
+  void FollowRuns() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AskAboutRuns(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Gives back a job, and breaks its run. False: it has started or ended.
+  bool ReturnUnstarted(LeaseKey lease) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // How many jobs the worker could take, with `at_limit` waiting jobs that need no slot.
   uint64_t FreeSlots(uint64_t at_limit) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Asks for jobs for the free slots, and skips the queues that have too many waiting jobs.
@@ -228,6 +245,8 @@ class Worker {
   // From the streams' threads and the handlers' threads.
   void OnResponse(uint64_t number, const v1::WorkResponse& response) ABSL_LOCKS_EXCLUDED(mutex_);
   void OnStreamEnded(uint64_t number, const absl::Status& status) ABSL_LOCKS_EXCLUDED(mutex_);
+  void OnRunsOption(const std::string& queue, const absl::StatusOr<bool>& has_runs)
+      ABSL_LOCKS_EXCLUDED(mutex_);
   void RunHandlers() ABSL_LOCKS_EXCLUDED(mutex_);
   // The last act of a handler's thread. `item`: the job that it did not settle, or nullptr.
   void OnThreadEnd(const WorkItem* item) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -250,8 +269,10 @@ class Worker {
   uint64_t in_use_ ABSL_GUARDED_BY(mutex_) = 0;  // 0: none
   uint64_t links_made_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t failures_in_a_row_ ABSL_GUARDED_BY(mutex_) = 0;  // of links, without an answer
-  std::deque<std::shared_ptr<WorkItem>> waiting_ ABSL_GUARDED_BY(mutex_);
-  std::map<LeaseKey, Running> running_ ABSL_GUARDED_BY(mutex_);
+  std::map<LeaseKey, Held> unstarted_ ABSL_GUARDED_BY(mutex_);
+  std::deque<LeaseKey> startable_ ABSL_GUARDED_BY(mutex_);  // those that wait only for a thread
+  std::map<LeaseKey, Held> running_ ABSL_GUARDED_BY(mutex_);
+  Runs runs_ ABSL_GUARDED_BY(mutex_);
   std::map<std::thread::id, std::thread> threads_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::thread::id> ended_threads_ ABSL_GUARDED_BY(mutex_);  // not joined yet
   uint32_t serving_ ABSL_GUARDED_BY(mutex_) = 0;  // threads that are neither stuck nor ended
@@ -263,7 +284,8 @@ class Worker {
   absl::Status thread_error_ ABSL_GUARDED_BY(mutex_);  // unlike failure_, after a graceful stop
   MonotonicTime unreachable_since_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfiniteFuture();
   MonotonicTime next_connect_ ABSL_GUARDED_BY(mutex_);
-  // Only Run's thread uses these four.
+  // Only Run's thread uses these five.
+  std::list<RunsProbe> runs_probes_;
   BlockedQueueLog blocked_log_;
   std::unique_ptr<HintProbe> probe_;
   MonotonicTime next_probe_;

@@ -77,10 +77,12 @@ void Worker::Connect(MonotonicTime now) {
   in_use_ = number;
   settlements_.SendDue(MonotonicTime::InfiniteFuture(), link.stream.get());
   // Whether their leases still hold is soon known.
-  for (auto& [lease, running] : running_) {
-    running.touch_at = now;
-    running.touching = false;
-    running.reports_sent = 0;
+  for (auto* jobs : {&running_, &unstarted_}) {
+    for (auto& [lease, held] : *jobs) {
+      held.touch_at = now;
+      held.touching = false;
+      held.reports_sent = 0;
+    }
   }
 }
 

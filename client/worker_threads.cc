@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/duration.h"
 #include "client/hook.h"
 #include "client/worker.h"
 
@@ -15,7 +14,7 @@ namespace holdfast {
 namespace {
 
 // A cancelled handler may return early, so even Done does not show that the work is complete.
-// Returned without a delay is how a handler gives up, and would repeat a slow job forever.
+// A snooze without a delay is how a handler gives up, and would repeat a slow job forever.
 Verdict AfterTimeout(Verdict verdict, absl::Duration timeout) {
   const bool snoozes = verdict.kind == Verdict::Kind::kReturn && verdict.delay.has_value();
   if (verdict.kind == Verdict::Kind::kBury || verdict.is_skip || snoozes) return verdict;
@@ -80,16 +79,12 @@ void Worker::EnforceTimeouts(MonotonicTime now) {
 
 std::shared_ptr<WorkItem> Worker::TakeItem() {
   const absl::MutexLock lock(&mutex_);
-  while (waiting_.empty() && !ending_) changed_.Wait(&mutex_);
+  while (startable_.empty() && !ending_) changed_.Wait(&mutex_);
   if (ending_) return nullptr;
-  std::shared_ptr<WorkItem> item = std::move(waiting_.front());
-  waiting_.pop_front();
-  const v1::Job& job = item->job();
-  const absl::Duration lease =
-      FromProto(job.has_lease_remaining() ? job.lease_remaining() : job.lease_duration());
-  const MonotonicTime now = MonotonicTime::Now();
-  running_[KeyOf(job.lease())] = {.item = item, .touch_at = now + lease / 3, .started = now};
-  return item;
+  Held& held = running_.insert(unstarted_.extract(startable_.front())).position->second;
+  startable_.pop_front();
+  held.started = MonotonicTime::Now();
+  return held.item;
 }
 
 void Worker::RunHandlers() {
@@ -140,7 +135,7 @@ Verdict Worker::Guard(const WorkItem& item, const std::function<Verdict()>& run)
 bool Worker::Finish(const WorkItem& item, Verdict verdict) {
   if (stuck_.contains(&item)) return false;
   if (item.cancel_requested()) {
-    verdict = Verdict::Returned();
+    verdict = Verdict::Snooze();
   } else if (item.timed_out()) {
     verdict = AfterTimeout(std::move(verdict), options_.job_timeout);
   }

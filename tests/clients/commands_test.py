@@ -114,6 +114,29 @@ class Work(CommandTest):
         self.assertNotIn("failed with", errors)
         self.assertEqual((self.counts()["reserved"], self.counts()["total_timeouts"]), (0, 0))
 
+    def test_run_keeps_its_order_and_a_failure_returns_the_rest(self):
+        self.cluster.ask("queue", "set", self.queue, "--group-runs", "--group-failure", "stop")
+        self.enqueue("--lines", "-", "--group", "a", lines=["a1", "a2", "a3", "a4"])
+        self.enqueue("b1", "--group", "b")
+        # The job a1 ends only after b1, which arrives when the run already has all four slots.
+        script = """name=$(cat); echo $name
+            case $name in
+              a1) until [ -e "$0" ]; do sleep 0.05; done; echo end;;
+              a2) exit 1;;
+            esac"""
+        gate = self.cluster.folder / self.queue
+        flags = ("--parallel", "4", "--max-jobs", "5")
+        with self.work(*flags, "--", "sh", "-c", script, gate) as worker:
+            try:
+                self.assertEqual({worker.stdout.readline() for _ in range(2)}, {"a1\n", "b1\n"})
+            finally:
+                gate.touch()
+            output, errors = worker.communicate(timeout=PATIENCE_S)
+        self.assertEqual(output, "end\na2\n")
+        self.assertIn("2 done, 1 failed, 2 returned", errors)
+        self.assertEqual([(job["body"], job["failures"]) for job in self.jobs("ready")],
+                         [("a3", 0), ("a4", 0)])
+
     def test_agrees_with_the_table_of_endings(self):
         command = ["bash", "tests/clients/endings_command.sh", HOLDFAST]
         handler_endings.check(HOLDFAST, handler_endings.Subject("work", command, stop_signals=2))

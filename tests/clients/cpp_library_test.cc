@@ -1,10 +1,15 @@
 // The C++ library on a node that requires TLS and a token. cpp_test.py starts the node and sets the
 // variables. docs/cpp.md quotes this file.
 
+#include <unistd.h>
+
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <functional>
+#include <map>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -14,6 +19,8 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "client/client.h"
 #include "client/worker.h"
@@ -346,6 +353,154 @@ TEST(Worker, CancelThatWaitsHoldsTheGroupUntilTheHandlerReturns) {
   EXPECT_TRUE(absl::IsNotFound(client.GetQueue("never").status()));
 }
 
+// A queue with runs, in which a group waits for a retry. Its jobs are named like "a1".
+class GroupRun : public testing::Test {
+ protected:
+  GroupRun() {
+    Configure(client_, queue_, [](v1::Queue& queue) {
+      queue.set_group_runs(true);
+      queue.set_group_failure(v1::GROUP_FAILURE_WAIT);
+    });
+  }
+
+  void Add(const std::string& group, int jobs, EnqueueOptions options = {}) {
+    options.group = group;
+    options.keep_finished = absl::Hours(1);
+    for (int i = 1; i <= jobs; ++i) {
+      const std::string name = absl::StrCat(group, i);
+      ids_[name] = client_.Enqueue(queue_, name, options).value();
+    }
+  }
+  v1::Job JobNamed(const std::string& name) { return client_.GetJob(ids_.at(name)).value(); }
+
+  // Works until no job is ready or reserved. Returns the jobs of the group "a" in the order of
+  // their starts. `act` handles the first start of the job `actor`, and the others succeed.
+  std::string Work(uint32_t parallel, const std::string& actor,
+                   const std::function<Verdict(const WorkItem&, Worker&)>& act) {
+    Client client(options_);
+    absl::Mutex mutex;
+    std::string starts;
+    std::atomic<int> running = 0;
+    std::atomic<bool> has_acted = false;
+    Worker worker(&client, {.queues = {queue_}, .parallel = parallel}, [&](const WorkItem& item) {
+      if (item.job().group() != "a") return Verdict::Done();
+      EXPECT_EQ(++running, 1) << item.job().body();
+      const absl::Cleanup end = [&] { --running; };
+      {
+        const absl::MutexLock lock(&mutex);
+        starts += item.job().body() + " ";
+      }
+      const bool acts = item.job().body() == actor && !has_acted.exchange(true);
+      return acts ? act(item, worker) : Verdict::Done();
+    });
+    std::atomic<bool> has_ended = false;
+    std::thread thread([&] {
+      EXPECT_TRUE(worker.Run().ok());
+      has_ended = true;
+    });
+    EXPECT_TRUE(Await([&] {
+      const auto counts = client_.GetQueue(queue_).value().counts();
+      return has_ended || counts.ready() + counts.reserved() + counts.delayed() == 0;
+    }));
+    worker.Stop();
+    thread.join();
+    counts_ = worker.counts();
+    return starts;
+  }
+
+  // The job a2 of a run of four ends as `act` says.
+  void ExpectBreak(const std::string& starts,
+                   const std::function<Verdict(const WorkItem&, Worker&)>& act) {
+    Add("a", 4);
+    EXPECT_EQ(Work(4, "a2", act), starts);
+    EXPECT_GE(counts_.returned, 2U);
+    EXPECT_EQ(JobNamed("a3").failures() + JobNamed("a4").failures(), 0U);
+  }
+
+  Client::Options options_ = Secure();  // the worker's
+  Client client_{options_};
+  const std::string queue_ = testing::UnitTest::GetInstance()->current_test_info()->name();
+  std::map<std::string, uint64_t> ids_;
+  Worker::Counts counts_;
+};
+
+TEST_F(GroupRun, WaitingJobsKeepTheirLeasesWhileOtherGroupsRun) {
+  Add("a", 3, {.lease = absl::Seconds(3)});
+  Add("b", 5);
+  const auto slow = [&](const WorkItem&, Worker& worker) {
+    const auto end = [&] { return JobNamed("a3").lease_expire_time().seconds(); };
+    EXPECT_TRUE(Await([&, first = end()] { return end() > first; }));
+    EXPECT_TRUE(Await([&] { return worker.counts().done == 5; }));
+    return Verdict::Done();
+  };
+  EXPECT_EQ(Work(3, "a1", slow), "a1 a2 a3 ");
+  EXPECT_EQ(JobNamed("a3").attempts(), 1U);
+}
+
+TEST_F(GroupRun, RestGoesBackAfterAFailure) {
+  ExpectBreak("a1 a2 a2 a3 a4 ",
+              [](auto&, auto&) { return Verdict::Failed().After(absl::ZeroDuration()); });
+  EXPECT_EQ(counts_.failed, 1U);
+}
+
+TEST_F(GroupRun, RestGoesBackAfterASnooze) {
+  ExpectBreak("a1 a2 a2 a3 a4 ",
+              [](auto&, auto&) { return Verdict::Snooze(absl::Milliseconds(50)); });
+  EXPECT_EQ(JobNamed("a2").failures(), 0U);
+}
+
+TEST_F(GroupRun, RestGoesBackIfFollowUpsAreRefused) {
+  ExpectBreak("a1 a2 a2 a3 a4 ", [](auto&, auto&) {
+    return Verdict::Done().After(absl::ZeroDuration()).Then("no:such name", "");
+  });
+}
+
+TEST_F(GroupRun, RestGoesBackAfterALostLease) {
+  ExpectBreak("a1 a2 a2 a3 a4 ", [&](const WorkItem& item, auto&) {
+    EXPECT_TRUE(JobHandle(&client_, item.job()).Settle(Verdict::Snooze()).ok());
+    return Verdict::Done();
+  });
+  EXPECT_EQ(counts_.lost, 1U);
+}
+
+TEST_F(GroupRun, RestGoesBackAfterAStop) {
+  ExpectBreak("a1 a2 ", [](auto&, Worker& worker) {
+    worker.Stop();
+    return Verdict::Done();
+  });
+  EXPECT_EQ(client_.GetQueue(queue_)->counts().ready(), 2U);
+}
+
+TEST_F(GroupRun, JobsBehindACancelledOneGoBack) {
+  Add("a", 4, {.lease = absl::Seconds(6)});
+  const auto cancel = [&](auto&, Worker& worker) {
+    EXPECT_TRUE(client_.CancelJob(ids_.at("a3")).ok());
+    EXPECT_TRUE(Await([&] { return worker.counts().returned == 1; }));
+    return Verdict::Done();
+  };
+  EXPECT_EQ(Work(4, "a1", cancel), "a1 a2 a4 ");
+  EXPECT_EQ(JobNamed("a4").failures(), 0U);
+}
+
+TEST_F(GroupRun, WorkerThatCannotReadTheOptionKeepsTheOrder) {
+  options_.credentials.token = std::getenv("WORK_TOKEN");
+  testing::internal::CaptureStderr();
+  ExpectBreak("a1 a2 a2 a3 a4 ", [](auto&, auto&) { return Verdict::Snooze(); });
+  EXPECT_TRUE(absl::StrContains(testing::internal::GetCapturedStderr(), "permission inspect"));
+}
+
+TEST(Worker, JobsOfOneGroupRunAtOnceInAQueueWithoutRuns) {
+  Client client(Secure());
+  client.EnqueueMany("no-runs", {"", "", ""}, {.group = "a"});
+  std::atomic<int> started = 0;
+  Worker worker(&client, {.queues = {"no-runs"}, .parallel = 3, .jobs_max = 3}, [&](auto&) {
+    ++started;
+    return Await([&] { return started == 3; }) ? Verdict::Done() : Verdict::Buried();
+  });
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(worker.counts().done, 3U);
+}
+
 TEST(Manage, CallSaysWhyAJobWaits) {
   Client client(Secure());
   manage::v1::WhyRequest request;
@@ -402,6 +557,78 @@ TEST(Credentials, SloppyTokenWorksAndWrongOnesFail) {
   EXPECT_FALSE(enqueue().ok());
   options.credentials.ca_pem = "ca.pem";
   EXPECT_TRUE(absl::IsInvalidArgument(enqueue()));
+}
+
+absl::Status EnqueueFromEnvironment() {
+  absl::StatusOr<Client::Options> options = Client::Options::FromEnvironment();
+  if (!options.ok()) return options.status();
+  options->timeout = absl::Seconds(30);
+  Client client(*options);
+  return client.Enqueue("environment", "").status();
+}
+
+// NOLINTBEGIN(concurrency-mt-unsafe): no client exists while the variables change.
+class Variables : public testing::Test {
+ protected:
+  ~Variables() override {
+    for (const auto& [name, value] : saved_) setenv(name.c_str(), value.c_str(), 1);
+    std::filesystem::remove(file_);
+  }
+  void Set(const std::string& name, const std::string& value) {
+    const char* const old = std::getenv(name.c_str());
+    saved_.emplace(name, old == nullptr ? "" : old);
+    setenv(name.c_str(), value.c_str(), 1);
+  }
+
+  const std::string file_ = absl::StrCat(testing::TempDir(), "my token ", getpid());
+  std::map<std::string, std::string> saved_;
+};
+// NOLINTEND(concurrency-mt-unsafe)
+
+TEST_F(Variables, SloppyValuesWorkAndTheTokenFileWins) {
+  EXPECT_EQ(EnqueueFromEnvironment(), absl::OkStatus());
+  Set("HOLDFAST_ENDPOINT", absl::StrCat(" ", std::getenv("NODES"), "\r\n"));
+  Set("HOLDFAST_USE_TLS", " On ");
+  Set("HOLDFAST_TOKEN", "wrong");
+  EXPECT_TRUE(absl::IsUnauthenticated(EnqueueFromEnvironment()));
+  std::ofstream(file_) << "\xEF\xBB\xBF" << std::getenv("TOKEN") << " \r\n\r\n";
+  Set("HOLDFAST_TOKEN_FILE", file_ + " ");
+  EXPECT_EQ(EnqueueFromEnvironment(), absl::OkStatus());
+}
+
+TEST_F(Variables, EmptyOnesCountAsUnset) {
+  for (const char* name : {"ENDPOINT", "USE_TLS", "CA", "CERT", "KEY", "SERVER_NAME", "TOKEN"}) {
+    Set(absl::StrCat("HOLDFAST_", name), " ");
+  }
+  const Client::Options options = Client::Options::FromEnvironment().value();
+  EXPECT_EQ(options.endpoint, Client::Options().endpoint);
+  EXPECT_FALSE(UsesTls(options.credentials));
+  EXPECT_EQ(options.credentials.token, "");
+}
+
+TEST_F(Variables, ErrorNamesTheVariableButNoSecret) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"HOLDFAST_ENDPOINT", "node:port"},   {"HOLDFAST_USE_TLS", "maybe"},
+      {"HOLDFAST_CA", "/no/such/file"},     {"HOLDFAST_CERT", "/no/such/file"},
+      {"HOLDFAST_TOKEN_FILE", "/dev/null"}, {"HOLDFAST_TOKEN_FILE", "hf_secret"}};
+  for (const auto& [name, value] : cases) {
+    Set(name, value);
+    const absl::Status status = Client::Options::FromEnvironment().status();
+    EXPECT_TRUE(absl::IsInvalidArgument(status)) << name;
+    EXPECT_TRUE(absl::StrContains(status.message(), name)) << status;
+    EXPECT_FALSE(absl::StrContains(status.message(), "hf_secret")) << status;
+    Set(name, "");
+  }
+}
+
+TEST_F(Variables, ReplacedJwtIsReadAgain) {
+  std::ofstream(file_) << "eyJ.old";
+  Set("HOLDFAST_TOKEN_FILE", file_);
+  const ClientCredentials credentials = Client::Options::FromEnvironment().value().credentials;
+  std::filesystem::remove(file_);
+  EXPECT_EQ(AuthorizationOf(credentials), "Bearer eyJ.old");
+  std::ofstream(file_) << "eyJ.new";
+  EXPECT_EQ(AuthorizationOf(credentials), "Bearer eyJ.new");
 }
 
 }  // namespace

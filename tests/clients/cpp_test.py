@@ -22,6 +22,7 @@ def main(holdfast: str, library_test: str, program: str) -> None:
             "NODES": cluster.endpoints,
             "CA_PEM": pathlib.Path(cluster.environment["HOLDFAST_CA"]).read_text(),
             "TOKEN": cluster.environment["HOLDFAST_TOKEN"],
+            "WORK_TOKEN": cluster.create_token("worker", "work:*"),
         }
         subprocess.run([library_test], env=environment, check=True, timeout=120)
     # This form is stricter than the libraries' part "endings".

@@ -66,6 +66,12 @@ holdfast::Verdict Handle(const holdfast::WorkItem& item) {
   return holdfast::Verdict::Done();
 }
 
+void SayDefaults(const holdfast::Worker::Options& options) {
+  const bool has_timeout = options.job_timeout != absl::InfiniteDuration();
+  std::cout << R"({"event": "defaults", "own_sigterm": true, "timeout_s": )"
+            << (has_timeout ? absl::ToInt64Seconds(options.job_timeout) : 0) << "}" << std::endl;
+}
+
 int Cycle(holdfast::Client& client) {
   for (std::string task; std::getline(std::cin, task);) {
     const std::string queue = Field(task, "queue");
@@ -83,8 +89,17 @@ int Cycle(holdfast::Client& client) {
 
 int main(int argc, char** argv) {
   if (argc != 4) return 2;
-  holdfast::Client client({.endpoint = argv[2], .timeout = absl::Seconds(60)});
   const std::string role = argv[1];
+  if (role == "pair") return 4;  // The library has no concurrency for each queue.
+  absl::StatusOr<holdfast::Client::Options> settings =
+      std::string(argv[2]) == "environment" ? holdfast::Client::Options::FromEnvironment()
+                                            : holdfast::Client::Options{.endpoint = argv[2]};
+  if (!settings.ok()) {
+    std::cerr << settings.status().message() << '\n';
+    return 1;
+  }
+  settings->timeout = absl::Seconds(60);
+  holdfast::Client client(*settings);
   if (role == "cycle") return Cycle(client);
   if (role == "drive") return holdfast::conformance::Drive(client, argv[3]);
   if (role == "unique") {
@@ -103,6 +118,10 @@ int main(int argc, char** argv) {
       options.parallel = 32;
       options.middleware = holdfast::conformance::Surround;
       handler = holdfast::conformance::Serve;
+    } else if (role == "plain") {
+      options = {.queues = {argv[3]}};
+      handler = holdfast::conformance::Serve;
+      SayDefaults(options);
     } else if (role == "endings") {
       options = holdfast::conformance::EndingsOptions(argv[3]);
       handler = holdfast::conformance::ActOutEnding;

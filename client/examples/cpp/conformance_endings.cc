@@ -40,7 +40,7 @@ Verdict VerdictOf(const std::string& handler) {
   if (handler == "return" || (handler == "error_once" && is_repeat)) return Verdict::Done();
   if (handler == "skip") return Verdict::Skipped();
   if (handler == "bury") return Verdict::Buried();
-  if (handler == "snooze") return Verdict::Returned().After(absl::Hours(1));
+  if (handler == "snooze") return Verdict::Snooze(absl::Hours(1));
   if (handler == "retry") return Verdict::Failed();
   if (handler == "retry_later") return Verdict::Failed().After(absl::Hours(1));
   if (handler == "bad_follow_up") return Verdict::Done().Then("no:such name", "");

@@ -4,10 +4,12 @@
 
 #include <cstdio>
 #include <iostream>
+#include <optional>
 #include <stdexcept>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
@@ -98,17 +100,77 @@ void PrintProgress(const v1::Job& job) {
   Print("progress", {{"fraction", job.progress().fraction()}, {"text", job.progress().text()}});
 }
 
-Json Execute(Client& client, const std::string& queue, const Json& command) {
+Json ViaGenericCall(const absl::Status& status) {
+  Json answer = ToAnswer(status);
+  answer["generic"] = true;
+  return answer;
+}
+
+Json ToAnswer(const absl::StatusOr<v1::Job>& job) {
+  if (!job.ok()) return ToAnswer(job.status());
+  const std::string state = v1::JobState_Name(job->state()).substr(sizeof("JOB_STATE_") - 1);
+  return {{"id", job->id()},
+          {"state", absl::AsciiStrToLower(state)},
+          {"queue", job->queue()},
+          {"priority", job->priority()},
+          {"group", job->group()},
+          {"failures", job->failures()},
+          {"data", Json::parse(job->body())}};
+}
+
+Json ToAnswer(const absl::StatusOr<v1::Queue>& queue) {
+  if (!queue.ok()) return ToAnswer(queue.status());
+  const auto& counts = queue->counts();
+  return {{"ready", counts.ready()},
+          {"delayed", counts.delayed()},
+          {"reserved", counts.reserved()},
+          {"buried", counts.buried()},
+          {"paused", queue->paused()}};
+}
+
+absl::StatusOr<v1::Job> ReserveOne(Client& client, const std::string& queue,
+                                   std::optional<JobHandle>* held) {
+  auto reserved = client.Reserve(queue, absl::Seconds(5));
+  if (!reserved.ok()) return reserved.status();
+  *held = *std::move(reserved);
+  if (!held->has_value()) return absl::NotFoundError("no job is ready");
+  return (*held)->job();
+}
+
+absl::Status SettleHeld(std::optional<JobHandle>* held, const std::string& how) {
+  if (!held->has_value()) return absl::FailedPreconditionError("no job is reserved");
+  if (how == "touch") return (*held)->Touch();
+  if (how == "delete") return (*held)->Delete();
+  return (*held)->Settle(how == "bury" ? Verdict::Buried() : Verdict::Snooze());
+}
+
+Json MakeTestJob(const Json& data) {
+  v1::Job job;
+  job.set_body(data.dump());
+  const WorkItem item(job);
+  return {{"data", Json::parse(item.job().body())}};
+}
+
+// `held`: the job from the last `reserve`.
+Json Execute(Client& client, const std::string& queue, const Json& command,
+             std::optional<JobHandle>* held) {
   const std::string op = command["op"];
   if (op == "many") return AddMany(client, queue, command);
-  if (op == "batch") return ToAnswer(AddBatch(client, queue, command));
-  if (op == "schedule") return ToAnswer(PutSchedule(client, queue, command));
-  if (op == "unschedule") return ToAnswer(DeleteSchedule(client, queue, command));
+  if (op == "batch") return ViaGenericCall(AddBatch(client, queue, command));
+  if (op == "schedule") return ViaGenericCall(PutSchedule(client, queue, command));
+  if (op == "unschedule") return ViaGenericCall(DeleteSchedule(client, queue, command));
   if (op == "call") return ToAnswer(client.EnqueueAndWait(queue, command["data"].dump()));
   if (op == "wait") {
     const auto job = client.WaitForJob(command["id"], {.on_progress = PrintProgress});
     return job.ok() ? ToAnswer(ResultOf(*job)) : ToAnswer(job.status());
   }
+  if (op == "get_job") return ToAnswer(client.GetJob(command["id"]));
+  if (op == "get_queue") return ToAnswer(client.GetQueue(queue));
+  if (op == "reserve") return ToAnswer(ReserveOne(client, queue, held));
+  if (op == "settle") return ToAnswer(SettleHeld(held, command["how"]));
+  if (op == "test_job") return MakeTestJob(command["data"]);
+  if (op == "words") return {{"snooze", "Snooze"}};
+  if (op != "enqueue") return {{"unsupported", true}};
   const EnqueueItem item = ToItem(command);
   const auto job = client.EnqueueWithResult(queue, item.body, item.options);
   return job.ok() ? Json{{"id", job->id}, {"duplicate", job->duplicate}} : ToAnswer(job.status());
@@ -131,10 +193,10 @@ Verdict Serve(const WorkItem& item) {
   // Follow-ups are part of the verdict, so a handler that throws cannot name any.
   if (kind == "fail" || kind == "rescue" || kind == "chain_fail") throw std::runtime_error(text);
   if (kind == "bury") return Verdict::Buried().Because({.message = text});
-  if (kind == "snooze") return Verdict::Returned().After(absl::Hours(1));
+  if (kind == "snooze") return Verdict::Snooze(absl::Hours(1));
   if (kind == "retry") return Verdict::Failed().Because({.message = text}).After(absl::Hours(1));
-  if (kind == "hold_group") return Verdict::Returned().HoldingGroup(absl::Minutes(30));
-  if (kind == "hold_queue") return Verdict::Returned().HoldingQueue(absl::Minutes(30));
+  if (kind == "hold_group") return Verdict::Snooze().HoldingGroup(absl::Minutes(30));
+  if (kind == "hold_queue") return Verdict::Snooze().HoldingQueue(absl::Minutes(30));
   if (kind == "chain") {
     return Verdict::Done().Then(job.queue() + ".next", job.body(), {.group = text});
   }
@@ -158,8 +220,9 @@ Verdict Surround(const WorkItem& item, const std::function<Verdict()>& next) {
 }
 
 int Drive(Client& client, const std::string& queue) {
+  std::optional<JobHandle> held;
   for (std::string line; std::getline(std::cin, line);) {
-    Print("answer", Execute(client, queue, Json::parse(line)));
+    Print("answer", Execute(client, queue, Json::parse(line), &held));
   }
   return 0;
 }
