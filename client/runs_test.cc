@@ -11,7 +11,7 @@
 namespace holdfast {
 namespace {
 
-class RunsTest : public testing::Test {
+class RunsTest : public ::testing::Test {
  protected:
   // The token is also the hand-out time, in seconds.
   void Add(uint64_t id, uint64_t token = 1) {
