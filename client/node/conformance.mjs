@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, FakeHoldfast, Worker } from 'holdfast';
 import { endings } from './conformance_endings.mjs';
-import { drive, say, serve } from './conformance_features.mjs';
+import { drive, pair, plain, say, serve } from './conformance_features.mjs';
 
 const SLOW_MS = 3_000; // longer than the suite's lease
 const EVENTS = { done: 'done', failed: 'failed', buried: 'failed', lease_lost: 'lost' };
@@ -92,7 +92,9 @@ async function simulate(fake, queue) {
 }
 
 const [role, endpoints, queue] = process.argv.slice(2);
-const client = new Client(endpoints, { timeout: '60s', onEvent: report });
+const options = { timeout: '60s', onEvent: report };
+const client =
+  endpoints === 'environment' ? Client.fromEnvironment(options) : new Client(endpoints, options);
 if (role === 'fake') {
   await simulate(new FakeHoldfast(), queue);
 } else if (role === 'enqueue') {
@@ -107,8 +109,9 @@ if (role === 'fake') {
 } else {
   const limits = role === 'hurry' ? { timeout: '2s', timeoutGrace: '500ms' } : {};
   const work = () => new Worker(client, queue, handle, { concurrency: 8, ...limits });
-  const worker = ({ serve, endings }[role] ?? work)(client, queue);
-  process.once('SIGTERM', () => worker.close());
-  await worker.run();
+  const worker = ({ serve, endings, plain, pair }[role] ?? work)(client, queue);
+  const running = worker.run();
+  if (role === 'plain') say('defaults', { timeout_s: worker.lanes[0].timeoutMs / 1_000 });
+  await running;
 }
 await client.close();

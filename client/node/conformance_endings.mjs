@@ -5,7 +5,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Bury, Retry, Return, Skip, Worker } from 'holdfast';
+import { Bury, Retry, Skip, Snooze, Worker } from 'holdfast';
 import { say } from './conformance_features.mjs';
 
 const marks = new AsyncLocalStorage();
@@ -15,7 +15,7 @@ const THROWN = {
   skip: () => new Skip(),
   bury: () => new Bury('on purpose'),
   retry: () => new Retry(),
-  snooze: () => new Return({ delay: '1h' }),
+  snooze: () => new Snooze('1h'),
   retry_later: () => new Retry({ delay: '1h' }),
 };
 

@@ -1,8 +1,9 @@
-// The roles `serve` and `drive` of tests/clients/CONTRACT.md.
+// The roles `serve`, `plain`, `pair` and `drive` of tests/clients/CONTRACT.md.
 
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Bury, Item, Retry, Return, Worker } from 'holdfast';
+import { Bury, Item, Retry, Snooze, Worker } from 'holdfast';
+import { abilities } from './conformance_abilities.mjs';
 
 export function say(event, facts) {
   process.stdout.write(`${JSON.stringify({ event, ...facts })}\n`);
@@ -17,10 +18,10 @@ async function handle(job) {
   if (kind.startsWith('chain')) job.followUp(`${job.queue}.next`, job.data, { group: text });
   if (['fail', 'rescue', 'chain_fail'].includes(kind)) throw new Error(text);
   if (kind === 'bury') throw new Bury(text);
-  if (kind === 'snooze') throw new Return({ delay: '1h' });
+  if (kind === 'snooze') throw new Snooze('1h');
   if (kind === 'retry') throw new Retry(text, { delay: '1h' });
-  if (kind === 'hold_group') throw new Return({ holdGroup: '30m' });
-  if (kind === 'hold_queue') throw new Return({ holdQueue: '30m' });
+  if (kind === 'hold_group') throw new Snooze({ holdGroup: '30m' });
+  if (kind === 'hold_queue') throw new Snooze({ holdQueue: '30m' });
   if (kind === 'describe') {
     return { text: [job.id, job.queue, job.attempt, job.group, job.attributes.note].join(' ') };
   }
@@ -40,10 +41,21 @@ async function surround({ data: { n, kind, text } }, next) {
   }
 }
 
+const onEvent = ({ kind, message }) => console.error(kind, message);
+
 export function serve(client, queue) {
-  const onEvent = ({ kind, message }) => console.error(kind, message);
   const options = { concurrency: 32, stopTimeout: '120s', middleware: [surround], onEvent };
   return new Worker(client, queue, handle, options);
+}
+
+export function plain(client, queue) {
+  return new Worker(client, queue, handle, { onEvent });
+}
+
+export function pair(client, queue) {
+  const queueConcurrency = { [`${queue}.one`]: 1, [`${queue}.three`]: 3 };
+  const queues = [queue, ...Object.keys(queueConcurrency)];
+  return new Worker(client, queues, handle, { concurrency: 2, queueConcurrency, onEvent });
 }
 
 function toJob({ data, hex, priority, group, attributes, delay_ms: delay, dedup_key: dedupKey }) {
@@ -54,6 +66,7 @@ export async function drive(client, queue, lines) {
   const toItem = (item) => new Item(...toJob(item));
   const onProgress = ({ fraction, text }) => say('progress', { fraction, text });
   const commands = {
+    ...abilities(client, queue),
     enqueue: (command) => client.enqueueWithResult(queue, ...toJob(command)),
     many: async ({ items }) => ({ ids: await client.enqueueMany(queue, items.map(toItem)) }),
     wait: ({ id }) => client.waitForJob(id, { onProgress }),

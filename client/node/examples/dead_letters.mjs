@@ -7,7 +7,6 @@ await hf.enqueue('sms', { to: 'anna' });
 const worker = new Worker(hf, 'sms', () => {
   throw new Error('the gateway is down');
 });
-process.once('SIGTERM', () => worker.close());
 await worker.run();
 
 for await (const letter of hf.listJobs('sms.dead', 'ready')) {

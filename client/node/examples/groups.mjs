@@ -12,7 +12,6 @@ const worker = new Worker(hf, 'webhooks', (job) => {
   if (job.data.status === 429) throw new Retry('too many requests', { holdGroup: '30s' });
   console.log(job.group, job.data.status);
 });
-process.once('SIGTERM', () => worker.close());
 await worker.run();
 
 for await (const group of hf.listGroups('webhooks', { onlyWaiting: true })) {

@@ -9,5 +9,4 @@ console.log(results.filter((result) => result.duplicate).length, 'was already th
 
 const handler = new URL('render.mjs', import.meta.url);
 const worker = new Worker(hf, 'invoices', handler, { processes: true, timeout: '5m' });
-process.once('SIGTERM', () => worker.close());
 await worker.run();

@@ -12,5 +12,4 @@ function index(jobs) {
 }
 
 const worker = Worker.jobs(hf, 'pages', index, { maxJobs: 100, maxWait: '1s' });
-process.once('SIGTERM', () => worker.close());
 await worker.run();

@@ -1,11 +1,11 @@
 // A channel to one node: keepalive, sizes and TLS.
 
 import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
-import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import { Client as Channel, credentials } from '@grpc/grpc-js';
 import type { Credentials } from './credentials';
 import { type Endpoint, toText } from './endpoints';
+import { expectName } from './server_name';
 
 const OPTIONS = {
   // The server allows one ping in 5 s. A silent node is found within 13 s.
@@ -24,21 +24,12 @@ const OPTIONS = {
   'grpc.use_local_subchannel_pool': 1,
 };
 
-/**
- * gRPC would send an address as the server's name, which TLS forbids. The certificate is still
- * checked against the address.
- */
-function serverName({ host }: Endpoint): string {
-  return isIP(host) ? 'holdfast.invalid' : host;
-}
-
 export function openChannel(endpoint: Endpoint, { tls }: Credentials): Channel {
   const target = `dns:${toText(endpoint)}`;
   if (tls === undefined) return new Channel(target, credentials.createInsecure(), OPTIONS);
-  const secure = credentials.createSsl(tls.ca, tls.key, tls.cert, {
-    checkServerIdentity: (_name, certificate) => checkServerIdentity(endpoint.host, certificate),
-  });
-  const name = isIP(endpoint.host) ? { 'grpc.ssl_target_name_override': serverName(endpoint) } : {};
+  const { servername, checkServerIdentity } = expectName(tls.serverName ?? endpoint.host);
+  const secure = credentials.createSsl(tls.ca, tls.key, tls.cert, { checkServerIdentity });
+  const name = servername === endpoint.host ? {} : { 'grpc.ssl_target_name_override': servername };
   return new Channel(target, secure, { ...OPTIONS, ...name });
 }
 
@@ -49,8 +40,7 @@ export function tlsLikeChannel(endpoint: Endpoint, { tls }: Credentials): Connec
     ...tls,
     ca: tls?.ca ?? (roots ? readFileSync(roots) : undefined),
     ciphers,
-    servername: serverName(endpoint),
-    checkServerIdentity: (_name, certificate) => checkServerIdentity(endpoint.host, certificate),
+    ...expectName(tls?.serverName ?? endpoint.host),
     // Like the channel, it ignores NODE_TLS_REJECT_UNAUTHORIZED.
     rejectUnauthorized: true,
     ALPNProtocols: ['h2'],

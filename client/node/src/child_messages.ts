@@ -7,8 +7,8 @@ import type { Relayed } from './progress';
 import {
   Bury,
   Retry,
-  Return,
   Skip,
+  Snooze,
   type Suspension,
   Unfinished,
   type Verdict,
@@ -98,7 +98,7 @@ function emptyError({ fields, unfinished, verdict }: PackedError): Error {
     holdGroup: verdict?.groupHoldMs,
   };
   if (verdict?.kind === 'fail') return new Retry(options);
-  if (verdict?.kind === 'return') return new Return(options);
+  if (verdict?.kind === 'return') return new Snooze(options);
   if (verdict?.kind === 'bury') return asBurial(new Bury(''), verdict.resets);
   if (verdict?.kind === 'done') return new Skip();
   if (unfinished) return new Unfinished();

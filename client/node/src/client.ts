@@ -1,12 +1,13 @@
 // The connection of a program to a cluster.
 
 import { Batch } from './batch';
-import { BatchCommands, type BatchOptions, toBatchSpec } from './batch_commands';
+import { type BatchOptions, toBatchSpec } from './batch_commands';
 import { CLIENT_OPTIONS, type ClientOptions, checkTlsNames } from './client_options';
 import { type Codec, PLAIN_JSON, toCodec } from './codec';
 import { Credentials } from './credentials';
 import { fromDuration, toDuration, toMs } from './duration';
 import { type Endpoint, parseEndpoints, toText as endpointText } from './endpoints';
+import { type EnvironmentOptions, readEnvironment } from './environment';
 import { type HoldfastError, closedError } from './errors';
 import { type Report, guarded } from './events';
 import type { Duration } from './generated/google/protobuf/duration';
@@ -21,6 +22,7 @@ import { type RequestOf, type ResponseOf, type UnaryMethod, checkCall } from './
 import { Nodes, type Service } from './nodes';
 import { LATE_MS, Polls } from './polls';
 import { type EnqueueResult, Producer, type ProducerLimits } from './producer';
+import { TaskCommands } from './task_commands';
 import { type Tracing, toTracing } from './tracing';
 import { optional, tagOf, toFlag, toFunction, toText, wholeNumber } from './values';
 import {
@@ -56,7 +58,7 @@ interface Prepared {
  * set `tls`. With a token, `tls: ''` is a TypeError too. `console.log` never shows the token of a
  * client or a worker.
  */
-export class Client extends BatchCommands {
+export class Client extends TaskCommands {
   /** @internal */
   readonly report: Report;
   /** @internal */
@@ -99,6 +101,18 @@ export class Client extends BatchCommands {
     };
     this.report = guarded(optional(toFunction, options.onEvent, 'onEvent'));
     this.waits = new Waits(() => this.watch(), this.codec);
+  }
+
+  /**
+   * Creates a client from the variables of the `holdfast` command: HOLDFAST_ENDPOINT,
+   * HOLDFAST_USE_TLS, HOLDFAST_CA, HOLDFAST_CERT, HOLDFAST_KEY, HOLDFAST_SERVER_NAME, HOLDFAST_TOKEN
+   * and HOLDFAST_TOKEN_FILE. An empty variable counts as unset, and an unusable one is a TypeError.
+   *
+   * A CA, a certificate or a server name implies TLS. The token file wins over HOLDFAST_TOKEN. If
+   * it holds a JWT, the client reads it again for each call. Options win over variables.
+   */
+  static fromEnvironment(options?: EnvironmentOptions): Client {
+    return new this(...readEnvironment(options));
   }
 
   /**
@@ -260,23 +274,23 @@ export class Client extends BatchCommands {
   }
 
   /**
-   * For Worker. Undefined: it does not run by itself.
+   * Starts one loop of a Worker. Undefined: it does not run by itself.
    * @internal
    */
   work(worker: Worker<never>, setup: LoopSetup): WorkLoop | undefined {
     if (this.ended !== undefined) throw closedError('the client');
     this.leases ??= new Leases(this.endpoints, this.credentials);
     this.workers.add(worker);
-    const { onOver } = setup;
     const { service } = this;
-    if (!(service instanceof Nodes)) return undefined;
-    return new WorkLoop(service, this.leases, {
-      ...setup,
-      onOver: () => {
-        this.workers.delete(worker);
-        onOver();
-      },
-    });
+    return service instanceof Nodes ? new WorkLoop(service, this.leases, setup) : undefined;
+  }
+
+  /**
+   * For a Worker that has ended.
+   * @internal
+   */
+  forget(worker: Worker<never>): void {
+    this.workers.delete(worker);
   }
 
   /** @internal */

@@ -8,7 +8,7 @@ import type { HeldJob } from './held_job';
 import type { LoopSetup } from './loop_setup';
 import type { Service } from './nodes';
 import type { Runs } from './runs';
-import { Return, Unfinished, type Verdict } from './verdicts';
+import { Snooze, Unfinished, type Verdict } from './verdicts';
 import { leaseLost } from './work_reports';
 
 /** Jobs that wait for room cost credits only beyond this. It takes many blocked queues to reach it. */
@@ -56,7 +56,7 @@ export class Completions {
       else held.cancel(this.mayWait() ? 'lease' : 'close', leaseLost(held, why));
       throw held.job.cancellation.reason ?? leaseLost(held, why);
     }
-    if (end.kind === 'return') throw new Return();
+    if (end.kind === 'return') throw new Snooze();
     if (end.kind === 'bury') held.burial = end;
     throw new Unfinished(describeError(end.error).message, { cause: end.error });
   }

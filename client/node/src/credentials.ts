@@ -1,8 +1,9 @@
 // How to prove who calls, and how to know who answers: TLS and a token.
 
+import { isIP } from 'node:net';
 import { type Endpoint, isLoopback, toText } from './endpoints';
 import { OptionNames, warnOnce } from './options';
-import { toFlag } from './values';
+import { optional, show, toFlag } from './values';
 
 export interface TlsOptions {
   /** Certificates to trust, in PEM; by default those that Node trusts. */
@@ -10,11 +11,30 @@ export interface TlsOptions {
   /** This client's certificate and key, in PEM, where servers ask for them. */
   cert?: Buffer | string;
   key?: Buffer | string;
+  /** The name in the servers' certificates. By default the host of each endpoint. */
+  serverName?: string;
+  /**
+   * The same, as `node:tls` spells it.
+   * @internal
+   */
+  servername?: string;
 }
 
 export type Token = string | (() => string | Promise<string>);
 
-const TLS_OPTIONS = new OptionNames<TlsOptions>('tls', ['ca', 'cert', 'key']);
+const TLS_OPTIONS = new OptionNames<TlsOptions>('tls', [
+  'ca',
+  'cert',
+  'key',
+  'serverName',
+  'servername',
+]);
+
+/** @internal */
+export function toServerName(name: unknown): string {
+  if (typeof name === 'string' && (isIP(name) || /^[\w.-]{1,253}$/.test(name))) return name;
+  throw new TypeError(`tls.serverName must be a host without a port, not ${show(name)}`);
+}
 
 function toPem(text: Buffer | string | undefined, name: string): Buffer | undefined {
   if (text === undefined) return undefined;
@@ -23,8 +43,11 @@ function toPem(text: Buffer | string | undefined, name: string): Buffer | undefi
   throw new TypeError(`tls.${name} must be the contents of a PEM file`);
 }
 
-/** Tokens often come from files, with a line break. gRPC's error would print the token. */
-function toHeader(token: unknown): string | undefined {
+/**
+ * Tokens often come from files, with a line break. gRPC's error would print the token.
+ * @internal
+ */
+export function toHeader(token: unknown): string | undefined {
   if (typeof token !== 'string') {
     throw new TypeError(`token: got a value of type ${typeof token} instead of a string`);
   }
@@ -36,7 +59,7 @@ function toHeader(token: unknown): string | undefined {
 /** @internal */
 export class Credentials {
   /** Undefined: connections are not encrypted. */
-  readonly tls: { ca?: Buffer; cert?: Buffer; key?: Buffer } | undefined;
+  readonly tls: { ca?: Buffer; cert?: Buffer; key?: Buffer; serverName?: string } | undefined;
   /** The result of `authorization`, unless the token `changes`. */
   readonly fixed: string | undefined;
 
@@ -54,9 +77,15 @@ export class Credentials {
     }
     if (tls === undefined || (tls as unknown) === '') return;
     if (typeof tls !== 'object' && !toFlag(tls, 'tls')) return;
-    const { ca, cert, key } = TLS_OPTIONS.read(typeof tls === 'object' ? tls : {});
+    const { ca, cert, key, ...names } = TLS_OPTIONS.read(typeof tls === 'object' ? tls : {});
     if (!cert !== !key) throw new TypeError('tls.cert and tls.key must be given together');
-    this.tls = { ca: toPem(ca, 'ca'), cert: toPem(cert, 'cert'), key: toPem(key, 'key') };
+    const serverName = optional(toServerName, names.serverName || names.servername || null, 'tls');
+    this.tls = {
+      ca: toPem(ca, 'ca'),
+      cert: toPem(cert, 'cert'),
+      key: toPem(key, 'key'),
+      serverName,
+    };
   }
 
   /** A token would go over connections that are not encrypted. */

@@ -18,6 +18,7 @@ import { Job } from './job';
 import { type JobInfo, toJobInfo } from './job_info';
 import type { ChildKey, JobKey } from './job_key';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, toJobSpec } from './job_spec';
+import type { Lane, OneJob } from './loop_setup';
 import type { Service } from './nodes';
 import { OptionNames } from './options';
 import type { Reporter } from './progress';
@@ -56,6 +57,14 @@ function refuseWorkflows(): never {
   throw notModelled('workflows');
 }
 
+/** Throws for a worker that the fake cannot run. */
+function laneOf<T>({ lanes }: Worker<T>): Lane & { calls: OneJob } {
+  const [lane] = lanes;
+  if (lane.calls.maxJobs !== undefined) throw notModelled('Worker.jobs');
+  if (lanes.some((one) => one.hasOwnSlots)) throw notModelled('queueConcurrency');
+  return { ...lane, calls: lane.calls };
+}
+
 const NO_WORKFLOWS: StepKeeper = { storedSteps: refuseWorkflows, storeStep: refuseWorkflows };
 
 /**
@@ -79,6 +88,11 @@ export class FakeHoldfast extends Client {
     super('fake', typeof first === 'object' && !Array.isArray(first) ? first : second);
   }
 
+  /** @internal */
+  static override fromEnvironment(): never {
+    throw notModelled('fromEnvironment');
+  }
+
   /** The fake's clock. */
   get now(): Date {
     return new Date(this.state.now);
@@ -92,8 +106,7 @@ export class FakeHoldfast extends Client {
       set.maxJobs === Infinity
         ? Infinity
         : wholeNumber(set.maxJobs ?? 10_000, 'maxJobs', 0, Number.MAX_SAFE_INTEGER);
-    const { queues, calls, host, rules, name, leaseMs } = worker.setup;
-    if (calls.maxJobs !== undefined) throw notModelled('Worker.jobs');
+    const { queues, calls, host, rules, name, leaseMs } = laneOf(worker);
     checkRequest('reserve', { queues, lease: toDuration(leaseMs) });
     for (let ran = 0; ; ++ran) {
       const [stored] = this.state.reserve(queues);
@@ -223,7 +236,7 @@ export class FakeHoldfast extends Client {
 
   /** @internal */
   override work(worker: Worker<never>): undefined {
-    if (worker.setup.calls.maxJobs !== undefined) throw notModelled('Worker.jobs');
+    laneOf(worker);
     this.made.unshift(worker);
     return undefined;
   }
@@ -238,7 +251,7 @@ export class FakeHoldfast extends Client {
     return new FakeWatch(this.state, this.fake, {
       drain: (queue) => {
         const open = this.made.filter((one) => !one.status().state.startsWith('clos'));
-        const worker = open.find(({ setup }) => setup.queues.includes(queue));
+        const worker = open.find(({ lanes }) => lanes[0].queues.includes(queue));
         return worker && this.drain(worker, { retry: true });
       },
       advance: (ms) => this.advance(ms),

@@ -10,7 +10,7 @@ import { Unfinished, type Verdict, verdictIn } from './verdicts';
 
 /**
  * Its job is done when it has returned before its signal, and the promises in its value have
- * resolved. That value is the result. What it throws is a failure, or Retry, Return, Bury or Skip.
+ * resolved. That value is the result. What it throws is a failure, or Retry, Snooze, Bury or Skip.
  *
  * You can also return these outcomes, or just their class, as in `return Retry`. Any other error is
  * a failure, even with an outcome as its `cause`. Its name, message, stack and causes stay with the
@@ -26,7 +26,7 @@ import { Unfinished, type Verdict, verdictIn } from './verdicts';
  * objects, but not inside instances of other classes.
  *
  * If several promises reject, or the handler throws an AggregateError, any ordinary error fails the
- * job. Otherwise Bury wins, then Retry, Return and Skip. The first three also count inside the
+ * job. Otherwise Bury wins, then Retry, Snooze and Skip. The first three also count inside the
  * value, as in the result of `Promise.allSettled`. An ordinary error that `allSettled` has caught
  * does not count.
  *

@@ -36,15 +36,19 @@ export interface ListJobsOptions {
  */
 export const KEEP_MS = 300_000;
 const GET_OPTIONS = new OptionNames<{ withFinished?: boolean }>('getJob', ['withFinished']);
-const LIST_OPTIONS = new OptionNames<ListJobsOptions>('listJobs', [
+/**
+ * The filters that bulk tasks also take.
+ * @internal
+ */
+export const FILTER_NAMES = [
   'group',
-  'outcome',
   'attributes',
   'bodyContains',
   'errorContains',
   'batch',
   'suspended',
-]);
+] as const;
+const LIST_OPTIONS = new OptionNames<ListJobsOptions>('listJobs', [...FILTER_NAMES, 'outcome']);
 const WAIT_OPTIONS = new OptionNames<WaitOptions>('waitForJob', [
   'timeout',
   'signal',
@@ -67,7 +71,8 @@ function toBatchName(value: unknown, name: string): string {
   return text;
 }
 
-function toFilter(options: ListJobsOptions): JobFilter | undefined {
+/** @internal */
+export function toFilter(options: ListJobsOptions): JobFilter | undefined {
   const { group, outcome, attributes, bodyContains, errorContains, batch } = options;
   if (Object.keys(options).length === 0) return undefined;
   return {

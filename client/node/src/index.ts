@@ -9,6 +9,7 @@ export type { ClientOptions } from './client_options';
 export { type Codec, TypedJson } from './codec';
 export type { TlsOptions, Token } from './credentials';
 export type { Span } from './duration';
+export type { EnvironmentOptions } from './environment';
 export {
   HoldfastError,
   type HoldfastErrorOptions,
@@ -59,6 +60,8 @@ export type { RetryPolicy } from './retry_policy';
 export type { ScheduleInfo, ScheduleOptions, Timing } from './schedule_commands';
 export type { StepInfo } from './step_commands';
 export type { Match, MatchValue, Subscriber, SubscriberInfo } from './subscribers';
+export { type Task, TaskFailed } from './task_info';
+export type { TaskJobState, TaskOptions } from './task_spec';
 export {
   type TemporaryNode,
   type TemporaryNodeOptions,
@@ -67,7 +70,15 @@ export {
 export { DrainError, type DrainResult, type NodeDrainOptions } from './test_clock';
 export type { OpenTelemetryApi } from './tracing';
 export type { JobEnvelope, TypedAttribute } from './typed_attributes';
-export { Bury, Retry, type RetryOptions, Return, Skip } from './verdicts';
+export {
+  Bury,
+  Retry,
+  type RetryOptions,
+  Return,
+  Skip,
+  Snooze,
+  type SnoozeOptions,
+} from './verdicts';
 export { JobFailed, ResultLost, WaitTimeout } from './wait_errors';
 export type { EnqueueAndWaitOptions, WaitForProgressOptions, WaitOptions } from './waits';
 export { Worker, type WorkerStatus } from './worker';

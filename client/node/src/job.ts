@@ -191,7 +191,7 @@ export class Job<T = unknown> extends DurableJob {
 
   /**
    * In a handler of `Worker.jobs`, fails only this job when the call ends. Takes anything that a
-   * handler of one job can throw, including Retry, Return, Bury and Skip. The first error counts.
+   * handler of one job can throw, including Retry, Snooze, Bury and Skip. The first error counts.
    *
    * Elsewhere it throws a TypeError.
    */

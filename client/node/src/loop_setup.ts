@@ -2,6 +2,7 @@
 
 import type { RetryRules } from './backoff';
 import type { ChildPool } from './child_pool';
+import type { HoldfastError } from './errors';
 import type { Report } from './events';
 import type { Handler } from './handler';
 import type { JobHost } from './job';
@@ -22,18 +23,26 @@ export interface ManyJobs {
   raw: boolean;
 }
 
-export interface LoopSetup extends Limits {
+/** Some of a worker's queues, with their own slots and their own stream. */
+export interface Lane extends Limits {
   calls: OneJob | ManyJobs;
   /** Runs the handler, with the option `processes`. */
   pool: ChildPool | undefined;
   host: JobHost;
   rules: RetryRules;
   report: Report;
-  onOver: () => void;
   name: string;
   queues: string[];
+  /** Its one queue is in `queueConcurrency`. */
+  hasOwnSlots?: boolean;
   prefetch: number;
   leaseMs: number;
   stopTimeoutMs: number;
   onDisconnect: 'expire' | 'release';
+}
+
+export interface LoopSetup extends Lane {
+  /** The loop cannot continue, and is about to stop. */
+  onRefused: (error: HoldfastError) => void;
+  onOver: () => void;
 }

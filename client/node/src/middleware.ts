@@ -122,7 +122,7 @@ async function runAround(around: Middleware, inner: Step, job: Job): Promise<unk
   if (calls.length > 1) await Promise.allSettled(calls.map((call) => call.outcome));
   try {
     const own = await last.outcome;
-    // Middleware that returns nothing keeps the result. None drops a Retry, Return or Bury.
+    // Middleware that returns nothing keeps the result. None drops a Retry, Snooze or Bury.
     if (result === undefined) return own;
     return verdictIn(result) === undefined && verdictIn(own) !== undefined ? own : result;
   } catch (error) {

@@ -14,9 +14,8 @@ import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
 import { keyOf } from './hints';
 import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod, pathOf } from './methods';
-import { BY_METHOD } from './new_fields';
 import { NODE_INFO, NodeHints } from './node_hints';
-import { VERSION_OF_NODE_INFO, requireLevel } from './old_servers';
+import { VERSION_OF_NODE_INFO, newFieldIn, requireLevel } from './old_servers';
 import type { Routes } from './routes';
 import {
   type Caller,
@@ -83,7 +82,7 @@ export class Node {
     timeoutMs: number,
     signal?: AbortSignal,
   ): Promise<ResponseOf<M>> {
-    for (let field; (field = BY_METHOD[method]?.(request, this.level));) {
+    for (let field; (field = newFieldIn(method, request, this.level));) {
       const deadline = performance.now() + timeoutMs;
       await requireLevel(field, {
         emptyWait: () => this.call('waitForJob', {}, timeoutMs, signal),

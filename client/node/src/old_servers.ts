@@ -2,7 +2,8 @@
 
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { HoldfastError, tooOld } from './errors';
-import { FIRST_VERSIONS, type NewField } from './new_fields';
+import type { StartTaskRequest } from './generated/holdfast/manage/v1/manage';
+import { BY_METHOD, FIRST_VERSIONS, type NewField } from './new_fields';
 
 /** Reads only the version, so that the package needs no messages of the service Admin. */
 export const VERSION_OF_NODE_INFO = {
@@ -21,6 +22,13 @@ export interface Probes {
   /** Version 0.1.0 lacks WaitForJob. Without a job, that needs no permission and no leader. */
   emptyWait(): Promise<unknown>;
   version(): Promise<string>;
+}
+
+/** A field of the request that needs more than the level `known`. */
+export function newFieldIn(method: string, request: object, known: number): NewField | undefined {
+  if (method !== 'startTask') return BY_METHOD[method]?.(request, known);
+  // A task has the filter of a list. A server that ignored it would change all jobs.
+  return newFieldIn('listJobs', { filter: (request as StartTaskRequest).spec?.filter }, known);
 }
 
 /** Rejects unless the node has the field's level. */

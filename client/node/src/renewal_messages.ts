@@ -27,7 +27,7 @@ export interface ThreadData {
   owners: Map<number, Owner>;
   /** Origins, such as http://10.0.0.1:7400. */
   origins: string[];
-  tls: { ca?: Uint8Array; cert?: Uint8Array; key?: Uint8Array } | undefined;
+  tls: { ca?: Uint8Array; cert?: Uint8Array; key?: Uint8Array; serverName?: string } | undefined;
   authorization: string | undefined;
 }
 

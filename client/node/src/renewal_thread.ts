@@ -34,6 +34,7 @@ import {
   releaseRequest,
   touchRequest,
 } from './renewal_wire';
+import { expectName } from './server_name';
 import { StuckReport, log } from './stuck_report';
 
 interface Known {
@@ -75,13 +76,14 @@ let doom: { at: bigint; heartbeat: bigint } | undefined;
 function sessionOf(origin: string): ClientHttp2Session {
   const old = sessions.get(origin);
   if (old !== undefined && !old.closed && !old.destroyed) return old;
-  const { ca, cert, key } = data.tls ?? {};
+  const { ca, cert, key, serverName } = data.tls ?? {};
   const session = connect(origin, {
     // All addresses of a name are tried, not only the first.
     autoSelectFamily: true,
     ca: ca && Buffer.from(ca),
     cert: cert && Buffer.from(cert),
     key: key && Buffer.from(key),
+    ...(serverName && expectName(serverName)),
   } as SecureClientSessionOptions);
   // Its requests report what went wrong.
   session.on('error', () => session.destroy());

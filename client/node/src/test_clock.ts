@@ -79,8 +79,10 @@ export class TestClock {
     const waits = toFlag(set.advance ?? true, 'advance') ? 'skip' : 'keep';
     const timeoutMs = toMs(set.timeout ?? '30s', 'timeout');
     const maxFailures = wholeNumber(set.maxFailures ?? 1_000, 'maxFailures', 0, 2 ** 32 - 1);
-    const { queues, calls } = worker.setup;
-    if (calls.maxJobs !== undefined) calls.maxWaitMs = Math.min(calls.maxWaitMs, COLLECT_MS_MAX);
+    const queues = worker.lanes.flatMap((lane) => lane.queues);
+    for (const { calls } of worker.lanes) {
+      if (calls.maxJobs !== undefined) calls.maxWaitMs = Math.min(calls.maxWaitMs, COLLECT_MS_MAX);
+    }
     const deadline = performance.now() + timeoutMs;
     let [why, left, buried] = ['', 0, 0];
     const result = (): DrainResult => {

@@ -3,7 +3,7 @@
 //   returns          the job is done, and the value is its result
 //   throws an Error  a failure: the retry policy applies
 //   Retry            a failure, with a delay of the handler's choice
-//   Return           given back without a failure
+//   Snooze           given back without a failure
 //   Bury             set aside for people to look at; no more attempts
 //   Skip             done, without the work
 
@@ -13,7 +13,7 @@ import type { WorkResult } from './generated/holdfast/v1/job';
 import type { CompleteRequest } from './generated/holdfast/v1/settle';
 import { HOLD_MS_MAX } from './limits';
 import { OptionNames } from './options';
-import { optional } from './values';
+import { optional, tagOf } from './values';
 
 /** @internal */
 export interface Holds {
@@ -66,6 +66,7 @@ const RETRY_OPTIONS = new OptionNames<RetryOptions>('Retry', [
   'holdGroup',
 ]);
 const RETURN_OPTIONS = new OptionNames<RetryOptions>('Return', ['delay', 'holdQueue', 'holdGroup']);
+const SNOOZE_OPTIONS = new OptionNames<RetryOptions>('Snooze', RETURN_OPTIONS.known);
 const BURY_OPTIONS = new OptionNames<RetryOptions>('Bury', ['cause']);
 
 /** A longer hold is cut, because the server would refuse the whole verdict. */
@@ -104,7 +105,7 @@ export class Retry extends Fate {
   }
 }
 
-/** The job is given back, and this does not count as a failure. */
+/** The earlier name of Snooze, which takes its delay only as an option. */
 export class Return extends Fate {
   override name = 'Return';
   /** @internal */
@@ -114,6 +115,19 @@ export class Return extends Fate {
     super('the job is given back');
     const { delay = 0, ...holds } = RETURN_OPTIONS.read(options);
     this[VERDICT] = { kind: 'return', delayMs: toWaitMs(delay, 'delay'), ...toHolds(holds) };
+  }
+}
+
+export type SnoozeOptions = Omit<RetryOptions, 'cause'>;
+
+/** The job goes back to its queue, and this does not count as a failure. */
+export class Snooze extends Return {
+  override name = 'Snooze';
+
+  /** `new Snooze('10m')` or `new Snooze({ holdGroup: '30s' })`. By default there is no delay. */
+  constructor(delay?: Span | SnoozeOptions, options?: Omit<SnoozeOptions, 'delay'>) {
+    const first = tagOf(delay) === 'Object' ? (delay as SnoozeOptions) : { delay: delay as Span };
+    super({ ...SNOOZE_OPTIONS.read(options), ...SNOOZE_OPTIONS.read(first) });
   }
 }
 

@@ -58,13 +58,18 @@ export class ResultLost extends HoldfastError {
   }
 }
 
-/** The time for a wait is over. The job goes on: pass `jobId` to `waitForJob`. */
+/** The time for a wait is over. The job or task goes on: pass `jobId` to `waitForJob`. */
 export class WaitTimeout extends HoldfastError {
   override name = 'WaitTimeout';
 
-  constructor(jobId: number, timeoutMs: number) {
-    const message = `the wait for job ${jobId} timed out after ${describe(timeoutMs)}; the job goes on`;
+  constructor(jobId: number, timeoutMs: number);
+  /** @internal */
+  // eslint-disable-next-line @typescript-eslint/unified-signatures -- only the first is public
+  constructor(taskId: string, timeoutMs: number);
+  constructor(id: number | string, timeoutMs: number) {
+    const what = typeof id === 'string' ? 'task' : 'job';
+    const message = `the wait for ${what} ${id} timed out after ${describe(timeoutMs)}; the ${what} goes on`;
     super(message, { reason: 'WAIT_TIMEOUT', code: 'DEADLINE_EXCEEDED', outcomeKnown: false });
-    this.jobId = jobId;
+    if (typeof id !== 'string') this.jobId = id;
   }
 }

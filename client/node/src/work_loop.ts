@@ -177,7 +177,7 @@ export class WorkLoop implements Conversation, Loop {
   refused(error: HoldfastError): void {
     if (this.over) return;
     this.failure = error;
-    this.report({ kind: 'refused', message: `the worker stopped: ${error.message}`, error });
+    this.options.onRefused(error);
     this.stop();
   }
 

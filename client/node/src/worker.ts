@@ -5,14 +5,17 @@ import type { Client } from './client';
 import type { HoldfastError } from './errors';
 import type { Handler } from './handler';
 import { ForManyJobs, type JobsHandler, type JobsWorkerOptions } from './jobs_handler';
-import type { LoopSetup } from './loop_setup';
+import type { Lane } from './loop_setup';
+import { OptionNames } from './options';
+import { watchSignals } from './signals';
+import { tagOf, toFlag } from './values';
 import type { WorkLoop } from './work_loop';
 import { NO_COUNTS } from './work_reports';
-import { type WorkerOptions, toSetup } from './worker_options';
+import { type WorkerOptions, toLanes } from './worker_options';
 
 export interface WorkerStatus {
   /**
-   * `stuck`: at least `concurrency` handlers are abandoned, though the worker still takes jobs.
+   * `stuck`: as many handlers are abandoned as their queues have slots. The worker still takes jobs.
    * `blocked`: see that field. The worker is alive, and a restart does not help.
    * `failed`: the worker ended because a retry cannot help.
    */
@@ -38,8 +41,10 @@ export interface WorkerStatus {
   error: HoldfastError | undefined;
 }
 
+const RUN_OPTIONS = new OptionNames<{ handleSignals?: boolean }>('run', ['handleSignals']);
+
 /**
- * Starts at once and ends with `close`. It does not handle the system's signals.
+ * Starts at once and ends with `close`. It handles SIGTERM and SIGINT only during `run`.
  *
  * A handler that still runs 30 s after its timeout, a cancel or the end of its lease is abandoned:
  * its job fails, and the next job gets its slot. At 1,000 such handlers, `run` rejects with
@@ -55,8 +60,10 @@ export interface WorkerStatus {
  */
 export class Worker<T = unknown> {
   /** @internal */
-  readonly setup: Omit<LoopSetup, 'onOver'>;
-  private readonly loop: WorkLoop | undefined;
+  readonly lanes: [Lane, ...Lane[]];
+  /** One for each lane. A fake has none. */
+  private readonly loops: WorkLoop[] = [];
+  private failure: HoldfastError | undefined;
   private readonly over: Promise<void>;
   private end: () => void = () => undefined;
   private state: 'open' | 'closing' | 'closed' = 'open';
@@ -70,10 +77,15 @@ export class Worker<T = unknown> {
     if (typeof (client as Partial<Client> | null | undefined)?.work !== 'function') {
       throw new TypeError('client: the arguments of Worker are (client, queues, handler, options)');
     }
-    this.setup = toSetup(client, queues, handler, options);
-    if (this.setup.queues.length === 0) throw new TypeError('queues: a worker needs a queue');
-    this.over = new Promise((resolve) => (this.end = resolve));
-    this.loop = client.work(this, { ...this.setup, onOver: () => this.closed() });
+    this.lanes = toLanes(client, queues, handler, options);
+    this.over = new Promise((resolve) => {
+      this.end = () => {
+        this.state = 'closed';
+        client.forget(this);
+        resolve();
+      };
+    });
+    this.start(client);
   }
 
   /**
@@ -94,13 +106,21 @@ export class Worker<T = unknown> {
   }
 
   /**
-   * Resolves once the worker is closed; rejects if it ended because a retry cannot help. If a
-   * handler still blocks the event loop a minute after its timeout, the process is killed.
+   * Closes the worker on SIGTERM or SIGINT, and resolves once it is closed, for whatever reason.
+   * Rejects if it ended because a retry cannot help. A second signal ends the process at once,
+   * unless the program has its own listener. With `handleSignals: false`, signals are left to you.
+   *
+   * If a handler still blocks the event loop a minute after its timeout, the process is killed.
    */
-  async run(): Promise<void> {
-    this.loop?.watchForBlocks('kill');
+  async run(options?: { handleSignals?: boolean }): Promise<void> {
+    // As a callback, it may get any argument.
+    const set = RUN_OPTIONS.read(tagOf(options) === 'Object' ? options : undefined);
+    const handles = toFlag(set.handleSignals ?? true, 'handleSignals');
+    const unwatch = handles ? watchSignals(() => void this.close()) : undefined;
+    for (const loop of this.loops) loop.watchForBlocks('kill');
     await this.over;
-    if (this.loop?.failure !== undefined) throw this.loop.failure;
+    unwatch?.();
+    if (this.failure !== undefined) throw this.failure;
   }
 
   /**
@@ -109,41 +129,71 @@ export class Worker<T = unknown> {
    */
   async close(): Promise<void> {
     if (this.state === 'open') this.state = 'closing';
-    if (this.loop === undefined) {
-      await this.setup.pool?.close();
-      this.closed();
-    } else {
-      this.loop.stop();
+    for (const loop of this.loops) loop.stop();
+    if (this.loops.length === 0) {
+      await this.lanes[0].pool?.close();
+      this.end();
     }
     await this.over;
   }
 
   /** @internal Shortens `stopTimeout` to at most 1 s. */
   hurry(): void {
-    if (this.loop) this.loop.options.stopTimeoutMs = Math.min(this.setup.stopTimeoutMs, 1_000);
+    for (const { options } of this.loops) {
+      options.stopTimeoutMs = Math.min(options.stopTimeoutMs, 1_000);
+    }
   }
 
   /** For health checks. */
   status(): WorkerStatus {
-    const error = this.loop?.failure;
-    const connected = this.loop?.connection.stream !== undefined;
-    const waits = this.loop?.completions.blocked;
-    const blocked = waits?.size ? waits.limits : undefined;
-    const working = blocked === undefined ? 'working' : 'blocked';
-    const open = this.loop?.running.stuck ? 'stuck' : connected ? working : 'connecting';
+    const { loops, failure: error } = this;
+    const sum = (count: (loop: WorkLoop) => number): number =>
+      loops.reduce((total, loop) => total + count(loop), 0);
+    const connected = loops.length > 0 && loops.every((loop) => loop.connection.stream);
+    const waits = loops.map((loop) => loop.completions.blocked).filter(({ size }) => size > 0);
+    const working = waits.length === 0 ? 'working' : 'blocked';
+    const isStuck = loops.some((loop) => loop.running.stuck);
+    const open = isStuck ? 'stuck' : connected ? working : 'connecting';
+    const counts = { ...NO_COUNTS };
+    for (const name of Object.keys(counts) as (keyof typeof counts)[]) {
+      counts[name] = sum((loop) => loop.counts[name]);
+    }
+    const limits = waits.flatMap((blocked) => Object.entries(blocked.limits));
     return {
       state: error !== undefined ? 'failed' : this.state === 'open' ? open : this.state,
-      running: this.loop?.running.active.size ?? 0,
-      abandoned: this.loop?.running.abandoned.size ?? 0,
-      ...(blocked && { blocked }),
-      counts: { ...(this.loop?.counts ?? NO_COUNTS) },
+      running: sum((loop) => loop.running.active.size),
+      abandoned: sum((loop) => loop.running.abandoned.size),
+      ...(waits.length > 0 && { blocked: Object.fromEntries(limits) }),
+      counts,
       error,
     };
   }
 
-  private closed(): void {
-    this.state = 'closed';
-    this.end();
+  private start(client: Client): void {
+    let ended = 0;
+    const onOver = (): void => {
+      if (++ended === this.loops.length) this.end();
+    };
+    const onRefused = (error: HoldfastError): void => this.fail(error);
+    try {
+      for (const lane of this.lanes) {
+        const loop = client.work(this, { ...lane, onOver, onRefused });
+        if (loop !== undefined) this.loops.push(loop);
+      }
+    } catch (error) {
+      // The caller gets no worker to close, so the lanes that have started must not stay.
+      void this.close();
+      throw error;
+    }
+  }
+
+  /** One lane that cannot continue stops all. */
+  private fail(error: HoldfastError): void {
+    if (this.failure !== undefined) return;
+    this.failure = error;
+    const message = `the worker stopped: ${error.message}`;
+    this.lanes[0].report({ kind: 'refused', message, error });
+    void this.close();
   }
 
   /**

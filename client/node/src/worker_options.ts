@@ -10,16 +10,32 @@ import { type Handler, toHandler } from './handler';
 import { defaultName } from './identity';
 import { toQueues } from './job_commands';
 import { ForManyJobs, type JobsWorkerOptions } from './jobs_handler';
-import type { LoopSetup, OneJob } from './loop_setup';
+import type { Lane, OneJob } from './loop_setup';
 import { type Middleware, withMiddleware } from './middleware';
 import { OptionNames } from './options';
-import { oneOf, optional, show, toFlag, toFunction, toList, toText, wholeNumber } from './values';
+import {
+  oneOf,
+  optional,
+  show,
+  toFlag,
+  toFunction,
+  toList,
+  toObject,
+  toText,
+  wholeNumber,
+} from './values';
 
 export interface WorkerOptions {
   /** Identifies the worker in `holdfast workers`, the console and failure records. By default HOST:PID. */
   name?: string;
   /** How many handlers run at once. By default 10. */
   concurrency?: number;
+  /**
+   * Gives some of the worker's queues their own slots, as in `{ video: 2 }`. The other queues share
+   * `concurrency`, and neither side takes a slot from the other. Each such queue has its own
+   * `prefetch`, its own child processes and its own line in `holdfast workers`. At most 64 queues.
+   */
+  queueConcurrency?: Record<string, number>;
   /** How many more jobs to hold. By default none, so that other workers get them. */
   prefetch?: number;
   /** How long a job stays leased if this process dies. By default the job's own, 60 s. */
@@ -74,6 +90,8 @@ export interface WorkerOptions {
 }
 
 const CONCURRENCY_MAX = 1_000;
+/** Each takes a stream. Proxies often allow 100 on a connection, and calls need some too. */
+const OWN_QUEUES_MAX = 64;
 const PREFETCH_MAX = 8_000;
 const ON_DISCONNECT = { expire: 'expire', release: 'release' } as const;
 const OPTIONS = new OptionNames<WorkerOptions>(
@@ -81,6 +99,7 @@ const OPTIONS = new OptionNames<WorkerOptions>(
   [
     'name',
     'concurrency',
+    'queueConcurrency',
     'prefetch',
     'lease',
     'timeout',
@@ -124,31 +143,49 @@ function forOneJob(client: Client, innermost: Handler, options: WorkerOptions): 
   return { handler: withMiddleware(innermost, [...client.tracing.middleware, ...middleware]) };
 }
 
-/** @internal */
-export function toSetup(
+type Share = Pick<Lane, 'queues' | 'concurrency' | 'hasOwnSlots'>;
+
+/** The queues that share the worker's slots come first, if there are any. */
+function toShares(queues: string[], options: WorkerOptions): Share[] {
+  if (queues.length === 0) throw new TypeError('queues: a worker needs a queue');
+  const concurrency = wholeNumber(options.concurrency ?? 10, 'concurrency', 1, CONCURRENCY_MAX);
+  const given = Object.entries(toObject(options.queueConcurrency ?? {}, 'queueConcurrency'));
+  const own = given.flatMap(([queue, count]) => {
+    if (!queues.includes(queue)) {
+      throw new TypeError(`queueConcurrency: ${show(queue)} is not one of the worker's queues`);
+    }
+    const slots = optional(wholeNumber, count, `queueConcurrency.${queue}`, 1, CONCURRENCY_MAX);
+    return slots === undefined ? [] : { queues: [queue], concurrency: slots, hasOwnSlots: true };
+  });
+  if (own.length > OWN_QUEUES_MAX) {
+    throw new TypeError(
+      `queueConcurrency: ${own.length} queues, and the limit is ${OWN_QUEUES_MAX}`,
+    );
+  }
+  const others = queues.filter((queue) => !own.some((share) => share.queues[0] === queue));
+  return others.length === 0 ? own : [{ queues: others, concurrency }, ...own];
+}
+
+/**
+ * Returns at least one lane. They differ only in their queues and slots.
+ * @internal
+ */
+export function toLanes(
   client: Client,
   queues: unknown,
   handler: unknown,
   given: WorkerOptions,
-): Omit<LoopSetup, 'onOver'> {
+): [Lane, ...Lane[]] {
   const isMany = handler instanceof ForManyJobs;
   const options = (isMany ? JOBS_OPTIONS : OPTIONS).read(given);
-  const concurrency = wholeNumber(options.concurrency ?? 10, 'concurrency', 1, CONCURRENCY_MAX);
   const inChildren = !isMany && toFlag(options.processes ?? false, 'processes');
-  const pool = inChildren ? new ChildPool(handler, concurrency) : undefined;
   const onEvent = optional(toFunction, options.onEvent, 'onEvent');
   const report = onEvent === undefined ? client.report : guarded(onEvent);
-  return {
-    calls: isMany
-      ? handler.toCalls(options, concurrency, client.tracing)
-      : forOneJob(client, toInnermost(handler, pool), options),
-    pool,
+  const common = {
     host: { codec: client.codec, inject: client.inject, report },
     rules: toRules(client, options),
     report,
     name: optional(toText, options.name, 'name') || defaultName(),
-    queues: toQueues(queues),
-    concurrency,
     prefetch: wholeNumber(options.prefetch ?? 0, 'prefetch', 0, PREFETCH_MAX),
     leaseMs: toMs(options.lease ?? 0, 'lease'),
     timeoutMs: toMs(options.timeout ?? '1h', 'timeout'),
@@ -156,4 +193,11 @@ export function toSetup(
     stopTimeoutMs: toMs(options.stopTimeout ?? '25s', 'stopTimeout'),
     onDisconnect: oneOf(options.onDisconnect ?? 'expire', 'onDisconnect', ON_DISCONNECT),
   };
+  return toShares(toQueues(queues), options).map((share): Lane => {
+    const pool = inChildren ? new ChildPool(handler, share.concurrency) : undefined;
+    const calls = isMany
+      ? handler.toCalls(options, share.concurrency, client.tracing)
+      : forOneJob(client, toInnermost(handler, pool), options);
+    return { ...common, ...share, pool, calls };
+  }) as [Lane, ...Lane[]];
 }

@@ -111,6 +111,19 @@ test('dead_letters.mjs finds its failed job', async () => {
   assert.deepEqual(await run('dead_letters.mjs', arrived), ['from sms after: the gateway is down']);
 });
 
+test('send_back.mjs sends back the letter of one tenant', async () => {
+  await client.updateQueue('orders', {
+    deadLetterQueue: 'orders.dead',
+    retryPolicy: { maxAttempts: 1 },
+  });
+  for (const group of ['tenant-42', 'tenant-7']) {
+    await client.enqueue('orders', {}, { group });
+    await client.release((await client.reserve('orders'))[0], { failed: true });
+  }
+  await until(async () => (await all(client.listQueues('orders.dead')))[0]?.counts.ready === 2);
+  assert.deepEqual(await run('send_back.mjs', () => false), ['sent back 1']);
+});
+
 test('results.mjs gets its total, and finds the record', async () => {
   assert.match((await run('results.mjs', () => false)).join(), /^total 6,\d+ was done by \S+ at /);
 });
@@ -122,6 +135,11 @@ test('many_jobs.mjs indexes two pages in one call, and buries the third', async 
 
 test('controls.mjs cancels its job, and keeps the limit of one tenant', async () => {
   assert.deepEqual(await run('controls.mjs', () => false), ['delayed true', 'tenant-42 20']);
+});
+
+test('own_slots.mjs runs the jobs of all its queues', async () => {
+  const lines = await run('own_slots.mjs', (printed) => printed.length === 2);
+  assert.deepEqual(lines.sort(), ['receipts anna', 'uploads cat.mp4']);
 });
 
 test('video.mjs publishes both sizes', async () => {

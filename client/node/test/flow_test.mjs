@@ -53,7 +53,7 @@ function serve(t, hf) {
     shipped.push(job.id);
   }
   const working = work(t, hf, ['a', 'b'], handler, { concurrency: 2 });
-  const stream = () => working.worker.loop.connection.stream;
+  const stream = () => working.worker.loops[0].connection.stream;
   return { ...working, ran, shipped, stream, skips: () => stream()?.skipped === 'a' };
 }
 
@@ -146,7 +146,7 @@ test('a server that cannot skip gets no more credits', async (t) => {
     received.call(this, stream, response);
   });
   const { worker, ran, stream } = serve(t, (await atQuota(t)).hf);
-  await until(() => worker.loop.completions.blocked.size === 4);
+  await until(() => worker.loops[0].completions.blocked.size === 4);
   stream().flush();
   assert.deepEqual([stream().credits, stream().skipped, ran.length], [0, '', 4]);
 });
@@ -220,7 +220,7 @@ test('a cancelled job that has not started ends at once', async (t) => {
   const prefetched = await client.enqueue('unstarted', 0, { lease: '1h', priority: 2_000 });
   const options = { concurrency: 1, prefetch: 2 };
   const { worker, started, kinds } = await workStubbornly(t, 'unstarted', options);
-  await until(() => worker.loop.slots.waiting.length === 1 && started.length === 1);
+  await until(() => worker.loops[0].slots.waiting.length === 1 && started.length === 1);
   for (const id of [inRun, prefetched]) {
     await client.cancelJob(id);
     await until(async () => (await outcomeOf(id)) === 'cancelled');

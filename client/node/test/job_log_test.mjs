@@ -91,7 +91,7 @@ test('a handler that hangs or blocks beyond its timeout leaves its log', async (
     job.log('computing');
     job.progress(0.5);
     // The renewal thread acts after a second of silence, and then the job counts as taken.
-    const [held] = worker.loop.running.active;
+    const [held] = worker.loops[0].running.active;
     while (!held.wasTaken) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   };
   const id = await hf.enqueue('blocked');

@@ -243,7 +243,7 @@ for (const cancelMode of ['now', 'wait']) {
     await until(() => seen);
     await hf.cancelJob(ids[1]);
     await until(() => seen[1].signal.aborted);
-    worker.loop.tick();
+    worker.loops[0].tick();
     assert.deepEqual(
       seen.map(({ signal }) => signal.aborted),
       [false, true, false, false],
