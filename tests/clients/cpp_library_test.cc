@@ -371,7 +371,10 @@ class GroupRun : public testing::Test {
       ids_[name] = client_.Enqueue(queue_, name, options).value();
     }
   }
-  v1::Job JobNamed(const std::string& name) { return client_.GetJob(ids_.at(name)).value(); }
+  v1::Job JobNamed(const std::string& name) {
+    const absl::StatusOr<v1::Job> unfinished = client_.GetJob(ids_.at(name));
+    return unfinished.ok() ? *unfinished : client_.WaitForJob(ids_.at(name)).value();
+  }
 
   // Works until no job is ready or reserved. Returns the jobs of the group "a" in the order of
   // their starts. `act` handles the first start of the job `actor`, and the others succeed.
