@@ -30,7 +30,7 @@ WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots")
 WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "survival",
              "values", "refusals", "commands", "groups", "workflows", "history", "push", "tracing",
              "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
-             "topics", "durable")
+             "topics", "durable", "slots", "tasks", "environment")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3

@@ -16,7 +16,7 @@ from ._job import Job
 from ._job_info import JobInfo
 from ._matches import Prefix
 from ._options import WorkerStatus
-from ._outcomes import Bury, Retry, Return, Skip, Suspended
+from ._outcomes import Bury, Retry, Return, Skip, Snooze, Suspended
 from ._progress import Progress
 from ._push_commands import (
     IronMqQueue,
@@ -32,6 +32,7 @@ from ._retry_policy import RetryPolicy
 from ._schedule_commands import ScheduleInfo
 from ._specs import EnqueueResult, Item
 from ._step_rows import ChildFailed, StepInfo
+from ._tasks import Task, TaskFailed
 from ._temporary_node import TemporaryNode
 from ._test_clock import DrainError, DrainResult
 from ._tracing import trace_jobs
@@ -81,11 +82,14 @@ __all__ = [
     "Return",
     "ScheduleInfo",
     "Skip",
+    "Snooze",
     "StepInfo",
     "Subscriber",
     "SubscriberActivity",
     "Subscription",
     "Suspended",
+    "Task",
+    "TaskFailed",
     "TemporaryNode",
     "TooLarge",
     "TypedAttribute",

@@ -21,9 +21,11 @@ from ._job_fields import JobOptions
 from ._job_names import name_job
 from ._progress import Progress
 from ._specs import EnqueueResult
+from ._tasks import Task
 from ._wait import OnProgress, Wait
 
 T = TypeVar("T")
+C = TypeVar("C", bound="AsyncClient")
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine
@@ -119,6 +121,11 @@ class AsyncClient(AsyncCalls):
             raise TypeError("codec: pass it to the Client that this AsyncClient uses")
         sync = endpoints if isinstance(endpoints, Client) else Client(endpoints, **options)
         super().__init__(sync)
+
+    @classmethod
+    def from_environment(cls: type[C], **options: Any) -> C:
+        """See Client.from_environment."""
+        return cls(Client.from_environment(**options))
 
     @_at_once
     def enqueue(
@@ -216,6 +223,10 @@ class AsyncClient(AsyncCalls):
         """See Client.wait_for_progress."""
         name = name_job(id, queue, dedup_key, parent, step)
         return await _steps.run_async(self.sync._wait(timeout).for_progress(name, after))
+
+    async def wait_for_task(self, task: Task | str, timeout: Duration | None = None) -> Task:
+        """See Client.wait_for_task. If the coroutine is cancelled, the bulk task goes on."""
+        return await _steps.run_async(self.sync._wait_for_task(task, timeout))
 
     async def _add_and_wait(self, wait: Wait, queue: str, spec: Any, limit: float) -> Any:
         job_id = await self._id(queue, spec, limit)

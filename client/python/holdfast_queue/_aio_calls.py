@@ -12,6 +12,7 @@ from ._job_info import JobInfo
 from ._option_table import QueueInfo
 from ._schedule_commands import ScheduleInfo
 from ._step_rows import StepInfo
+from ._tasks import Task
 from ._workflow_info import BatchInfo
 
 
@@ -61,6 +62,12 @@ class AsyncCalls(HasClient):
     resume_schedule = on_thread(Client.resume_schedule)
     run_schedule = on_thread(Client.run_schedule)
     preview_schedule = on_thread(Client.preview_schedule)
+    move_jobs = on_thread(Client.move_jobs)
+    send_back_jobs = on_thread(Client.send_back_jobs)
+    retry_jobs = on_thread(Client.retry_jobs)
+    delete_matching_jobs = on_thread(Client.delete_matching_jobs)
+    get_task = on_thread(Client.get_task)
+    cancel_task = on_thread(Client.cancel_task)
 
     def list_batches(
         self,
@@ -148,5 +155,13 @@ class AsyncCalls(HasClient):
         """See Client.list_schedules. Use it with `async for`."""
         items = self.sync.list_schedules(
             queue,
+        )
+        return iterate(items)
+
+    def list_tasks(
+        self,
+    ) -> AsyncIterator[Task]:
+        """See Client.list_tasks. Use it with `async for`."""
+        items = self.sync.list_tasks(
         )
         return iterate(items)

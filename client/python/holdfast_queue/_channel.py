@@ -59,7 +59,7 @@ def only_ca(tls: Any) -> bytes | None:
     return tls["ca"].encode() if isinstance(tls["ca"], str) else bytes(tls["ca"])
 
 
-def _bearer(token: str) -> tuple[tuple[str, str], ...]:
+def bearer(token: str) -> tuple[tuple[str, str], ...]:
     """Tokens often come from files, with a line break. gRPC's error would print the token."""
     token = token.lstrip("\ufeff").strip()
     if not (token.isascii() and token.isprintable()):
@@ -72,12 +72,14 @@ class ChannelOptions:
     """tls: True takes the system's certificates. token: sent as `authorization: Bearer`.
 
     ca: set if `tls` only trusts these certificates, and has none of its own.
+    server_name: the name in the node's certificate; "": the endpoint's host.
     """
 
     tls: bool | grpc.ChannelCredentials = False
     token: str | Callable[[], str] = field(default="", repr=False)
     extra: tuple[tuple[str, Any], ...] = ()
     ca: bytes | None = field(default=None, repr=False)
+    server_name: str = ""
 
     def __post_init__(self) -> None:
         if callable(self.token):
@@ -87,12 +89,12 @@ class ChannelOptions:
                 f"token must be a string or a function, not {type(self.token).__name__}"
             )
         else:
-            _bearer(self.token)
+            bearer(self.token)
 
     @property
     def metadata(self) -> tuple[tuple[str, str], ...]:
         try:
-            return _bearer(self.token() if callable(self.token) else self.token)
+            return bearer(self.token() if callable(self.token) else self.token)
         except Exception as error:  # Any other exception would end a thread of the worker.
             message = f"the token function failed: {error}"
             raise Unavailable(
@@ -107,5 +109,7 @@ def open_channel(endpoint: str, options: ChannelOptions) -> Any:
     arguments = list({**_OPTIONS, **dict(options.extra)}.items())
     if not options.tls:
         return grpc.insecure_channel(target, options=arguments)
+    if options.server_name:
+        arguments.append(("grpc.ssl_target_name_override", options.server_name))
     credentials = grpc.ssl_channel_credentials() if options.tls is True else options.tls
     return grpc.secure_channel(target, credentials, options=arguments)

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from concurrent.futures import Future
 from concurrent.futures import TimeoutError as FutureTimeout
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Callable
+from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
 from . import _checks, _green, _specs, _steps
 from ._batch_commands import BatchCommands
@@ -21,7 +21,8 @@ from ._calls import Calls
 from ._channel import ChannelOptions, only_ca, tls_credentials
 from ._codecs import Codec, check_codec
 from ._durations import Duration, from_proto, seconds, to_proto
-from ._endpoints import is_loopback, parse_endpoints
+from ._endpoints import is_loopback, parse_endpoints, parse_server_name
+from ._environment import with_environment
 from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
 from ._giving_up import MAY_BE_ADDED
@@ -35,6 +36,7 @@ from ._producer import Producer, Submitted
 from ._progress import Pacer, Reported, touch_with_progress
 from ._protocol import METHODS
 from ._specs import EnqueueResult
+from ._task_commands import TaskCommands
 from ._tracing import trace_attributes
 from ._wait import OnProgress, Wait, Watcher
 
@@ -45,9 +47,10 @@ log = logging.getLogger("holdfast_queue")
 
 CALL_TIMEOUT_S = 15.0
 _CLOSE_S = 5.0
+C = TypeVar("C", bound="Client")
 
 
-class Client(BatchCommands):
+class Client(BatchCommands, TaskCommands):
     """A connection to a Holdfast cluster. Make one for the whole process. Thread-safe.
 
         hf = Client("10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400")
@@ -59,6 +62,7 @@ class Client(BatchCommands):
     endpoints: HOST:PORT, or several, separated by commas or as a list.
     timeout: how long a call may take, including retries.
     tls: True, a dict with "ca", "cert" and "key" in PEM, or grpc.ChannelCredentials.
+    server_name: with TLS, the name in the nodes' certificates; default: the endpoint's host.
     token: an access token, or a function that returns one for each call.
     on_event: called with an Event when a node does not answer; see Event.
     codec: an object with encode(value) and decode(body), such as TypedJson(); default: plain JSON.
@@ -84,6 +88,7 @@ class Client(BatchCommands):
         on_event: Listener | None = None,
         codec: Codec | None = None,
         follow_leaders: bool = True,
+        server_name: str = "",
     ) -> None:
         _checks.plain_function(on_event, "on_event")
         self.codec = check_codec(codec)
@@ -94,12 +99,37 @@ class Client(BatchCommands):
                 "tls is empty, so the token would travel in plain text; pass True, "
                 "{'ca': ...} or False"
             )
-        self._options = ChannelOptions(tls=tls_credentials(tls), token=token or "", ca=only_ca(tls))
+        self._options = ChannelOptions(
+            tls=tls_credentials(tls),
+            token=token or "",
+            ca=only_ca(tls),
+            server_name=parse_server_name(_checks.optional_text(server_name, "server_name")),
+        )
+        if self._options.server_name and not self._options.tls:
+            raise ValueError("server_name needs TLS; pass tls=True, or tls={'ca': ...}")
         self._follow_leaders = _checks.flag(follow_leaders, "follow_leaders")
         self._on_event = on_event
         self._warn_of_plain_token()
         self._connect()
         _clients.add(self)
+
+    @classmethod
+    def from_environment(cls: type[C], **options: Any) -> C:
+        """Creates a client from the variables that the `holdfast` command reads.
+
+        HOLDFAST_ENDPOINT: the nodes; default: 127.0.0.1:7400.
+        HOLDFAST_USE_TLS: true or false. Each of the next four variables implies TLS.
+        HOLDFAST_CA, HOLDFAST_CERT, HOLDFAST_KEY: the names of PEM files.
+        HOLDFAST_SERVER_NAME: the name in the nodes' certificates.
+        HOLDFAST_TOKEN, HOLDFAST_TOKEN_FILE: the token, or a file that has it. The file wins. If it
+        holds a JWT, the client reads it for each call, so you can replace it.
+
+        options: arguments of Client, which override the variables unless they are None. `tls`
+        replaces HOLDFAST_USE_TLS and all three PEM files.
+
+        An empty variable counts as unset. An invalid one raises a ValueError that names it.
+        """
+        return cls(**with_environment(options))
 
     def _warn_of_plain_token(self) -> None:
         remote = [endpoint for endpoint in self.endpoints if not is_loopback(endpoint)]

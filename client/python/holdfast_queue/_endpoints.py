@@ -74,6 +74,16 @@ def _parse(text: str) -> str:
     return f"{host}:{port}"
 
 
+def parse_server_name(text: str) -> str:
+    """Returns a DNS name or an address without brackets, or "" for none."""
+    name = text.strip()
+    if _is_ipv6(address := name.removeprefix("[").removesuffix("]")):
+        return address
+    if not re.fullmatch(r"[A-Za-z0-9_.-]{0,253}", name):
+        raise ValueError(f"the server name must be a DNS name or an address, not {text!r}")
+    return name
+
+
 def is_loopback(endpoint: str) -> bool:
     """endpoint: as parse_endpoints returns it. It resolves no name."""
     host = endpoint.rpartition(":")[0].strip("[]").lower()

@@ -15,7 +15,7 @@ import threading
 import time
 from collections import Counter, deque
 from dataclasses import dataclass
-from typing import Any, Callable
+from typing import Any, Callable, Protocol
 
 from ._blocked import Blocked
 from ._client import Client
@@ -41,11 +41,10 @@ log = logging.getLogger("holdfast_queue")
 
 # So many abandoned handlers give their slots back, or `concurrency` if that is more.
 _ABANDONED_MIN = 10
-_SETTLE_S = 5.0
+SETTLE_S = 5.0
 _UNREAD_STEPS_DELAY_S = 5.0
 # Jobs that wait for room cost credits only beyond this. It takes many blocked queues to reach it.
 _BLOCKED_MAX = 100_000
-_WARNINGS = ("disconnected", "blocked", "stuck", "queue_blocked", "queue_unblocked")
 
 
 @dataclass
@@ -56,19 +55,29 @@ class Run:
     timer: Callable[[], None] = lambda: None  # cancels the next step of its timeout
 
 
+class Owner(Protocol):
+    """What the engines of one worker share."""
+
+    runner: Runner | Processes
+
+    def tell(self, event: Event) -> None: ...
+
+    def fail(self, error: HoldfastError) -> None:
+        """The server has rejected a stream, and a retry cannot help."""
+
+    def finished(self) -> None:
+        """An engine no longer needs the runner and the client."""
+
+
 class Engine:
-    """Thread-safe. Starts and closes once.
+    """Runs the jobs of the queues that share a set of slots. Thread-safe. Closes once.
 
     Lock order: the feed's, this one, those of the other parts. Users are told without a lock.
     """
 
-    def __init__(self, client: Client, handlers: Handlers, options: Options, loop: Any) -> None:
-        self._release_client = client._hold()
-        self._runner = (
-            Processes(handlers, client.codec)
-            if options.processes
-            else Runner(handlers, self.tell, loop)
-        )
+    def __init__(self, client: Client, handlers: Handlers, options: Options, owner: Owner) -> None:
+        self._owner = owner
+        self._runner = owner.runner
         self._codec = client.codec
         self._report_progress = client._report_progress
         self._handlers = handlers
@@ -81,7 +90,6 @@ class Engine:
         self._closed: threading.Event | None = None  # set when close() has returned
         self._finished = False
         self._counts: Counter[str] = Counter()
-        self.failure: HoldfastError | None = None
         self._leases = Leases(client._calls, self._on_lost, self._on_cancel)
         self._blocked = Blocked(self.tell)
         self._settlers: list[Settler] = []
@@ -95,7 +103,7 @@ class Engine:
             subscribe["lease"] = to_proto(options.lease)
         if options.release_on_disconnect:
             subscribe["on_disconnect"] = DISCONNECT_RELEASE
-        self._feed = self._open_feed(client, subscribe)
+        self.feed = self._open_feed(client, subscribe)
 
     def _add_settler(self, client: Client) -> Settler:
         settler = Settler(
@@ -112,33 +120,24 @@ class Engine:
     def _open_feed(self, client: Client, subscribe: dict[str, Any]) -> Feed | Feeds:
         return Feed(client._nodes, self, subscribe, not self._options.release_on_disconnect)
 
-    def start(self) -> None:
-        self._feed.start()
-
     def hurry(self) -> None:
         """From now on, no job waits long for others to join its call."""
 
     def status(self) -> WorkerStatus:
-        node, blocked = self._feed.node, self._blocked.limits()
+        """Only `counts`, `abandoned` and `blocked`. The owner knows the rest."""
+        blocked = self._blocked.limits()
         with self._changed:
-            state = "working" if node else "connecting"
-            if self.failure is not None:
-                state = "failed"
-            elif self._closed is not None:
-                state = "closed" if self._closed.is_set() else "closing"
-            elif self.health()[1]:
-                state = "stuck"
-            elif node and blocked:
-                state = "blocked"
-            counts = {name: self._counts[name] for name in OUTCOMES}
-            abandoned = len(self._abandoned)
-            running = len(self._running) + abandoned
-            return WorkerStatus(state, node, running, counts, self.failure, abandoned, blocked)
+            return WorkerStatus(
+                counts={name: self._counts[name] for name in OUTCOMES},
+                abandoned=len(self._abandoned),
+                blocked=blocked,
+            )
 
     @property
-    def is_over(self) -> bool:
-        """Whether the worker is closed or has failed."""
-        return self.failure is not None or (self._closed is not None and self._closed.is_set())
+    def running(self) -> int:
+        """How many handlers run, abandoned ones included."""
+        with self._changed:
+            return len(self._running) + len(self._abandoned)
 
     @property
     def slots(self) -> int:
@@ -200,14 +199,10 @@ class Engine:
             self._leases.lost(key)
 
     def tell(self, event: Event) -> None:
-        log.log(logging.WARNING if event.kind in _WARNINGS else logging.INFO, event.message)
-        tell(self._options.on_event, event)
+        self._owner.tell(event)
 
     def fail(self, error: HoldfastError) -> None:
-        self.failure = error
-        message = f"the server refuses this worker: {error}"
-        log.error(message)
-        tell(self._options.on_event, Event("refused", message, error=error))
+        self._owner.fail(error)
 
     # --- Handlers.
 
@@ -319,7 +314,7 @@ class Engine:
         self._count("lease_lost", job, None)
         self._continue_run(job, deleted=False)
         self._start_waiting()
-        self._feed.top_up()
+        self.feed.top_up()
 
     def _on_cancel(self, job: Job) -> None:
         """The server keeps the job's place in its group and its batch until the job is settled."""
@@ -353,11 +348,12 @@ class Engine:
     def _go_on(self) -> None:
         """A slot may be free."""
         self._start_waiting()
-        self._feed.top_up()
+        self.feed.top_up()
         with self._changed:
             last = self._closed is not None and self._closed.is_set() and not self._running
         if last:
-            threading.Thread(target=self._finish, daemon=True).start()
+            deadline = time.monotonic() + SETTLE_S
+            threading.Thread(target=self.finish_if_idle, args=(deadline,), daemon=True).start()
 
     def _verdict(self, run: Run, error: BaseException | None) -> Verdict:
         job = run.job
@@ -405,7 +401,7 @@ class Engine:
         self._start_waiting()
 
     def _on_progress(self) -> None:
-        self._feed.top_up()
+        self.feed.top_up()
 
     def _count(self, kind: str, job: Job, error: BaseException | None) -> None:
         with self._changed:
@@ -421,54 +417,36 @@ class Engine:
         log.log(level, message)
         tell(listener, Event(kind, message, job=job, error=error))
 
-    # --- The end.
+    # --- The end, in the owner's order of steps. Deadlines are by time.monotonic.
 
-    def close(self, at_most: float = float("inf")) -> bool:
-        """See Worker.close. A second caller waits for the first."""
+    def begin_to_close(self, closed: threading.Event, deadline: float) -> None:
+        """Starts no more jobs. closed: the owner sets it when its close() returns."""
         with self._changed:
-            first = self._closed is None
-            if self._closed is None:
-                self._closed = threading.Event()
-        limit = min(self._options.stop_timeout, at_most)
-        if not first:
-            self._closed.wait(limit + 2 * _SETTLE_S)
-            return not self._running and not self._abandoned
+            self._closed = closed
         self._give_back_waiting()
-        deadline = time.monotonic() + limit
         for settler in self._settlers:
             settler.completer.give_up_at = deadline
-        self._feed.stop()
-        if not self._wait_for_handlers(deadline - time.monotonic()):
-            for run in list(self._running.values()):
-                self._interrupt(run, "stop")
-            self._wait_for_handlers(self._options.stop_grace)
-        self._wait_for_settlers(max(deadline - time.monotonic(), _SETTLE_S))
-        self._feed.close()
-        with self._changed:
-            self._closed.set()
-            ended = not self._running
-        if ended:
-            self._finish()
-        else:
-            log.warning("%d handlers still run; they keep their leases", len(self._running))
-        return ended and not self._abandoned
 
-    def _wait_for_handlers(self, timeout: float) -> bool:
+    def wait_for_handlers(self, deadline: float) -> bool:
         with self._changed:
-            return self._changed.wait_for(lambda: not self._running, max(timeout, 0))
+            timeout = max(deadline - time.monotonic(), 0)
+            return self._changed.wait_for(lambda: not self._running, timeout)
 
-    def _wait_for_settlers(self, timeout: float) -> None:
-        deadline = time.monotonic() + timeout
+    def stop_handlers(self) -> None:
+        for run in list(self._running.values()):
+            self._interrupt(run, "stop")
+
+    def wait_for_settlers(self, deadline: float) -> None:
         for settler in self._settlers:
             settler.wait(max(deadline - time.monotonic(), 0))
 
-    def _finish(self) -> None:
-        """Nothing runs any more, perhaps long after close()."""
+    def finish_if_idle(self, deadline: float) -> int:
+        """Returns how many handlers still run. The last one calls it again, perhaps much later."""
         with self._changed:
-            again, self._finished = self._finished, True
-        if again:
-            return
-        self._wait_for_settlers(_SETTLE_S)
+            if self._running or self._finished:
+                return len(self._running)
+            self._finished = True
+        self.wait_for_settlers(deadline)
         self._leases.close()
-        self._runner.close()
-        self._release_client()
+        self._owner.finished()
+        return 0

@@ -64,7 +64,7 @@ def _is_from_transport(error: Exception) -> bool:
     return trace is not None and trace.tb_frame.f_globals.get("__name__") in (__name__, "ssl")
 
 
-def _connect(endpoint: str, ca: bytes | None) -> socket.socket:
+def _connect(endpoint: str, ca: bytes | None, server_name: str) -> socket.socket:
     host, _, port = endpoint.rpartition(":")
     host = host.strip("[]")
     with contextlib.ExitStack() as on_error:
@@ -75,7 +75,7 @@ def _connect(endpoint: str, ca: bytes | None) -> socket.socket:
             context.minimum_version = ssl.TLSVersion.TLSv1_2
             context.load_verify_locations(cadata=ca.decode("ascii", "ignore"))
             context.set_alpn_protocols(["h2"])
-            connection = context.wrap_socket(connection, server_hostname=host)
+            connection = context.wrap_socket(connection, server_hostname=server_name or host)
         on_error.pop_all()
     return connection
 
@@ -231,7 +231,7 @@ class EnqueueStream:
         # Programs that add only a few jobs do not pay for this import.
         self._http = importlib.import_module("h2.connection").H2Connection()
         self._h2 = importlib.import_module("h2")
-        self._socket = _connect(self._endpoint, self._options.ca)
+        self._socket = _connect(self._endpoint, self._options.ca, self._options.server_name)
         self._http.initiate_connection()
         headers = (
             (":method", "POST"),

@@ -14,6 +14,7 @@ import functools
 import random
 import threading
 import time
+from collections.abc import Sequence
 from typing import Any, Protocol
 
 import grpc
@@ -293,7 +294,7 @@ class Feed:
 class Feeds:
     """Several feeds as one. Together, they take no longer to end than one does."""
 
-    def __init__(self, feeds: list[Feed]) -> None:
+    def __init__(self, feeds: Sequence[Feed | Feeds]) -> None:
         self._feeds = feeds
 
     @property
@@ -309,12 +310,12 @@ class Feeds:
         for feed in self._feeds:
             feed.top_up()
 
-    def stop(self) -> None:
-        deadline = time.monotonic() + _STOP_S
+    def stop(self, timeout: float = _STOP_S) -> None:
+        deadline = time.monotonic() + timeout
         for feed in self._feeds:
             feed.stop(max(deadline - time.monotonic(), 0))
 
-    def close(self) -> None:
-        deadline = time.monotonic() + _CLOSE_S
+    def close(self, timeout: float = _CLOSE_S) -> None:
+        deadline = time.monotonic() + timeout
         for feed in self._feeds:
             feed.close(max(deadline - time.monotonic(), 0))

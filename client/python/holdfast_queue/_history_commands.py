@@ -7,13 +7,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from . import _steps
-from ._attributes import to_attributes
-from ._checks import UINT64_MAX, Group, flag, group_name, plain_function, text, whole
+from ._checks import UINT64_MAX, Group, flag, plain_function, text, whole
 from ._codecs import Codec
 from ._durations import Duration, to_proto
 from ._errors import HoldfastError, add_history_hint, from_status, too_old
 from ._group_commands import GroupCommands
-from ._job_info import JobInfo, outcome_number, to_info
+from ._job_filters import to_filter
+from ._job_info import JobInfo, to_info
 from ._job_names import check_knows_keys, name_job
 from ._progress import Progress
 from ._protocol import VIEW_FULL
@@ -82,21 +82,18 @@ class HistoryCommands(GroupCommands):
         "delayed": it waits for its children.
         """
         fields: dict[str, Any] = {"queue": text(queue, "queue"), "state": state_number(state)}
-        filters: dict[str, tuple[Any, Any]] = {
-            "group": (group, group_name),
-            "outcome": (outcome, outcome_number),
-            "attributes": (attributes, to_attributes),
-            "body_contains": (body_contains, lambda value, name: text(value, name).encode()),
-            "error_contains": (error_contains, text),
-            "batch": (batch, lambda value, name: group_name(value, name, "batch")),
-            "suspended": (flag(suspended, "suspended") or None, flag),
+        filters = {
+            "group": group,
+            "outcome": outcome,
+            "attributes": attributes,
+            "body_contains": body_contains,
+            "error_contains": error_contains,
+            "batch": batch,
+            "suspended": suspended,
         }
-        given = {name: to(one, name) for name, (one, to) in filters.items() if one is not None}
-        token = ""
+        fields["filter"], token = to_filter(filters), ""
         while True:
-            page = self.call(
-                "ListJobs", view=VIEW_FULL, page_token=token, filter=given or None, **fields
-            )
+            page = self.call("ListJobs", view=VIEW_FULL, page_token=token, **fields)
             yield from (to_info(job, self.codec) for job in page.jobs)
             token = page.next_page_token
             if not token:

@@ -304,7 +304,7 @@ class Job:
     def fail(self, error: BaseException | str) -> None:
         """In a handler for many jobs: fails this job when the call ends, and leaves the others.
 
-        error: a text, or whatever a single handler could raise, such as Retry(delay=60), Return(),
+        error: a text, or whatever a single handler could raise, such as Retry(delay=60), Snooze(),
         Bury("no such user") or Skip(). Only the first call counts.
         """
         if not self._in_list:

@@ -285,4 +285,4 @@ class ListEngine(Engine):
 
     def _on_progress(self) -> None:
         self._start_waiting()  # The next jobs of a run may be free.
-        self._feed.top_up()
+        self.feed.top_up()

@@ -9,9 +9,16 @@ from ._errors import HoldfastError, too_old
 from ._new_fields import BY_METHOD, FIRST_VERSIONS
 from ._protocol import METHODS, Method
 
+_LEVEL_OF_ORIGINS = 6
+
 
 def new_field_in(method: str, request: Any, known: int) -> tuple[str, int] | None:
     """The name and the feature level of a field that is set, and is newer than level `known`."""
+    if method == "StartTask":
+        if known < _LEVEL_OF_ORIGINS and request.spec.to_origin:
+            return "sending jobs back", _LEVEL_OF_ORIGINS
+        # A task whose filter is ignored would change all jobs. Its spec has the filter of a list.
+        method, request = "ListJobs", request.spec
     search = BY_METHOD.get(method)
     return search(request, known) if search else None
 

@@ -3,7 +3,7 @@
 returns              the job is done, and the value is its result
 raises Skip          the same, without the rest of the work
 raises Retry         a failure, with a delay of the handler's choice
-raises Return        given back without a failure
+raises Snooze        given back without a failure
 raises Bury          set aside: no more attempts
 raises anything else a failure: the queue's retry policy decides, or else the worker's
 
@@ -29,7 +29,7 @@ log = logging.getLogger("holdfast_queue")
 class Outcome(Exception):
     """A handler or middleware raises or returns this to say what happens to its job.
 
-    With hold_queue, Retry and Return also stop the queue for that long, at most an hour. With
+    With hold_queue, Retry and Snooze also stop the queue for that long, at most an hour. With
     hold_group, they stop only the job's group.
     """
 
@@ -56,7 +56,7 @@ class Retry(Outcome):
 
 
 class Return(Outcome):
-    """The job goes back without a failure, and is ready again after `delay`."""
+    """The older form of Snooze, and its base class. Its first argument is a message."""
 
     delay = 0.0
     hold_queue = 0.0
@@ -74,6 +74,24 @@ class Return(Outcome):
         self.delay = min(seconds(delay, "delay"), DELAY_MAX_S)
         self.hold_queue = min(seconds(hold_queue, "hold_queue"), HOLD_MAX_S)
         self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
+
+
+class Snooze(Return):
+    """The job goes back without a failure, and is ready again after `delay`."""
+
+    def __init__(
+        self,
+        delay: Duration = 0,
+        *,
+        hold_queue: Duration = 0,
+        hold_group: Duration = 0,
+        message: str = "",
+    ) -> None:
+        super().__init__(message, delay=delay, hold_queue=hold_queue, hold_group=hold_group)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """By default, a copy would get the message as its delay."""
+        return type(self), (), {**vars(self), "args": self.args}
 
 
 class Bury(Outcome):

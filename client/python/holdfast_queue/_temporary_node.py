@@ -156,7 +156,7 @@ class TemporaryNode:
         for queue in worker.handlers.queues:
             check_queue(queue)
         check_real_time()
-        if worker._engine is None:
+        if worker._engines is None:
             worker = copy.copy(worker)
             worker._start(loop)
         elif worker.status().state == "closed":

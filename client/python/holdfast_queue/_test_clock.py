@@ -79,8 +79,8 @@ class NodeClock:
             return DrainResult(counts["done"], counts["failed"] + counts["buried"], buried, left)
 
         try:
-            if worker._engine:
-                worker._engine.hurry()
+            if worker._engines:
+                worker._engines.hurry()
             step = f"step {'skip' if advance else 'keep'} {' '.join(worker.handlers.queues)}"
             while not why and not stop.is_set():
                 _, has_work, left, buried, *_ = self.send(step)
@@ -97,8 +97,8 @@ class NodeClock:
             why = "an error"
             raise
         finally:
-            if why and worker._engine:
-                worker._engine.close(_FAILED_STOP_S)
+            if why and worker._engines:
+                worker._engines.close(_FAILED_STOP_S)
             worker.close()
         if why:
             raise DrainError(why, result())

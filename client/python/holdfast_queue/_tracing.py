@@ -37,7 +37,7 @@ def trace_jobs(job: Any, run: Callable[[], Any]) -> Any:
 
     A call for many jobs has one span, which is linked to the span of each producer.
 
-    Any exception but Return, Skip and Suspended marks the span as an error.
+    Any exception but Snooze, Skip and Suspended marks the span as an error.
     """
     with _span(job):
         return run()

@@ -6,7 +6,7 @@ import asyncio
 import os
 import signal
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from types import TracebackType
 from typing import Any, Callable, TypeVar
@@ -15,12 +15,19 @@ from . import _checks, _green, _signals
 from ._aio import AsyncClient
 from ._client import Client
 from ._durations import Duration, seconds, span
-from ._engine import Engine
+from ._engines import Engines
 from ._events import Listener
 from ._fake import FakeHoldfast
-from ._handlers import Collecting, Function, Handlers, ListFunction, ListMiddleware, Middleware
+from ._handlers import (
+    CONCURRENCY_MAX,
+    Collecting,
+    Function,
+    Handlers,
+    ListFunction,
+    ListMiddleware,
+    Middleware,
+)
 from ._limits import ITEMS_MAX
-from ._list_engine import ListEngine
 from ._options import Options, WorkerStatus
 from ._outcomes import Backoff
 
@@ -69,10 +76,11 @@ class Worker:
 
     A handler written with `def` runs on a thread, and may block it. One written with `async def`
     runs on an event loop, and must not block it. When the handler returns, the job is done, and
-    the value is its result. Any exception is a failure, except Return, Bury and Skip. Once
+    the value is its result. Any exception is a failure, except Snooze, Bury and Skip. Once
     job.cancelled is set, a plain return no longer finishes the job.
 
     - `concurrency`: how many jobs run at once. A call for many jobs counts as one; see jobs().
+    - `queue_concurrency`: gives queues their own slots, such as {"video": 2}. See below.
     - `prefetch`: how many more jobs to hold; useful for jobs that take less than 5 ms.
     - `lease`: how long a job stays with this worker if it dies; default: the job's own lease. The
       worker renews leases while a handler runs.
@@ -93,6 +101,11 @@ class Worker:
       and lost node.
     - `name`: identifies the worker in `holdfast workers`, the console and failure records; default:
       HOST:PID.
+
+    **A queue with its own slots** neither takes the slots of `concurrency` nor lends its own. So a
+    backlog of slow jobs in it delays no other queue. It has its own stream, which `holdfast
+    workers` lists, and `prefetch` and the limit of stuck handlers apply to it separately. A queue
+    without a handler raises a ValueError when the worker starts.
 
     **Middleware** is a `def` that calls run(), or an `async def` that awaits it. Either form can
     surround either form of handler, sees its exception, and passes context variables on. A `def`
@@ -122,7 +135,7 @@ class Worker:
     not be importable, and their changes to variables stay in the child. They are not available on
     Windows or under gevent.
 
-    - The worker reuses up to `concurrency` children, which end with it.
+    - The worker reuses up to one child for each slot, and they end with it.
     - A child is killed, with the programs that it started, 2 s after job.cancelled is set. A crash
       fails only its job, and the failure record has the signal or the exit code.
     - A new child that is not ready within 10 s is replaced. Its start does not count toward the
@@ -150,6 +163,7 @@ class Worker:
         on_event: Listener | None = None,
         name: str = "",
         processes: bool = False,
+        queue_concurrency: Mapping[str, int] | None = None,
     ) -> None:
         if isinstance(client, (str, list)):
             raise _checks.wrong_type("client", client, "a Client or an AsyncClient")
@@ -158,7 +172,7 @@ class Worker:
         if lease is not None:
             span(lease, "lease")
         self.options = Options(
-            concurrency=_checks.whole(concurrency, "concurrency", 1, 1000),
+            concurrency=_checks.whole(concurrency, "concurrency", 1, CONCURRENCY_MAX),
             prefetch=_checks.whole(prefetch, "prefetch", 0, 1000),
             lease=None if lease is None else seconds(lease),
             backoff=_backoff(max_attempts, backoff),
@@ -168,15 +182,20 @@ class Worker:
             name=_checks.optional_text(name, "name"),
             processes=_checks.flag(processes, "processes"),
         )
-        self.handlers = Handlers(seconds(timeout, "timeout"), middleware)
+        self.handlers = Handlers(seconds(timeout, "timeout"), middleware, queue_concurrency)
         self._client = client.sync if isinstance(client, AsyncClient) else client
         if isinstance(self._client, FakeHoldfast):
             self._client._watcher.workers.insert(0, self)
-        self._engine: Engine | None = None
+        self._engines: Engines | None = None
         self._pid = os.getpid()
 
-    def job(self, queue: str, *, timeout: Duration | None = None) -> Callable[[F], F]:
-        """Decorates the handler of a queue's jobs. timeout: overrides the worker's.
+    def job(
+        self, queue: str, *, timeout: Duration | None = None, concurrency: int | None = None
+    ) -> Callable[[F], F]:
+        """Decorates the handler of a queue's jobs.
+
+        timeout: overrides the worker's. concurrency: gives the queue its own slots, as
+        queue_concurrency does.
 
         Each job has its own context variables. A handler written with `yield` is rejected.
 
@@ -188,7 +207,7 @@ class Worker:
         **Exceptions** are logged to the logger `holdfast_queue` and stay with the job, with their
         traceback. sys.exit() is a failure too, and so is an exception that only has an outcome as
         its cause. An exception group that holds only outcomes counts as the strongest: Bury, then
-        Retry, Return and Skip. With any other exception in it, the job fails, and the record lists
+        Retry, Snooze and Skip. With any other exception in it, the job fails, and the record lists
         them.
 
         **Returned work.** The worker waits for all coroutines, tasks and futures in the return
@@ -216,7 +235,7 @@ class Worker:
 
         def add(function: F) -> F:
             self._check_not_started()
-            self.handlers.add(queue, function, timeout)
+            self.handlers.add(queue, function, timeout, concurrency)
             return function
 
         return add
@@ -230,6 +249,7 @@ class Worker:
         timeout: Duration | None = None,
         decode: bool = True,
         middleware: Iterable[ListMiddleware] | None = None,
+        concurrency: int | None = None,
     ) -> Callable[[L], L]:
         """Decorates a handler that gets a list of the queue's jobs, as for one bulk insert.
 
@@ -246,6 +266,7 @@ class Worker:
           Pass False if the handler reads job.body.
         - `middleware`: functions of (jobs, run), in place of the worker's. Required if the worker
           has any middleware but trace_jobs, which also takes lists.
+        - `concurrency`: gives the queue its own slots, one for each call.
 
         **Returning** completes all jobs. To give them results, return a list with one for each job
         in the order of `jobs`, or a dict by job or by id. With any other value, the jobs are done,
@@ -274,33 +295,34 @@ class Worker:
 
         def add(function: L) -> L:
             self._check_not_started()
-            self.handlers.add_for_lists(queue, function, timeout, rules, middleware)
+            self.handlers.add_for_lists(
+                queue, function, timeout, concurrency, rules=rules, middleware=middleware
+            )
             return function
 
         return add
 
     def _check_not_started(self) -> None:
-        if self._engine is not None:
+        if self._engines is not None:
             raise RuntimeError("add handlers before the worker starts")
 
     def start(self) -> None:
         """Starts working on background threads, until close()."""
         self._start(None)
 
-    def _start(self, loop: Any) -> Engine:
+    def _start(self, loop: Any) -> Engines:
         if isinstance(self._client, FakeHoldfast):
             raise TypeError("a worker with a FakeHoldfast cannot start: use FakeHoldfast.drain")
         if not self.handlers.queues:
             raise RuntimeError("the worker has no handlers; add one with @worker.job(QUEUE)")
-        if self._engine is not None:
+        if self._engines is not None:
             raise RuntimeError("the worker has already been started")
         _check_platform(self.options.processes)
         self._pid = os.getpid()
-        kind = ListEngine if self.handlers.collected else Engine
-        self._engine = kind(self._client, self.handlers, self.options, loop)
+        self._engines = Engines(self._client, self.handlers, self.options, loop)
         self._client._workers.add(self)
-        self._engine.start()
-        return self._engine
+        self._engines.start()
+        return self._engines
 
     def close(self) -> bool:
         """Takes no more jobs, waits for the running ones, and returns whether all have ended.
@@ -308,11 +330,11 @@ class Worker:
         It takes at most stop_timeout plus 10 s. A handler that is still running keeps its lease
         until it returns or the process exits, so no other worker starts the same job.
         """
-        if self._engine is None:
+        if self._engines is None:
             return True
         if self._pid != os.getpid():
             raise RuntimeError("the worker was started before the fork: it runs only in the parent")
-        ended = self._engine.close()
+        ended = self._engines.close()
         self._client._workers.discard(self)
         return ended
 
@@ -320,21 +342,21 @@ class Worker:
         """Works until SIGTERM or SIGINT, then closes. A second signal ends the process at once.
 
         Raises a HoldfastError if the server refuses the worker and a retry cannot help, and a
-        RuntimeError if abandoned handlers have taken all slots.
+        RuntimeError if abandoned handlers have taken all slots of a queue.
         """
         with _signals.Watch((signal.SIGTERM, signal.SIGINT)) as signals:
-            engine = self._start(None)
+            engines = self._start(None)
             try:
-                while not (signals.received or engine.is_over) and engine.slots > 0:
+                while not (signals.received or engines.is_over or engines.lacks_slots):
                     time.sleep(_CHECK_S)
-                stuck = engine.slots == 0
+                stuck = engines.lacks_slots
             finally:
                 self.close()
-        if engine.failure is not None:
-            raise engine.failure
+        if engines.failure is not None:
+            raise engines.failure
         if stuck:
             raise RuntimeError(
-                f"the worker is stuck: {engine.status().abandoned} handlers never stopped, "
+                f"the worker is stuck: {engines.status().abandoned} handlers never stopped, "
                 "and no slot is left. Restart the process, or use processes=True"
             )
 
@@ -350,21 +372,21 @@ class Worker:
         loop = asyncio.get_running_loop()
         numbers = [signal.SIGTERM] if _signals.is_unclaimed(signal.SIGTERM) else []
         with _signals.Watch(numbers) as signals:
-            engine = self._start(loop)
+            engines = self._start(loop)
             try:
-                while not (signals.received or engine.is_over):
+                while not (signals.received or engines.is_over):
                     await asyncio.sleep(_CHECK_S)
             finally:
                 closer = ThreadPoolExecutor(1)  # Handlers may have filled the loop's executor.
                 closing = loop.run_in_executor(closer, self.close)
                 closer.shutdown(wait=False)
                 await asyncio.shield(closing)
-        if engine.failure is not None:
-            raise engine.failure
+        if engines.failure is not None:
+            raise engines.failure
 
     def status(self) -> WorkerStatus:
         """For health checks and metrics."""
-        return WorkerStatus() if self._engine is None else self._engine.status()
+        return WorkerStatus() if self._engines is None else self._engines.status()
 
     def __enter__(self) -> Worker:
         self.start()

@@ -16,11 +16,12 @@ from collections.abc import Iterable
 from typing import Any
 
 from conformance_endings import act_out
-from conformance_features import drive, say, serve
+from conformance_features import drive, pair, plain, say, serve
 
 from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Skip, Unavailable, Worker
 
 TWO_ERRORS = [OSError("first"), OSError("second")]
+WORKERS = {"serve": serve, "plain": plain, "pair": pair, "endings": act_out}
 SLOW_S = 3.0  # longer than the suite's lease
 
 
@@ -112,20 +113,24 @@ def simulate(fake: FakeHoldfast, queue: str) -> None:
     say("counts", **vars(fake.get_queue(queue).counts))
 
 
+def connect(endpoints: str) -> Client:
+    if endpoints == "environment":
+        return Client.from_environment(timeout=60)
+    return Client(endpoints, timeout=60)
+
+
 def main() -> None:
     role, endpoints, queue = sys.argv[1:]
     logging.basicConfig(format=f"%(asctime)s {role}: %(message)s", level=logging.INFO)
-    with Client(endpoints, timeout=60) as client:
+    with connect(endpoints) as client:
         if role == "fake":
             simulate(FakeHoldfast(), queue)
         elif role == "enqueue":
             enqueue(client, queue, sys.stdin)
         elif role == "cycle":
             cycle(client, sys.stdin)
-        elif role == "serve":
-            serve(client, queue)
-        elif role == "endings":
-            act_out(client, queue)
+        elif role in WORKERS:
+            WORKERS[role](client, queue)
         elif role == "drive":
             drive(client, queue, sys.stdin)
         elif role == "unique":

@@ -19,7 +19,7 @@ from typing import Any, Callable
 
 from conformance_features import say
 
-from holdfast_queue import Bury, Client, Handle, Job, Retry, Return, Skip, Worker
+from holdfast_queue import Bury, Client, Handle, Job, Retry, Skip, Snooze, Worker
 
 FORM = os.environ.get("ENDINGS_FORM", "def")
 LIMIT_S = 0.3
@@ -37,7 +37,7 @@ ERRORS: dict[str, Callable[[], Exception]] = {
     "skip": Skip,
     "bury": Bury,
     "retry": Retry,
-    "snooze": lambda: Return(delay="1h"),
+    "snooze": lambda: Snooze("1h"),
     "retry_later": lambda: Retry(delay="1h"),
 }
 _failed_once: set[int] = set()

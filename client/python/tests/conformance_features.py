@@ -1,4 +1,4 @@
-"""The roles `serve` and `drive` of tests/clients/CONTRACT.md."""
+"""The roles `serve`, `plain`, `pair` and `drive` of tests/clients/CONTRACT.md."""
 
 from __future__ import annotations
 
@@ -9,7 +9,9 @@ import time
 from collections.abc import Iterable
 from typing import Any, Callable
 
-from holdfast_queue import Bury, Client, FollowUp, HoldfastError, Item, Job, Retry, Return, Worker
+from conformance_abilities import Abilities
+
+from holdfast_queue import Bury, Client, FollowUp, HoldfastError, Item, Job, Retry, Snooze, Worker
 
 _output = threading.Lock()
 
@@ -38,10 +40,10 @@ def handle(job: Job) -> Any:
         text = f"{job.ended_batch.done}/{job.ended_batch.failed}/{job.ended_batch.total}"
     return {
         "bury": Bury(text),
-        "snooze": Return(delay="1h"),
+        "snooze": Snooze("1h"),
         "retry": Retry(text, delay="1h"),
-        "hold_group": Return(hold_group="30m"),
-        "hold_queue": Return(hold_queue="30m"),
+        "hold_group": Snooze(hold_group="30m"),
+        "hold_queue": Snooze(hold_queue="30m"),
     }.get(kind, {"text": text})
 
 
@@ -61,6 +63,21 @@ def surround(job: Job, run: Callable[[], Any]) -> None:
 def serve(client: Client, queue: str) -> None:
     worker = Worker(client, concurrency=32, stop_timeout=120, middleware=[surround])
     worker.job(queue)(handle)
+    worker.run()
+
+
+def plain(client: Client, queue: str) -> None:
+    worker = Worker(client)
+    worker.job(queue)(handle)
+    say("defaults", timeout_s=worker.handlers.of(Job(0, queue, b"")).timeout)
+    worker.run()
+
+
+def pair(client: Client, queue: str) -> None:
+    worker = Worker(client, concurrency=2, queue_concurrency={f"{queue}.one": 1})
+    worker.job(queue)(handle)
+    worker.job(f"{queue}.one")(handle)
+    worker.job(f"{queue}.three", concurrency=3)(handle)
     worker.run()
 
 
@@ -98,8 +115,13 @@ def execute(client: Client, queue: str, op: str, **command: Any) -> dict[str, An
 
 
 def drive(client: Client, queue: str, lines: Iterable[str]) -> None:
-    for line in lines:
+    abilities = Abilities(client, queue)
+    for command in map(json.loads, lines):
+        op = command.pop("op")
         try:
-            say("answer", **execute(client, queue, **json.loads(line)))
+            if hasattr(abilities, op):
+                say("answer", **(getattr(abilities, op)(**command) or {}))
+            else:
+                say("answer", **execute(client, queue, op, **command))
         except (HoldfastError, TypeError, ValueError) as error:
             say("answer", error=str(error))

@@ -478,8 +478,11 @@ class WorkerTest(NodeTest):
 
     def test_a_job_goes_back_if_its_steps_cannot_be_read(self) -> None:
         self.intercept("ListSteps", [HoldfastError("no", reason="NOT_PERMITTED")])
-        self.work(lambda job: job.sleep(0))
-        job_id = self.hf.enqueue(self.queue, 0)
+        self.work(lambda job: job.sleep(0) if job.step("s", lambda: "x" * job.data) else None)
+        # Small steps come with the job, so only a large one needs the call.
+        self.hf.enqueue_and_wait(self.queue, 1, timeout=PATIENCE_S)
+        self.assertNotIn("returned", self.kinds())
+        job_id = self.hf.enqueue(self.queue, 200_000)
         wait_until(lambda: "returned" in self.kinds())
         job = self.hf.get_job(job_id)
         self.assertEqual((job.state, job.failures), ("delayed", 0))

@@ -92,7 +92,7 @@ class BlockedTest(NodeTest):
 
     def await_skip(self, worker: Worker) -> None:
         def skips() -> bool:
-            link = worker._engine._feed._link
+            link = worker._engines.all[0].feed._link
             return link is not None and link.skipped == ["a"]
 
         wait_until(skips, "the skip")
@@ -132,7 +132,7 @@ class BlockedTest(NodeTest):
             self.assertEqual(worker.status().blocked, {"a": "IDENTITY_LIMIT"})
             # A job that is on its way when the stream breaks would wait for the end of its lease.
             wait_until(lambda: admin.get_queue("a").counts.reserved == len(self.ran))
-            worker._engine._feed._link.cancel()
+            worker._engines.all[0].feed._link.cancel()
             wait_until(lambda: [event.kind for event in self.events].count("connected") == 2)
             self.await_skip(worker)
             self.assertLessEqual(len(self.ran), 7)
@@ -158,10 +158,10 @@ class BlockedTest(NodeTest):
             respond(feed, link, response)
 
         with self.at_quota(), mock.patch.object(Feed, "_on_response", as_older):
-            engine = self.serve()._engine
+            engine = self.serve()._engines.all[0]
             wait_until(lambda: engine._blocked.counts()["a"] == 4)
-            engine._feed.top_up()
-            link = engine._feed._link
+            engine.feed.top_up()
+            link = engine.feed._link
             self.assertEqual((link.credits, link.skipped, len(self.ran)), (0, [], 4))
 
     def test_a_cancel_ends_the_wait_of_a_complete(self) -> None:
@@ -225,7 +225,7 @@ class CancelTest(NodeTest):
         first, in_run = self.hf.enqueue_many(self.queue, [0, 0], group="g", lease="1h")
         prefetched = self.hf.enqueue(self.queue, 0, lease="1h", priority=2000)
         with contextlib.closing(self.work(self.handle, concurrency=1, prefetch=2)) as worker:
-            wait_until(lambda: len(worker._engine._leases._held) == 3 and self.started)
+            wait_until(lambda: len(worker._engines.all[0]._leases._held) == 3 and self.started)
             for job_id in (in_run, prefetched):
                 self.hf.cancel_job(job_id)
                 wait_until(lambda job_id=job_id: self.outcome(job_id) == "cancelled")

@@ -81,7 +81,7 @@ class ListTest(NodeTest):
         return [job.data for job in self.hf.list_jobs(queue, "ready")]
 
     def held(self, worker: Worker) -> int:
-        return len(worker._engine._leases._held)
+        return len(worker._engines.all[0]._leases._held)
 
     def next_queue(self) -> None:
         self.queue += "+"
@@ -107,7 +107,7 @@ class CollectingTest(ListTest):
         self.add(range(30))
         worker = self.serve(lambda jobs: self.gate.wait(), concurrency=2)
         wait_until(lambda: len(self.calls) == 2)
-        (feed,) = worker._engine._feed._feeds
+        (feed,) = worker._engines.all[0].feed._feeds
         feed.top_up()
         self.assertEqual((self.held(worker), feed._link.credits), (6, 0))
         self.assertEqual(worker.status().running, 2)
@@ -135,7 +135,8 @@ class CollectingTest(ListTest):
                 wait_until(lambda: {h.job.queue for h in held()}.issuperset(others))
 
         def held() -> list[Any]:
-            return [one for one in worker._engine._leases._held.copy().values() if not one.settling]
+            leases = worker._engines.all[0]._leases._held.copy()
+            return [one for one in leases.values() if not one.settling]
 
         worker = self.worker(concurrency=1)
         worker.job(queues[0])(lambda job: note(job.queue))

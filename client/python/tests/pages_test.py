@@ -87,6 +87,10 @@ class ExamplesTest(unittest.TestCase):
             code = (EXAMPLES / "results.py").read_text(encoding="utf-8")
             command = [sys.executable, "-c", code.replace("127.0.0.1:7400", cluster.endpoints)]
             self.assertRegex(subprocess.check_output(command), rb"^total 6\n\d+ was done by \w")
+            self.run_example("slots.py", cluster.endpoints, "to anna")
+            code = (EXAMPLES / "bulk.py").read_text(encoding="utf-8")
+            command = [sys.executable, "-c", code.replace("127.0.0.1:7400", cluster.endpoints)]
+            self.assertEqual(subprocess.check_output(command), b"moved 2 jobs\n")
             printed = self.run_example("groups.py", cluster.endpoints, "tenant-42 204")
             self.assertEqual(printed, "tenant-42 200\ntenant-42 204\n")
             self.assertEqual([group.name for group in hf.list_groups("webhooks")], ["tenant-7"])

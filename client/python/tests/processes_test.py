@@ -40,7 +40,7 @@ class ProcessesTest(NodeTest):
         take, was_cancelled = _processes.Processes._take, []
 
         def slow_take(processes):
-            (run,) = worker._engine._running.values()
+            (run,) = worker._engines.all[0]._running.values()
             was_cancelled.append(run.job.cancelled.wait(0.5))
             return take(processes)
 

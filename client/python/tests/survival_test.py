@@ -117,7 +117,7 @@ class StuckTest(NodeTest):
         thread = threading.Thread(target=asyncio.run, args=(worker.run_async(),), daemon=True)
         thread.start()
         wait_until(lambda: self.reports() == [(1, True)])
-        worker._engine._feed._link.cancel()
+        worker._engines.all[0].feed._link.cancel()
         wait_until(lambda: [event.kind for event in self.events].count("connected") == 2)
         wait_until(lambda: self.reports() == [(1, True)])
         self.release.set()
