@@ -1,6 +1,6 @@
 """Each driver writes the same jobs twice: it rolls back once, and commits once.
 
-The relay must then send what a direct enqueue sends. writer.mjs and writer.go have the same jobs.
+The relay must then send what a direct enqueue sends. The three writers have the same jobs.
 """
 
 import asyncio
@@ -24,6 +24,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from tests.harness.process import run
 from tests.outbox.case import node_project, postgres
 from tests.outbox.gate import GateCase
+from tests.outbox.java import run_java
 
 ODD = "'; -- %s :rows $1 {} \\ \" é😀"
 FIRST = Item(ODD, priority=0, delay="1h", lease=1.5, ttl="2h", attributes={ODD: ODD, "empty": ""},
@@ -147,6 +148,10 @@ class Drivers(GateCase):
         run("tools/go", "-C", "client/go", "run", os.path.abspath("tests/outbox/writer.go"),
             self.queue, ODD, env=self.env)
         self.check(2)
+
+    def test_java(self):
+        run_java("tests/outbox/Writer.java", self.queue, ODD, url=self.url)
+        self.check()
 
     def test_wrong_arguments_leave_the_transaction_usable(self):
         connection = self.connect()

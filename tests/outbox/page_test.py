@@ -6,6 +6,7 @@ import sys
 from tests.clients import pages
 from tests.harness.process import Process, run
 from tests.outbox.case import SCRATCH, Case, node_project, postgres
+from tests.outbox.java import run_java
 
 
 class Page(Case):
@@ -20,12 +21,11 @@ class Page(Case):
         for program in pages.fenced(page, "python"):
             run(sys.executable, "-c", program,
                 env=env | {"DJANGO_SETTINGS_MODULE": "site_settings"})
-        env["JDBC_DATABASE_URL"] = (f"jdbc:postgresql://{info.host}:{info.port}/{info.dbname}"
-                                    f"?user=app&password={postgres().password}")
+        (SCRATCH / "SignUp.java").write_text(*pages.fenced(page, "java"))
+        run_java(SCRATCH / "SignUp.java", url=env["DATABASE_URL"])
         for language, file, command in [
             ("js", node_project() / "page.mjs", ["node"]),
             ("go", SCRATCH / "page.go", ["tools/go", "-C", "client/go", "run"]),
-            ("java", SCRATCH / "SignUp.java", ["java", "-cp", f"{sys.prefix}/postgresql.jar"]),
         ]:
             file.write_text(*pages.fenced(page, language))
             run(*command, file, env=env)
