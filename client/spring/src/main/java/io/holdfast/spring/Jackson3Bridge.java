@@ -1,0 +1,71 @@
+package io.holdfast.spring;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import org.springframework.beans.factory.BeanFactory;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * Lets {@code Codec.json} use a mapper of Jackson 3, by overriding the two methods that it calls. A
+ * separate codec would not do: the client stores its results as opaque bytes, which the console and
+ * other languages do not read as JSON.
+ */
+final class Jackson3Bridge extends ObjectMapper {
+  private static final long serialVersionUID = 1;
+
+  private final JsonMapper mapper;
+
+  private Jackson3Bridge(JsonMapper mapper) {
+    this.mapper = mapper;
+  }
+
+  /** Returns null if the application has no such mapper. */
+  static ObjectMapper find(BeanFactory beans) {
+    JsonMapper mapper = beans.getBeanProvider(JsonMapper.class).getIfAvailable();
+    return mapper == null ? null : new Jackson3Bridge(mapper);
+  }
+
+  @Override
+  public void writeValue(JsonGenerator output, Object value) throws IOException {
+    try {
+      output.writeRawValue(mapper.writeValueAsString(value));
+    } catch (JacksonException error) {
+      throw new IOException(error.getMessage(), error);
+    }
+  }
+
+  @Override
+  public <T> T readValue(JsonParser input, JavaType type) throws IOException {
+    var json = new ByteArrayOutputStream();
+    try (JsonGenerator copy = createGenerator(json)) {
+      while (input.nextToken() != null) {
+        if (input.currentToken().isNumeric()) {
+          copy.writeNumber(input.getText()); // A double would lose digits.
+        } else {
+          copy.copyCurrentEvent(input);
+        }
+      }
+    }
+    try {
+      return mapper.readValue(json.toByteArray(), convert(type));
+    } catch (JacksonException error) {
+      throw new IOException(error.getMessage(), error);
+    }
+  }
+
+  private tools.jackson.databind.JavaType convert(JavaType type) {
+    var types = mapper.getTypeFactory();
+    if (type.isArrayType()) {
+      return types.constructArrayType(convert(type.getContentType()));
+    }
+    var parameters = type.getBindings().getTypeParameters().stream()
+        .map(this::convert).toArray(tools.jackson.databind.JavaType[]::new);
+    return parameters.length == 0 ? types.constructType(type.getRawClass())
+        : types.constructParametricType(type.getRawClass(), parameters);
+  }
+}
