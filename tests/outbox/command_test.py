@@ -34,6 +34,8 @@ class Command(Case):
             (["--table=missing"], 1, "holdfast-relay migrate"),
             (["--table=a;b"], 2, "SCHEMA.NAME"),
             (["--poll=5"], 2, "unit"),
+            (["--listen-http=7490"], 2, "HOST:PORT"),
+            (["--listen-http", self.node.address], 1, "could not open --listen-http"),
             ([self.url], 2, "command"),
             (["--database="], 1, "DATABASE_URL"),
             (["--database", self.url + "x"], 1, "does not exist"),

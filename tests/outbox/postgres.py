@@ -31,9 +31,11 @@ class Postgres:
     """A server that syncs its commits. It runs until close().
 
     With `original`, it starts from a physical copy of that server, and with `standby` follows it.
+    With `unix_socket`, it also listens in `folder`.
     """
 
-    def __init__(self, original: "Postgres | None" = None, *, standby: bool = False) -> None:
+    def __init__(self, original: "Postgres | None" = None, *, standby: bool = False,
+                 unix_socket: bool = False) -> None:
         self._temporary = temporary_folder()
         self.folder = pathlib.Path(self._temporary.name)
         self.port = ports.reserve_port()
@@ -51,7 +53,8 @@ class Postgres:
         subprocess.run([*create, "--no-sync", "-D", str(data)], check=True,
                        stdout=subprocess.DEVNULL, **_AS_USER)
         self._server = Process(
-            [_program("postgres"), "-D", data, "-h", ports.HOST, "-p", self.port, "-k", "",
+            [_program("postgres"), "-D", data, "-h", ports.HOST, "-p", self.port,
+             "-k", self.folder if unix_socket else "",
              "--dynamic_shared_memory_type=mmap", "--timezone=Asia/Kathmandu"], **_AS_USER)
         self.start()
 
@@ -104,13 +107,27 @@ class Postgres:
 
     def kill(self) -> None:
         """Kills the children too, so that nothing flushes the WAL's buffers."""
-        pid = self._server.pid
         self._server.signal(signal.SIGSTOP)
+        self._signal_children(signal.SIGKILL)
+        self._server.kill()
+
+    @contextlib.contextmanager
+    def frozen(self) -> Iterator[None]:
+        """Connections stay open, but get no response."""
+        self._server.signal(signal.SIGSTOP)
+        try:
+            self._signal_children(signal.SIGSTOP)
+            yield
+        finally:
+            self._signal_children(signal.SIGCONT)
+            self._server.signal(signal.SIGCONT)
+
+    def _signal_children(self, number: int) -> None:
+        pid = self._server.pid
         for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
             with contextlib.suppress(OSError):
                 if int(stat.read_text().rpartition(")")[2].split()[1]) == pid:
-                    os.kill(int(stat.parent.name), signal.SIGKILL)
-        self._server.kill()
+                    os.kill(int(stat.parent.name), number)
 
     def close(self) -> None:
         self._server.signal(signal.SIGQUIT)

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable
 
 from tools.packaging import layout, npm, versions, wheel
 
@@ -25,24 +26,42 @@ def _run(folder: pathlib.Path, *command: str | pathlib.Path) -> None:
                    timeout=_BUILD_TIMEOUT_S)
 
 
-def build_libraries(out: pathlib.Path) -> list[pathlib.Path]:
-    """Builds the wheel holdfast-queue and the npm package holdfast, in a copy of their sources."""
+def _build(folder: str, pack: Callable[[pathlib.Path, pathlib.Path], None],
+           out: pathlib.Path) -> pathlib.Path:
+    """Runs `pack(sources, built)` in a copy of a library's sources, and returns its one file."""
     with tempfile.TemporaryDirectory(prefix="holdfast-libraries-") as scratch:
         root = pathlib.Path(scratch)
-        for part in ("client/python", "client/node", "proto"):
+        for part in (folder, "proto"):
             shutil.copytree(layout.ROOT / part, root / part, ignore=_BUILT)
-        built, node = root / "built", root / "client/node"
-        _run(root, sys.executable, "-m", "venv", "venv")
-        _run(root, root / "venv/bin/pip", "wheel", "--quiet", "--disable-pip-version-check",
-             "--no-deps", "--wheel-dir", built, "./client/python")
-        _run(node, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
-        # Not left to `npm pack`, which skips the build if the user's settings forbid scripts.
-        _run(node, "node", "build.mjs")
-        _run(node, "npm", "pack", "--ignore-scripts", "--silent", "--pack-destination", built)
-        packages = sorted(built.iterdir())
-        for package in packages:
-            layout.put(out / package.name, package.read_bytes())
-    return [out / package.name for package in packages]
+        (built := root / "built").mkdir()
+        pack(root / folder, built)
+        (package,) = built.iterdir()
+        layout.put(out / package.name, package.read_bytes())
+    return out / package.name
+
+
+def _pack_python(sources: pathlib.Path, built: pathlib.Path) -> None:
+    root = built.parent
+    _run(root, sys.executable, "-m", "venv", "venv")
+    _run(root, root / "venv/bin/pip", "wheel", "--quiet", "--disable-pip-version-check",
+         "--no-deps", "--wheel-dir", built, sources)
+
+
+def _pack_node(sources: pathlib.Path, built: pathlib.Path) -> None:
+    _run(sources, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
+    # Not left to `npm pack`, which skips the build if the user's settings forbid scripts.
+    _run(sources, "node", "build.mjs")
+    _run(sources, "npm", "pack", "--ignore-scripts", "--silent", "--pack-destination", built)
+
+
+def build_python_library(out: pathlib.Path) -> pathlib.Path:
+    """Builds the wheel holdfast-queue."""
+    return _build("client/python", _pack_python, out)
+
+
+def build_libraries(out: pathlib.Path) -> list[pathlib.Path]:
+    """Builds the npm package holdfast and the wheel holdfast-queue."""
+    return [_build("client/node", _pack_node, out), build_python_library(out)]
 
 
 def complete(out: pathlib.Path, *, version: str) -> list[pathlib.Path]:

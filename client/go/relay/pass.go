@@ -124,6 +124,7 @@ func (r *relay) record(ctx context.Context, p *pass, c claim, o outcome) (time.D
 		p.end()
 		return 0, err
 	}
+	r.health.noteOutcome(c.Queue, o)
 	if o.newSeries {
 		r.kept.Delete(c.Queue) // A copy may be using the series, so adopt has to ask again.
 	}
@@ -140,6 +141,7 @@ func (r *relay) record(ctx context.Context, p *pass, c claim, o outcome) (time.D
 }
 
 func (r *relay) stall(ctx context.Context, c claim, cause error) (time.Duration, error) {
+	r.health.noteFailure(&r.health.cluster, c.Queue, describe(cause))
 	r.logObstacle(c, describe(cause))
 	return c.backoff(), r.postpone(ctx, c, describe(cause))
 }

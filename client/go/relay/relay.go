@@ -17,6 +17,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"time"
 
@@ -43,6 +44,8 @@ type Config struct {
 	Poll time.Duration
 	// Logger gets refusals and outages. Default: slog.Default().
 	Logger *slog.Logger
+	// HTTP serves /metrics, /healthz and /readyz, without authentication. Run closes it. Optional.
+	HTTP net.Listener
 }
 
 type relay struct {
@@ -51,6 +54,7 @@ type relay struct {
 	admin   holdfastv1.AdminClient
 	log     *slog.Logger
 	wakeups chan struct{}
+	health  health
 
 	passes   chan struct{} // a semaphore of passesMax
 	calls    chan struct{} // a semaphore of callsMax
@@ -66,6 +70,9 @@ type relay struct {
 // It waits out outages of the database and of the cluster. It returns an error for a wrong Config,
 // or if the database refuses the login or lacks the table at the start.
 func Run(ctx context.Context, cluster grpc.ClientConnInterface, config Config) error {
+	if config.HTTP != nil {
+		defer config.HTTP.Close()
+	}
 	if config.Poll < 0 {
 		return fmt.Errorf("the poll interval %v is negative", config.Poll)
 	}
@@ -74,6 +81,9 @@ func Run(ctx context.Context, cluster grpc.ClientConnInterface, config Config) e
 		return err
 	}
 	defer r.pool.Close()
+	if config.HTTP != nil {
+		defer r.serve(ctx, config.HTTP)()
+	}
 	if _, err := r.scan(ctx, lastQueue); isSetupError(err) {
 		return explain(err)
 	}
@@ -125,6 +135,7 @@ func (r *relay) schedule(ctx, work context.Context, poll time.Duration) {
 		err := r.startPasses(ctx, work)
 		database.note(ctx, err)
 		if err != nil {
+			r.health.database.errors.Add(1)
 			pause(ctx, retryPause)
 			continue
 		}
@@ -168,9 +179,12 @@ func (r *relay) startPasses(ctx, work context.Context) error {
 // runPass gives up its slot after each step, so queues take turns.
 func (r *relay) runPass(ctx, work context.Context, p *pass) {
 	for p.after < p.last && acquire(ctx, r.calls) {
+		r.health.steps.Store(p.queue, time.Now())
 		wait, err := r.step(work, p)
+		r.health.steps.Delete(p.queue)
 		<-r.calls
 		if err != nil {
+			r.health.noteFailure(&r.health.database, p.queue, describe(err))
 			r.log.Warn("could not relay a queue; retrying", "queue", p.queue, "error", err)
 			if isRejection(err) {
 				_ = r.reportFailure(work, p.queue, err) // The log has the cause in any case.

@@ -26,6 +26,8 @@ var (
 	tlsMode     = regexp.MustCompile(`(?i)(^|[&;])sslmode=`)
 	// JDBC's TLS factories that only follow sslmode.
 	plainFactory = regexp.MustCompile(`\.(NonValidating|LibPQ)Factory$`)
+	// In this form, no part of a password can land in another field.
+	quotedPairs = regexp.MustCompile(`(?s)^(\w+='([^'\\]|\\.)*' ?)+$`)
 	// JDBC has about a hundred parameters in this style, and PostgreSQL has the three below.
 	camelCase      = regexp.MustCompile(`^[a-z0-9]*[A-Z][A-Za-z0-9]*$`)
 	serverSettings = []string{"datestyle", "intervalstyle", "timezone"}
@@ -87,7 +89,11 @@ func parseDatabase(text string) (*pgxpool.Config, error) {
 	if file, ok := errors.AsType[*fs.PathError](err); ok {
 		return nil, fmt.Errorf("could not read a file of the database setting: %w", file)
 	}
-	if err != nil || isMisread(config.ConnConfig) {
+	if err != nil && strings.Contains(err.Error(), "failed to read service") {
+		return nil, errors.New("could not find the database's service in PGSERVICEFILE, " +
+			"or else in ~/.pg_service.conf")
+	}
+	if err != nil || (isMisread(config.ConnConfig) && !quotedPairs.MatchString(text)) {
 		return nil, errDatabase
 	}
 	if needsTLS && allowsPlainText(config.ConnConfig) {

@@ -16,6 +16,7 @@ func TestFormsOfTheDatabaseSettingAgree(t *testing.T) {
 		"jdbc:postgresql:shop?user=app&amp;password=p%40ss&stringtype=unspecified",
 		"r2dbc:pool:postgresql://app:p%40ss@127.0.0.1/shop?maxSize=5",
 		"host=127.0.0.1 user=app password=p@ss dbname=shop",
+		"host='127.0.0.1' user='app' password='p@ss' dbname='shop'",
 	} {
 		config, err := parseDatabase(text)
 		if err != nil || config.ConnConfig.Password != "p@ss" ||

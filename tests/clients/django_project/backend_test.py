@@ -84,6 +84,17 @@ class TasksTest(WorkerTest):
         self.assertEqual(self.worker.wait(), 0)
         self.assertEqual((job_of(running).outcome, job_of(elsewhere).state), ("done", "ready"))
 
+    def test_a_queue_with_its_own_slots_does_not_block_the_others(self):
+        self.work("--backend=direct", "--concurrency=1", "--queue-concurrency", " own = 2,")
+        gate = self.worker.folder / "gate"
+        slow = tasks.wait_for.using(backend="direct", queue_name="own")
+        running = [self.reach(slow.enqueue(str(gate)), "RUNNING") for _ in range(2)]
+        self.worker.wait_until(lambda: all(map(self.signals_of, running)))
+        self.reach(echo.using(backend="direct").enqueue())
+        gate.touch()
+        for result in running:
+            self.reach(result)
+
     def test_a_task_that_gives_up_at_a_deploy_stays_ready(self):
         self.work("--queue", "own", "--stop-timeout", "0.01")
         result = tasks.end.using(queue_name="own").enqueue("give up")
@@ -189,7 +200,10 @@ class InputTest(WorkerTest):
 
     def test_the_command_names_the_wrong_flag(self):
         for flag, text in (("--backend=typo", "typo"), ("--queue=typo", "typo"),
-                           ("--timeout=soon", "timeout"), ("--concurrency=0", "concurrency")):
+                           ("--timeout=soon", "timeout"), ("--concurrency=0", "concurrency"),
+                           ("--queue-concurrency=own", "QUEUE=N"),
+                           ("--queue-concurrency=own=0", "1 or more"),
+                           ("--queue-concurrency=typo=1", "typo")):
             self.assertRaisesRegex(CommandError, text, call_command, "holdfast_worker", flag)
 
     def test_threads_share_a_client(self):

@@ -1,5 +1,6 @@
 """Runs the real management command and the real relay for a test."""
 
+import atexit
 import functools
 import os
 import pathlib
@@ -9,9 +10,8 @@ import unittest
 from django.core.management import call_command
 from django.db import connection
 
-from tests.harness.process import Process, run
-
-BUILD_S = 900
+from tests.harness.process import Process, temporary_folder
+from tools.packaging import elf, layout, relay
 
 
 def start_worker(*flags: str) -> Process:
@@ -20,14 +20,20 @@ def start_worker(*flags: str) -> Process:
 
 
 @functools.cache
+def relay_program() -> pathlib.Path:
+    folder = temporary_folder()
+    atexit.register(folder.cleanup)
+    return relay.build(layout.ROOT, elf.HOST, pathlib.Path(folder.name))
+
+
+@functools.cache
 def create_tables() -> None:
-    run("tools/relay", "migrate", "--database", os.environ["DATABASE_URL"], timeout_s=BUILD_S)
     call_command("migrate", verbosity=0)
 
 
 def start_relay() -> Process:
     create_tables()
-    return Process(["tools/relay", "run", "--database", os.environ["DATABASE_URL"]])
+    return Process([relay_program(), "run", "--database", os.environ["DATABASE_URL"]])
 
 
 def outbox_rows() -> int:

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"os"
 	"os/signal"
 	"strconv"
@@ -56,6 +57,11 @@ func run(ctx context.Context, s *settings) error {
 		return err
 	}
 	defer cluster.Close()
+	if s.listenHTTP != "" {
+		if s.HTTP, err = net.Listen("tcp", s.listenHTTP); err != nil {
+			return fmt.Errorf("could not open --listen-http: %w", err)
+		}
+	}
 	return relay.Run(ctx, cluster, s.Config)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ Usage: holdfast-relay [COMMAND] [FLAGS]
   --database URL           default: DATABASE_URL. Other users can see a password in a flag
   --table [SCHEMA.]NAME    default: holdfast_outbox
   --poll DURATION          how often to look for rows without a notification; default: 1s
+  --listen-http HOST:PORT  serve /metrics, /healthz and /readyz; default: none
   --log-format text|json   default: text
   --endpoint HOST:PORT,..  default: HOLDFAST_ENDPOINT, else 127.0.0.1:7400
   --token-file FILE        default: HOLDFAST_TOKEN_FILE, else the token in HOLDFAST_TOKEN
@@ -40,6 +42,7 @@ Usage: holdfast-relay [COMMAND] [FLAGS]
 type settings struct {
 	relay.Config
 	command, endpoint, tokenFile string
+	listenHTTP                   string
 	useTLS, wantsVersion         bool
 	ca, cert, key, serverName    string
 }
@@ -102,6 +105,14 @@ func (s *settings) flags() *flag.FlagSet {
 		s.Poll, err = time.ParseDuration(strings.TrimSpace(text))
 		if err != nil || s.Poll < time.Millisecond {
 			return errors.New("it must be at least 1ms and have a unit, such as 100ms or 5s")
+		}
+		return nil
+	})
+	flags.Func("listen-http", "", func(text string) error {
+		if s.listenHTTP = strings.TrimSpace(text); s.listenHTTP == "" || s.listenHTTP == "none" {
+			s.listenHTTP = ""
+		} else if _, port, err := net.SplitHostPort(s.listenHTTP); err != nil || port == "" {
+			return errors.New("it must be HOST:PORT, such as 127.0.0.1:7490, or none")
 		}
 		return nil
 	})

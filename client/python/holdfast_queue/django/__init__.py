@@ -6,5 +6,6 @@ TASKS = {"default": {"BACKEND": "holdfast_queue.django.HoldfastBackend"}}
 
 from ._backend import HoldfastBackend
 from ._execution import current_job
+from ._outbox_table import create_outbox
 
-__all__ = ["HoldfastBackend", "current_job"]
+__all__ = ["HoldfastBackend", "create_outbox", "current_job"]

@@ -11,12 +11,13 @@ from typing import Any
 from django.apps import apps
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
+from django.core.management.base import CommandError
 from django.db import connections, transaction
 
 from .._client import Client
 from .._job_fields import JobOptions
 from .._job_info import JobInfo
-from ._framework import BaseTaskBackend, InvalidTask, TaskResultDoesNotExist, signals
+from ._framework import BaseTaskBackend, InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from ._message import Message, UnknownTask
 from ._receipts import note_job, receipts, refusal_of
 from ._search import NotLocated, follow, read_job, search
@@ -175,3 +176,11 @@ class HoldfastBackend(BaseTaskBackend):
         ):
             message = f"OUTBOX_DATABASE: {database!r} is not a PostgreSQL database in DATABASES"
             yield checks.Error(message, id="holdfast.E003")
+
+
+def backend_of_command(alias: str) -> HoldfastBackend:
+    """The backend that a management command's --backend names."""
+    backend = task_backends[alias] if alias in task_backends else None  # noqa: SIM401
+    if not isinstance(backend, HoldfastBackend):
+        raise CommandError(f"TASKS[{alias!r}] is not a HoldfastBackend")
+    return backend

@@ -53,10 +53,11 @@ class Settings:
         self.database = self._text("OUTBOX_DATABASE")
         self.table = self._text("OUTBOX_TABLE")
         self.outbox = Outbox(self.table)
+        self.token, self.tls = self._value("TOKEN"), self._value("TLS")
         self.client = Client(
             self._value("ENDPOINTS"),
-            token=self._value("TOKEN"),
-            tls=self._value("TLS"),
+            token=self.token,
+            tls=self.tls,
             timeout=self._number("TIMEOUT"),
         )
 

@@ -15,9 +15,8 @@ from django.db import connections
 from django.utils.module_loading import autodiscover_modules, import_string
 
 from holdfast_queue import HoldfastError, Worker
-from holdfast_queue.django._backend import HoldfastBackend
+from holdfast_queue.django._backend import HoldfastBackend, backend_of_command
 from holdfast_queue.django._execution import run_job
-from holdfast_queue.django._framework import task_backends
 from holdfast_queue.django._isolation import around_middleware
 from holdfast_queue.django._worker_imports import note_worker
 
@@ -37,6 +36,21 @@ def _queues(backend: HoldfastBackend, given: list[str]) -> list[str]:
     if backend.queues and (unknown := names - backend.queues):
         raise CommandError(f"the backend's QUEUES does not have {', '.join(sorted(unknown))}")
     return [backend.settings.queue(name) for name in sorted(names)]
+
+
+def _queue_concurrency(
+    backend: HoldfastBackend, given: list[str], served: list[str]
+) -> dict[str, int]:
+    slots: dict[str, int] = {}
+    for pair in filter(None, (pair.strip() for one in given for pair in one.split(","))):
+        name, _, number = (part.strip() for part in pair.partition("="))
+        if not name or not number.isdecimal() or int(number) < 1:
+            raise CommandError(f"--queue-concurrency {pair!r} is not QUEUE=N, with N of 1 or more")
+        queue = backend.settings.queue(name)
+        if queue not in served:
+            raise CommandError(f"--queue-concurrency names {name}, which the worker does not serve")
+        slots[queue] = int(number)
+    return slots
 
 
 def _close_connections() -> None:
@@ -62,6 +76,12 @@ class Command(BaseCommand):
         add("--backend", default="default", help="an alias in the setting TASKS")
         add("--queue", action="append", help="names, with commas; default: all in QUEUES")
         add("--concurrency", type=int, default=10, help="tasks at once; default: 10")
+        add(
+            "--queue-concurrency",
+            action="append",
+            metavar="QUEUE=N",
+            help="give a queue its own N slots, apart from --concurrency; several with commas",
+        )
         add("--processes", action="store_true", help="run tasks in child processes")
         add("--timeout", type=_duration, default="1h", help="for a task; default: 1h; 0: none")
         add("--stop-timeout", type=_duration, default="25s", help="after SIGTERM; default: 25s")
@@ -69,10 +89,7 @@ class Command(BaseCommand):
         add("--name", default="", help="the worker's name; default: HOST:PID")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        alias = options["backend"]
-        if alias not in task_backends or not isinstance(task_backends[alias], HoldfastBackend):
-            raise CommandError(f"TASKS[{alias!r}] is not a HoldfastBackend")
-        backend = task_backends[alias]
+        backend = backend_of_command(options["backend"])
         note_worker()
         autodiscover_modules("tasks")
         for module in backend.settings.modules:
@@ -93,11 +110,15 @@ class Command(BaseCommand):
 
     def _create_worker(self, backend: HoldfastBackend, options: dict[str, Any]) -> Worker:
         middleware = [import_string(path) for path in backend.settings.middleware]
+        queues = _queues(backend, options["queue"] or [])
         worker = Worker(
             backend.client,
             middleware=[around_middleware, *middleware] if middleware else [],
+            queue_concurrency=_queue_concurrency(
+                backend, options["queue_concurrency"] or [], queues
+            ),
             **{name: options[name] for name in _WORKER_OPTIONS},
         )
-        for queue in _queues(backend, options["queue"] or []):
+        for queue in queues:
             worker.job(queue)(functools.partial(run_job, backend, options["name"]))
         return worker
