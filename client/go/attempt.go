@@ -32,39 +32,39 @@ func newAttempt(w *Worker, message *pb.Job) *attempt {
 }
 
 // startAttempt does not block. Jobs get their slots in the order of these calls.
-func startAttempt(w *Worker, message *pb.Job) {
+func startAttempt(w *Worker, slots *slots, message *pb.Job) {
 	a := newAttempt(w, message)
-	w.slots.arrive()
+	slots.arrive()
 	var ahead *place
 	if a.place, ahead = w.runs.join(message); ahead == nil {
-		a.requestSlot()
+		a.requestSlot(slots)
 	} else {
 		w.blocked.addInLine(message.Queue, 1)
 	}
 	go func() {
 		verdict := Snooze(0)
-		if a.awaitTurn(ahead) {
+		if a.awaitTurn(slots, ahead) {
 			verdict = w.supervise(a.ctx, message.Queue, a)
 		}
-		w.slots.release(a.ticket)
-		a.finish(a.settle(verdict), w.slots.end)
+		slots.release(a.ticket)
+		a.finish(a.settle(verdict), slots.end)
 	}()
 }
 
-func (a *attempt) requestSlot() {
-	a.ticket = a.w.slots.request()
+func (a *attempt) requestSlot(slots *slots) {
+	a.ticket = slots.request()
 	if a.place != nil {
 		close(a.place.queued)
 	}
 }
 
 // awaitTurn returns false if the job must go back without running.
-func (a *attempt) awaitTurn(ahead *place) bool {
+func (a *attempt) awaitTurn(slots *slots, ahead *place) bool {
 	if ahead != nil {
 		if !a.waitInLine(ahead) {
 			return false
 		}
-		a.requestSlot()
+		a.requestSlot(slots)
 	}
 	select {
 	case <-a.ticket:

@@ -41,7 +41,7 @@ type blockedWarning struct {
 
 func newBlockedQueues(w *Worker) *blockedQueues {
 	return &blockedQueues{
-		options: &w.options, log: w.client.log, changed: w.slots.changed.signal,
+		options: &w.options, log: w.client.log, changed: w.signalFeeds,
 		warnings: map[string]blockedWarning{},
 		blocked:  map[string]BlockedQueue{}, inLine: map[string]int{},
 	}
@@ -122,12 +122,12 @@ type parked struct {
 	skipped            []string // The queues that have too many of them, sorted.
 }
 
-// parked looks only at the queues that have one of these handlers.
-func (b *blockedQueues) parked(handlers map[string]layer, jobsMax int) (p parked) {
+// parked looks only at the given queues, which are sorted.
+func (b *blockedQueues) parked(queues []string, jobsMax int) (p parked) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for queue, blocked := range b.blocked {
-		if handlers[queue] == nil {
+		if _, found := slices.BinarySearch(queues, queue); !found {
 			continue
 		}
 		p.completing += blocked.Jobs

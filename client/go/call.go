@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/api/managev1"
 	"holdfast.example/holdfast/api/pushv1"
 	"holdfast.example/holdfast/api/schedulev1"
 )
@@ -27,6 +28,7 @@ type call struct {
 	attempt  time.Duration // How long a node may take before the next one is tried. 0: the default.
 	stream   bool          // This Enqueue may use the node's stream.
 	unsure   bool          // An attempt may have been executed.
+	prepare  func()        // Updates the request before each attempt. It may be nil.
 
 	endsAtLimit bool // The caller waits for room itself, so that it can report the wait.
 }
@@ -64,7 +66,8 @@ func (c *call) repeatable() bool {
 	service, _, _ := strings.Cut(strings.TrimPrefix(c.method, "/"), "/")
 	switch service {
 	case pb.Holdfast_ServiceDesc.ServiceName, pb.Admin_ServiceDesc.ServiceName,
-		schedulev1.Schedules_ServiceDesc.ServiceName, pushv1.Push_ServiceDesc.ServiceName:
+		schedulev1.Schedules_ServiceDesc.ServiceName, pushv1.Push_ServiceDesc.ServiceName,
+		managev1.Manage_ServiceDesc.ServiceName:
 		return true
 	}
 	return false

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/api/managev1"
 	"holdfast.example/holdfast/api/pushv1"
 	"holdfast.example/holdfast/api/schedulev1"
 	"holdfast.example/holdfast/internal/endpoint"
@@ -27,7 +28,8 @@ type Client struct {
 }
 
 // Connect returns a client for endpoints such as "node-1:7400,node-2:7400". It fails only for
-// invalid arguments, because connections open at their first use.
+// invalid arguments, because connections open at their first use. It reads no environment
+// variables: see [FromEnvironment].
 func Connect(endpoints string, options ...ClientOption) (*Client, error) {
 	addresses, err := endpoint.ParseList(endpoints)
 	if err != nil {
@@ -70,6 +72,9 @@ func (c *Client) Schedules() schedulev1.SchedulesClient { return schedulev1.NewS
 
 // Push returns the calls for queues that push their jobs to URLs.
 func (c *Client) Push() pushv1.PushClient { return pushv1.NewPushClient(c) }
+
+// Manage returns the calls for daily operation: problems, workers, failures and tasks.
+func (c *Client) Manage() managev1.ManageClient { return managev1.NewManageClient(c) }
 
 // Invoke implements [grpc.ClientConnInterface], so that generated clients get failover, leader
 // hints and the client's timeout. A request without a request id is copied and gets a new one.

@@ -148,6 +148,9 @@ func (c *cluster) attempt(ctx context.Context, n *node, call *call, patience tim
 	if failure := checkVersion(ctx, n, call.request); failure != nil {
 		return failure
 	}
+	if call.prepare != nil {
+		call.prepare()
+	}
 	header, failure := n.send(ctx, call)
 	if failure != nil {
 		if failure.Reason == "" {

@@ -23,6 +23,7 @@ const drainWait = 50 * time.Millisecond
 //	              └──────────────────runs again alone───────────────┘
 type collector struct {
 	w       *Worker
+	slots   *slots
 	queue   string
 	options JobsOptions
 	handle  func(context.Context, *jobsCall) error
@@ -51,7 +52,8 @@ func newCollector(
 	w *Worker, queue string, options JobsOptions, handle func(context.Context, *jobsCall) error,
 ) *collector {
 	return &collector{
-		w: w, queue: queue, options: options, handle: handle, wake: newWakeUp(), room: newWakeUp(),
+		w: w, queue: queue, slots: w.pools.of(queue), options: options, handle: handle,
+		wake: newWakeUp(), room: newWakeUp(),
 	}
 }
 
@@ -66,7 +68,7 @@ func (c *collector) receive(messages []*pb.Job) {
 		job.unwatch = context.AfterFunc(job.ctx, c.wake.signal)
 		jobs[i] = job
 	}
-	c.w.slots.collect(len(jobs))
+	c.slots.collect(len(jobs))
 	c.update(func() {
 		c.unfinished += len(jobs)
 		c.admit(jobs)
@@ -88,7 +90,7 @@ func (c *collector) admit(jobs []*collectedJob) {
 func (c *collector) demand(bool) (int, []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	size, concurrency := c.options.MaxJobs, c.w.options.Concurrency
+	size, concurrency := c.options.MaxJobs, c.slots.concurrency
 	prefetched := (c.w.options.Prefetch + size - 1) / size
 	filling := prefetched + min(concurrency-c.calls, 1)
 	unfinishedMax := 2 * size * (concurrency + prefetched)
@@ -128,10 +130,10 @@ func (c *collector) run() {
 			slot, granted = nil, false
 			continue
 		case granted:
-			c.w.slots.releaseCall(slot)
+			c.slots.releaseCall(slot)
 			slot, granted = nil, false
 		case slot == nil && next != nil:
-			slot = c.w.slots.request()
+			slot = c.slots.request()
 		}
 		select {
 		case <-slot:
@@ -141,7 +143,7 @@ func (c *collector) run() {
 		case <-c.w.taking.Done():
 		}
 	}
-	c.w.slots.releaseCall(slot)
+	c.slots.releaseCall(slot)
 	c.update(func() {
 		c.giveBack(append(waiting, c.inbox...)...)
 		c.inbox, c.stopped = nil, true
@@ -228,6 +230,6 @@ func (c *collector) end(job *collectedJob, verdict Verdict) {
 		if job.place != nil {
 			c.wake.signal() // The next job of its group may wait for it.
 		}
-		c.w.slots.endCollected(outcome)
+		c.slots.endCollected(outcome)
 	})
 }

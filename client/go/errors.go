@@ -24,7 +24,7 @@ var (
 	ErrTooLarge = errors.New("holdfast: too large")
 	// ErrQueueFull means that the queue, or the outbox for it, has no room.
 	ErrQueueFull = errors.New("holdfast: queue full")
-	// ErrNotFound means that there is no such job, queue, batch or schedule.
+	// ErrNotFound means that there is no such job, queue, batch, schedule or task.
 	ErrNotFound = errors.New("holdfast: not found")
 	// ErrDenied means that the token is invalid or lacks a permission.
 	ErrDenied = errors.New("holdfast: access denied")
@@ -181,6 +181,19 @@ func interrupted(cause error, begin time.Time, s setback) *Error {
 	}
 	e.cause, e.transient = cause, errors.Is(cause, context.DeadlineExceeded)
 	return &e
+}
+
+// onlyResult returns the result of a call for one job, with the error of the call or of the job.
+func onlyResult[Result interface{ GetError() *statuspb.Status }](
+	results []Result, err error,
+) (none Result, _ error) {
+	if err != nil {
+		return none, err
+	}
+	if len(results) != 1 {
+		return none, wrongCount(len(results), 1)
+	}
+	return results[0], ErrorOf(results[0].GetError())
 }
 
 func wrongCount(got, want int) *Error {

@@ -13,6 +13,8 @@ import (
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
 
+const libraryName = "holdfast-go"
+
 const (
 	watchInterval = 250 * time.Millisecond
 	hintInterval  = time.Second
@@ -34,25 +36,29 @@ type intake interface {
 	changed() wakeUp
 }
 
-// singleJobs is the intake of all queues whose handlers take one job.
-type singleJobs struct{ w *Worker }
+// singleJobs is the intake of the queues that share some slots, and whose handlers take one job.
+type singleJobs struct {
+	w      *Worker
+	slots  *slots
+	queues []string // Sorted.
+}
 
 func (s singleJobs) receive(jobs []*pb.Job) {
 	for _, job := range jobs {
-		startAttempt(s.w, job)
+		startAttempt(s.w, s.slots, job)
 	}
 }
 
 func (s singleJobs) demand(canSkip bool) (int, []string) {
-	load := s.w.slots.load()
+	load := s.slots.load()
 	var p parked // Without skips, only their slots bound the jobs at a limit.
 	if canSkip {
-		p = s.w.blocked.parked(s.w.handlers, load.settlingMax())
+		p = s.w.blocked.parked(s.queues, load.settlingMax())
 	}
 	return load.demand(p), p.skipped
 }
 
-func (s singleJobs) changed() wakeUp { return s.w.slots.changed }
+func (s singleJobs) changed() wakeUp { return s.slots.changed }
 
 // feed keeps one Work stream open at a node that serves. It belongs to one goroutine at a time.
 type feed struct {
@@ -69,7 +75,7 @@ func newFeed(w *Worker, intake intake, queues ...string) *feed {
 		Queues: queues,
 		Lease:  optionalDuration(w.options.Lease),
 		Worker: &pb.WorkerIdentity{
-			Name: w.options.Name, Version: "holdfast-go", StartTime: timestamppb.Now(),
+			Name: w.options.Name, Version: libraryName, StartTime: timestamppb.Now(),
 		},
 	}}
 	if w.options.ReleaseOnDisconnect { // Moving this stream would release the running jobs.

@@ -122,20 +122,10 @@ type GroupFilter struct {
 func (c *Client) Groups(
 	ctx context.Context, queue string, filter GroupFilter,
 ) iter.Seq2[*pb.JobGroup, error] {
-	return func(yield func(*pb.JobGroup, error) bool) {
-		for page, err := range Pages(ctx, c.API().ListGroups, &pb.ListGroupsRequest{
-			Queue: queue, Name: filter.Name, Prefix: filter.Prefix,
-			OnlyWaiting: filter.OnlyWaiting, OnlyOverridden: filter.OnlyOverridden,
-		}) {
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			for _, group := range page.Groups {
-				if !yield(group, nil) {
-					return
-				}
-			}
-		}
-	}
+	pages := Pages(ctx, c.API().ListGroups, &pb.ListGroupsRequest{
+		Queue: queue, Name: filter.Name, Prefix: filter.Prefix,
+		OnlyWaiting: filter.OnlyWaiting, OnlyOverridden: filter.OnlyOverridden,
+	})
+	unchanged := func(group *pb.JobGroup) *pb.JobGroup { return group }
+	return itemsOf(pages, (*pb.ListGroupsResponse).GetGroups, unchanged)
 }

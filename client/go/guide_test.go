@@ -3,10 +3,12 @@ package holdfast_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
 	"holdfast.example/holdfast"
+	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/holdfasttest"
 )
 
@@ -102,4 +104,50 @@ func TestHandlerRunsWithoutANode(t *testing.T) {
 	job := holdfast.NewJob(Report{Pages: 1})
 	is(t, render(t.Context(), job), nil)
 	equal[any](t, job.Result(), "report.pdf")
+}
+
+func printBuried(ctx context.Context, hf *holdfast.Client) error {
+	jobs := hf.ListJobs(ctx, "reports", holdfast.StateBuried, holdfast.InGroup("acme"))
+	for job, err := range jobs {
+		if err != nil {
+			return err
+		}
+		var report Report
+		if err := job.Decode(&report); err != nil {
+			return err
+		}
+		fmt.Println(job.ID, report.Pages, len(job.FailureRecords))
+	}
+	return nil
+}
+
+func retryBuried(ctx context.Context, hf *holdfast.Client) (int, error) {
+	task, err := hf.RetryJobs(ctx, "reports", holdfast.InGroup("acme"), holdfast.JobsPerSecond(100))
+	if err != nil {
+		return 0, err
+	}
+	task, err = hf.WaitForTask(ctx, task.ID)
+	return task.Changed, err
+}
+
+func renderNext(ctx context.Context, hf *holdfast.Client) error {
+	jobs, err := hf.Reserve(ctx, &holdfast.ReserveOptions{Wait: 5 * time.Second}, "reports")
+	if err != nil || len(jobs) == 0 {
+		return err
+	}
+	var report Report
+	if err := jobs[0].Decode(&report); err != nil {
+		return jobs[0].Bury(ctx, err)
+	}
+	return jobs[0].Delete(ctx, "report.pdf")
+}
+
+func TestBuriedReportIsListedRetriedAndRendered(t *testing.T) {
+	hf := holdfasttest.Start(t).Client()
+	bury := func(job *pb.JobSpec) error { job.Buried = true; return nil }
+	must(reports.Enqueue(t.Context(), hf, Report{3}, holdfast.Group("acme"), bury))
+	is(t, printBuried(t.Context(), hf), nil)
+	equal(t, must(retryBuried(t.Context(), hf)), 1)
+	is(t, renderNext(t.Context(), hf), nil)
+	equal(t, must(hf.GetQueue(t.Context(), "reports")).TotalDeleted, 1)
 }

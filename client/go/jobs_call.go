@@ -40,7 +40,7 @@ func newJobsCall(c *collector, jobs []*collectedJob, ordered bool) *jobsCall {
 func (call *jobsCall) execute(slot ticket) {
 	c := call.c
 	shared := call.supervise()
-	c.w.slots.releaseCall(slot)
+	c.slots.releaseCall(slot)
 	var again []*collectedJob
 	for _, run := range call.runs {
 		decided := call.decide(run, shared)

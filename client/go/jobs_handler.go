@@ -22,7 +22,7 @@ type JobsOptions struct {
 }
 
 // HandleJobs sets a handler that gets many jobs of a queue at once. options may be nil. Each call
-// has at least one job, takes one slot of the worker's Concurrency, and has one Timeout.
+// has at least one job, takes one slot of Concurrency or QueueConcurrency, and has one Timeout.
 //
 // If the handler returns nil, its jobs are done. An error, a panic or a [Verdict] applies to all of
 // them, and [RawJob.Fail] to a single one. One bad job cannot bury the others:

@@ -94,7 +94,7 @@ func (l *link) topUp() {
 	// In this order, a job that arrives meanwhile counts twice rather than not at all.
 	credits := l.credits.Load()
 	demand, skipped := l.intake.demand(l.canSkip)
-	more, abandoned := max(int64(demand)-credits, 0), int(l.w.slots.abandoned.Load())
+	more, abandoned := max(int64(demand)-credits, 0), int(l.w.pools.abandoned.Load())
 	sameSkips := slices.Equal(skipped, l.skipped)
 	if more == 0 && abandoned == l.abandoned && sameSkips || l.w.taking.Err() != nil {
 		return
@@ -106,7 +106,7 @@ func (l *link) topUp() {
 	if abandoned != l.abandoned {
 		l.abandoned = abandoned
 		request.Health = &pb.WorkerHealth{
-			AbandonedHandlers: uint32(abandoned), Stuck: abandoned >= l.w.options.Concurrency,
+			AbandonedHandlers: uint32(abandoned), Stuck: l.w.pools.isStuck(abandoned),
 		}
 	}
 	l.credits.Add(more)

@@ -21,8 +21,8 @@ func (s *settings) warnOfPlainToken(addresses []string) {
 		s.log().Warn("holdfast: the token will travel in plain text, because WithTLS(nil) leaves "+
 			"TLS off; pass &tls.Config{} to turn it on", "nodes", addresses)
 	case len(remote) > 0:
-		s.log().Warn("holdfast: the token will travel in plain text; use WithTLS or WithCAFile",
-			"nodes", remote)
+		s.log().Warn("holdfast: the token will travel in plain text; use WithTLS or WithCAFile, "+
+			"or set HOLDFAST_USE_TLS for FromEnvironment", "nodes", remote)
 	}
 }
 

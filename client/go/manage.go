@@ -77,13 +77,8 @@ func (c *Client) GetJobByKey(ctx context.Context, queue, dedupKey string) (*pb.J
 func (c *Client) cancel(ctx context.Context, request *pb.DeleteJobsRequest) error {
 	request.CancelReserved, request.KeepFinished = true, durationpb.New(recordKeepMin)
 	response, err := c.API().DeleteJobs(ctx, request)
-	if err != nil {
-		return err
-	}
-	if len(response.Results) != 1 {
-		return wrongCount(len(response.Results), 1)
-	}
-	return ErrorOf(response.Results[0].Error)
+	_, err = onlyResult(response.GetResults(), err)
+	return err
 }
 
 // UpdateRetryPolicy reads the policy that a queue follows, lets change edit it, and saves it as
@@ -129,6 +124,25 @@ func Pages[Request PageRequest, Page interface{ GetNextPageToken() string }](
 				return
 			}
 			request.ProtoReflect().Set(token, protoreflect.ValueOfString(page.GetNextPageToken()))
+		}
+	}
+}
+
+// itemsOf iterates over the converted items of all pages. It ends after an error.
+func itemsOf[Page, Message, Item any](
+	pages iter.Seq2[Page, error], messages func(Page) []Message, convert func(Message) *Item,
+) iter.Seq2[*Item, error] {
+	return func(yield func(*Item, error) bool) {
+		for page, err := range pages {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, message := range messages(page) {
+				if !yield(convert(message), nil) {
+					return
+				}
+			}
 		}
 	}
 }

@@ -10,18 +10,19 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/api/managev1"
 	"holdfast.example/holdfast/api/pushv1"
 )
 
 // checkVersion fails if the node would ignore a part of the request.
 func checkVersion(ctx context.Context, n *node, request proto.Message) *Error {
-	for name, level := newFieldIn(request, n.level.Load()); level > 0; {
+	for name, level := newFieldOrFilterIn(request, n.level.Load()); level > 0; {
 		err := requireLevel(ctx, n, level)
 		failure := fromStatus(status.Convert(err))
 		switch {
 		case err == nil, failure.Code == codes.InvalidArgument, failure.Reason == "NOT_PERMITTED":
 			n.level.Store(level)
-			name, level = newFieldIn(request, level)
+			name, level = newFieldOrFilterIn(request, level)
 			continue
 		case failure.Code == codes.Unimplemented:
 			failure = tooOld(n, name)
@@ -30,6 +31,17 @@ func checkVersion(ctx context.Context, n *node, request proto.Message) *Error {
 		return failure
 	}
 	return nil
+}
+
+// newFieldOrFilterIn also covers Manage. A task whose filter is ignored would change all jobs.
+func newFieldOrFilterIn(request proto.Message, known int32) (name string, level int32) {
+	switch r := request.(type) {
+	case *managev1.StartTaskRequest:
+		return newInJobFilter(r.Spec.GetFilter(), known)
+	case *managev1.CountJobsRequest:
+		return newInJobFilter(r.Filter, known)
+	}
+	return newFieldIn(request, known)
 }
 
 // explainOldNode replaces the failure of a call that the node is too old to understand. Such a node

@@ -1,14 +1,12 @@
 package holdfast
 
 import (
-	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
-// slots counts a worker's jobs, and lets them start in order. It is safe for concurrent use.
+// slots counts the jobs of one pool, and lets them start in order. It is safe for concurrent use.
 //
 //	arrive ──▶ held, first waiting and then running ──release──▶ settling ──end──▶
 //
@@ -16,7 +14,6 @@ import (
 type slots struct {
 	concurrency, capacity int
 	changed               wakeUp // Signals new counts to the feed, and after its end to Worker.Run.
-	abandoned             atomic.Int64
 
 	mu                      sync.Mutex
 	held, running, settling int
@@ -143,24 +140,21 @@ func (s *slots) unfinished() int {
 	return s.held + s.settling + s.collected
 }
 
-// awaitIdle returns the number of jobs that have not ended in time.
-func (s *slots) awaitIdle(timeout time.Duration) int {
+func (s *slots) awaitIdle(timeout time.Duration) {
 	for over := time.After(timeout); s.unfinished() > 0; {
 		select {
 		case <-s.changed:
 		case <-over:
-			return s.unfinished()
+			return
 		}
 	}
-	return 0
 }
 
-func (s *slots) status() WorkerStatus {
+func (s *slots) addTo(status *WorkerStatus) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	abandoned := int(s.abandoned.Load())
-	return WorkerStatus{
-		Running: s.running, Abandoned: abandoned, Stuck: abandoned >= s.concurrency,
-		Outcomes: maps.Clone(s.outcomes),
+	status.Running += s.running
+	for outcome, attempts := range s.outcomes {
+		status.Outcomes[outcome] += attempts
 	}
 }

@@ -52,7 +52,7 @@ func (w *Worker) awaitCancelled(t task, cause error, ended <-chan error) error {
 	case <-time.After(w.options.Grace):
 	}
 	t.warn("abandoned a handler that ignores its context", "cause", cause)
-	if total := w.addAbandoned(1); total > max(abandonedMax, w.options.Concurrency) {
+	if total := w.addAbandoned(1); total > max(abandonedMax, int(w.pools.slots.Load())) {
 		w.fail(fmt.Errorf("%w: %d handlers ignore their contexts", ErrStuck, total))
 	}
 	go func() {
@@ -64,10 +64,7 @@ func (w *Worker) awaitCancelled(t task, cause error, ended <-chan error) error {
 
 // addAbandoned makes each feed report the new count.
 func (w *Worker) addAbandoned(change int64) (total int) {
-	total = int(w.slots.abandoned.Add(change))
-	w.slots.changed.signal()
-	for _, collector := range w.collectors {
-		collector.changed().signal()
-	}
+	total = int(w.pools.abandoned.Add(change))
+	w.signalFeeds()
 	return total
 }

@@ -29,19 +29,23 @@ type Match struct {
 
 // Subscribe adds a subscriber to a topic, which is a queue that pushes its jobs. It replaces the
 // one with the same name, and leaves the others as they are. A repeat changes nothing, so every
-// process may call it at its start. [Client.Push] has the other calls.
+// process may call it at its start. [Client.UpdatePush] changes the other settings.
 func (c *Client) Subscribe(
 	ctx context.Context, topic string, s Subscriber,
 ) (*pushv1.PutSubscriberResponse, error) {
+	return c.Push().PutSubscriber(ctx, &pushv1.PutSubscriberRequest{
+		Queue: topic, Subscriber: s.message(),
+	})
+}
+
+func (s Subscriber) message() *pushv1.Subscriber {
 	subscriber := &pushv1.Subscriber{Name: s.Name, Queue: s.Queue, Url: s.URL, Headers: s.Headers}
 	for _, name := range slices.Sorted(maps.Keys(s.Match)) { // A repeat must have the same order.
 		subscriber.Match = append(subscriber.Match, &pushv1.AttributeMatch{
 			Attribute: name, Values: s.Match[name].Values, Prefixes: s.Match[name].Prefixes,
 		})
 	}
-	return c.Push().PutSubscriber(ctx, &pushv1.PutSubscriberRequest{
-		Queue: topic, Subscriber: subscriber,
-	})
+	return subscriber
 }
 
 // Unsubscribe removes a subscriber by its name, and reports whether it was there. After a retry,

@@ -16,7 +16,7 @@ import (
 
 const (
 	cancelGrace  = 3 * time.Second // How long a stopping worker waits for cancelled handlers.
-	abandonedMax = 10              // Or Concurrency, if that is more.
+	abandonedMax = 10              // Or the number of slots, if that is more.
 )
 
 var (
@@ -44,7 +44,7 @@ type Worker struct {
 	handlers   map[string]layer
 	collectors map[string]*collector
 	started    atomic.Bool
-	slots      *slots
+	pools      *pools
 	blocked    *blockedQueues
 	runs       runs
 	queues     *queueCache
@@ -64,7 +64,7 @@ type WorkerStatus struct {
 	Node      string             // A node that sends jobs. Empty: none.
 	Running   int                // Handlers that have a slot.
 	Abandoned int                // Handlers that still run after their Grace.
-	Stuck     bool               // At least Concurrency handlers are abandoned.
+	Stuck     bool               // The worker has abandoned as many handlers as it has slots.
 	Outcomes  map[Outcome]uint64 // How many attempts have ended in each way.
 	Blocked   []BlockedQueue     // Queues whose jobs wait at a limit. A restart does not help.
 }
@@ -75,7 +75,7 @@ func NewWorker(c *Client, options *WorkerOptions) *Worker {
 	w := &Worker{
 		client: c, options: o,
 		handlers: map[string]layer{}, collectors: map[string]*collector{},
-		slots:   newSlots(o.Concurrency, o.Prefetch),
+		pools:   newPools(o),
 		queues:  &queueCache{client: c},
 		settler: newSettler(c.cluster, o.Name),
 	}
@@ -90,12 +90,13 @@ func NewWorker(c *Client, options *WorkerOptions) *Worker {
 // Run reconnects after outages of any length. It returns an error only if a retry cannot help,
 // such as [ErrInvalid], [ErrDenied], [ErrClosed] or [ErrStuck]. Handlers see the values of ctx.
 func (w *Worker) Run(ctx context.Context) error {
-	if err := w.options.check(); err != nil {
+	if err := w.options.check(w.Queues()); err != nil {
 		return err
 	}
 	if len(w.Queues()) == 0 || w.started.Swap(true) {
 		return invalid("worker", "needs a handler, and can run only once")
 	}
+	w.pools.countSlots(w.Queues())
 	var cancel context.CancelCauseFunc
 	w.working, cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	w.taking, w.stop = context.WithCancel(ctx)
@@ -117,9 +118,9 @@ func (w *Worker) Run(ctx context.Context) error {
 		})
 	}
 	feeding.Wait()
-	w.slots.awaitIdle(w.options.StopTimeout)
+	w.pools.awaitIdle(w.options.StopTimeout)
 	cancel(ErrStopping)
-	if left := w.slots.awaitIdle(cancelGrace); left > 0 {
+	if left := w.pools.awaitIdle(cancelGrace); left > 0 {
 		w.client.log().Warn("holdfast: the worker stops with unfinished jobs", "jobs", left)
 	}
 	if err := w.failure.Load(); err != nil {
@@ -128,10 +129,16 @@ func (w *Worker) Run(ctx context.Context) error {
 	return nil
 }
 
-// newFeeds gives each collector a separate stream, because a stream's queues share its credits.
+// newFeeds gives each pool of slots and each collector a separate stream, because a stream's queues
+// share its credits.
 func (w *Worker) newFeeds() (feeds []*feed) {
-	if len(w.handlers) > 0 {
-		feeds = append(feeds, newFeed(w, singleJobs{w}, slices.Sorted(maps.Keys(w.handlers))...))
+	queuesOf := map[*slots][]string{}
+	for _, queue := range slices.Sorted(maps.Keys(w.handlers)) {
+		s := w.pools.of(queue)
+		queuesOf[s] = append(queuesOf[s], queue)
+	}
+	for s, queues := range queuesOf {
+		feeds = append(feeds, newFeed(w, singleJobs{w, s, queues}, queues...))
 	}
 	for queue, collector := range w.collectors {
 		feeds = append(feeds, newFeed(w, collector, queue))
@@ -158,14 +165,27 @@ func (w *Worker) Queues() []string {
 	return queues
 }
 
+// Options returns the worker's options, with their defaults filled in.
+func (w *Worker) Options() WorkerOptions { return w.options.withDefaults() }
+
 // Status may be called from any goroutine at any time.
 func (w *Worker) Status() WorkerStatus {
-	s := w.slots.status()
+	s := w.pools.status()
 	s.Blocked = w.blocked.list()
 	for _, address := range w.nodes.Range {
 		s.Node = max(s.Node, address.(string))
 	}
 	return s
+}
+
+// signalFeeds makes each feed look at its demand and at the worker's health.
+func (w *Worker) signalFeeds() {
+	for _, s := range w.pools.all {
+		s.changed.signal()
+	}
+	for _, collector := range w.collectors {
+		collector.changed().signal()
+	}
 }
 
 // fail stops the worker. Run returns the first such error.

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"math"
 	"os"
+	"slices"
+	"sync"
 	"time"
 
 	"holdfast.example/holdfast/internal/limits"
@@ -18,8 +20,11 @@ const NoTimeout time.Duration = math.MaxInt64
 type WorkerOptions struct {
 	// Concurrency is how many handlers run at once. A call with many jobs is one. Default: 10.
 	Concurrency int
-	// Prefetch is how many more jobs the worker holds. Raise it for jobs under 5 ms. Together with
-	// Concurrency, it is at most 10,000.
+	// QueueConcurrency gives some queues their own slots, apart from the Concurrency that the other
+	// queues share. Each number is at least 1, and each queue needs a handler.
+	QueueConcurrency map[string]int
+	// Prefetch is how many more jobs the worker holds, for the shared slots and for each queue with
+	// its own. Raise it for jobs under 5 ms. Together with a concurrency, it is at most 10,000.
 	Prefetch int
 	// Lease is how long a job stays with a worker that has died. Default: the job's own lease.
 	Lease time.Duration
@@ -55,21 +60,37 @@ type WorkerOptions struct {
 	OnUnblocked func(queue string)
 }
 
-func (o WorkerOptions) withDefaults() WorkerOptions {
+// processName is HOST:PID.
+var processName = sync.OnceValue(func() string {
 	host, _ := os.Hostname()
-	o.Name = cut(cmp.Or(o.Name, fmt.Sprintf("%s:%d", host, os.Getpid())), 255)
+	return cut(fmt.Sprintf("%s:%d", host, os.Getpid()), 255)
+})
+
+func (o WorkerOptions) withDefaults() WorkerOptions {
+	o.Name = cut(cmp.Or(o.Name, processName()), 255)
 	o.Concurrency = cmp.Or(o.Concurrency, 10)
 	o.Timeout = cmp.Or(o.Timeout, time.Hour)
 	o.Grace = cmp.Or(o.Grace, 30*time.Second)
 	o.StopTimeout = cmp.Or(o.StopTimeout, 25*time.Second)
 	o.QueueTimeouts = maps.Clone(o.QueueTimeouts)
+	o.QueueConcurrency = maps.Clone(o.QueueConcurrency)
 	return o
 }
 
-func (o WorkerOptions) check() error {
+// check takes the queues that have a handler.
+func (o WorkerOptions) check(queues []string) error {
 	if o.Concurrency < 0 || o.Prefetch < 0 || o.Concurrency > limits.CreditsMax-o.Prefetch {
 		return invalid("Concurrency", "and Prefetch must not be negative or exceed %d together, "+
 			"but are %d and %d", limits.CreditsMax, o.Concurrency, o.Prefetch)
+	}
+	for queue, jobs := range o.QueueConcurrency {
+		name := fmt.Sprintf("QueueConcurrency[%q]", queue)
+		if most := limits.CreditsMax - o.Prefetch; jobs < 1 || jobs > most {
+			return invalid(name, "is %d, but must be from 1 to %d", jobs, most)
+		}
+		if !slices.Contains(queues, queue) {
+			return invalid(name, "names a queue without a handler; the worker has %q", queues)
+		}
 	}
 	if o.MaxAttempts < 0 {
 		return invalid("MaxAttempts", "must not be negative, but is %d", o.MaxAttempts)

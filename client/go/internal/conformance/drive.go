@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/hex"
-	"fmt"
 	"math"
 	"time"
 
@@ -23,6 +22,9 @@ type command struct {
 	DelayMs        *int64  `json:"delay_ms"`
 	DedupKey       *string `json:"dedup_key"`
 	Attributes     map[string]string
+
+	State                            holdfast.JobState
+	Prefix, URL, How, Action, Target string
 }
 
 func (c command) item() holdfast.Item {
@@ -86,7 +88,7 @@ func (c command) execute(ctx context.Context, hf *holdfast.Client, queue string)
 		_, err := hf.Schedules().DeleteSchedule(ctx, request)
 		return fields{}, err
 	}
-	return nil, fmt.Errorf("there is no op %q", c.Op)
+	return c.showAbility(ctx, hf, queue)
 }
 
 func (c command) batch(ctx context.Context, hf *holdfast.Client, queue string) error {

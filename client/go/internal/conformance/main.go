@@ -42,10 +42,17 @@ func eachInput[T any](use func(T)) {
 	}
 }
 
+func connect(endpoints string, options ...holdfast.ClientOption) (*holdfast.Client, error) {
+	if endpoints == "environment" {
+		return holdfast.FromEnvironment(options...)
+	}
+	return holdfast.Connect(endpoints, options...)
+}
+
 func main() {
 	role, endpoints, queue := os.Args[1], os.Args[2], holdfast.Queue[task](os.Args[3])
 	ctx := context.Background()
-	hf := holdfast.MustConnect(endpoints, holdfast.WithTimeout(time.Minute))
+	hf := must(connect(endpoints, holdfast.WithTimeout(time.Minute)))
 	defer hf.Close()
 	run := func(handler func(context.Context, *holdfast.Job[task]) error, o holdfast.WorkerOptions) {
 		worker := holdfast.NewWorker(hf, &o)
@@ -78,6 +85,20 @@ func main() {
 		run(serve, holdfast.WorkerOptions{
 			Concurrency: 32, StopTimeout: 2 * time.Minute, Middleware: []holdfast.Middleware{surround},
 		})
+	case "plain":
+		worker := holdfast.NewWorker(hf, nil)
+		queue.Handle(worker, serve)
+		say("defaults", fields{"timeout_s": worker.Options().Timeout.Seconds()})
+		worker.Main()
+	case "pair":
+		one, three := queue+".one", queue+".three"
+		worker := holdfast.NewWorker(hf, &holdfast.WorkerOptions{
+			Concurrency: 2, QueueConcurrency: map[string]int{string(one): 1, string(three): 3},
+		})
+		for _, each := range []holdfast.Queue[task]{queue, one, three} {
+			each.Handle(worker, serve)
+		}
+		worker.Main()
 	case "endings":
 		workOnEndings(hf, string(queue))
 	default:

@@ -3,29 +3,15 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"log"
-	"os"
-	"slices"
-	"strings"
 
 	"holdfast.example/holdfast"
 	"holdfast.example/holdfast/holdfastotel"
 )
 
 func main() {
-	options := []holdfast.ClientOption{
-		holdfast.WithToken(os.Getenv("HOLDFAST_TOKEN")),
-		holdfastotel.Tracing(),
-	}
-	useTLS := strings.ToLower(os.Getenv("HOLDFAST_USE_TLS"))
-	if ca := os.Getenv("HOLDFAST_CA"); ca != "" {
-		options = append(options, holdfast.WithCAFile(ca))
-	} else if !slices.Contains([]string{"", "0", "false", "no", "off"}, useTLS) {
-		options = append(options, holdfast.WithTLS(&tls.Config{})) // the system's certificates
-	}
-	hf, err := holdfast.Connect(os.Getenv("HOLDFAST_ENDPOINT"), options...)
+	hf, err := holdfast.FromEnvironment(holdfastotel.Tracing())
 	if err != nil {
 		log.Fatal(err)
 	}
