@@ -110,7 +110,7 @@ if (role === 'fake') {
   const limits = role === 'hurry' ? { timeout: '2s', timeoutGrace: '500ms' } : {};
   const work = () => new Worker(client, queue, handle, { concurrency: 8, ...limits });
   const worker = ({ serve, endings, plain, pair }[role] ?? work)(client, queue);
-  const running = worker.run();
+  const running = worker.run({ handleSignals: true });
   if (role === 'plain') say('defaults', { timeout_s: worker.lanes[0].timeoutMs / 1_000 });
   await running;
 }

@@ -12,7 +12,7 @@ const worker = new Worker(hf, 'webhooks', (job) => {
   if (job.data.status === 429) throw new Retry('too many requests', { holdGroup: '30s' });
   console.log(job.group, job.data.status);
 });
-await worker.run();
+await worker.run({ handleSignals: true });
 
 for await (const group of hf.listGroups('webhooks', { onlyWaiting: true })) {
   console.log(group.name, 'waits:', group.wait, group.holdingJobId);

@@ -9,4 +9,4 @@ console.log(results.filter((result) => result.duplicate).length, 'was already th
 
 const handler = new URL('render.mjs', import.meta.url);
 const worker = new Worker(hf, 'invoices', handler, { processes: true, timeout: '5m' });
-await worker.run();
+await worker.run({ handleSignals: true });

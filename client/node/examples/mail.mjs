@@ -6,4 +6,4 @@ await hf.enqueue('mail', { to: 'anna' }, { delay: '1s' });
 const worker = new Worker(hf, 'mail', async (job) => {
   console.log('to', job.data.to);
 });
-await worker.run();
+await worker.run({ handleSignals: true });

@@ -12,4 +12,4 @@ function index(jobs) {
 }
 
 const worker = Worker.jobs(hf, 'pages', index, { maxJobs: 100, maxWait: '1s' });
-await worker.run();
+await worker.run({ handleSignals: true });

@@ -15,4 +15,4 @@ async function report(job) {
 
 const hf = new Client('127.0.0.1:7400');
 const worker = new Worker(hf, 'reports', report, { concurrency: 2, timeout: '5m' });
-await worker.run();
+await worker.run({ handleSignals: true });

@@ -9,4 +9,4 @@ const worker = new Worker(hf, ['receipts', 'alerts', 'uploads'], handle, {
   concurrency: 20,
   queueConcurrency: { uploads: 2 },
 });
-await worker.run();
+await worker.run({ handleSignals: true });

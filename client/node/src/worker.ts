@@ -44,7 +44,7 @@ export interface WorkerStatus {
 const RUN_OPTIONS = new OptionNames<{ handleSignals?: boolean }>('run', ['handleSignals']);
 
 /**
- * Starts at once and ends with `close`. It handles SIGTERM and SIGINT only during `run`.
+ * Starts at once and ends with `close`. It handles signals only if you ask `run` to.
  *
  * A handler that still runs 30 s after its timeout, a cancel or the end of its lease is abandoned:
  * its job fails, and the next job gets its slot. At 1,000 such handlers, `run` rejects with
@@ -106,16 +106,17 @@ export class Worker<T = unknown> {
   }
 
   /**
-   * Closes the worker on SIGTERM or SIGINT, and resolves once it is closed, for whatever reason.
-   * Rejects if it ended because a retry cannot help. A second signal ends the process at once,
-   * unless the program has its own listener. With `handleSignals: false`, signals are left to you.
+   * Resolves once the worker is closed. Rejects if it ended because a retry cannot help.
+   *
+   * With `handleSignals: true`, SIGTERM and SIGINT close the worker. A second signal then ends the
+   * process at once, unless the program has its own listener.
    *
    * If a handler still blocks the event loop a minute after its timeout, the process is killed.
    */
   async run(options?: { handleSignals?: boolean }): Promise<void> {
     // As a callback, it may get any argument.
     const set = RUN_OPTIONS.read(tagOf(options) === 'Object' ? options : undefined);
-    const handles = toFlag(set.handleSignals ?? true, 'handleSignals');
+    const handles = toFlag(set.handleSignals ?? false, 'handleSignals');
     const unwatch = handles ? watchSignals(() => void this.close()) : undefined;
     for (const loop of this.loops) loop.watchForBlocks('kill');
     await this.over;

@@ -20,7 +20,7 @@ after(async () => {
 });
 
 /** Starts a program whose handler runs until its input ends. It prints `closing` at a stop. */
-async function startBusy(t, queue, options = '') {
+async function startBusy(t, queue, options = '{ handleSignals: true }') {
   await hf.enqueue(queue);
   const source = `
     const worker = new Worker(new Client(endpoints), '${queue}', async () => {
@@ -58,8 +58,8 @@ test('a second signal ends the process', async (t) => {
   assert.equal(await program.ended, 'SIGINT');
 });
 
-test('handleSignals: false leaves the signals alone', async (t) => {
-  const program = await startBusy(t, 'alone', '{ handleSignals: false }');
+test('by default, run leaves the signals alone', async (t) => {
+  const program = await startBusy(t, 'alone', '');
   program.child.kill('SIGTERM');
   assert.equal(await program.ended, 'SIGTERM');
 });
@@ -68,12 +68,13 @@ test('workers share the listeners, and the last one removes them, even if it fai
   const listeners = () => process.listenerCount('SIGTERM') + process.listenerCount('SIGINT');
   const others = listeners();
   const workers = ['a', 'b'].map((queue) => new Worker(hf, queue, () => {}));
-  const runs = workers.map((worker) => worker.run());
+  const runs = workers.map((worker) => worker.run({ handleSignals: true }));
   for (const [i, worker] of workers.entries()) {
     assert.equal(listeners(), others + 2);
     await Promise.all([worker.close(), runs[i]]);
   }
-  await assert.rejects(new Worker(hf, 'no name', () => {}).run(), { reason: 'INVALID_FIELD' });
+  const failing = new Worker(hf, 'no name', () => {}).run({ handleSignals: true });
+  await assert.rejects(failing, { reason: 'INVALID_FIELD' });
   assert.equal(listeners(), others);
 });
 
