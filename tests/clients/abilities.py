@@ -40,7 +40,7 @@ class Trial:
                                                           "backoff_max": "86400s"}})
         stage.start("endings", "late", {"ENDINGS_SLOTS": 2, "ENDINGS_TIMEOUT_S": 1})
         row = {"cancel": "timeout", "middleware": "-", "follow_up": "-", "gate": ""}
-        self.late = {handler: stage.add("late", [{**stage.task("ok"), **row, "handler": handler}])[0]
+        self.late = {handler: self.add("late", {**stage.task("ok"), **row, "handler": handler})
                      for handler in ("return", "snooze")}
 
     def ask(self, op: str, **fields: object) -> Json:
