@@ -165,6 +165,48 @@
   </build>
 
   <profiles>
+    <!-- Adds the jars with the sources and the Javadoc. -->
+    <profile>
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.3.1</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar-no-fork</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.11.2</version>
+            <!-- The same pages as in tools/manual/libraries, without the generated classes. -->
+            <configuration>
+              <sourceFileIncludes>
+                <include>io/holdfast/*.java</include>
+              </sourceFileIncludes>
+              <show>public</show>
+              <doclint>none</doclint>
+              <notimestamp>true</notimestamp>
+              <quiet>true</quiet>
+              <detectOfflineLinks>false</detectOfflineLinks>
+              <windowtitle>Holdfast for Java</windowtitle>
+            </configuration>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <id>check</id>
       <properties>

@@ -35,6 +35,8 @@ def _shared_files(version: str) -> dict[str, str]:
         f"holdfast-{version}.tgz": "library for Node.js",
         f"holdfast-client-{version}.jar": "library for Java",
         f"holdfast-client-{version}.pom": "the Java library's dependencies",
+        f"holdfast-client-{version}-sources.jar": "the Java library's sources",
+        f"holdfast-client-{version}-javadoc.jar": "the Java library's Javadoc",
         f"holdfast-go-{version}.tar.gz": "library for Go, as a folder for `GOPROXY`",
         f"holdfast-{version}-manual.tar.gz": "the manual, as a site that works offline",
         f"holdfast-chart-{version}.tgz": "Helm chart",

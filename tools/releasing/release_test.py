@@ -45,7 +45,7 @@ LIBRARIES = """#!/bin/bash
 cd "$2" && touch holdfast{,-chart}-$1.tgz holdfast{_server,-go}-$1.tar.gz \\
   npm-holdfast-server-$1.tgz \\
   holdfast_queue-$1-py3-none-any.whl holdfast-client-$1.{jar,pom} \\
-  holdfast-$1-{manual,source}.tar.gz
+  holdfast-client-$1-{sources,javadoc}.jar holdfast-$1-{manual,source}.tar.gz
 """
 
 

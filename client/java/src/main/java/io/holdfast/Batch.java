@@ -21,7 +21,7 @@ import java.util.concurrent.CompletableFuture;
  * <p>It is not AutoCloseable, because a try block would also close it after an exception, and the
  * follow-ups would then take a part of the jobs for the whole.
  *
- * <p>To list the batch's jobs, pass {@link Client#list} a ListJobsRequest with JobFilter.batch.
+ * <p>To list the batch's jobs, use {@link JobQuery#batch}.
  */
 public final class Batch {
   private final Calls calls;
@@ -30,7 +30,7 @@ public final class Batch {
   private final BatchSpec.Builder spec = BatchSpec.newBuilder();
   private int failedAdds;
   private long duplicates;
-  private boolean sealed;
+  private boolean closed;
 
   Batch(Calls calls, Payloads payloads, String queue, String name) {
     this.calls = calls;
@@ -81,7 +81,7 @@ public final class Batch {
   public synchronized List<Enqueued> addAll(Iterable<?> items) {
     failedAdds++; // until it has succeeded
     List<JobSpec> specs = payloads.specs(items);
-    if (specs.isEmpty() && !sealed) {
+    if (specs.isEmpty() && !closed) {
       send(specs, spec);
     }
     var rest = new ArrayDeque<>(specs);
@@ -105,8 +105,8 @@ public final class Batch {
    * Closes the batch, so that it ends when its jobs have ended. If an add has failed, this throws
    * BATCH_INCOMPLETE instead. Then cancel the batch, or go on with a new object for the same name.
    */
-  public synchronized void seal() {
-    if (sealed) {
+  public synchronized void close() {
+    if (closed) {
       return;
     }
     if (failedAdds > 0) {
@@ -114,7 +114,12 @@ public final class Batch {
           "the batch " + spec.getName() + " stays open, because an add has failed");
     }
     send(List.of(), spec.clone().setClose(true));
-    sealed = true;
+    closed = true;
+  }
+
+  /** Does the same as {@link #close}. */
+  public void seal() {
+    close();
   }
 
   /** Returns the batch's state and counts. */
@@ -130,8 +135,8 @@ public final class Batch {
   }
 
   private BatchSpec.Builder openSpec() {
-    if (sealed) {
-      throw new IllegalStateException("the batch " + spec.getName() + " is sealed");
+    if (closed) {
+      throw new IllegalStateException("the batch " + spec.getName() + " is closed");
     }
     return spec;
   }

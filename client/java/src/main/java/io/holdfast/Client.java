@@ -1,6 +1,5 @@
 package io.holdfast;
 
-import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import holdfast.push.v1.DeleteSubscriberRequest;
 import holdfast.push.v1.PushGrpc;
@@ -9,9 +8,7 @@ import holdfast.push.v1.Subscriber;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.holdfast.v1.DeleteJobsRequest;
-import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.FinishJobRequest;
-import io.holdfast.v1.GetQueueDefaultsRequest;
 import io.holdfast.v1.GetQueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobGroup;
@@ -20,16 +17,17 @@ import io.holdfast.v1.JobProgress;
 import io.holdfast.v1.JobResult;
 import io.holdfast.v1.JobState;
 import io.holdfast.v1.JobView;
+import io.holdfast.v1.KickJobsRequest;
 import io.holdfast.v1.ListGroupsRequest;
 import io.holdfast.v1.ListGroupsResponse;
 import io.holdfast.v1.ListJobsRequest;
 import io.holdfast.v1.ListJobsResponse;
+import io.holdfast.v1.ListQueuesRequest;
+import io.holdfast.v1.ListQueuesResponse;
 import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.Queue;
-import io.holdfast.v1.QueueDefaults;
 import io.holdfast.v1.ResultFormat;
 import io.holdfast.v1.Step;
-import io.holdfast.v1.UpdateQueueRequest;
 import io.holdfast.v1.WorkResult;
 import java.time.Duration;
 import java.util.Collections;
@@ -53,10 +51,10 @@ import java.util.stream.Stream;
  */
 public final class Client implements AutoCloseable {
   private static final Duration KEEP_MIN = Duration.ofMinutes(5);
-  private static final int LABEL_ATTEMPTS_MAX = 100;
 
   final Calls calls;
   final Payloads payloads;
+  final Tasks tasks;
   final Instrumentation instrumentation; // May be null.
   final Set<Worker> workers = ConcurrentHashMap.newKeySet();
 
@@ -67,6 +65,7 @@ public final class Client implements AutoCloseable {
     this.calls = calls;
     payloads = new Payloads(codec, tracing == null ? Map::of : tracing::attributes);
     instrumentation = tracing;
+    tasks = new Tasks(calls);
     producer = new Producer(calls);
     waits = new Waits(calls, payloads);
   }
@@ -161,6 +160,23 @@ public final class Client implements AutoCloseable {
       Duration timeout, Consumer<JobProgress> onProgress) {
     return waits.start(key(queue, dedupKey), Checks.present(type, "type"),
         Checks.timeout(timeout, "timeout"), onProgress);
+  }
+
+  /** Names a queue, to read or control it. This calls no node. */
+  public JobQueue queue(String name) {
+    return new JobQueue(this, name);
+  }
+
+  /** Names a queue and the type of its data, to add, list, reserve and handle its jobs too. */
+  public <T> TypedQueue<T> queue(String name, Class<T> type) {
+    return new TypedQueue<>(this, name, type);
+  }
+
+  /** Returns the queues whose names begin with the prefix, by name. The prefix "" gives all. */
+  public Stream<QueueInfo> listQueues(String prefix) {
+    var request = ListQueuesRequest.newBuilder().setPrefix(Checks.text(prefix, "prefix")).build();
+    return list(HoldfastGrpc.getListQueuesMethod(), request, ListQueuesResponse::getQueuesList)
+        .map(QueueInfo::of);
   }
 
   /** Names a batch of a queue. Its first add opens it. */
@@ -262,7 +278,44 @@ public final class Client implements AutoCloseable {
     return cancel(DeleteJobsRequest.newBuilder().setKey(key(queue, dedupKey)));
   }
 
-  /** Returns a queue's options and counts. Fails with QUEUE_NOT_FOUND. */
+  /** Makes a buried or delayed job ready. Fails with JOB_NOT_FOUND or JOB_NOT_KICKABLE. */
+  public void kickJob(long id) {
+    var request = KickJobsRequest.newBuilder().addJobIds(id).build();
+    JobResult result = call(HoldfastGrpc.getKickJobsMethod(), request).getResults(0);
+    if (result.hasError()) {
+      throw HoldfastException.from(result.getError());
+    }
+  }
+
+  /**
+   * Blocks until a task of a {@link JobQueue} is done, and returns its final counts. Fails with
+   * TASK_FAILED, TASK_CANCELLED or WAIT_TIMEOUT. After the last one the task goes on.
+   */
+  public Task waitForTask(Task task, Duration timeout) {
+    return waitForTask(Checks.present(task, "task").id(), timeout);
+  }
+
+  /** Waits for the task that has this id. */
+  public Task waitForTask(String id, Duration timeout) {
+    return tasks.await(id, Checks.timeout(timeout, "timeout"));
+  }
+
+  /** Returns a task's state and counts. Fails with TASK_NOT_FOUND. */
+  public Task getTask(String id) {
+    return tasks.get(id, calls.timeout);
+  }
+
+  /** Returns the latest 100 tasks, newest first. */
+  public List<Task> listTasks() {
+    return tasks.list();
+  }
+
+  /** Stops a task without undoing anything. A task that has ended stays as it is. */
+  public Task cancelTask(String id) {
+    return tasks.cancel(id);
+  }
+
+  /** Returns all of a queue's options and counts as a message; see {@link JobQueue#info}. */
   public Queue getQueue(String name) {
     var request = GetQueueRequest.newBuilder().setName(name).build();
     return call(HoldfastGrpc.getGetQueueMethod(), request);
@@ -276,22 +329,7 @@ public final class Client implements AutoCloseable {
    * meanwhile. Fails with QUEUE_CHANGED if 100 attempts to save labels all meet such a change.
    */
   public Queue updateQueue(String name, Consumer<Queue.Builder> change) {
-    Queue before = queueOrDefaults(name);
-    Queue.Builder after = before.toBuilder();
-    change.accept(after);
-    Queue changed = after.build();
-    var request = UpdateQueueRequest.newBuilder().setQueue(Queue.newBuilder().setName(name));
-    for (FieldDescriptor field : Queue.getDescriptor().getFields()) {
-      if (!changed.getField(field).equals(before.getField(field))) {
-        request.getUpdateMaskBuilder().addPaths(field.getName());
-        if (field.isRepeated() || changed.hasField(field)) {
-          request.getQueueBuilder().setField(field, changed.getField(field));
-        }
-      }
-    }
-    return changed.getLabelsMap().equals(before.getLabelsMap())
-        ? call(HoldfastGrpc.getUpdateQueueMethod(), request.build())
-        : updateWithLabels(request, before, changed.getLabelsMap());
+    return new QueueUpdates(this).update(name, change);
   }
 
   /**
@@ -353,8 +391,8 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Makes any unary call of HoldfastGrpc, SchedulesGrpc, PushGrpc, AdminGrpc or ClusterGrpc, with
-   * failover and a request id. The errors of single items stay in the response.
+   * Makes any unary call of HoldfastGrpc, SchedulesGrpc, PushGrpc, ManageGrpc, AdminGrpc or
+   * ClusterGrpc, with failover and a request id. The errors of single items stay in the response.
    */
   public <Q extends Message, R> CompletableFuture<R> callAsync(
       MethodDescriptor<Q, R> method, Q request) {
@@ -420,7 +458,7 @@ public final class Client implements AutoCloseable {
     return call(HoldfastGrpc.getFinishJobMethod(), request.build()).getJobId();
   }
 
-  private <T> Stream<Job<T>> jobs(ListJobsRequest.Builder request, Class<T> type) {
+  <T> Stream<Job<T>> jobs(ListJobsRequest.Builder request, Class<T> type) {
     request.setView(JobView.JOB_VIEW_FULL);
     return list(HoldfastGrpc.getListJobsMethod(), request.build(), ListJobsResponse::getJobsList)
         .map(job -> view(job, type));
@@ -438,49 +476,5 @@ public final class Client implements AutoCloseable {
   private Stream<JobGroup> groups(ListGroupsRequest.Builder request) {
     return list(
         HoldfastGrpc.getListGroupsMethod(), request.build(), ListGroupsResponse::getGroupsList);
-  }
-
-  /** The server replaces all labels, so this applies the difference to a known revision. */
-  private Queue updateWithLabels(
-      UpdateQueueRequest.Builder request, Queue before, Map<String, String> wanted) {
-    Map<String, String> old = before.getLabelsMap();
-    Queue current = before;
-    for (int attempt = 1; ; attempt++) {
-      if (current.getRevision() == 0) {
-        // A missing queue has no revision to expect. An update without options creates it.
-        current = call(HoldfastGrpc.getUpdateQueueMethod(), UpdateQueueRequest.newBuilder()
-            .setQueue(Queue.newBuilder().setName(before.getName())).build());
-      }
-      Queue.Builder queue = request.getQueueBuilder();
-      queue.clearLabels().putAllLabels(current.getLabelsMap());
-      old.keySet().stream().filter(key -> !wanted.containsKey(key)).forEach(queue::removeLabels);
-      wanted.forEach((key, value) -> {
-        if (!value.equals(old.get(key))) {
-          queue.putLabels(key, value);
-        }
-      });
-      request.setExpectedRevision(current.getRevision());
-      try {
-        return call(HoldfastGrpc.getUpdateQueueMethod(), request.build());
-      } catch (HoldfastException error) {
-        if (!error.is(ErrorReason.QUEUE_CHANGED) || attempt == LABEL_ATTEMPTS_MAX) {
-          throw error;
-        }
-      }
-      current = queueOrDefaults(before.getName());
-    }
-  }
-
-  private Queue queueOrDefaults(String name) {
-    try {
-      return getQueue(name);
-    } catch (HoldfastException error) {
-      if (!error.is(ErrorReason.QUEUE_NOT_FOUND)) {
-        throw error;
-      }
-      QueueDefaults defaults = call(
-          HoldfastGrpc.getGetQueueDefaultsMethod(), GetQueueDefaultsRequest.getDefaultInstance());
-      return Queue.newBuilder().setName(name).setRetryPolicy(defaults.getRetryPolicy()).build();
-    }
   }
 }

@@ -166,6 +166,11 @@ public final class Job<T> {
     return message.getTypedAttributesList();
   }
 
+  /** Returns the job's state, priority, failures and times, as they were when it was read. */
+  public JobInfo details() {
+    return JobInfo.of(message);
+  }
+
   /**
    * Returns all that the server has sent, such as the body, the origin and the ended batch.
    *

@@ -5,6 +5,7 @@ import holdfast.push.v1.DeleteSubscriberRequest;
 import holdfast.push.v1.PutSubscriberRequest;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import io.holdfast.manage.v1.StartTaskRequest;
 import io.holdfast.v1.AddStepsRequest;
 import io.holdfast.v1.AdminGrpc;
 import io.holdfast.v1.DeleteJobsRequest;
@@ -12,6 +13,7 @@ import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.FinishJobRequest;
 import io.holdfast.v1.GetNodeInfoRequest;
 import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.ListJobsRequest;
 import io.holdfast.v1.ListStepsRequest;
 import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.UpdateGroupRequest;
@@ -30,7 +32,7 @@ final class OldServers {
 
   /** Fails if the node would ignore a part of the request. */
   static CompletableFuture<Void> check(Node node, Message request, Supplier<Duration> limit) {
-    int level = NewFields.levelIn(request, node.knownLevel);
+    int level = NewFields.levelIn(asList(request), node.knownLevel);
     if (level == 0) {
       return CompletableFuture.completedFuture(null);
     }
@@ -57,6 +59,12 @@ final class OldServers {
       return tooOld(node, "workflows");
     }
     return missesId(request, error.field()) ? tooOld(node, "naming a job by its dedup key") : error;
+  }
+
+  /** A task has the filter of a list. A node that ignored a part of it would change other jobs. */
+  private static Message asList(Message request) {
+    return request instanceof StartTaskRequest start
+        ? ListJobsRequest.newBuilder().setFilter(start.getSpec().getFilter()).build() : request;
   }
 
   /** A node that does not know the field `key` says that the job's id is missing. */

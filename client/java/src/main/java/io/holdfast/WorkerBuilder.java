@@ -87,6 +87,16 @@ public final class WorkerBuilder {
     });
   }
 
+  /** Handles a typed queue's jobs with a handler that returns a value. */
+  public <T> WorkerBuilder on(TypedQueue<T> queue, ReturningHandler<T> handler) {
+    return on(Checks.present(queue, "queue").name(), queue.type(), handler);
+  }
+
+  /** Handles a typed queue's jobs with a void method, or with a block that returns nothing. */
+  public <T> WorkerBuilder on(TypedQueue<T> queue, Handler<T> handler) {
+    return on(Checks.present(queue, "queue").name(), queue.type(), handler);
+  }
+
   /**
    * Handles a queue's jobs, and ignores the value of the handler's expression.
    *
@@ -136,6 +146,16 @@ public final class WorkerBuilder {
       handler.handle(jobs);
       return null;
     });
+  }
+
+  /** Handles many jobs of a typed queue in each call, with a handler that returns a value. */
+  public <T> WorkerBuilder onJobs(TypedQueue<T> queue, ReturningJobsHandler<T> handler) {
+    return onJobs(Checks.present(queue, "queue").name(), queue.type(), handler);
+  }
+
+  /** Handles many jobs of a typed queue in each call, with a handler that returns nothing. */
+  public <T> WorkerBuilder onJobs(TypedQueue<T> queue, JobsHandler<T> handler) {
+    return onJobs(Checks.present(queue, "queue").name(), queue.type(), handler);
   }
 
   /** For a queue of onJobs, sets the most jobs of one call: 1 to 1,000. The default is 100. */
@@ -276,7 +296,7 @@ public final class WorkerBuilder {
         handler.takesMany ? maxJobs.getOrDefault(queue, DEFAULT_MAX_JOBS) : 0,
         maxWaits.getOrDefault(queue, DEFAULT_MAX_WAIT), timeouts.getOrDefault(queue, timeout),
         concurrencies.containsKey(queue) ? new Slots(concurrencies.get(queue)) : shared)));
-    var settings = new Settings(subscription.clone().setWorker(identity()).build(), bindings,
+    var settings = new Settings(subscription.clone().setWorker(identity(name)).build(), bindings,
         prefetch, grace, stopTimeout, new Retries(client.calls, maxAttempts, backoff), listener);
     return new Worker(client, settings, threads);
   }
@@ -318,7 +338,8 @@ public final class WorkerBuilder {
     return call -> new Chain<>((Job<T>) call.whole, handler, around, fixedGrace).run();
   }
 
-  private WorkerIdentity identity() {
+  /** The name may be null. */
+  static WorkerIdentity identity(String name) {
     String version = Worker.class.getPackage().getImplementationVersion();
     return WorkerIdentity.newBuilder()
         .setName(name == null ? hostName() + ":" + ProcessHandle.current().pid() : name)

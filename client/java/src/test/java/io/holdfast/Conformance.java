@@ -28,7 +28,8 @@ final class Conformance {
 
   public static void main(String[] args) throws IOException {
     String queue = args[2];
-    try (Client hf = Client.builder(args[1]).timeout(Duration.ofMinutes(1)).build()) {
+    var client = args[1].equals("environment") ? Client.fromEnvironment() : Client.builder(args[1]);
+    try (Client hf = client.timeout(Duration.ofMinutes(1)).build()) {
       WorkerBuilder worker = Worker.builder(hf).concurrency(8);
       switch (args[0]) {
         case "enqueue" -> forEachLine(task -> hf.enqueueAsync(queue, task).thenAccept(
@@ -44,6 +45,16 @@ final class Conformance {
             .use(Conformance::around)
             .concurrency(32)
             .stopTimeout(Duration.ofMinutes(2)));
+        case "plain" -> {
+          Worker plain = Worker.builder(hf).on(queue, Task.class, Conformance::serve).build();
+          long timeout = plain.bindings.get(queue).timeout().toSeconds();
+          say(Map.of("event", "defaults", "timeout_s", timeout));
+          plain.run();
+        }
+        case "pair" -> worker.on(queue, Task.class, Conformance::serve).concurrency(2)
+            .on(queue + ".one", Task.class, Conformance::serve).concurrency(queue + ".one", 1)
+            .on(queue + ".three", Task.class, Conformance::serve).concurrency(queue + ".three", 3)
+            .build().run();
         case "endings" -> run(ConformanceEndings.worker(hf, queue));
         default -> throw new IllegalArgumentException("unknown role " + args[0]);
       }

@@ -9,10 +9,14 @@ import java.util.List;
 import java.util.Map;
 
 /** The role "drive" of {@link Conformance}. */
-record ConformanceDriver(Client hf, String queue) {
+record ConformanceDriver(Client hf, String queue, ConformanceAbilities abilities) {
   private static final Duration PATIENCE = Duration.ofMinutes(5);
 
   private record Result(String text) {}
+
+  ConformanceDriver(Client hf, String queue) {
+    this(hf, queue, new ConformanceAbilities(hf, queue));
+  }
 
   void answer(JsonNode command) {
     Object fields;
@@ -35,7 +39,7 @@ record ConformanceDriver(Client hf, String queue) {
       case "batch" -> {
         Batch batch = hf.batch(queue, name).onEnd(queue, data);
         batch.addAll(items);
-        batch.seal();
+        batch.close();
         yield null;
       }
       case "wait" ->
@@ -47,7 +51,7 @@ record ConformanceDriver(Client hf, String queue) {
         yield null;
       }
       case "unschedule" -> Map.of("deleted", hf.schedule(queue, name).delete());
-      default -> throw new IllegalArgumentException("unknown command " + command);
+      default -> abilities.execute(command);
     };
   }
 

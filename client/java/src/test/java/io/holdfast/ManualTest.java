@@ -5,8 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import io.holdfast.v1.HoldfastGrpc;
-import io.holdfast.v1.PauseQueueRequest;
+import io.holdfast.manage.v1.ManageGrpc;
+import io.holdfast.manage.v1.WhyRequest;
+import io.holdfast.manage.v1.WhyResponse;
 import io.opentelemetry.api.OpenTelemetry;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.StatusCode;
@@ -85,6 +86,66 @@ class ManualTest extends WithNode {
 
   private CompletableFuture<String> sendAsync(String to) {
     return CompletableFuture.supplyAsync(() -> "sent to " + to);
+  }
+
+  @Test
+  void typedQueueAndOwnConcurrency() {
+    TypedQueue<Mail> letters = hf.queue("letters", Mail.class);
+    letters.enqueue(new Mail("anna"), job -> job.group("tenant-7"));
+    Worker.builder(hf).on(letters, job -> sendAsync(job.data().to())).build().start();
+
+    Worker.builder(hf)
+        .on("alerts", Mail.class, job -> sendAsync(job.data().to()))
+        .on("films", String.class, job -> sizesOf(job.data()))
+        .concurrency("films", 2)
+        .build()
+        .start();
+
+    await(() -> letters.info().counts().totalDeleted() == 1);
+    assertEquals(720, hf.enqueueAndWait("films", "f", int[].class, PATIENCE)[1]);
+  }
+
+  @Test
+  void readingRetryingAndReserving() {
+    hf.enqueue("bills", new Mail("anna"));
+    hf.queue("bills", Mail.class).reserve(PATIENCE).orElseThrow().bury("timeout");
+
+    TypedQueue<Mail> bills = hf.queue("bills", Mail.class);
+    long buried = bills.info().counts().buried();
+    List<String> errors = bills.listJobs(JobQuery.buried())
+        .flatMap(job -> job.details().failureRecords().stream())
+        .map(JobInfo.Failure::message)
+        .toList();
+
+    Task task = hf.queue("bills").retryJobs(JobQuery.buried().errorContains("timeout"));
+    long retried = hf.waitForTask(task, Duration.ofMinutes(5)).changedJobs();
+
+    hf.queue("bills", Mail.class).reserve(Duration.ofSeconds(5)).ifPresent(job -> {
+      sendAsync(job.data().to()).join();
+      job.delete();
+    });
+
+    assertEquals(List.of(1L, List.of("timeout"), 1L), List.of(buried, errors, retried));
+    assertEquals(1, bills.info().counts().totalDeleted());
+  }
+
+  @Test
+  void pushQueue() {
+    String url = "http://" + node.endpoint() + "/hook";
+    hf.queue("signups")
+        .updatePush(push -> push.subscribers(Subscription.url(url)).concurrency(4));
+    assertEquals(4, hf.queue("signups").getPush().orElseThrow().concurrency());
+  }
+
+  @Test
+  void unitTest() {
+    Job<Mail> job = Job.forTest(new Mail("anna"), facts -> facts.attempt(3));
+    welcome(job);
+    assertEquals(List.of(new Mail("anna")), job.followUpsTo("tips", Mail.class));
+  }
+
+  private static void welcome(Job<Mail> job) {
+    job.followUp("tips", job.data());
   }
 
   @Test
@@ -195,17 +256,19 @@ class ManualTest extends WithNode {
   void batchesSchedulesAndOtherCalls() {
     Batch batch = hf.batch("resize", "album-7").onSuccess("mail", new Mail("anna"));
     batch.addAll(List.of("a.jpg", "b.jpg"));
-    batch.seal();
+    batch.close();
 
     hf.schedule("backups", "nightly").cron("0 3 * * *", "Europe/Berlin").put("all");
     hf.updateQueue("resize", q -> q.getRetryPolicyBuilder().setMaxAttempts(5));
 
-    var pause = PauseQueueRequest.newBuilder().setQueue("resize").build();
-    hf.call(HoldfastGrpc.getPauseQueueMethod(), pause);
+    hf.queue("resize").pause();
+
+    var why = WhyRequest.newBuilder().setQueue("resize").build();
+    WhyResponse causes = hf.call(ManageGrpc.getWhyMethod(), why);
 
     assertEquals(2, batch.info().getPending());
     assertEquals("0 3 * * *", hf.schedule("backups", "nightly").info().getTiming().getCron());
-    assertTrue(hf.getQueue("resize").getPaused());
+    assertTrue(causes.toString().contains("paused"), causes.toString());
   }
 
   @Test
