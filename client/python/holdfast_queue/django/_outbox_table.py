@@ -124,4 +124,5 @@ def after_migrate(using: str, verbosity: int = 1, plan: Any = None, **details: A
         return
     for table in _create_all(connections[using]):
         if verbosity > 0:
-            details.get("stdout", sys.stdout).write(f"Created the outbox table {table}\n")
+            output = details.get("stdout") or sys.stdout
+            output.write(f"Created the outbox table {table}\n")
