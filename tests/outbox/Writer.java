@@ -1,5 +1,8 @@
 // Writes the jobs of drivers_test.py: java Writer.java QUEUE TEXT
 
+import com.fasterxml.jackson.core.json.JsonWriteFeature;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.holdfast.Codec;
 import io.holdfast.Instrumentation;
 import io.holdfast.Job;
 import io.holdfast.NewJob;
@@ -18,7 +21,9 @@ public class Writer implements Instrumentation {
   public static void main(String[] args) throws Exception {
     String queue = args[0];
     String odd = args[1];
-    Outbox outbox = new Outbox().table(" public.holdfast_outbox ");
+    // Jackson escapes an emoji by default, but the test compares the bytes with Python's.
+    var mapper = JsonMapper.builder().enable(JsonWriteFeature.COMBINE_UNICODE_SURROGATES_IN_UTF8);
+    Outbox outbox = new Outbox().codec(Codec.json(mapper.build())).table(" public.holdfast_outbox");
     NewJob first = NewJob.of(odd).priority(0).delay(Duration.ofHours(1))
         .lease(Duration.ofMillis(1500)).ttl(Duration.ofHours(2)).attribute(odd, odd).group(odd)
         .dedupKey(odd).dedupWindow(Duration.ofHours(3)).keepFinished(Duration.ofHours(4));

@@ -62,8 +62,8 @@ public final class HoldfastWorker implements SmartLifecycle, SmartInitializingSi
     if (!isRunning() && hasListeners()) {
       Worker started = builder().build().start();
       worker = started;
-      // All other threads are daemons, so this one keeps an application without a server alive.
-      var watcher = new Thread(() -> watch(started), "holdfast-worker");
+      // A daemon could not set the exit code: the JVM may end with the worker's own thread.
+      var watcher = new Thread(() -> watch(started), "holdfast-watcher");
       watcher.setDaemon(false);
       watcher.start();
     }
