@@ -65,7 +65,8 @@ def _id_of(task: Task | str) -> str:
 class TaskCommands(QueueCommands):
     """A part of Client."""
 
-    timeout: float
+    if TYPE_CHECKING:
+        timeout: float
 
     def move_jobs(
         self, queue: str, target: str, state: str = "buried", **options: Unpack[TaskOptions]
