@@ -74,7 +74,7 @@ class StartupTest extends NodeCase {
 
   @Test
   void badAttributeNamesTheMethodAndTheValue() {
-    Map.of("other=1", "placeholder 'queue'", "queue=a b", "the queue \"a b\"",
+    Map.of("other=1", "${queue}", "queue=a b", "the queue \"a b\"",
         "queue=a,slots=0", "not \"0\"", "queue=a,limit=soon", "'soon'")
         .forEach((settings, cause) -> assertThat(
             failure(application(settings.split(",")).withBean(Configured.class)))
