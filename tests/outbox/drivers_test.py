@@ -21,6 +21,7 @@ from holdfast_queue.outbox import AsyncOutbox, Outbox
 from opentelemetry import trace
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
+from tests.clients import ability_table
 from tests.harness.process import run
 from tests.outbox.case import node_project, postgres
 from tests.outbox.gate import GateCase
@@ -53,7 +54,7 @@ class Drivers(GateCase):
         await AsyncOutbox().enqueue_many(connection, self.queue, OTHERS)
         await getattr(transaction, end)()
 
-    def check(self, times=1):
+    def check(self, times=1, language="python"):
         # With no time gone by, delays arrive unchanged.
         self.db.execute("UPDATE holdfast_outbox SET created_at = now() + interval '1d'")
         _, gate, request = self.hold_call()
@@ -63,6 +64,7 @@ class Drivers(GateCase):
         gate.open()
         self.drain()
         self.assertEqual((self.data(state="delayed"), self.refusals()), ([ODD], []))
+        ability_table.compare(language, {ability_table.TRANSACTION: "yes"})
 
     def test_every_field_of_a_job_is_covered(self):
         specs = self.hf._specs([FIRST, *OTHERS], {})
@@ -142,16 +144,16 @@ class Drivers(GateCase):
     def test_node(self):
         writer = shutil.copy("tests/outbox/writer.mjs", node_project())
         run("node", writer, self.queue, ODD, env=self.env)
-        self.check()
+        self.check(language="node")
 
     def test_go(self):
         run("tools/go", "-C", "client/go", "run", os.path.abspath("tests/outbox/writer.go"),
             self.queue, ODD, env=self.env)
-        self.check(2)
+        self.check(2, language="go")
 
     def test_java(self):
         run_java("tests/outbox/Writer.java", self.queue, ODD, url=self.url)
-        self.check()
+        self.check(language="java")
 
     def test_wrong_arguments_leave_the_transaction_usable(self):
         connection = self.connect()
