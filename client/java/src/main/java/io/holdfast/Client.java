@@ -83,7 +83,12 @@ public final class Client implements AutoCloseable {
    * @throws IllegalArgumentException if a value is wrong, or a file is unreadable
    */
   public static ClientBuilder fromEnvironment() {
-    return new Environment(System.getenv()).builder();
+    return fromEnvironment(System.getenv());
+  }
+
+  /** Does what {@link #fromEnvironment()} does, with these variables instead of the process's. */
+  public static ClientBuilder fromEnvironment(Map<String, String> variables) {
+    return new Environment(Checks.present(variables, "variables")).builder();
   }
 
   /** Adds a job, and returns when it is on stable storage. */

@@ -46,7 +46,8 @@ record Environment(Map<String, String> variables) {
   }
 
   private String text(String name) {
-    return variables.getOrDefault(name, "").strip();
+    String value = variables.get(name);
+    return value == null ? "" : value.strip();
   }
 
   /** Returns null if the variable is unset. An error must not show a secret that it holds. */

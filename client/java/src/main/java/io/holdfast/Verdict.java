@@ -47,6 +47,11 @@ public final class Verdict extends RuntimeException {
     return new Verdict(Ending.DONE, "skipped", null, ReleaseRequest.newBuilder());
   }
 
+  /** Returns FAILED for a retry, RETURNED for a snooze, BURIED for a bury and DONE for a skip. */
+  public Ending ending() {
+    return ending;
+  }
+
   /** Adds an exception to the failure record. */
   public Verdict because(Throwable cause) {
     return new Verdict(ending, getMessage(), cause, release.toBuilder());

@@ -114,7 +114,7 @@ class EnvironmentTest extends WithNode {
     for (int i = 0; i < settings.length; i += 2) {
       variables.put("HOLDFAST_" + settings[i], settings[i + 1]);
     }
-    return new Environment(Map.copyOf(variables)).builder();
+    return Client.fromEnvironment(Map.copyOf(variables));
   }
 
   private ClientBuilder certified(TemporaryNode secure, String name) {
