@@ -11,8 +11,8 @@ import java.util.function.Consumer;
  * Selects some of a queue's jobs, to list them or to change them in a {@link Task}. A job must meet
  * every condition, and text is case-sensitive.
  *
- * <p>Immutable: each method returns a copy. Null and empty values cause an
- * IllegalArgumentException, so a missing value never selects all jobs.
+ * <p>Immutable: each method returns a copy. A null or empty value, or a condition that is given
+ * twice, causes an IllegalArgumentException. So a mistake never selects more jobs.
  */
 public final class JobQuery {
   private static final int JOBS_PER_SECOND_MAX = 100_000;
@@ -57,42 +57,52 @@ public final class JobQuery {
 
   /** Requires this group. */
   public JobQuery group(String name) {
+    once(spec.getFilter().getGroup().isEmpty(), "group");
     return with(filter -> filter.setGroup(Checks.nonEmpty(name, "group")));
   }
 
   /** Requires this batch. */
   public JobQuery batch(String name) {
+    once(spec.getFilter().getBatch().isEmpty(), "batch");
     return with(filter -> filter.setBatch(Checks.nonEmpty(name, "batch")));
   }
 
   /** Requires an attribute with exactly this value. */
   public JobQuery attribute(String key, String value) {
     Checks.nonEmpty(key, "a key of the attributes");
+    once(!spec.getFilter().containsAttributes(key), "attributes[" + key + "]");
     return with(filter -> filter.putAttributes(key, Checks.text(value, "attributes[" + key + "]")));
   }
 
   /** Requires this text in the encoded body. */
   public JobQuery bodyContains(String text) {
+    once(spec.getFilter().getBodyContains().isEmpty(), "bodyContains");
     var bytes = ByteString.copyFromUtf8(Checks.nonEmpty(text, "bodyContains"));
     return with(filter -> filter.setBodyContains(bytes));
   }
 
   /** Requires this text in the type or the message of the last failure. */
   public JobQuery errorContains(String text) {
+    once(spec.getFilter().getErrorContains().isEmpty(), "errorContains");
     return with(filter -> filter.setErrorContains(Checks.nonEmpty(text, "errorContains")));
   }
 
   /** Requires one of these 1 to 1,000 ids. */
   public JobQuery ids(Collection<Long> ids) {
+    once(spec.getJobIdsCount() == 0, "ids");
     Checks.range(Checks.present(ids, "ids").size(), 1, ServerLimits.ITEMS_MAX, "the number of ids");
     ids.forEach(id -> Checks.range(Checks.present(id, "an id"), 1, Long.MAX_VALUE, "an id"));
-    return new JobQuery(spec.toBuilder().clearJobIds().addAllJobIds(ids));
+    return new JobQuery(spec.toBuilder().addAllJobIds(ids));
   }
 
   /** Sets how fast a task changes the jobs: 1 to 100,000. The default is 5,000. */
   public JobQuery jobsPerSecond(int jobs) {
     Checks.range(jobs, 1, JOBS_PER_SECOND_MAX, "jobsPerSecond");
     return new JobQuery(spec.toBuilder().setJobsPerSecond(jobs));
+  }
+
+  private static void once(boolean isFirst, String condition) {
+    Checks.that(isFirst, condition + " is given twice, but a query can have only one");
   }
 
   private JobQuery with(Consumer<JobFilter.Builder> condition) {

@@ -38,6 +38,7 @@ public final class ReservedJob<T> {
 
   static <T> List<ReservedJob<T>> reserve(
       Client client, ReserveRequest.Builder request, Class<T> type) {
+    final Deadline waitEnd = Deadline.after(Requests.waitOf(request.build()));
     RequestSlot slot = RequestSlot.take();
     request.setWorker(IDENTITY).setRequestId(slot.nextId()).setRequestIdInSlot(true);
     var sent = client.calls.call(HoldfastGrpc.getReserveMethod(), request.build());
@@ -54,6 +55,10 @@ public final class ReservedJob<T> {
       throw error;
     }
     slot.free();
+    if (response.getReplayed() && response.getJobsCount() == 0) {
+      // The jobs of a lost response have gone back. Only a new request id gets others.
+      return reserve(client, request.setWait(Times.toProto(waitEnd.left())), type);
+    }
     return response.getJobsList().stream()
         .map(message -> new ReservedJob<>(client, client.view(message, type))).toList();
   }

@@ -23,6 +23,8 @@ import io.holdfast.v1.JobOutcome;
 import io.holdfast.v1.JobResult;
 import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.PeekResponse;
+import io.holdfast.v1.ReserveRequest;
+import io.holdfast.v1.ReserveResponse;
 import io.holdfast.v1.WaitForJobRequest;
 import io.holdfast.v1.WaitForJobResponse;
 import java.io.IOException;
@@ -82,6 +84,16 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
   }
 
   @Test
+  void reserveStartsOverIfItsLostJobsAreGone() {
+    script.add(error(Status.Code.UNKNOWN, "OUTCOME_UNKNOWN", ""));
+    script.add(ReserveResponse.newBuilder().setReplayed(true).build());
+    script.add(
+        ReserveResponse.newBuilder().addJobs(io.holdfast.v1.Job.newBuilder().setId(2)).build());
+    assertEquals(2, hf.queue("q", String.class).reserve(PATIENCE).orElseThrow().id());
+    assertEquals(List.of(0, 0, 2), requests.stream().map(requests::indexOf).toList());
+  }
+
+  @Test
   void oldNodeIsNamedAsTheCause() {
     List.of("target", "job_id", "job_ids", "key.queue", "job_id")
         .forEach(field -> script.add(error(Status.Code.INVALID_ARGUMENT, "INVALID_FIELD", field)));
@@ -107,6 +119,12 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
   public void deleteJobs(DeleteJobsRequest request, StreamObserver<DeleteJobsResponse> response) {
     requests.add(request.getRequestId());
     respond(response, DeleteJobsResponse.class);
+  }
+
+  @Override
+  public void reserve(ReserveRequest request, StreamObserver<ReserveResponse> response) {
+    requests.add(request.getRequestId());
+    respond(response, ReserveResponse.class);
   }
 
   @Override

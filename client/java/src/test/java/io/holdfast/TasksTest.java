@@ -46,6 +46,15 @@ class TasksTest extends WithNode {
   }
 
   @Test
+  void secondConditionCannotReplaceTheFirst() {
+    JobQuery some = JobQuery.buried().group("a").batch("a").attribute("k", "a").attribute("l", "a")
+        .bodyContains("a").errorContains("a").ids(List.of(1L));
+    Stream.<Runnable>of(() -> some.group("b"), () -> some.batch("b"), () -> some.ids(List.of(2L)),
+        () -> some.attribute("k", "b"), () -> some.bodyContains("b"), () -> some.errorContains("b"))
+        .forEach(mistake -> assertThrows(IllegalArgumentException.class, mistake::run));
+  }
+
+  @Test
   void waitReportsTimeoutAndCancellation() {
     hf.enqueueAll(queue, Collections.nCopies(1000, "x"));
     Task task = hf.queue(queue).moveJobs(queue + ".to", JobQuery.ready().jobsPerSecond(1));
