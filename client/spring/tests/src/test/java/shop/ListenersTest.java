@@ -76,17 +76,16 @@ class ListenersTest extends ShopCase {
     });
     assertThat(holdfast.drain().done()).isEqualTo(3);
     assertThat(trace).matches(".*[1-9a-f].*");
-    assertThat(SEEN).hasSize(9).containsOnly(List.of(true, "observed", trace));
+    assertThat(SEEN).hasSize(12).containsOnly(List.of(true, "observed", trace));
     for (String outbox : List.of("true", "false")) {
       assertThat(meters.get("holdfast.enqueue").tags("queue", "observed", "outbox", outbox)
           .timer().count()).isEqualTo(1);
     }
-    Map.of("none", 6L, "ArithmeticException", 3L).forEach((error, count) -> assertThat(
-        meters.get("holdfast.process").tags("queue", "observed", "error", error).timer().count())
-        .isEqualTo(count));
-    for (String ending : List.of("returned", "failed", "done")) {
-      await().ignoreExceptions().until(() -> meters.get("holdfast.worker.jobs")
-          .tags("queue", "observed", "ending", ending).counter().count() == 3);
-    }
+    Map.of("none", 6L, "ArithmeticException", 3L, "Verdict", 3L).forEach((error, count) ->
+        assertThat(meters.get("holdfast.process").tags("queue", "observed", "error", error)
+            .timer().count()).isEqualTo(count));
+    Map.of("returned", 3, "failed", 6, "done", 3).forEach((ending, count) ->
+        await().ignoreExceptions().until(() -> meters.get("holdfast.worker.jobs")
+            .tags("queue", "observed", "ending", ending).counter().count() == count));
   }
 }

@@ -19,6 +19,7 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -64,6 +65,18 @@ class OutboxTableTest extends NodeCase {
       await().until(() -> log.getAll().contains("start holdfast-relay"));
       assertThat(health(context)).startsWith("DOWN").contains("outbox=a job has waited");
     });
+  }
+
+  @Test
+  void ownStatementsStayOutOfTheTransactionOfAProxy() {
+    source = new TransactionAwareDataSourceProxy(source);
+    withDatabase("holdfast.outbox.table=proxied").run(context ->
+        new TransactionTemplate(new JdbcTransactionManager(source)).executeWithoutResult(outer -> {
+          enqueue(context);
+          health(context);
+          outer.setRollbackOnly();
+        }));
+    assertThat(db.queryForList("SELECT id FROM proxied")).isEmpty();
   }
 
   @Test

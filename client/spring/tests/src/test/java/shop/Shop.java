@@ -31,6 +31,8 @@ class Shop {
 
   record Paid(String name) {}
 
+  record Later(Runnable action) {}
+
   @Entity(name = "Customer")
   static class Customer {
     @Id String name;
@@ -80,6 +82,7 @@ class Shop {
       return switch (job.attempt()) {
         case 1 -> Verdict.snooze(Duration.ofMinutes(1));
         case 2 -> throw new ArithmeticException();
+        case 3 -> Verdict.retry("snoozed"); // Its message does not make it a snooze.
         default -> null;
       };
     }
@@ -87,6 +90,11 @@ class Shop {
     @TransactionalEventListener
     void onPaid(Paid paid) {
       jobs.enqueue("mail", paid.name());
+    }
+
+    @TransactionalEventListener
+    void onLater(Later later) {
+      later.action().run();
     }
   }
 

@@ -3,6 +3,10 @@ package shop;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies;
+import io.holdfast.Codec;
 import io.holdfast.Job;
 import io.holdfast.spring.HoldfastListener;
 import io.holdfast.spring.HoldfastTemplate;
@@ -12,10 +16,12 @@ import java.io.StringWriter;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
 import org.springframework.scheduling.annotation.Async;
+import shop.base.Mailer;
 
 class StartupTest extends NodeCase {
   static class TwoValues {
@@ -44,6 +50,8 @@ class StartupTest extends NodeCase {
     void send(List<Job<String>> jobs) {}
   }
 
+  static class Heir extends Mailer {}
+
   static class Configured {
     @HoldfastListener(value = "${queue}", concurrency = "${slots:}", timeout = "${limit:}")
     void send() {}
@@ -70,6 +78,30 @@ class StartupTest extends NodeCase {
         ManyJobs.class, "WorkerBuilder.onJobs")
         .forEach((type, fix) -> assertThat(failure(application().withBean(type)))
             .contains(type.getName() + ".send", fix));
+  }
+
+  @Test
+  void listenerThatTheProxyCannotReachIsRejected() {
+    application("holdfast.worker.enabled=false").withBean(Heir.class)
+        .run(context -> assertThat(context).hasNotFailed());
+    assertThat(failure(application()
+        .withBean(Heir.class, () -> (Heir) new ProxyFactory(new Heir()).getProxy())))
+        .contains("Heir.send", "public or protected");
+  }
+
+  @Test
+  void mapperForAnotherFormatIsIgnored() {
+    Map.of("JSON", "item_name", "XML", "itemName").forEach((format, field) -> {
+      var mapper = new ObjectMapper(new JsonFactory() {
+        @Override
+        public String getFormatName() {
+          return format;
+        }
+      }).setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE);
+      application().withBean(ObjectMapper.class, () -> mapper).run(context -> assertThat(
+          context.getBean(Codec.class).encode(new Shop.Line("tea", null))).asString(UTF_8)
+          .contains(field));
+    });
   }
 
   @Test

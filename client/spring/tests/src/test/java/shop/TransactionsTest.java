@@ -36,6 +36,15 @@ class TransactionsTest extends ShopCase {
     return template;
   }
 
+  private void enqueueAfterCommit(String name) {
+    TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+      @Override
+      public void afterCommit() {
+        jobs.enqueue("mail", name);
+      }
+    });
+  }
+
   @Test
   void jobsShareTheFateOfJpaAndJdbcTransactions() {
     for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED))) {
@@ -90,15 +99,43 @@ class TransactionsTest extends ShopCase {
   void jobsFromCallbacksAfterTheCommitAreKept(@Autowired ApplicationEventPublisher events) {
     for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED))) {
       transactions.executeWithoutResult(transaction -> events.publishEvent(new Shop.Paid("event")));
-      transactions.executeWithoutResult(transaction -> TransactionSynchronizationManager
-          .registerSynchronization(new TransactionSynchronization() {
-            @Override
-            public void afterCommit() {
-              jobs.enqueue("mail", "callback");
-            }
-          }));
+      transactions.executeWithoutResult(transaction -> enqueueAfterCommit("callback"));
     }
     assertThat(mails()).containsExactlyInAnyOrder("event", "event", "callback", "callback");
+  }
+
+  @Test
+  void eventListenerCanCallTransactionalMethods(@Autowired ApplicationEventPublisher events) {
+    for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED))) {
+      afterCommit(events, transactions, () -> {
+        transactions.executeWithoutResult(joined -> customers()); // as a repository does
+        jobs.enqueue("mail", "after");
+      });
+      afterCommit(events, transactions,
+          () -> transactions.executeWithoutResult(joined -> jobs.enqueue("mail", "inside")));
+      afterCommit(events, transactions, () -> jdbc(PROPAGATION_REQUIRES_NEW)
+          .executeWithoutResult(fresh -> {
+            jobs.enqueue("mail", "rolled back");
+            fresh.setRollbackOnly();
+          }));
+    }
+    assertThat(mails()).containsExactlyInAnyOrder("after", "after", "inside", "inside");
+  }
+
+  private static void afterCommit(
+      ApplicationEventPublisher events, TransactionTemplate transactions, Runnable action) {
+    transactions.executeWithoutResult(transaction -> events.publishEvent(new Shop.Later(action)));
+  }
+
+  @Test
+  void commitOfAnotherDatabaseLeavesOurTransactionOpen() {
+    var other = new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:other"));
+    jpa.executeWithoutResult(outer -> {
+      db.update("INSERT INTO customer (name) VALUES ('anna')");
+      new TransactionTemplate(other).executeWithoutResult(inner -> enqueueAfterCommit("anna"));
+      outer.setRollbackOnly();
+    });
+    assertThat(customers()).isEqualTo(mails()).isEmpty();
   }
 
   @Test

@@ -51,7 +51,9 @@ public final class HoldfastAutoConfiguration {
         ClassUtils.isPresent("tools.jackson.databind.json.JsonMapper", context.getClassLoader())
             ? Jackson3Bridge.find(context) : null;
     mapper = mapper == null ? jackson2.getIfAvailable() : mapper;
-    return mapper == null ? Codec.json() : Codec.json(mapper);
+    // The mappers for XML, YAML and CBOR are ObjectMappers, too.
+    return mapper != null && "JSON".equals(mapper.getFactory().getFormatName())
+        ? Codec.json(mapper) : Codec.json();
   }
 
   @Bean

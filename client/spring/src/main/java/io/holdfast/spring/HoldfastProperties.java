@@ -7,7 +7,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Locale;
-import java.util.Map;
 import java.util.regex.Pattern;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.BindException;
@@ -25,7 +24,6 @@ import org.springframework.boot.context.properties.source.UnboundElementsSourceF
 import org.springframework.boot.convert.DurationUnit;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
-import org.springframework.util.ReflectionUtils;
 
 /**
  * The settings below "holdfast". Spring maps HOLDFAST_ENDPOINT and the command line's other
@@ -111,7 +109,7 @@ record HoldfastProperties(
     }
   }
 
-  /** Applies the rules of {@link Client#fromEnvironment}, which itself reads only the process's. */
+  /** Applies the rules of the command line's variables. An error names both spellings. */
   ClientBuilder clientBuilder() {
     var variables = new HashMap<String, String>();
     variables.put("HOLDFAST_ENDPOINT", endpoint);
@@ -122,16 +120,8 @@ record HoldfastProperties(
     variables.put("HOLDFAST_CERT", cert);
     variables.put("HOLDFAST_KEY", key);
     variables.put("HOLDFAST_SERVER_NAME", serverName);
-    variables.values().removeIf(value -> value == null);
     try {
-      Class<?> rules = Class.forName("io.holdfast.Environment");
-      var builder = rules.getDeclaredMethod("builder");
-      builder.setAccessible(true);
-      return (ClientBuilder) ReflectionUtils.invokeMethod(
-          builder, ReflectionUtils.accessibleConstructor(rules, Map.class).newInstance(variables));
-    } catch (ReflectiveOperationException error) {
-      throw new IllegalStateException(
-          "holdfast-client must have the same version as holdfast-spring-boot-starter", error);
+      return Client.fromEnvironment(variables);
     } catch (IllegalArgumentException error) {
       throw new IllegalArgumentException(VARIABLE.matcher(error.getMessage()).replaceAll(name ->
           "holdfast." + name.group(1).toLowerCase(Locale.ROOT).replace('_', '-') + " ($0)"));

@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.List;
 import javax.sql.DataSource;
 import org.springframework.transaction.IllegalTransactionStateException;
-import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
@@ -20,7 +19,7 @@ import org.springframework.util.ClassUtils;
  * {@link Client}, which ignores transactions.
  */
 public class HoldfastTemplate {
-  private static final boolean HAS_JDBC = ClassUtils.isPresent(
+  static final boolean HAS_JDBC = ClassUtils.isPresent(
       "org.springframework.jdbc.datasource.ConnectionHolder",
       HoldfastTemplate.class.getClassLoader());
 
@@ -80,7 +79,7 @@ public class HoldfastTemplate {
   private void write(Connection connection, Runnable direct, Insert insert) {
     try {
       if (table.isMissingInTest(connection)) {
-        afterCommit(direct);
+        JdbcTransactions.afterCommit(late -> direct.run());
         return;
       }
       insert.into(connection);
@@ -106,16 +105,5 @@ public class HoldfastTemplate {
           + "; pass its connection to the Outbox bean, or call enqueueNow to bypass it");
     }
     return connection;
-  }
-
-  private static void afterCommit(Runnable action) {
-    TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-      @Override
-      public void afterCompletion(int status) {
-        if (status == STATUS_COMMITTED) {
-          action.run();
-        }
-      }
-    });
   }
 }

@@ -3,6 +3,7 @@ package io.holdfast.spring;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Objects;
+import java.util.function.Consumer;
 import javax.sql.DataSource;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.InvalidDataAccessResourceUsageException;
@@ -15,6 +16,7 @@ import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionSynchronizationUtils;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Joins Spring's transactions. Only this class needs spring-jdbc. */
@@ -23,26 +25,46 @@ final class JdbcTransactions {
 
   private JdbcTransactions() {}
 
+  /** Spring binds transactions to the target, and the proxy would hand out their connections. */
+  static DataSource target(DataSource source) {
+    return source instanceof TransactionAwareDataSourceProxy proxy
+        ? proxy.getTargetDataSource() : source;
+  }
+
   /** Returns the connection of the thread's transaction on this source, or null without one. */
   static Connection connection(DataSource source) {
-    DataSource target = source instanceof TransactionAwareDataSourceProxy proxy
-        ? proxy.getTargetDataSource() : source;
-    if (!(TransactionSynchronizationManager.getResource(target) instanceof ConnectionHolder held)) {
+    if (!(TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder held)
+        || !TransactionSynchronizationManager.isSynchronizationActive() && endedOnStack() > 0) {
       return null;
     }
     // JPA binds its connection without this flag. JDBC sets it, but so does a JdbcTemplate that
     // merely runs during a transaction on something else, which would never commit the row.
-    return !held.isSynchronizedWithTransaction() || hasJdbcTransaction(target)
+    return !held.isSynchronizedWithTransaction() || hasJdbcTransaction(source)
         ? held.getConnection() : null;
   }
 
-  /** In an afterCommit callback, the connection is still bound, but Spring commits no more. */
+  /** In a callback after the commit, the connection is still bound, but Spring commits no more. */
   static void commitIfLate(Connection connection) {
     if (!TransactionSynchronizationManager.isSynchronizationActive()) {
       return;
     }
+    afterCommit(late -> {
+      try {
+        // With a second database, the commit may have been that one's, while ours is still open.
+        if (late && boundConnections() == 1 && !connection.getAutoCommit()) {
+          connection.commit();
+        }
+      } catch (SQLException error) {
+        throw translate(error);
+      }
+    });
+  }
+
+  /** The action learns whether the commit had already happened before this call. */
+  static void afterCommit(Consumer<Boolean> action) {
     TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
       private boolean late = true;
+      private boolean succeeded;
 
       @Override
       public void beforeCompletion() {
@@ -50,13 +72,16 @@ final class JdbcTransactions {
       }
 
       @Override
+      public void afterCommit() {
+        succeeded = true;
+      }
+
+      @Override
       public void afterCompletion(int status) {
-        try {
-          if (late && status == STATUS_COMMITTED && !connection.getAutoCommit()) {
-            connection.commit();
-          }
-        } catch (SQLException error) {
-          throw translate(error);
+        if (status == STATUS_COMMITTED) {
+          action.accept(late);
+        } else if (succeeded && endedOnStack() > 1) {
+          action.accept(true); // A @Transactional method has joined a transaction that had ended.
         }
       }
     });
@@ -70,6 +95,21 @@ final class JdbcTransactions {
     return Objects.requireNonNullElseGet(
         new SQLExceptionSubclassTranslator().translate(TASK, null, error),
         () -> new UncategorizedSQLException(TASK, null, error));
+  }
+
+  /**
+   * Counts the transactions whose last callbacks, such as event listeners, are running.
+   * Once a callback has called a transactional method, only the stack shows that they have ended.
+   */
+  private static long endedOnStack() {
+    return StackWalker.getInstance().walk(frames -> frames.filter(frame ->
+        frame.getClassName().equals(TransactionSynchronizationUtils.class.getName())
+            && frame.getMethodName().equals("invokeAfterCompletion")).count());
+  }
+
+  private static long boundConnections() {
+    return TransactionSynchronizationManager.getResourceMap().values().stream()
+        .filter(ConnectionHolder.class::isInstance).count();
   }
 
   private static boolean hasJdbcTransaction(DataSource source) {

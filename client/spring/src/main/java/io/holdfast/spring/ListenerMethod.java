@@ -119,6 +119,10 @@ final class ListenerMethod {
     Assert.isTrue(!Modifier.isPrivate(modifiers) && !Modifier.isStatic(modifiers)
         && !(Modifier.isFinal(modifiers) && AopUtils.isCglibProxy(bean)),
         "the method must not be private, static or final, or it would bypass the bean's proxy");
+    Assert.isTrue(Modifier.isPublic(modifiers) || Modifier.isProtected(modifiers)
+        || !AopUtils.isCglibProxy(bean)
+        || method.getDeclaringClass().getPackageName().equals(type.getPackageName()),
+        "a method from another package must be public or protected, or it would bypass the proxy");
     boolean async = AnnotatedElementUtils.hasAnnotation(method, Async.class)
         || AnnotatedElementUtils.hasAnnotation(type, Async.class);
     Assert.isTrue(!async || method.getReturnType() != void.class, "with @Async, the job would be "

@@ -1,5 +1,6 @@
 package io.holdfast.spring;
 
+import io.holdfast.Ending;
 import io.holdfast.Instrumentation;
 import io.holdfast.Job;
 import io.holdfast.Suspension;
@@ -62,7 +63,7 @@ final class Observations implements Instrumentation {
     try (Observation.Scope scope = observation.openScope()) {
       return next.call();
     } catch (Exception | Error thrown) {
-      boolean snoozed = thrown instanceof Verdict && "snoozed".equals(thrown.getMessage());
+      boolean snoozed = thrown instanceof Verdict verdict && verdict.ending() == Ending.RETURNED;
       if (!snoozed && !(thrown instanceof Suspension)) {
         observation.error(thrown);
       }

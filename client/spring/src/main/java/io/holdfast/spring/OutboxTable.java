@@ -56,7 +56,7 @@ final class OutboxTable implements AutoCloseable {
 
   /** Returns null unless the application has a single or primary one. */
   DataSource dataSource() {
-    return source.get();
+    return HoldfastTemplate.HAS_JDBC ? JdbcTransactions.target(source.get()) : source.get();
   }
 
   /** Tests often replace PostgreSQL with H2, which cannot have the table. */
