@@ -7,7 +7,9 @@ import pathlib
 # packages of npm and PyPI, and what Python's tools leave behind.
 _SKIPPED = (".git", "holdfast-data", "node_modules", "__pycache__", ".mypy_cache", ".ruff_cache")
 _SKIPPED_PATHS = ("client/node/dist", "client/node/src/generated", "client/python/build",
-                  "client/python/dist", "client/java/target", "dist", "tests/pypi/installed")
+                  "client/python/dist", "client/java/target", "client/spring/target",
+                  "client/spring/tests/target", "dist", "tests/clients/spring_example/target",
+                  "tests/pypi/installed")
 # Settings for one machine.
 _SKIPPED_FILES = ("cache.bazelrc", "user.bazelrc")
 

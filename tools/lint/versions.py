@@ -7,6 +7,7 @@ from typing import Any
 HOME = "base/version.h"
 _NUMBER = r"(\d+\.\d+\.\d+[\w+-]*)"
 _NPM = rf'"name": "holdfast",\s+"version": "{_NUMBER}"'
+_STARTER = rf"holdfast-spring-boot-starter</artifactId>\s+<version>{_NUMBER}<"
 
 # Each pattern must match at least once, and each match must be the version.
 COPIES = (
@@ -16,6 +17,8 @@ COPIES = (
     ("client/node/package-lock.json", _NPM),
     ("client/node/package.json", _NPM),
     ("client/python/pyproject.toml", rf'^version = "{_NUMBER}"'),
+    ("client/spring/pom.xml", _STARTER),
+    ("client/spring/tests/pom.xml", _STARTER),
     ("deploy/container/kubernetes.yaml", rf'app\.kubernetes\.io/version: "?{_NUMBER}'),
     ("deploy/helm/holdfast/Chart.yaml", rf"^version: {_NUMBER}"),
     ("deploy/helm/holdfast/Chart.yaml", rf'^appVersion: "{_NUMBER}"'),
@@ -24,7 +27,9 @@ COPIES = (
     ("docs/java.md", rf"<version>{_NUMBER}<"),
     ("docs/kubernetes.md", rf'/holdfast, tag: "{_NUMBER}"'),
     ("docs/node.md", rf"holdfast-(?:server-)?{_NUMBER}\.tgz"),
+    ("docs/spring.md", _STARTER),
     ("package.json", _NPM),
+    ("tests/clients/spring_example/pom.xml", _STARTER),
 )
 
 

@@ -6,6 +6,8 @@ from tools.lint import tree as trees
 from tools.lint import versions
 
 NPM = '"name": "holdfast",\n"version": "1.2.3"\n'
+STARTER = ("<version>4.0.0</version>\n"
+           "<artifactId>holdfast-spring-boot-starter</artifactId>\n  <version>1.2.3</version>\n")
 FILES = {
     "base/version.h": 'inline constexpr char kVersion[] = "1.2.3";\n',
     "CHANGELOG.md": "# Changelog\n\n## 1.2.3\n\nGo back to 1.1.0.\n\n## 1.1.0\n",
@@ -14,6 +16,8 @@ FILES = {
     "client/node/package-lock.json": NPM + NPM + '"name": "other",\n"version": "4.0.0"\n',
     "client/node/package.json": NPM,
     "client/python/pyproject.toml": 'version = "1.2.3"\n',
+    "client/spring/pom.xml": STARTER,
+    "client/spring/tests/pom.xml": STARTER,
     "deploy/container/kubernetes.yaml":
         'app.kubernetes.io/version: "1.2.3"\napp.kubernetes.io/version: 1.2.3\n',
     "deploy/helm/holdfast/Chart.yaml": 'version: 1.2.3\nappVersion: "1.2.3"\n',
@@ -21,7 +25,9 @@ FILES = {
     "docs/java.md": "holdfast-client-1.2.3.jar\n<version>1.2.3</version>\n",
     "docs/kubernetes.md": '{repository: a/holdfast, tag: "1.2.3"}\n',
     "docs/node.md": "holdfast-1.2.3.tgz needs a server of version 1.1.0\n",
+    "docs/spring.md": STARTER,
     "package.json": NPM,
+    "tests/clients/spring_example/pom.xml": STARTER,
 }
 
 

@@ -44,8 +44,9 @@ touch SHA256SUMS holdfast_${v}_$arch.deb holdfast-$v-$arch.oci.tar holdfast-root
 LIBRARIES = """#!/bin/bash
 cd "$2" && touch holdfast{,-chart}-$1.tgz holdfast{_server,-go}-$1.tar.gz \\
   npm-holdfast-server-$1.tgz \\
-  holdfast_queue-$1-py3-none-any.whl holdfast-client-$1.{jar,pom} \\
-  holdfast-client-$1-{sources,javadoc}.jar holdfast-$1-{manual,source}.tar.gz
+  holdfast_queue-$1-py3-none-any.whl holdfast-{client,spring-boot-starter}-$1.{jar,pom} \\
+  holdfast-{client,spring-boot-starter}-$1-{sources,javadoc}.jar \\
+  holdfast-$1-{manual,source}.tar.gz
 """
 
 
