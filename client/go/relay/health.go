@@ -70,6 +70,7 @@ func (d *dependency) watch(ctx context.Context, probe func(context.Context) erro
 type health struct {
 	relayed, setAside atomic.Int64
 	database, cluster dependency
+	scanFailure       atomic.Pointer[finding] // nil unless the latest search for rows has failed
 
 	isWatched bool     // Without the HTTP port, nothing would remove old failures.
 	failures  sync.Map // by queue, the finding of its latest step if that failed
@@ -81,6 +82,16 @@ func (h *health) noteFailure(source *dependency, queue, problem string) {
 	if h.isWatched {
 		h.failures.Store(queue, finding{time.Now(), problem})
 	}
+}
+
+// noteScan matters because a scan can fail while the probe passes, and then no queue has a step.
+func (h *health) noteScan(err error) {
+	if err == nil {
+		h.scanFailure.Store(nil)
+		return
+	}
+	h.database.errors.Add(1)
+	h.scanFailure.Store(&finding{time.Now(), describe(err)})
 }
 
 // noteOutcome counts a settled call. A full queue is ordinary backpressure, not a failure.
@@ -114,6 +125,8 @@ func (h *health) problems(ctx context.Context) []string {
 	}
 	if problem := h.database.problem(); problem != "" {
 		found = append(found, "database: "+problem)
+	} else if failure := h.scanFailure.Load(); failure != nil {
+		found = append(found, "database: could not look for rows: "+failure.problem)
 	}
 	if problem := h.cluster.problem(); problem != "" {
 		found = append(found, "cluster: "+problem)

@@ -134,8 +134,8 @@ func (r *relay) schedule(ctx, work context.Context, poll time.Duration) {
 		began := time.Now()
 		err := r.startPasses(ctx, work)
 		database.note(ctx, err)
+		r.health.noteScan(err)
 		if err != nil {
-			r.health.database.errors.Add(1)
 			pause(ctx, retryPause)
 			continue
 		}

@@ -71,7 +71,8 @@ export class Client extends TaskCommands {
   protected readonly waits: Waits;
   private readonly endpoints: Endpoint[];
   private readonly credentials: Credentials;
-  private readonly timeoutMs: number;
+  /** @internal */
+  protected readonly timeoutMs: number;
   private readonly followLeaders: boolean;
   private readonly limits: ProducerLimits;
   private readonly workers = new Set<Worker<never>>();

@@ -1,6 +1,7 @@
 // Reads the variables of the holdfast command; see docs/cli.md. An empty one counts as unset.
 
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { ClientOptions } from './client_options';
 import { type TlsOptions, type Token, toHeader, toServerName } from './credentials';
 import { parseEndpoints } from './endpoints';
@@ -12,8 +13,8 @@ export interface EnvironmentOptions extends ClientOptions {
 }
 
 const FILE_BYTES_MAX = 4 << 20;
-/** How tokens and PEM files begin. */
-const SECRET = /^(hf_|eyJ|---)/;
+/** A token, or a PEM file as text or in base64. Docker's --env-file keeps quotes. */
+const SECRET = /^\W*(Bearer +)?(hf_|eyJ|LS0t)|-----|\n/;
 
 function text(name: string): string | undefined {
   return process.env[name]?.trim() || undefined;
@@ -79,9 +80,10 @@ function checkToken(token: string): string {
 function tokenIn(path: string): Token {
   let token = checkToken(readText(path));
   if (!token.startsWith('eyJ') || !statSync(path).isFile()) return token;
+  const absolute = resolve(path);
   return () => {
     try {
-      token = checkToken(readText(path));
+      token = checkToken(readText(absolute));
     } catch {
       // The file is being replaced.
     }

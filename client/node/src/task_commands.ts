@@ -14,14 +14,15 @@ import { WaitTimeout } from './wait_errors';
 const WAIT_OPTIONS = new OptionNames<{ timeout?: Span }>('waitForTask', ['timeout']);
 const POLL_MS_MIN = 10;
 const POLL_MS_MAX = 500;
-/** With more time left than this, a poll has the client's timeout. */
-const LAST_POLL_MS = 15_000;
 
 function idOf(task: Task | string): string {
   return toText((task as Partial<Task> | null | undefined)?.id ?? task, 'task');
 }
 
 export abstract class TaskCommands extends BatchCommands {
+  /** @internal */
+  protected abstract readonly timeoutMs: number;
+
   /**
    * Starts a task that moves jobs to another queue, by default the buried ones. There they have new
    * ids and no failures. The task runs on the server, and the call resolves without waiting for it.
@@ -68,7 +69,7 @@ export abstract class TaskCommands extends BatchCommands {
     const deadline = performance.now() + timeoutMs;
     const leftMs = (): number => Math.max(0, deadline - performance.now());
     for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
-      const limit = leftMs() < LAST_POLL_MS ? { timeoutMs: leftMs() + LATE_MS } : {};
+      const limit = { timeoutMs: Math.min(this.timeoutMs, leftMs() + LATE_MS) };
       const latest = toTask(await this.service.call('getTask', { id }, limit));
       if (latest.state === 'done') return latest;
       if (latest.state !== 'running') throw new TaskFailed(latest);

@@ -108,7 +108,11 @@ test('empty variables are unset, and only fromEnvironment reads any', () => {
 });
 
 test('a JWT follows its file, and stays while that is missing or empty', async () => {
-  const { credentials } = clientWith({ TOKEN_FILE: file('jwt', 'eyJ.first\n') });
+  const start = process.cwd();
+  file('jwt', 'eyJ.first\n');
+  process.chdir(folder);
+  const { credentials } = clientWith({ TOKEN_FILE: 'jwt' });
+  process.chdir(start);
   assert.equal(await credentials.authorization(), 'Bearer eyJ.first');
   for (const change of [
     () => file('jwt', 'eyJ.next'),
@@ -128,6 +132,9 @@ test('an error names the variable and the cause, and never a secret', () => {
     [{ CA: file('text', 'hf_secret') }, /not a PEM file/],
     [{ CERT: variables.CERT }, /only together/],
     [{ KEY: '-----BEGIN secret', CERT: variables.CERT }, /not its contents/],
+    [{ KEY: '"-----BEGIN secret"', CERT: variables.CERT }, /not its contents/],
+    [{ KEY: 'LS0tLS1CRUdJTisecret', CERT: variables.CERT }, /not its contents/],
+    [{ TOKEN_FILE: 'Bearer hf_secret' }, /not its contents/],
     [{ SERVER_NAME: 'a:7400' }, /without a port/],
     [{ TOKEN: 'hf_secret\nmore' }, /one line/],
     [{ TOKEN_FILE: 'hf_secret' }, /not its contents/],

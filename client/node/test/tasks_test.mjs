@@ -135,6 +135,18 @@ test('a wait rejects at its timeout, and when the task is cancelled', async () =
   await assert.rejects(hf.waitForTask('0123456789abcdef'), { reason: 'TASK_NOT_FOUND' });
 });
 
+test("a poll ends with the wait or the client's timeout, whichever is first", async (t) => {
+  const client = new Client(cluster.endpoints, { timeout: '10m' });
+  t.after(() => client.close());
+  const spy = t.mock.method(client.service, 'call');
+  for (const timeout of ['1m', '1h']) {
+    const waiting = client.waitForTask('0123456789abcdef', { timeout });
+    await assert.rejects(waiting, { reason: 'TASK_NOT_FOUND' });
+  }
+  const [first, second] = spy.mock.calls.map((call) => call.arguments[2].timeoutMs);
+  assert.deepEqual([first <= 62_000, second], [true, 600_000]);
+});
+
 test('a wait rejects with the cause of a failed task', async () => {
   await bury('strict', ['a']);
   const spec = { action: 2, queue: 'strict', state: 4, toOrigin: true, strict: true };

@@ -124,8 +124,8 @@ class Client(BatchCommands, TaskCommands):
         HOLDFAST_TOKEN, HOLDFAST_TOKEN_FILE: the token, or a file that has it. The file wins. If it
         holds a JWT, the client reads it for each call, so you can replace it.
 
-        options: arguments of Client, which override the variables unless they are None. `tls`
-        replaces HOLDFAST_USE_TLS and all three PEM files.
+        options: arguments of Client, which override the variables unless they are None. Each
+        part of `tls` replaces only its own variable, so tls=True still trusts only HOLDFAST_CA.
 
         An empty variable counts as unset. An invalid one raises a ValueError that names it.
         """

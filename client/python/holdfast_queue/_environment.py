@@ -6,7 +6,7 @@ import codecs
 import contextlib
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, Callable
 
 from ._channel import bearer
@@ -14,7 +14,7 @@ from ._endpoints import parse_endpoints, parse_server_name
 
 _FILE_BYTES_MAX = 4 << 20
 _PEM_VARIABLES = {"ca": "HOLDFAST_CA", "cert": "HOLDFAST_CERT", "key": "HOLDFAST_KEY"}
-_SECRET = re.compile(r"^\W*(Bearer +)?(hf_|eyJ)|-----|\n")
+_SECRET = re.compile(r"^\W*(Bearer +)?(hf_|eyJ|LS0t)|-----|\n")
 
 
 def _text(variable: str) -> str:
@@ -89,12 +89,15 @@ def _uses_tls() -> bool:
     raise ValueError(f"HOLDFAST_USE_TLS is {value!r}, but must be true or false")
 
 
-def _pems() -> dict[str, str]:
-    if bool(_text("HOLDFAST_CERT")) != bool(_text("HOLDFAST_KEY")):
+def _pems(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Adds the parts that `given` lacks. A certificate and its key are one part."""
+    has_pair = "cert" in given or "key" in given
+    if not has_pair and bool(_text("HOLDFAST_CERT")) != bool(_text("HOLDFAST_KEY")):
         raise ValueError("HOLDFAST_CERT and HOLDFAST_KEY work only together")
-    pems = {}
+    pems = dict(given)
     for name, variable in _PEM_VARIABLES.items():
-        if path := _text(variable):
+        is_given = name in given if name == "ca" else has_pair
+        if not is_given and (path := _text(variable)):
             with _blaming(variable):
                 pems[name] = _read(path)
                 if "-----BEGIN " not in pems[name]:
@@ -108,12 +111,16 @@ def with_environment(explicit: dict[str, Any]) -> dict[str, Any]:
     if "endpoints" not in options and (endpoints := _text("HOLDFAST_ENDPOINT")):
         with _blaming("HOLDFAST_ENDPOINT"):
             options["endpoints"] = parse_endpoints(endpoints)
-    if "server_name" not in options and options.get("tls", True):
+    if "server_name" not in options and options.get("tls") not in (False, ""):
         with _blaming("HOLDFAST_SERVER_NAME"):
             options["server_name"] = parse_server_name(_text("HOLDFAST_SERVER_NAME"))
     if "tls" not in options:
         uses_tls = _uses_tls() or bool(options["server_name"])
-        options["tls"] = _pems() or uses_tls
+        options["tls"] = _pems({}) or uses_tls
+    elif isinstance(tls := options["tls"], Mapping):
+        options["tls"] = _pems(tls)
+    elif tls == 1:
+        options["tls"] = _pems({}) or True
     if "token" not in options:
         options["token"] = _token()
     return options

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, TypedDict
 
 from . import _steps
-from ._checks import UINT64_MAX, Group, known, one_of, several, text, whole
+from ._checks import UINT64_MAX, Group, flag, known, one_of, several, text, whole
 from ._durations import Duration, describe, seconds
 from ._job_filters import to_filter
 from ._polls import LATE_S
@@ -54,6 +54,8 @@ def _selection(options: TaskOptions) -> dict[str, Any]:
                 f"{name} is {'None' if value is None else 'empty'}, which would select all jobs; "
                 "give it a value, or leave it out"
             )
+    if not flag(filters.get("suspended", True), "suspended"):
+        raise ValueError("suspended=False would also select suspended jobs; leave it out")
     job_ids = filters.pop("ids", [])
     return {**fields, "job_ids": job_ids, "filter": to_filter(filters)}
 

@@ -84,8 +84,6 @@ def task_failed(task: Task) -> TaskFailed:
     message = f"task {task.id} on {task.queue} {ending} after it had changed {task.changed} jobs"
     if task.error:
         message += f": {task.error}"
-    error = TaskFailed(
-        message, reason=f"TASK_{task.state.upper()}", code="ABORTED", outcome_known=True
-    )
+    error = TaskFailed(message, reason=f"TASK_{task.state.upper()}", code="ABORTED")
     error.task = task
     return error

@@ -11,6 +11,7 @@ import unittest
 from typing import Any
 from unittest import mock
 
+from grpc import ssl_channel_credentials
 from node_case import freeze_streams, main, open_stream
 from tests.clients.cluster import Cluster
 from tests.harness.node import Node
@@ -66,6 +67,14 @@ class EnvironmentTest(unittest.TestCase):
         self.assertEqual(hf._options, Client()._options)
         self.assertEqual(self.client({"token": None}, TOKEN="hf_a")._options.token, "hf_a")
 
+    def test_each_part_of_tls_overrides_only_its_variable(self) -> None:
+        ca, other = self.file("ca", PEM), PEM.replace(b"AAAA", b"BBBB")
+        self.assertEqual(self.client({"tls": True}, CA=ca)._options.ca, PEM)
+        self.assertEqual(self.client({"tls": {"ca": other}}, CA="/")._options.ca, other)
+        with mock.patch("grpc.ssl_channel_credentials", wraps=ssl_channel_credentials) as create:
+            self.client({"tls": {"cert": other, "key": other}}, CA=ca, KEY="/")
+        create.assert_called_once_with(PEM, other, other)
+
     def test_a_token_file_wins_in_any_common_encoding(self) -> None:
         for encoding in ("utf-8", "utf-8-sig", "utf-16"):
             file = self.file("token", " hf_a \r\n\r\n".encode(encoding))
@@ -93,6 +102,7 @@ class EnvironmentTest(unittest.TestCase):
             ("CA", self.folder, "could not read"),
             ("CA", self.file("text", secret.encode()), "not a PEM file"),
             ("CA", f"-----BEGIN {secret}", "not its contents"),
+            ("CA", f"LS0tLS1CRUdJTi{secret}", "not its contents"),
             ("TOKEN", f"{secret}\nmore", "one line"),
             ("TOKEN_FILE", secret, "not its contents"),
             ("TOKEN_FILE", self.file("empty", b"\r\n"), "is empty"),

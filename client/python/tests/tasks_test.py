@@ -104,7 +104,7 @@ class TasksTest(NodeTest):
             "attributes": ({}, None, "tenant=a"),
             "body_contains": ("", None),
             "error_contains": ("", None),
-            "suspended": ("false", None),
+            "suspended": ("false", None, False, 0),
             "ids": ([], (), set(), iter([]), None, "17", 17, [0], [None]),
             "jobs_per_second": (0, 100_001, "5"),
             "grup": ("a",),
@@ -151,6 +151,7 @@ class TasksTest(NodeTest):
         with self.assertRaisesRegex(TaskFailed, "was cancelled.*TASK_CANCELLED") as raised:
             self.hf.wait_for_task(task, PATIENCE_S)
         self.assertEqual(raised.exception.task.state, "cancelled")
+        self.assertFalse(raised.exception.outcome_known)  # It may have changed jobs.
 
     def test_a_failed_task_raises_its_error(self) -> None:
         self.hf.enqueue(self.queue, "no dead letter")
