@@ -29,7 +29,7 @@ _FOREIGN = {
     "client_max_body_size", "s3-no-check-bucket", "min-age", "ScaledObject",
     "TriggerAuthentication", "endpoint-url", "message-body", "Consumer.create", "SqsClient.builder",
     "CurlClient", "AWS_ENDPOINT_URL_SQS", "save-dev", "save-optional", "sys_platform", "entrypoint",
-    "Node.js", "wildcards",
+    "Node.js", "wildcards", "TransactionTestCase",
     # The job queues in docs/coming-from.md.
     "AsyncResult", "acks_late", "apply_async", "autoretry_for", "max_retries", "rate_limit",
     "result_expires", "retry_backoff", "time_limit", "update_state",
@@ -45,7 +45,7 @@ _FOREIGN = {
     # Flags whose names the code puts together.
     "no-dead-letter-chain", "no-dead-letter-must-exist", "no-push-secret-per-subscriber",
     # Examples.
-    "HOLDFAST_ATTRIBUTE_NAME", "fsync_interval_ms",
+    "HOLDFAST_ATTRIBUTE_NAME", "fsync_interval_ms", "SignUpTest", "SignUpTest(",
 }
 
 # This file and its test.
@@ -75,6 +75,7 @@ _PROTO_TYPE = re.compile(r"\b(?:message|enum|service)\s+(\w+)\s*()\{")
 _DECLARED = re.compile(r"\b(\w+)\s*(?:[(=;,{}\[)]|:(?!:)|ABSL_)")
 _JAVA_METHOD = re.compile(r"\b(?:public|static) [^(=;{]*?(\w+)\(")
 _GO_METHOD = re.compile(r"^func \(\w+ \*?(\w+)\S*\) (\w+)", re.MULTILINE)
+_PYTHON_CLASS = re.compile(r"^class (\w+).*\n((?:(?: .*)?\n)*)", re.MULTILINE)
 # Java gives these to every class, and to every message.
 _IMPLIED_MEMBERS = ("class", "newBuilder")
 
@@ -97,7 +98,7 @@ class _Code:
         self._calls: set[str] = set()
         self._flags: set[str] = set()
         self._members: dict[str, set[str]] = {}
-        self._methods: set[tuple[str, str]] = set()  # of Go and Java, with their types
+        self._methods: set[tuple[str, str]] = set()  # of Go, Java and Python, with their types
         self._bases: dict[str, set[str]] = {}
         self._paths = set(tree.folders())
         for path in tree.paths():
@@ -117,6 +118,9 @@ class _Code:
         elif path.endswith(".java"):
             name = path.rpartition("/")[2].removesuffix(".java")
             self._methods.update((name, method) for method in _JAVA_METHOD.findall(text))
+        elif path.endswith(".py"):
+            for name, body in _PYTHON_CLASS.findall(text):
+                self._methods.update((name, method) for method in re.findall(r"def (\w+)", body))
         elif path.endswith(".go"):
             self._methods.update(_GO_METHOD.findall(text))
         self._words.update(re.findall(r"\w+", text))
@@ -154,6 +158,9 @@ class _Code:
         # A member's name ends with "_", and DataLoss is absl::DataLossError.
         if self._words & {word, word + "_", word + "Error"}:
             return True
+        # The relay adds the prefix to each of its metrics.
+        if word.startswith("holdfast_relay_"):
+            return word.removeprefix("holdfast_relay_") in self._words
         # Each flag of `holdfast serve` is a variable of the environment, too.
         flag = word.removeprefix("HOLDFAST_").lower().replace("_", "-")
         return word.startswith("HOLDFAST_") and self.has_flag(flag)
