@@ -46,7 +46,7 @@ export function abilities(client, queue) {
     settle: ({ how }) => client[how](reserved),
     async bulk(command) {
       const task = await client.waitForTask(await tasks[command.action](command));
-      return { changed: task.changedJobs };
+      return { changed: task.changed };
     },
     // TypeScript checks the data of a handler, but `enqueue` takes any.
     typed: () => ({ unsupported: true }),

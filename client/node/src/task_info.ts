@@ -14,7 +14,7 @@ export interface Task {
   action: 'move' | 'send_back' | 'retry' | 'delete' | 'unknown';
   queue: string;
   /** Only with `move`. */
-  targetQueue: string | undefined;
+  target: string | undefined;
   jobsPerSecond: number;
   state: 'running' | 'done' | 'cancelled' | 'failed';
   /** The identity that started it, or the caller's address. */
@@ -22,12 +22,12 @@ export interface Task {
   createdAt: Date | undefined;
   endedAt: Date | undefined;
   /** The jobs to examine, as estimated at the start. */
-  totalJobs: number;
-  scannedJobs: number;
+  total: number;
+  scanned: number;
   /** The jobs that it has moved, retried or deleted. */
-  changedJobs: number;
+  changed: number;
   /** Matching jobs that someone else took first, or that it had to leave. */
-  skippedJobs: number;
+  skipped: number;
   /** Why it failed or, while it runs, why it is waiting. */
   error: string | undefined;
   /** Why it left jobs in the queue. */
@@ -51,16 +51,16 @@ export function toTask({ spec = {}, ...task }: TaskMessage): Task {
     id: task.id ?? '',
     action: spec.toOrigin ? 'send_back' : (ACTIONS[spec.action ?? 0] ?? 'unknown'),
     queue: spec.queue ?? '',
-    targetQueue: spec.targetQueue || undefined,
+    target: spec.targetQueue || undefined,
     jobsPerSecond: spec.jobsPerSecond ?? 0,
     state: ENDINGS[task.state ?? 0] ?? 'running',
     creator: task.creator ?? '',
     createdAt: fromTimestamp(task.createTime),
     endedAt: fromTimestamp(task.endTime),
-    totalJobs: Number(task.totalJobs ?? 0),
-    scannedJobs: Number(task.scannedJobs ?? 0),
-    changedJobs: Number(task.changedJobs ?? 0),
-    skippedJobs: Number(task.skippedJobs ?? 0),
+    total: Number(task.totalJobs ?? 0),
+    scanned: Number(task.scannedJobs ?? 0),
+    changed: Number(task.changedJobs ?? 0),
+    skipped: Number(task.skippedJobs ?? 0),
     error: task.error || undefined,
     warning: task.warning || undefined,
   };
@@ -73,7 +73,7 @@ export class TaskFailed extends HoldfastError {
   /** The reason is `TASK_FAILED` or `TASK_CANCELLED`. */
   constructor(readonly task: Task) {
     const ending = task.state === 'cancelled' ? 'was cancelled' : 'failed';
-    const what = `task ${task.id} of ${task.queue} ${ending} after it changed ${task.changedJobs} jobs`;
+    const what = `task ${task.id} of ${task.queue} ${ending} after it changed ${task.changed} jobs`;
     super(task.error === undefined ? what : `${what}: ${task.error}`, {
       reason: `TASK_${task.state.toUpperCase()}`,
       code: 'ABORTED',

@@ -30,7 +30,7 @@ async function bury(queue, groups) {
 
 const groupsIn = async (queue, state) =>
   (await all(hf.listJobs(queue, state))).map(({ group }) => group).sort();
-const changed = async (starting) => (await hf.waitForTask(await starting)).changedJobs;
+const changed = async (starting) => (await hf.waitForTask(await starting)).changed;
 
 test('each filter selects its jobs, which are buried ones by default', async () => {
   const ids = await bury('filters', ['a', 'b', 'c', 'd', 'e', 'f']);

@@ -9,10 +9,10 @@ import java.util.Optional;
  * outlasts the client and the loss of a node. After a failover, the counts may miss some jobs.
  * Absent text is "".
  *
- * @param totalJobs the jobs to examine, as estimated at the start
- * @param scannedJobs the jobs examined so far
- * @param changedJobs the jobs moved, retried or deleted so far
- * @param skippedJobs matching jobs that were taken first, or that the task had to leave
+ * @param total the jobs to examine, as estimated at the start
+ * @param scanned the jobs examined so far
+ * @param changed the jobs moved, retried or deleted so far
+ * @param skipped matching jobs that were taken first, or that the task had to leave
  * @param error why it has failed or, while it runs, why it waits
  * @param warning why it has left jobs in the queue
  */
@@ -20,14 +20,14 @@ public record Task(
     String id,
     Action action,
     String queue,
-    String targetQueue,
+    String target,
     State state,
     Instant createTime,
     Optional<Instant> endTime,
-    long totalJobs,
-    long scannedJobs,
-    long changedJobs,
-    long skippedJobs,
+    long total,
+    long scanned,
+    long changed,
+    long skipped,
     String error,
     String warning) {
   /** The change to each job. A newer server may cause UNKNOWN. */

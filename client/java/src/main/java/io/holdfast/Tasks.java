@@ -47,7 +47,7 @@ record Tasks(Calls calls) {
         if (task.state() != Task.State.RUNNING) {
           return checked(task);
         }
-        status = task.changedJobs() + " jobs are changed"
+        status = task.changed() + " jobs are changed"
             + (task.error().isEmpty() ? "" : ", and it waits: " + task.error());
       } catch (HoldfastException error) {
         if (!error.retryable()) {
@@ -65,7 +65,7 @@ record Tasks(Calls calls) {
   }
 
   private static Task checked(Task task) {
-    String progress = " after it had changed " + task.changedJobs() + " jobs";
+    String progress = " after it had changed " + task.changed() + " jobs";
     return switch (task.state()) {
       case FAILED -> throw new HoldfastException(Status.Code.ABORTED, "TASK_FAILED",
           "the task " + task.id() + " failed" + progress + ": " + task.error());

@@ -30,7 +30,7 @@ final class ConformanceAbilities {
         yield Map.of("id", reserved.id(), "data", reserved.data());
       }
       case "bulk" ->
-          Map.of("changed", hf.waitForTask(start(command), Duration.ofMinutes(5)).changedJobs());
+          Map.of("changed", hf.waitForTask(start(command), Duration.ofMinutes(5)).changed());
       case "typed" -> queue.enqueue(command.get("data"));
       case "test_job" -> Map.of("data", Job.forTest(command.get("data")).data());
       case "words" ->

@@ -118,7 +118,7 @@ class ManualTest extends WithNode {
         .toList();
 
     Task task = hf.queue("bills").retryJobs(JobQuery.buried().errorContains("timeout"));
-    long retried = hf.waitForTask(task, Duration.ofMinutes(5)).changedJobs();
+    long retried = hf.waitForTask(task, Duration.ofMinutes(5)).changed();
 
     hf.queue("bills", Mail.class).reserve(Duration.ofSeconds(5)).ifPresent(job -> {
       sendAsync(job.data().to()).join();

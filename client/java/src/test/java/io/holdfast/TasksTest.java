@@ -31,7 +31,7 @@ class TasksTest extends WithNode {
         "c", all.batch("batch"), "d", all.ids(List.of(id)), "needle", all.bodyContains("eed"))
         .forEach((data, query) -> {
           assertEquals(List.of(data), jobs.listJobs(query).map(Job::data).toList());
-          assertEquals(1, hf.waitForTask(jobs.deleteMatchingJobs(query), PATIENCE).changedJobs());
+          assertEquals(1, hf.waitForTask(jobs.deleteMatchingJobs(query), PATIENCE).changed());
         });
     assertEquals(List.of("rest"), jobs.listJobs(all).map(Job::data).toList());
   }
@@ -59,7 +59,7 @@ class TasksTest extends WithNode {
     hf.enqueueAll(queue, Collections.nCopies(1000, "x"));
     Task task = hf.queue(queue).moveJobs(queue + ".to", JobQuery.ready().jobsPerSecond(1));
     assertEquals(List.of(Task.Action.MOVE, Task.State.RUNNING, queue + ".to"),
-        List.of(task.action(), task.state(), task.targetQueue()));
+        List.of(task.action(), task.state(), task.target()));
     expectReason("WAIT_TIMEOUT", () -> hf.waitForTask(task, Duration.ofMillis(50)));
     assertEquals(task.id(), hf.listTasks().get(0).id());
     hf.cancelTask(task.id());
