@@ -32,8 +32,8 @@ func isReadOnly(err error) bool {
 
 func explain(err error) error {
 	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == "42P01" {
-		return fmt.Errorf("%w; create the outbox table with `holdfast-relay migrate`, "+
-			"or use --table SCHEMA.NAME if it is outside the search_path", err)
+		return fmt.Errorf("%w; create the outbox table with `holdfast-relay migrate` "+
+			"(in Django, `manage.py migrate`), or use --table SCHEMA.NAME if it is outside the search_path", err)
 	}
 	return err
 }

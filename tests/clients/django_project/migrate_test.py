@@ -67,7 +67,8 @@ class MigrateTest(ProjectTest):
     def test_a_projects_own_migration_can_create_and_drop_the_tables(self):
         drop = f"DROP TABLE {', '.join(TABLES)} CASCADE; DROP FUNCTION holdfast_outbox_notify"
         self.add_migration(f"RunSQL({self.run_relay('schema')!r}, {drop!r})")
-        for arguments, tables in (([], TABLES), (["aaa", "zero"], []), ([], TABLES)):
+        for arguments, tables in ((["holdfast"], []), ([], TABLES), (["aaa", "zero"], []),
+                                  ([], TABLES)):
             self.manage("migrate", *arguments)
             self.assertEqual(self.tables(), tables)
 

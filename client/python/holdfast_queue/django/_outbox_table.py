@@ -13,6 +13,7 @@ from typing import Any
 
 from django.core.management.base import CommandError
 from django.db import DatabaseError, connections, router, transaction
+from django.db.migrations.executor import MigrationExecutor
 
 from ._backend import HoldfastBackend
 from ._framework import task_backends
@@ -117,12 +118,21 @@ def create_outbox(apps: Any, schema_editor: Any) -> None:
     _create_all(schema_editor.connection)
 
 
+def _has_unapplied_migrations(connection: Any) -> bool:
+    executor = MigrationExecutor(connection)
+    return bool(executor.migration_plan(executor.loader.graph.leaf_nodes()))
+
+
 def after_migrate(using: str, verbosity: int = 1, plan: Any = None, **details: Any) -> None:
     """Receives post_migrate, which `flush` also sends."""
     # A backward step may have dropped the tables on purpose, and its forward step recreates them.
     if any(is_backward for _, is_backward in plan or ()):
         return
-    for table in _create_all(connections[using]):
+    connection = connections[using]
+    # One of the project's own migrations may still create the tables, and would fail if they exist.
+    if plan is not None and _tables_in(connection) and _has_unapplied_migrations(connection):
+        return
+    for table in _create_all(connection):
         if verbosity > 0:
             output = details.get("stdout") or sys.stdout
             output.write(f"Created the outbox table {table}\n")
