@@ -19,7 +19,10 @@ holdfast_package(
             "data": ["//server:holdfast"],
             "tags": ["no-tsan"],
         },
-        "bitflip_test": {"tags": ["large"]},
+        "bitflip_test": {"tags": [
+            "large",
+            "slow",
+        ]},
         "cli_test": {
             "data": [
                 "//docs:cli.md",

@@ -35,5 +35,8 @@ server_aware_test(
         ":sources",
         "//server:holdfast",
     ],
-    tags = ["no-tsan"],
+    tags = [
+        "no-tsan",
+        "slow",
+    ],
 )
