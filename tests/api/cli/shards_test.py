@@ -1,6 +1,7 @@
 """A queue's shard, the names of `queue spread`, and the queues of a stopped shard."""
 
 import concurrent.futures
+import functools
 import json
 import unittest
 from typing import Any
@@ -12,7 +13,7 @@ from tests.api.http.http_node import HOLDFAST
 from tests.api.manage.managed_node import ManagedNode, start_level_5
 from tests.harness.cluster import member_settings
 from tests.harness.ports import HOST
-from tests.harness.process import run
+from tests.harness.process import ProcessFailed, run
 from tests.harness.wait import PATIENCE_S, wait_until
 
 # With 16 shards.
@@ -90,7 +91,9 @@ class ShardsTest(ApplyCase):
                  for settings in member_settings(6)]
         node, _, unwatched, *others = (each.wait_ready() for each in nodes)
         for shard, homes in enumerate(("1,2,3,4,5", "4,5,6")):
-            node.cli("cluster", "place", shard, homes, "--wait", "--wait-timeout", PATIENCE_S)
+            # A new cluster rejects this until it has made its first placement.
+            place = ("cluster", "place", shard, homes, "--wait", "--wait-timeout", PATIENCE_S)
+            wait_until(functools.partial(node.cli, *place), ignore=ProcessFailed)
         # "mail" is in shard 1. The other queue has more trouble while both serve.
         node.add_failed("mail-1-2", 3)
         node.cli("enqueue", "mail", "x")
