@@ -105,7 +105,7 @@ func TestDrainFailsAtALimit(t *testing.T) {
 	enqueue(t, hf, 0)
 	for want, options := range map[string]*DrainOptions{
 		"more than 5 attempts": {MaxFailures: 5, Timeout: time.Minute},
-		"still have work":      {Timeout: 100 * time.Millisecond},
+		"still have work":      {Timeout: time.Millisecond}, // before the 25th failure buries it
 	} {
 		worker := newWorker(hf, func() error { return errGateway })
 		got := failureOf(node, func(n *Node) { n.Drain(worker, options) })

@@ -52,7 +52,8 @@ test('endless work ends at a limit', async (t) => {
   const worker = () => new Worker(hf, 'q', fail, { ...QUIET, maxAttempts: 0 });
   const tooMany = { name: 'DrainError', message: /more than 5 attempts/ };
   await assert.rejects(node.drain(worker(), { ...PATIENT, maxFailures: 5 }), tooMany);
-  await assert.rejects(node.drain(worker(), { timeout: 100 }), /still have work/);
+  // The timeout must pass before the 25th failure, which buries the job.
+  await assert.rejects(node.drain(worker(), { timeout: 1 }), /still have work/);
 });
 
 test('a hung handler is named and cancelled', { timeout: 120_000 }, async (t) => {

@@ -73,7 +73,8 @@ class TestClockTest {
   void endlessWorkEndsAtItsLimit() {
     hf.enqueue("q", "");
     expectLimit("more than 5 attempts", patient.maxFailures(5));
-    expectLimit("still have work", new DrainOptions().timeout(Duration.ofMillis(100)));
+    // The timeout must pass before the 25th failure, which buries the job.
+    expectLimit("still have work", new DrainOptions().timeout(Duration.ofMillis(1)));
   }
 
   @Test
