@@ -139,6 +139,8 @@ inline constexpr FeatureLevel kLevelOfGroupOverrides(7);
 inline constexpr FeatureLevel kLevelOfPushFilters(7);
 // A job can have steps, and wait for its children (workflow.h).
 inline constexpr FeatureLevel kLevelOfWorkflows(7);
+// A member can be a standby (server/cluster/members/membership.h).
+inline constexpr FeatureLevel kLevelOfStandbys(7);
 
 }  // namespace holdfast
 
