@@ -18,7 +18,7 @@
 
 namespace holdfast {
 
-enum class Mutant : uint8_t {
+enum class Mutant : uint16_t {
   kNone = 0,
   // --- replication/raft
   kCommitOldTermByCounting,      // A: an old-term entry is committed by counting replicas
@@ -293,32 +293,32 @@ enum class Mutant : uint8_t {
   kStepsLeak,                  // a job's steps outlast it
   kResentChildDropped,         // a kicked parent's children are not sent again
   // --- standbys
-  kRepeatSkipsStandbys,  // a repeated transfer is acknowledged without the barrier
-  kBarrierEndsOnSend,  // an entry that was only sent counts as on the standby
-  kBarrierWithoutRead,  // a deposed leader answers a standby barrier
-  kSkipForgotten,  // a new leader assumes that nothing was skipped
-  kSkipNotRemembered,  // a leader forgets what it has skipped itself
-  kStandbyNeverSkipped,  // the outbox waits for a dead standby
-  kLagFromLeaderStart,  // a new leader dates older entries from its election
-  kDemotionBeforePromotion,  // a voter is demoted while a promotion waits
-  kCaughtUpByEntries,  // only a count of entries makes a learner caught up
-  kHandOverIgnoresDistance,  // a hand-over ends after 200 ms at any distance
-  kAnyRefusalFences,  // a standby of any other cluster stops this node
-  kFenceNotStored,  // a fenced node can start again
-  kStartIgnoresStandbys,  // a starting node campaigns at once
-  kRecoveryKeepsIds,  // a recovery does not advance ids and tokens
+  kRepeatSkipsStandbys,        // a repeated transfer is acknowledged without the barrier
+  kBarrierEndsOnSend,          // an entry that was only sent counts as on the standby
+  kBarrierWithoutRead,         // a deposed leader answers a standby barrier
+  kSkipForgotten,              // a new leader assumes that nothing was skipped
+  kSkipNotRemembered,          // a leader forgets what it has skipped itself
+  kStandbyNeverSkipped,        // the outbox waits for a dead standby
+  kLagFromLeaderStart,         // a new leader dates older entries from its election
+  kDemotionBeforePromotion,    // a voter is demoted while a promotion waits
+  kCaughtUpByEntries,          // only a count of entries makes a learner caught up
+  kHandOverIgnoresDistance,    // a hand-over ends after 200 ms at any distance
+  kAnyRefusalFences,           // a standby of any other cluster stops this node
+  kFenceNotStored,             // a fenced node can start again
+  kStartIgnoresStandbys,       // a starting node campaigns at once
+  kRecoveryKeepsIds,           // a recovery does not advance ids and tokens
   kChannelsComparedBackwards,  // a recovery reports repeats as losses
   // --- encrypted backups
-  kTrailerLeftPlain,  // the trailer is not sealed
-  kDeflatedNotSealed,  // chunks are only compressed
-  kNonceResetForShard,  // the counter starts again with each shard
-  kSaltFromBackupId,  // a backup that starts over keeps its salt
-  kTagIgnored,  // a frame with a wrong tag is accepted
+  kTrailerLeftPlain,        // the trailer is not sealed
+  kDeflatedNotSealed,       // chunks are only compressed
+  kNonceResetForShard,      // the counter starts again with each shard
+  kSaltFromBackupId,        // a backup that starts over keeps its salt
+  kTagIgnored,              // a frame with a wrong tag is accepted
   kHeaderNotAuthenticated,  // the header is not in the associated data
   kMissingTrailerAccepted,  // a backup may end without its trailer
-  kPlainAcceptedWithKey,  // a plain backup is read although a key was given
-  kInflateUnbounded,  // a frame may inflate to any size
-  kOtherKeyLabel,  // the key is derived with another label
+  kPlainAcceptedWithKey,    // a plain backup is read although a key was given
+  kInflateUnbounded,        // a frame may inflate to any size
+  kOtherKeyLabel,           // the key is derived with another label
   kCount,
 };
 

@@ -1,5 +1,6 @@
 #include "replication/node/group.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -68,8 +69,14 @@ Group::Group(const Options& options, Executor* executor, ClusterClock* clock, co
       store_(store),
       io_(io),
       machine_(machine),
+      standbys_(executor),
       peers_(options.self, options.pin_micros,
-             {.executor = executor, .io = io, .machine = machine, .log = &log_, .clock = &clock_}),
+             {.executor = executor,
+              .io = io,
+              .machine = machine,
+              .log = &log_,
+              .clock = &clock_,
+              .standbys = &standbys_}),
       configuration_(options.self),
       retention_({.shard = options.shard,
                   .tail_bytes_max = options.tail_bytes_max,
@@ -202,6 +209,12 @@ void Group::HandleReady() {
       return message.type == raft::MessageType::kPreVote;
     });
   }
+  if (ambition_ == Ambition::kWaiting && !configuration_.IsAlone()) {
+    // An only voter needs no other vote than its own.
+    std::erase_if(ready_.messages_after_write, [this](const raft::Message& message) {
+      return message.type == raft::MessageType::kPreVoteResponse && message.to == options_.self;
+    });
+  }
   peers_.Send(absl::MakeSpan(ready_.messages), core_.get());
   EmptyForReuse(&ready_.messages);
   reads_.Answer(ready_.read_states, core_.get());
@@ -281,6 +294,7 @@ void Group::Install(raft::Ready ready) {
 }
 
 void Group::FollowCore() {
+  standbys_.Follow(*core_);
   leadership_.Update(*core_, applied_);
 
   // Proposals are refused during a transfer of leadership, and the successor may be busy or
@@ -293,7 +307,7 @@ void Group::FollowCore() {
       Process();
     };
     if (transferee_ != ReplicaId()) {
-      executor_->RunAt(executor_->MonotonicMicros() + options_.transfer_micros, give_up);
+      executor_->RunAt(executor_->MonotonicMicros() + TransferMicros(), give_up);
     }
   }
 
@@ -307,6 +321,11 @@ void Group::FollowCore() {
   if (configuration_.IsAlone() && core_->role() == Role::kFollower && applied_ >= core_->commit()) {
     core_->Campaign();
   }
+}
+
+int64_t Group::TransferMicros() const {
+  if (MutantIs(Mutant::kHandOverIgnoresDistance)) return options_.transfer_micros;
+  return std::max(options_.transfer_micros, 4 * peers_.round_trips().MicrosTo(transferee_));
 }
 
 void Group::FetchForCore() {
@@ -376,7 +395,8 @@ void Group::Tick() {
   ticking_ = true;
   const int64_t now = executor_->MonotonicMicros();
   executor_->RunAt(NextTick(options_, now), [this] { Tick(); });
-  peers_.ExpireState(now);
+  peers_.Tick(now);
+  standbys_.Tick();
   clock_.CorrectNode();
   core_->Tick();
   // The core's own timeout is longer, to keep candidates apart.
@@ -404,8 +424,17 @@ void Group::WatchProgress() {
 
 // A candidate whose vote never reaches its disk would depose leaders, and never win.
 bool Group::HoldsBackCampaign() const {
+  if (ambition_ == Ambition::kWaiting) return true;
   return ambition_ == Ambition::kReluctant &&
          (leaderless_micros_ < kReluctantForMicros || !writes_.empty());
+}
+
+void Group::SetAmbition(Ambition ambition) {
+  const bool has_waited = std::exchange(ambition_, ambition) == Ambition::kWaiting;
+  if (!has_waited || ambition == Ambition::kWaiting || phase_ != Phase::kRunning) return;
+  if (core_->leader() == ReplicaId() && is_listening()) {
+    ScheduleElection(EarlyElections::Cause::kLostLeader);
+  }
 }
 
 void Group::ScheduleElection(EarlyElections::Cause cause) {

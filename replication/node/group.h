@@ -15,7 +15,7 @@
 //   PendingWrites   writes in flight, and what waits for them
 //   ReplicaLog      the durable log, as the core reads it
 //   LogRetention    how much of the log is kept
-//   DeliveredConfiguration, Leadership, EarlyElections, GroupClock
+//   DeliveredConfiguration, Leadership, EarlyElections, GroupClock, StandbyWatch
 //
 // Start: an empty log of a group to be made gets entry 1 of term 1, the configuration of its
 // initial voters, the same bytes on every one of them. Then entries after the state's position are
@@ -67,6 +67,7 @@
 #include "replication/node/pending_writes.h"
 #include "replication/node/read_barriers.h"
 #include "replication/node/replica_log.h"
+#include "replication/node/standby_watch.h"
 #include "replication/node/state_machine.h"
 #include "replication/node/tombstone.h"
 #include "replication/raft/core.h"
@@ -145,13 +146,17 @@ class Group final : public ReplicatedLog {
   // --- From the operator.
   // kOk: logged; it holds when Status().configuration says so.
   raft::ProposeResult ProposeConfigChange(const raft::ConfigChange& change);
-  // Hands leadership over if this replica leads; given up after Options::transfer_micros, or when
-  // the connection breaks.
+  // Hands leadership over if this replica leads. Gives up when the connection breaks, or after
+  // Options::transfer_micros or four round trips, whichever is longer.
   void TransferLeadership(ReplicaId to);
   // A reluctant replica refuses a transfer of leadership. It campaigns only if the others have not
   // elected a leader for some seconds, and only while its disk has nothing left to write.
-  enum class Ambition : uint8_t { kUsual, kReluctant };
-  void SetAmbition(Ambition ambition) { ambition_ = ambition; }
+  // A waiting replica votes and accepts a transfer, but does not campaign unless it is alone.
+  enum class Ambition : uint8_t { kUsual, kReluctant, kWaiting };
+  // May precede Start.
+  void SetAmbition(Ambition ambition);
+  StandbyWatch* standbys() { return &standbys_; }
+  const StandbyWatch& standbys() const { return standbys_; }
 
   // --- From the placement. A replica is *vacant* while it has neither state nor entries.
   // Whether a vacant replica listens to other replicas. At first it does. One that does not listen
@@ -251,6 +256,7 @@ class Group final : public ReplicatedLog {
   void Tick();
   void WatchProgress();
   bool HoldsBackCampaign() const;
+  int64_t TransferMicros() const;
   void ScheduleElection(EarlyElections::Cause cause);
 
   const Options options_;
@@ -279,6 +285,7 @@ class Group final : public ReplicatedLog {
   raft::Ready ready_;  // outside HandleReady(), its lists are empty and kept for their memory
   ReplicaLog log_;
   PendingWrites writes_;
+  StandbyWatch standbys_;
   PeerSender peers_;
   DeliveredConfiguration configuration_;  // as of delivered_
   LogRetention retention_;

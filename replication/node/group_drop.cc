@@ -68,6 +68,7 @@ absl::Status Group::Vacancy() {
 void Group::HaltForDrop() {
   if (phase_ != Phase::kRunning || drop_ == DropStep::kNone) return;
   phase_ = Phase::kHalted;
+  standbys_.End();
   core_ = nullptr;
   writes_.DropHardState();
   leadership_.Stop(absl::UnknownError(Vacancy().message()));

@@ -119,7 +119,9 @@ void Group::Step(PeerMessage message) {
   const bool from_leader =
       said.type == MessageType::kAppend || said.type == MessageType::kHeartbeat;
   const Term term = said.term;
+  const ReplicaId responder = said.type == MessageType::kAppendResponse ? said.from : ReplicaId();
   core_->Step(std::move(message.message));
+  standbys_.OnAppendResponse(responder);
   clock_.SetLeading(core_->role() == raft::Role::kLeader);
   if (from_leader && term == core_->term()) clock_.ObserveLeader(term, message.wall_micros);
   Process();

@@ -194,6 +194,7 @@ void Group::OnWriteFailed(const absl::Status& status) {
   // Writes behind the first that failed fail too.
   if (phase_ == Phase::kRunning) {
     phase_ = Phase::kHalted;
+    standbys_.End();
     core_ = nullptr;
     writes_.DropHardState();
     const bool disk_full = absl::IsResourceExhausted(status);
@@ -231,6 +232,7 @@ void Group::Restart() {
 
 void Group::Fail(const absl::Status& status) {
   if (std::exchange(phase_, Phase::kFailed) == Phase::kFailed) return;
+  standbys_.End();
   leadership_.Stop(absl::UnknownError(status.message()));
   reads_.Refuse(absl::UnavailableError(status.message()));
   io_->OnFatal(status);

@@ -14,7 +14,7 @@
 namespace holdfast {
 
 PeerSender::PeerSender(ReplicaId self, int64_t pin_micros, const Parts& parts)
-    : self_(self), pin_micros_(pin_micros), parts_(parts) {}
+    : self_(self), pin_micros_(pin_micros), parts_(parts), round_trips_(parts.executor) {}
 
 void PeerSender::Send(absl::Span<raft::Message> messages, raft::Core* core) {
   for (raft::Message& message : messages) {
@@ -24,6 +24,7 @@ void PeerSender::Send(absl::Span<raft::Message> messages, raft::Core* core) {
       SendSnapshot(std::move(message), core);
     } else {
       if (wants_commits_ || !eager_.empty()) MarkUrgency(&message);
+      round_trips_.OnSent(message);
       parts_.io->Send({std::move(message), parts_.clock->Tell()});
     }
   }
@@ -40,6 +41,7 @@ void PeerSender::MarkUrgency(raft::Message* message) const {
 // A follower reads before it waits. Its question counts until its next response, because the other
 // followers may commit the next entry before that arrives.
 void PeerSender::Hear(const raft::Message& message) {
+  round_trips_.OnReceived(message);
   const bool is_response = message.type == raft::MessageType::kAppendResponse;
   if (!is_response && message.type != raft::MessageType::kReadIndex) return;
   std::erase(eager_, message.from);
@@ -89,7 +91,8 @@ absl::Status PeerSender::Offer(std::shared_ptr<const PinnedState> state) {
   return absl::OkStatus();
 }
 
-void PeerSender::ExpireState(int64_t now) {
+void PeerSender::Tick(int64_t now) {
+  round_trips_.Tick();
   if (state_ != nullptr && now >= expires_micros_) ReleaseState();
 }
 
@@ -102,13 +105,14 @@ LogIndex PeerSender::LimitCut(LogIndex cut, LogIndex least, const raft::Status& 
       stalled_.insert(*it);
     }
     const bool receives = progress.state == raft::ProgressState::kSnapshot;
-    if (!receives && std::find(before.begin(), before.end(), peer) == before.end()) continue;
+    const bool catches_up = receives || std::ranges::count(before, peer) > 0;
+    if (!catches_up && (parts_.standbys == nullptr || !parts_.standbys->NeedsLog(peer))) continue;
     LogIndex has = receives ? progress.pending_snapshot : progress.match;
     // A snapshot has been delivered, but perhaps not acknowledged yet.
     if (progress.state == raft::ProgressState::kProbe) has = Previous(progress.next);
-    if (has < std::min(least, cut)) stalled_[peer] = status.hard_state.commit;
+    if (catches_up && has < std::min(least, cut)) stalled_[peer] = status.hard_state.commit;
     if (has < least || Next(has) < parts_.log->First() || (!receives && has >= cut)) continue;
-    catching_up_.push_back(peer);
+    if (catches_up) catching_up_.push_back(peer);
     limit = std::min(limit, has);
   }
   return limit;

@@ -26,6 +26,8 @@
 #include "replication/node/group_clock.h"
 #include "replication/node/group_io.h"
 #include "replication/node/replica_log.h"
+#include "replication/node/round_trips.h"
+#include "replication/node/standby_watch.h"
 #include "replication/node/state_machine.h"
 #include "replication/raft/core.h"
 #include "replication/raft/types.h"
@@ -40,6 +42,7 @@ class PeerSender {
     StateMachine* machine = nullptr;
     ReplicaLog* log = nullptr;
     const GroupClock* clock = nullptr;
+    const StandbyWatch* standbys = nullptr;  // nullptr: there are none
   };
 
   // `pin_micros`: how long a state stays pinned after its last use.
@@ -51,8 +54,9 @@ class PeerSender {
 
   // As ReplicatedLog::WantCommitsAtOnce.
   void WantCommitsAtOnce(bool on) { wants_commits_ = on; }
-  // Notes whether the sender of a message wants commits at once.
+  // Notes whether the sender of a message wants commits at once, and how long it took to respond.
   void Hear(const raft::Message& message);
+  const RoundTrips& round_trips() const { return round_trips_; }
 
   // Whether the log was asked for a snapshot, and no state is being pinned for it.
   bool NeedsState() const { return parts_.log->wants_snapshot() && !pinning_; }
@@ -60,12 +64,13 @@ class PeerSender {
   // the state cannot be read. Without a durable state `done` is dropped: the core asks again.
   // REQUIRES: NeedsState().
   void PinState(absl::AnyInvocable<void(const absl::Status&) &&> done);
-  // Releases the state if its time is over.
-  void ExpireState(int64_t now);
+  // Releases the state if its time is over, and times the next appends.
+  void Tick(int64_t now);
 
   // Lowers `cut`, the last entry to be cut from the log, so that a follower can continue from the
   // snapshot that it is receiving. Otherwise, under load, it would need one snapshot after another.
   // A follower counts until it has passed `cut`, or needs entries at or before `least`.
+  // A standby always counts, because a snapshot would have to cross regions.
   LogIndex LimitCut(LogIndex cut, LogIndex least, const raft::Status& status);
   // Whether LimitCut gave up on a follower, which has not reached the commit index of then since.
   bool HasStalled(const raft::Status& status) const;
@@ -93,6 +98,7 @@ class PeerSender {
   uint64_t clears_ = 0;
   bool wants_commits_ = false;
   std::vector<ReplicaId> eager_;  // the followers that want commits at once
+  RoundTrips round_trips_;
 };
 
 }  // namespace holdfast

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/google/rpc/status.pb.h"
@@ -10,11 +11,11 @@ namespace holdfast {
 namespace {
 
 using peer::v1::Identity;
-using peer::v1::RefusalReason;
 using peer::v1::Welcome;
 
 constexpr char kDomain[] = "holdfast";
 constexpr char kReasonPrefix[] = "REFUSAL_REASON_";
+constexpr char kSupersedingDiskKey[] = "disk_id";
 constexpr uint32_t kShardsMax = 4096;
 
 void Fill(const PeerIdentity& self, Identity* identity) {
@@ -118,6 +119,13 @@ std::optional<Refusal> CheckHello(const peer::v1::Hello& hello, const PeerIdenti
   if (!IsComplete(dialer) || hello.to_node_id() == 0 || hello.epoch() == 0) {
     return Refusal{peer::v1::REFUSAL_REASON_MALFORMED, "the greeting lacks a required field"};
   }
+  if (dialer.cluster_id() == self.fenced_cluster_id) {
+    return Refusal{peer::v1::REFUSAL_REASON_SUPERSEDED,
+                   absl::StrCat("node ", self.node.value(), " at ", self.address,
+                                " has taken over from cluster ", self.fenced_cluster_id,
+                                ", and now belongs to cluster ", self.cluster_id),
+                   self.replica};
+  }
   if (auto refusal = CheckCluster(dialer, self)) return refusal;
   if (hello.to_node_id() != self.node.value()) {
     return Refusal{peer::v1::REFUSAL_REASON_WRONG_NODE,
@@ -191,6 +199,9 @@ grpc::Status ToStatus(const Refusal& refusal) {
   google::rpc::ErrorInfo info;
   info.set_domain(kDomain);
   info.set_reason(RefusalReason_Name(refusal.reason).substr(sizeof(kReasonPrefix) - 1));
+  if (refusal.superseded_by != ReplicaId()) {
+    (*info.mutable_metadata())[kSupersedingDiskKey] = absl::StrCat(refusal.superseded_by.value());
+  }
   google::rpc::Status details;
   details.set_code(static_cast<int>(code));
   details.set_message(refusal.message);
@@ -198,15 +209,19 @@ grpc::Status ToStatus(const Refusal& refusal) {
   return grpc::Status(code, refusal.message, details.SerializeAsString());
 }
 
-RefusalReason ReasonOf(const grpc::Status& status) {
+Refusal RefusalOf(const grpc::Status& status) {
   google::rpc::Status details;
   google::rpc::ErrorInfo info;
-  RefusalReason reason = peer::v1::REFUSAL_REASON_UNSPECIFIED;
+  Refusal refusal = {.message = status.error_message()};
   if (details.ParseFromString(status.error_details()) && details.details_size() > 0 &&
       details.details(0).UnpackTo(&info) && info.domain() == kDomain) {
-    RefusalReason_Parse(kReasonPrefix + info.reason(), &reason);
+    RefusalReason_Parse(kReasonPrefix + info.reason(), &refusal.reason);
   }
-  return reason;
+  if (uint64_t disk = 0; refusal.reason == peer::v1::REFUSAL_REASON_SUPERSEDED &&
+                         absl::SimpleAtoi((*info.mutable_metadata())[kSupersedingDiskKey], &disk)) {
+    refusal.superseded_by = ReplicaId(disk);
+  }
+  return refusal;
 }
 
 }  // namespace holdfast

@@ -26,6 +26,7 @@ struct ProtocolVersions {
 struct Refusal {
   peer::v1::RefusalReason reason = peer::v1::REFUSAL_REASON_UNSPECIFIED;
   std::string message;
+  ReplicaId superseded_by = {};  // with REFUSAL_REASON_SUPERSEDED: the acceptor's disk
 };
 
 peer::v1::Hello MakeHello(const PeerIdentity& self, NodeId to, uint64_t epoch);
@@ -41,7 +42,10 @@ std::optional<Refusal> CheckWelcome(const peer::v1::Welcome& welcome, const Peer
 
 // As the stream's final status, with the reason in its details, and back.
 grpc::Status ToStatus(const Refusal& refusal);
-peer::v1::RefusalReason ReasonOf(const grpc::Status& status);
+Refusal RefusalOf(const grpc::Status& status);
+inline peer::v1::RefusalReason ReasonOf(const grpc::Status& status) {
+  return RefusalOf(status).reason;
+}
 
 }  // namespace holdfast
 

@@ -151,10 +151,12 @@ int64_t OutboundLink::BackoffLocked() {
       jitter_.Between(static_cast<uint64_t>(floor), static_cast<uint64_t>(ceiling)));
 }
 
-void OutboundLink::Break(DialNumber dial, const std::string& why, Fault fault) {
+void OutboundLink::Break(DialNumber dial, const std::string& why, Fault fault,
+                         ReplicaId superseded_by) {
   AddressBook* const names = environment_.options->names;
   LinkEnd end;
   end.why = why;
+  end.superseded_by = superseded_by;
   end.refused = fault == Fault::kRefused;
   end.unreached = fault == Fault::kUnreached;
   std::shared_ptr<ClientStream> old;
@@ -317,7 +319,7 @@ void OutboundLink::OnClosed(ClientStream* stream, const grpc::Status& status) {
   }
   const std::string why = status.ok() ? "it hung up" : status.error_message();
   if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
-    return Break(dial, why, Fault::kRefused);
+    return Break(dial, why, Fault::kRefused, RefusalOf(status).superseded_by);
   }
   const bool is_own = ReasonOf(status) != peer::v1::REFUSAL_REASON_UNSPECIFIED;
   if (!greeting || is_own || status.error_code() != grpc::StatusCode::UNAVAILABLE) {

@@ -51,6 +51,7 @@ struct LinkEnd {
   bool refused = false;    // an operator must do something
   bool unreached = false;  // nobody was there to say anything
   std::string why;
+  ReplicaId superseded_by;       // as in a PeerChange
   std::vector<uint64_t> unsent;  // tags of records that were queued and have not left
 };
 
@@ -140,7 +141,8 @@ class OutboundLink final : public ClientStream::Listener,
   void GreetLocked(const std::string& target) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Ends the dial, if it is the present one, and plans the next.
   enum class Fault : uint8_t { kBroken, kRefused, kUnreached };
-  void Break(DialNumber dial, const std::string& why, Fault fault = Fault::kBroken);
+  void Break(DialNumber dial, const std::string& why, Fault fault = Fault::kBroken,
+             ReplicaId superseded_by = {});
   // Ends the present dial; the stream that is returned must be closed without the lock.
   std::shared_ptr<ClientStream> EndLocked(LinkEnd* end) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   int64_t BackoffLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

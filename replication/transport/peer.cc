@@ -224,7 +224,7 @@ void Peer::OnLinkDown(StreamKind kind, const LinkEnd& end) {
     TellDownLocked(end.why);
     if (kind != StreamKind::kSnapshot) problem_ = end.why;
   }
-  if (end.refused) TellRefusedLocked(end.why);
+  if (end.refused) TellRefusedLocked(end);
   if (end.unreached) TellUnreachedLocked(end.why);
   if (kind == StreamKind::kForward) AnswerUnrepliedLocked(end);
   if (kind == StreamKind::kSnapshot) {
@@ -240,11 +240,14 @@ void Peer::TellDownLocked(const std::string& why) {
       {.kind = PeerChange::Kind::kDown, .node = node_, .replica = replica_, .why = why});
 }
 
-void Peer::TellRefusedLocked(const std::string& why) {
-  if (told_refusal_ == why) return;
-  told_refusal_ = why;
-  environment_.dispatcher->Change(
-      {.kind = PeerChange::Kind::kRefused, .node = node_, .replica = replica_, .why = why});
+void Peer::TellRefusedLocked(const LinkEnd& end) {
+  if (told_refusal_ == end.why) return;
+  told_refusal_ = end.why;
+  environment_.dispatcher->Change({.kind = PeerChange::Kind::kRefused,
+                                   .node = node_,
+                                   .replica = replica_,
+                                   .why = end.why,
+                                   .superseded_by = end.superseded_by});
 }
 
 // Each kind of fault once: a node that is away is dialed every second.

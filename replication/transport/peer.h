@@ -73,7 +73,7 @@ class Peer final : public LinkOwner, public std::enable_shared_from_this<Peer> {
   void TellUnreachable(const std::vector<PeerEnvelope>& messages,
                        const std::vector<Record>& dropped);
   void TellDownLocked(const std::string& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void TellRefusedLocked(const std::string& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void TellRefusedLocked(const LinkEnd& end) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void TellUnreachedLocked(const std::string& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AnswerUnrepliedLocked(const LinkEnd& end) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status TakeReplyLocked(DialNumber dial, Record record, const Credit& credit)

@@ -24,6 +24,8 @@ struct PeerIdentity {
   uint32_t shards = 0;
   uint64_t incarnation = 0;  // rises with each start of the node on this disk; > 0
   std::string address;       // HOST:PORT as the other nodes have it
+  // The cluster from which it has taken over as a standby. "": none.
+  std::string fenced_cluster_id = {};
 };
 
 // Where another node is. Addresses are compared as they are written.
@@ -85,6 +87,8 @@ struct PeerChange {
   ReplicaId replica;  // the disk it greeted with last; 0: it never did
   std::string why;    // kDown, kRefused, kUnreached
   NodeId via = {};    // kUp: it is reached through that node. 0: directly
+  // kRefused: the disk with which it has taken over from this cluster, as it says. 0: it has not.
+  ReplicaId superseded_by = {};
 };
 
 // One other node, for showing.

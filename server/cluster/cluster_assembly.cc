@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "server/cluster/members/members_codec.h"
+#include "server/cluster/members/standbys.h"
 #include "server/engine/routing/forward/request_kind.h"
 
 namespace holdfast {
@@ -26,6 +27,7 @@ ClusterAssembly::ClusterAssembly(Options options, const std::vector<Executor*>& 
     loop.executor = loops[i];
     loop.liveness = std::make_unique<PeerLiveness>(2 * duties.balance_every_micros);
     loop.duties = std::make_unique<LeaderDuties>(duties, DutiesParts(i));
+    loop.duties->AwaitStandbys(*membership->Get());
     loop.peers = std::make_unique<PeerLoop>(peers, PeersParts(i));
     loop.detours = std::make_unique<Detours>(DetoursParts(i));
     loop.peers->Attach(loop.detours.get());
@@ -65,6 +67,9 @@ PeerLoop::Parts ClusterAssembly::PeersParts(size_t index) {
       if (change.kind == PeerChange::Kind::kDown) placement_->OnDisconnected(change.node);
     }
     if (options_.hooks.on_peer_change) options_.hooks.on_peer_change(index, change);
+    if (!IsFence(change, *membership_->Get())) return;
+    loops_[index].duties->Fence();
+    if (index == 0 && options_.hooks.on_fenced) options_.hooks.on_fenced(change.node);
   };
   // A move must not use up the reserve, which the shards that are here need.
   parts.lacks_room = [this] {

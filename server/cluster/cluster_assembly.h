@@ -44,6 +44,9 @@ struct PeerHooks {
   std::function<void(NodeId node, NodeId via)> on_broken_link;
   // Another node asks for this one's report by a detour; on the loop of shard 0.
   std::function<void(const std::string& request, ForwardServer::Reply)> on_report_request;
+  // The standby has taken over from this cluster, so the node must store that and stop
+  // (members/standbys.h). On the loop of shard 0, perhaps more than once.
+  std::function<void(NodeId standby)> on_fenced;
   // As PeerLoop::Parts::step.
   std::function<void(ShardId, PeerMessage)> step;
 };

@@ -57,7 +57,8 @@ TransportOptions ClusterNode::MakeTransportOptions() const {
                   .replica = ReplicaOf(engine.node, engine.disk),
                   .shards = engine.shards,
                   .incarnation = engine.incarnation,
-                  .address = {}};
+                  .address = {},
+                  .fenced_cluster_id = options_.transport.self.fenced_cluster_id};
   options.seed = engine.disk.value() ^ engine.incarnation;
   std::vector<EventLoop*> loops;
   for (size_t i = 0; i < engine_->loop_count(); ++i) {

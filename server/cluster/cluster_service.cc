@@ -85,6 +85,7 @@ ClusterService::ClusterService(const Parts& parts)
   Serve("RemoveMember", &ClusterService::RemoveMember);
   Serve("ReplaceMember", &ClusterService::ReplaceMember);
   Serve("PromoteMember", &ClusterService::PromoteMember);
+  Serve("DemoteMember", &ClusterService::DemoteMember);
   Serve("UpdateMemberAddress", &ClusterService::UpdateMemberAddress);
   Serve("RaiseFeatureLevel", &ClusterService::RaiseFeatureLevel);
   Serve("TransferLeadership", &ClusterService::TransferLeadership);
@@ -105,6 +106,7 @@ void ClusterService::Fill(const MembersView& members, v1::ClusterView* out) cons
     told->set_address(member.address);
     told->set_state(StateOf(member.state));
     told->set_disk_id(member.disk.value());
+    if (member.is_standby) told->mutable_standby()->set_node_id(node.value());
     const auto peer = peers.find(node);
     told->set_connected(node == self.node || (peer != peers.end() && peer->second.up));
     if (peer == peers.end()) continue;
@@ -182,7 +184,8 @@ void ClusterService::AddMember(rpc::Call* call, const v1::AddMemberRequest* requ
          {.kind = MemberChange::Kind::kAdd,
           .node = NodeId(request->node_id()),
           .address = request->address(),
-          .as = request->learner() ? MemberState::kLearner : MemberState::kVoter},
+          .as = request->learner() ? MemberState::kLearner : MemberState::kVoter,
+          .as_standby = request->standby()},
          response);
 }
 
@@ -204,6 +207,11 @@ void ClusterService::PromoteMember(rpc::Call* call, const v1::PromoteMemberReque
                                    v1::ClusterView* response) {
   Change(call, {.kind = MemberChange::Kind::kPromote, .node = NodeId(request->node_id())},
          response);
+}
+
+void ClusterService::DemoteMember(rpc::Call* call, const v1::DemoteMemberRequest* request,
+                                  v1::ClusterView* response) {
+  Change(call, {.kind = MemberChange::Kind::kDemote, .node = NodeId(request->node_id())}, response);
 }
 
 void ClusterService::UpdateMemberAddress(rpc::Call* call,

@@ -34,6 +34,8 @@ class ClusterService final : public rpc::Service {
   void RemoveMember(rpc::Call*, const v1::RemoveMemberRequest*, v1::ClusterView*);
   void ReplaceMember(rpc::Call*, const v1::ReplaceMemberRequest*, v1::ClusterView*);
   void PromoteMember(rpc::Call*, const v1::PromoteMemberRequest*, v1::ClusterView*);
+  void DemoteMember(rpc::Call* call, const v1::DemoteMemberRequest* request,
+                    v1::ClusterView* response);
   void UpdateMemberAddress(rpc::Call*, const v1::UpdateMemberAddressRequest*, v1::ClusterView*);
   void RaiseFeatureLevel(rpc::Call*, const v1::RaiseFeatureLevelRequest*, v1::ClusterView*);
   void TransferLeadership(rpc::Call*, const v1::TransferLeadershipRequest*, v1::ClusterView*);

@@ -1,12 +1,15 @@
 #include "server/cluster/leader_duties.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "server/cluster/members/standbys.h"
 
 namespace holdfast {
 namespace {
@@ -28,11 +31,38 @@ LeaderDuties::LeaderDuties(const Options& options, Parts parts)
   for (const auto& [shard, of_shard] : parts_.shards) groups_[shard] = of_shard.group;
 }
 
+void LeaderDuties::AwaitStandbys(const MembersView& members) {
+  awaits_standbys_ = !StandbysOf(members).empty() && options_.balance_every_micros != 0 &&
+                     !MutantIs(Mutant::kStartIgnoresStandbys);
+  if (awaits_standbys_) SetAmbitions(Group::Ambition::kWaiting);
+}
+
+void LeaderDuties::Fence() {
+  CHECK(parts_.executor->IsCurrent());
+  is_fenced_ = true;
+  SetAmbitions(Group::Ambition::kWaiting);
+}
+
+void LeaderDuties::SetAmbitions(Group::Ambition ambition) {
+  for (const auto& [shard, parts] : parts_.shards) parts.group->SetAmbition(ambition);
+}
+
+bool LeaderDuties::AwaitsStandbys(int64_t now) const {
+  if (!awaits_standbys_ || now - started_micros_ >= kAwaitStandbysMicros) return false;
+  return std::ranges::any_of(StandbysOf(*members_), [this](NodeId node) {
+    return node != options_.self && !parts_.peers->IsConnected(node);
+  });
+}
+
 void LeaderDuties::SetMembers(Membership::View members) {
   CHECK(parts_.executor->IsCurrent());
   members_ = std::move(members);
+  std::vector<ReplicaId> standbys;
+  for (const NodeId node : StandbysOf(*members_)) standbys.push_back(members_->ReplicaOf(node));
+  for (const auto& [shard, parts] : parts_.shards) parts.group->standbys()->Set(standbys);
   if (phase_ != Phase::kIdle || options_.balance_every_micros == 0) return;
   phase_ = Phase::kRunning;
+  started_micros_ = parts_.executor->MonotonicMicros();
   Run();
 }
 
@@ -46,6 +76,7 @@ void LeaderDuties::Run() {
   table_ = parts_.placement->table();
   mover_.Observe(*table_, *facts);
   NoteDisks(*facts);
+  awaits_standbys_ = AwaitsStandbys(now);
   for (const auto& [shard, parts] : parts_.shards) RunFor(shard, parts, now);
   if (!table_->is_placed()) return reconciler_.ReportLeft(groups_, *members_, now);
   for (const auto& [node, member] : members_->members) {
@@ -80,7 +111,10 @@ void LeaderDuties::AvoidFailingDisks(ShardId shard, const ShardParts& parts, int
     parts.leader_client->SetFailingNodes(failing_);
   }
   const bool is_reluctant = is_sick_ && !MutantIs(Mutant::kSickNodeLeadsAgain);
-  parts.group->SetAmbition(is_reluctant ? Group::Ambition::kReluctant : Group::Ambition::kUsual);
+  const Group::Ambition usual =
+      is_reluctant ? Group::Ambition::kReluctant : Group::Ambition::kUsual;
+  parts.group->SetAmbition(awaits_standbys_ || is_fenced_ ? Group::Ambition::kWaiting : usual);
+  parts.group->standbys()->SetHasRoom(!parts_.disks->IsFull(options_.self));
   if (!is_sick_ || MutantIs(Mutant::kSickLeaderStays)) return;
   // It may have won its election without ever applying its first entry.
   const std::optional<raft::Status> status = parts.group->GetStatus();

@@ -9,8 +9,8 @@
 //                         ├─────────▶ ShardMover                the same, if the shard is placed
 //                         └─────────▶ LeaderPlacement           which node should lead?
 //
-// Thread-safety: loop-bound, except for the constructor. Ownership: what Parts points to outlives
-// it.
+// Thread-safety: loop-bound, except for the constructor and AwaitStandbys. Ownership: what Parts
+// points to outlives it.
 
 #ifndef HOLDFAST_SERVER_CLUSTER_LEADER_DUTIES_H_
 #define HOLDFAST_SERVER_CLUSTER_LEADER_DUTIES_H_
@@ -76,6 +76,12 @@ class LeaderDuties {
 
   LeaderDuties(const Options& options, Parts parts);
 
+  // Keeps the groups from campaigning until the standbys of `members` have responded, or for 10 s
+  // from the start of the duties (members/standbys.h). REQUIRES: the groups have not started.
+  void AwaitStandbys(const MembersView& members);
+  // A standby has taken over: the groups never campaign again.
+  void Fence();
+
   // The first call starts the duties.
   void SetMembers(Membership::View members);
 
@@ -88,6 +94,8 @@ class LeaderDuties {
 
   void Run();
   void RunFor(ShardId shard, const ShardParts& parts, int64_t now);
+  void SetAmbitions(Group::Ambition ambition);
+  bool AwaitsStandbys(int64_t now) const;
   void NoteDisks(const ClusterFacts& facts);
   void AvoidFailingDisks(ShardId shard, const ShardParts& parts, int64_t now);
   void ReportEmptied(int64_t now);
@@ -103,6 +111,9 @@ class LeaderDuties {
   std::set<NodeId> failing_;  // the nodes with a sick disk, and other nodes with a full one
   int64_t next_report_micros_ = 0;
   Phase phase_ = Phase::kIdle;
+  int64_t started_micros_ = 0;
+  bool awaits_standbys_ = false;
+  bool is_fenced_ = false;
   std::map<ShardId, int64_t> listens_since_;  // shards that are led here; as PeerLiveness::now()
   QuorumReporter quorums_;
   MemberReconciler reconciler_;

@@ -28,7 +28,8 @@ std::vector<Candidate> LeaderPlacement::Candidates(const raft::Status& status,
       status,
       [&members](ReplicaId replica) {
         const ClusterMember* const member = members.Find(members.NodeOf(replica));
-        const bool stays = member != nullptr && member->state != MemberState::kLeaving;
+        const bool stays =
+            member != nullptr && member->state != MemberState::kLeaving && !member->is_standby;
         return stays ? member->node : NodeId();
       },
       [&](NodeId node) { return peers_->IsConnectedFor(node, up_for_micros, now_micros); });

@@ -15,7 +15,7 @@ namespace {
 
 using google::protobuf::util::TimeUtil;
 
-void Fill(const ReplicaProgress& replica, v1::ReplicaStatus* status) {
+void Fill(const ReplicaProgress& replica, const MembersView& members, v1::ReplicaStatus* status) {
   status->set_shard(replica.shard.value());
   status->set_leading(replica.leading);
   status->set_votes(replica.votes);
@@ -27,6 +27,16 @@ void Fill(const ReplicaProgress& replica, v1::ReplicaStatus* status) {
   status->set_state_hash(replica.state_hash);
   status->set_marked_index(replica.mark.index.value());
   status->set_marked_hash(replica.mark.state_hash);
+  for (const StandbyProgress& progress : replica.standbys) {
+    const NodeId node = members.NodeOf(progress.replica);
+    if (!replica.leading || node == NodeId()) continue;
+    v1::StandbyStatus* const standby = status->add_standbys();
+    standby->set_node_id(node.value());
+    standby->set_is_protected(progress.is_protected);
+    if (progress.lag_micros.has_value()) {
+      *standby->mutable_lag() = TimeUtil::MicrosecondsToDuration(*progress.lag_micros);
+    }
+  }
 }
 
 // A replica that never campaigns may remember a leader that is long gone.
@@ -85,8 +95,9 @@ void NodeReporter::Collect(Done done) {
   }
   cluster_->AskReplicas([this, report = std::move(report),
                          done = std::move(done)](std::vector<ReplicaProgress> replicas) mutable {
+    const Membership::View members = membership_->Get();
     for (const ReplicaProgress& replica : replicas) {
-      Fill(replica, report.mutable_status()->add_replicas());
+      Fill(replica, *members, report.mutable_status()->add_replicas());
     }
     // Any moment between the question and the answer would do.
     report.set_wall_micros(cluster_->executor()->WallMicros());

@@ -30,7 +30,8 @@ bool ShardMover::Move(ShardId shard, Group* group, const raft::Status& status,
                                       .row = row,
                                       .members = members,
                                       .versions = versions_,
-                                      .changed_at = group->changed_at()});
+                                      .changed_at = group->changed_at(),
+                                      .recent = group->standbys()->CommittedASecondAgo()});
   if (!step.change.has_value() && step.hand_over_to == ReplicaId()) {
     // Another leader would have to begin the copy again.
     return !step.is_settled && row.is_open();

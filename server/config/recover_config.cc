@@ -69,6 +69,10 @@ ParsedRecover ParseRecover(int argc, const char* const* argv) {
   app.add_flag("--unsafe", unsafe, "Recover, and give up what only the lost nodes had")
       ->excludes(show);
   AddShardRecoveryFlags(&app, &config);
+  app.add_flag("--fence", config.fence,
+               "For a failover to a standby: each node of the old cluster stops for good once it "
+               "reaches this one. Leave it out in a drill")
+      ->excludes("--shard");
   app.add_option("--generation", config.generation,
                  "With --shard, the number of this recovery; default: the next that this node "
                  "knows. Without, 2 for the second recovery or restore of the same cluster, and so "

@@ -32,6 +32,8 @@ struct RecoverConfig {
   // That the shard begins; 0: the next one. For a whole node, the steps by which ids and tokens
   // advance; 0: one.
   uint32_t generation = 0;
+  // For a whole node that is a standby: the nodes of the old cluster stop when they reach it.
+  bool fence = false;
   TlsConfig tls;  // of the node, to ask the other members
 
   enum class Format : uint8_t { kText, kJson } format = Format::kText;

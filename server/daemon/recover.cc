@@ -76,6 +76,20 @@ std::string WhatNextForNode(const StoppedNode& node, uint32_t generation) {
       generation + 1, ".\n");
 }
 
+// The old nodes accept a fence only from a standby.
+absl::Status CheckCanFence(const StoppedNode& node) {
+  const ClusterMember* const self = node.members.Find(node.identity().node);
+  // An interrupted recovery may have rewritten the members.
+  if ((self != nullptr && self->is_standby) || node.identity().recovery.has_value()) {
+    return absl::OkStatus();
+  }
+  if (IsAlone(node) && !node.identity().fenced_cluster_id.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "nothing was changed: --fence works only on a standby, and node ",
+      node.identity().node.value(),
+      " is not one. Leave out --fence, and make sure that the old nodes stay stopped"));
+}
+
 std::string WhatNextForShard(const RecoverConfig& config, ShardId shard, uint32_t generation) {
   const char* lost = "the changes that only the lost replicas had";
   if (!config.backup.empty()) lost = "all changes since the backup";
@@ -105,6 +119,7 @@ class RecoverCommand {
   std::vector<std::pair<ShardId, ShardFinding>> FindLivingShards(uint32_t generation);
   absl::Status WarnOfPreparedShards();
   void AdviseOnWorkflows();
+  void ReportFence(const std::string& old_cluster, bool was_standby);
   absl::Status RunForNode();
   absl::Status RunForShard(ShardId shard);
   // Errors: FAILED_PRECONDITION if the shard is alive. A dry run only says so.
@@ -194,7 +209,21 @@ void RecoverCommand::AdviseOnWorkflows() {
   report_.Set("workflow_advice", kWorkflowRepairAdvice);
 }
 
+void RecoverCommand::ReportFence(const std::string& old_cluster, bool was_standby) {
+  if (config_.fence) {
+    report_.Say(absl::StrCat("Cluster ", old_cluster,
+                             " is fenced: each of its nodes stops for good once it reaches this "
+                             "node at its old address.\nUntil then they may still serve, so point "
+                             "your clients at this node.\n"));
+  } else if (was_standby) {
+    report_.Warn(
+        "the old cluster is not fenced, which is right for a drill. After a real failover, make "
+        "sure that its nodes stay stopped");
+  }
+}
+
 absl::Status RecoverCommand::RunForNode() {
+  if (config_.fence) RETURN_IF_ERROR(CheckCanFence(node_));
   const bool is_alone = IsAlone(node_);
   std::vector<ShardId> living;
   for (const auto& [shard, finding] : FindLivingShards(UINT32_MAX)) living.push_back(shard);
@@ -217,13 +246,19 @@ absl::Status RecoverCommand::RunForNode() {
     report_.Say("Nothing to do: this node is already the only member. Ids and tokens stay.\n");
   } else {
     const uint32_t generation = std::max(config_.generation, 1u);
-    ASSIGN_OR_RETURN(const UnreadableShards unreadable, RecoverWholeNode(&node_, generation));
+    const std::string old_cluster = node_.identity().cluster.cluster_id;
+    const ClusterMember* const self = node_.members.Find(node_.identity().node);
+    const bool was_standby = self != nullptr && self->is_standby;
+    const auto fence = config_.fence ? DataDir::OldCluster::kFence : DataDir::OldCluster::kLeave;
+    ASSIGN_OR_RETURN(const UnreadableShards unreadable,
+                     RecoverWholeNode(&node_, generation, fence));
     ShardInventory inventory;
     for (const ShardId shard : report_.shards()) {
       RETURN_IF_ERROR(inventory.Add(shard, *node_.state->Snapshot()));
     }
     report_.AddLostTransfers(inventory.Lost());
     report_.Say(WhatNextForNode(node_, generation));
+    ReportFence(old_cluster, was_standby);
     AdviseOnWorkflows();
     for (const auto& [shard, status] : unreadable) {
       report_.Warn(absl::StrCat("shard ", shard.value(),
@@ -233,6 +268,7 @@ absl::Status RecoverCommand::RunForNode() {
     }
   }
   report_.Set("recovered_cluster_id", node_.identity().cluster.cluster_id);
+  if (config_.fence) report_.Set("fenced_cluster_id", node_.identity().fenced_cluster_id);
   return absl::OkStatus();
 }
 

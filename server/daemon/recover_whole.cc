@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "base/mutant.h"
 #include "base/status_macros.h"
 #include "server/cluster/data_dir/damage_files.h"
 #include "server/cluster/data_dir/small_files.h"
@@ -86,7 +87,7 @@ absl::StatusOr<UnreadableShards> AdvanceAllShards(const StoppedNode& node,
     ASSIGN_OR_RETURN(const uint64_t now, NextSequenceOf(shard, *node.state));
     const uint64_t was = before[shard.value()];
     const uint64_t done = now > was ? (now - was) / kRestoreStep : 0;
-    if (done >= steps) continue;
+    if (done >= steps || MutantIs(Mutant::kRecoveryKeepsIds)) continue;
     const ShardAdvance advance = {.shard = shard,
                                   .shards = node.identity().cluster.shards,
                                   .self = node.replica(),
@@ -109,7 +110,8 @@ absl::StatusOr<UnreadableShards> AdvanceAllShards(const StoppedNode& node,
 
 }  // namespace
 
-absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps) {
+absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps,
+                                                  DataDir::OldCluster old_cluster) {
   DataDir* const data = node->data;
   ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*data));
   RETURN_IF_ERROR(CheckHasAllShards(*node, prepared));
@@ -136,7 +138,7 @@ absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t st
   RETURN_IF_ERROR(RemoveRecoveryFiles(data->path() + "/placement"));
   RETURN_IF_ERROR(data->WriteMembers(EncodeMembers(members)));
   RETURN_IF_ERROR(ForgetDamage(data->path()));
-  RETURN_IF_ERROR(data->EndRecovery());
+  RETURN_IF_ERROR(data->EndRecovery(old_cluster));
   RETURN_IF_ERROR(RemoveRecoveryFiles(absl::StrCat(data->path(), "/", kRecoveryIdsFile)));
   return unreadable;
 }

@@ -30,7 +30,8 @@ using UnreadableShards = std::map<ShardId, absl::Status>;
 
 // Ids and tokens advance by `steps` × 2^32. Errors: FAILED_PRECONDITION if the node lacks a shard;
 // those of the steps above.
-absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps);
+absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps,
+                                                  DataDir::OldCluster old_cluster);
 
 }  // namespace holdfast
 

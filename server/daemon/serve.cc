@@ -27,6 +27,7 @@
 #include "server/cluster/members/member_change.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/members/membership.h"
+#include "server/cluster/members/standbys.h"
 #include "server/cluster/node_report.h"
 #include "server/cluster/peers/bootstrap.h"
 #include "server/cluster/peers/missing_disk.h"
@@ -38,6 +39,7 @@
 #include "server/daemon/ballast.h"
 #include "server/daemon/disk_watch.h"
 #include "server/daemon/exhaustion.h"
+#include "server/daemon/fence_mark.h"
 #include "server/daemon/memory_trimmer.h"
 #include "server/daemon/serve_ailments.h"
 #include "server/daemon/serve_damage.h"
@@ -267,6 +269,7 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
   options.transport.queued_bytes_max = node->memory.all_peers_send_bytes;
   options.transport.receive_bytes_max = node->memory.peer_receive_bytes;
   options.transport.names = node->names.get();
+  options.transport.self.fenced_cluster_id = node->data->identity().fenced_cluster_id;
   if (node->tls->dialer() != nullptr) {
     options.new_tls_session = [tls = node->tls.get()](NodeId to) { return tls->NewSessionTo(to); };
   }
@@ -287,6 +290,12 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
     node->admin->Change(
         {.kind = MemberChange::Kind::kForget, .node = member.node, .disk = member.disk},
         [](const absl::StatusOr<MembersView>&) {});
+  };
+  options.hooks.on_fenced = [reasons, node, is_known = false](NodeId standby) mutable {
+    if (std::exchange(is_known, true)) return;
+    node->engine->ReaderOf(ShardId(0))->Post([reasons, node, standby] {
+      reasons->Fail(MarkAsFenced(*node->data, standby));
+    });
   };
   options.hooks.on_quorum = [node](const QuorumReport& report) {
     LogQuorum(report, *node->cluster->placement()->table());
@@ -464,6 +473,11 @@ void LogStarted(const ServeConfig& config, const ServedNode& node) {
   }
   for (const std::string& warning : PlaintextWarnings(node))
     LogEvent(Severity::kWarning, "plaintext_listener", warning);
+  const std::vector<NodeId> standbys = StandbysOf(*node.membership->Get());
+  if (!standbys.empty() && std::ranges::count(standbys, identity.node) == 0) {
+    spdlog::info("this node starts no election until its standbys respond, or for {} s",
+                 kAwaitStandbysMicros / 1'000'000);
+  }
   if (config.sync_interval != absl::ZeroDuration()) {
     spdlog::warn("--sync interval: a crash may lose what was acknowledged in the last {} ms",
                  absl::ToInt64Milliseconds(config.sync_interval));

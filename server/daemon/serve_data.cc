@@ -18,6 +18,7 @@
 #include "server/cluster/peers/missing_disk.h"
 #include "server/config/address.h"
 #include "server/daemon/cluster_entry.h"
+#include "server/daemon/fence_mark.h"
 #include "server/daemon/removed_directory.h"
 #include "server/daemon/serve_damage.h"
 #include "server/daemon/serve_recovery.h"
@@ -117,6 +118,7 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
 }
 
 absl::Status CheckIsAmong(const MembersView& members, const DataDir& data) {
+  RETURN_IF_ERROR(CheckNotFenced(data));
   return CheckStillMember(members, data.identity().node, data.identity().disk);
 }
 

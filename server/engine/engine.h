@@ -433,10 +433,17 @@ struct LaneListQuery {
   uint32_t limit = 1000;    // [1, 1000]
   bool stale = false;
 };
+// Ends when the standbys have all that the shard had committed before the call, or have been
+// skipped (replication/node/standby_watch.h). Only the shard's leader answers.
+struct StandbyBarrierQuery {
+  using Result = ResultWith<QueryStatus>;
+  static constexpr bool stale = false;
+  ShardId shard = {};
+};
 using Query =
     std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery, ReplicasQuery,
                  ClusterRecordQuery, CatalogQuery, ScheduleQuery, ScheduleListQuery, GroupListQuery,
-                 BatchListQuery, LaneListQuery, JobKeyQuery, StepListQuery>;
+                 BatchListQuery, LaneListQuery, JobKeyQuery, StepListQuery, StandbyBarrierQuery>;
 
 // Waits until a job is finished or buried. The answer is that of a JobQuery with_finished and
 // with_note, with one failure record and no payload, as of a moment within the call. If the job has

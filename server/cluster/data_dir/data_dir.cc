@@ -90,6 +90,7 @@ std::string IdentityText(const Identity& identity) {
       fields["recovery"]["feature_level"] = identity.recovery->level.value();
     }
   }
+  if (!identity.fenced_cluster_id.empty()) fields["fenced_cluster_id"] = identity.fenced_cluster_id;
   fields["checksum"] = ChecksumOf(fields);
   return fields.dump(2) + "\n";
 }
@@ -136,6 +137,7 @@ absl::StatusOr<Identity> FromText(const std::string& path, const std::string& te
                      ", and this version supports ", kNewestLevel.value(),
                      ": start a newer version of holdfast"));
   }
+  identity.fenced_cluster_id = fields.value("fenced_cluster_id", "");
   InitialCluster& cluster = identity.cluster;
   cluster.cluster_id = fields.value("cluster_id", "");
   cluster.shards = fields.value("shards", 0u);
@@ -347,9 +349,10 @@ absl::Status DataDir::BeginRecovery(InitialCluster cluster) {
   return Replace(std::move(identity));
 }
 
-absl::Status DataDir::EndRecovery() {
+absl::Status DataDir::EndRecovery(OldCluster old_cluster) {
   CHECK(identity_.recovery.has_value());
   Identity identity = identity_;
+  if (old_cluster == OldCluster::kFence) identity.fenced_cluster_id = identity.cluster.cluster_id;
   identity.cluster = *std::exchange(identity.recovery, std::nullopt);
   return Replace(std::move(identity));
 }

@@ -5,6 +5,7 @@
 //   DATA_DIR/log/           storage/log_store
 //   DATA_DIR/state/         storage/state_store
 //   DATA_DIR/placement      which nodes keep each shard, if not all do
+//   DATA_DIR/fenced         a standby has taken over from this node's cluster
 //   DATA_DIR/clock.json     the cluster's time, for the next start (saved_clock.h)
 //   DATA_DIR/ports.json     the addresses of the running process; not durable, not read back
 //
@@ -65,6 +66,8 @@ struct Identity {
   std::optional<InitialCluster> recovery;
   // Builds that do not support this level cannot open the directory.
   FeatureLevel level = kFirstLevel;
+  // The cluster from which this node has taken over as a standby, with a fence. "": none.
+  std::string fenced_cluster_id = {};
 
   bool has_cluster() const { return !cluster.cluster_id.empty(); }
 };
@@ -107,7 +110,9 @@ class DataDir {
   // Durably. REQUIRES: none was begun. Errors: those of base/errno_status.h.
   absl::Status BeginRecovery(InitialCluster cluster);
   // The directory is of the cluster that the recovery has made. Durably. REQUIRES: one was begun.
-  absl::Status EndRecovery();
+  // With kFence, the node rejects its former cluster as superseded from then on.
+  enum class OldCluster : uint8_t { kLeave, kFence };
+  absl::Status EndRecovery(OldCluster old_cluster = OldCluster::kLeave);
 
   const Identity& identity() const { return identity_; }
   const std::string& path() const { return path_; }

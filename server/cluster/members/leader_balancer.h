@@ -8,8 +8,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
+#include "base/mutant.h"
 #include "base/types.h"
 #include "replication/raft/core.h"
 
@@ -31,11 +33,21 @@ struct Candidate {
 // just started and works through 1000 entries is a second behind.
 inline constexpr uint64_t kCaughtUpEntries = 32;
 
+// Whether a follower is close enough to `last` to vote. A distant one always lacks more entries
+// than that under load, so it may instead have `recent` (StandbyWatch::CommittedASecondAgo).
+inline bool IsCaughtUp(const raft::Progress& progress, LogIndex last,
+                       std::optional<LogIndex> recent) {
+  if (progress.state != raft::ProgressState::kReplicate) return false;
+  return progress.match.value() + kCaughtUpEntries >= last.value() ||
+         (recent.has_value() && progress.match >= *recent && !MutantIs(Mutant::kCaughtUpByEntries));
+}
+
 // The voters in the status of a leader, but those whose node is not known. `node_of` and `is_up`
-// are asked for each. Empty while the configuration is joint.
+// are asked for each. Empty while the configuration is joint. `recent`: as in IsCaughtUp.
 template <class NodeOf, class IsUp>
 std::vector<Candidate> CandidatesOf(const raft::Status& status, const NodeOf& node_of,
-                                    const IsUp& is_up) {
+                                    const IsUp& is_up,
+                                    std::optional<LogIndex> recent = std::nullopt) {
   std::vector<Candidate> candidates;
   if (!status.configuration.voters_outgoing.empty()) return candidates;
   LogIndex last;
@@ -44,13 +56,11 @@ std::vector<Candidate> CandidatesOf(const raft::Status& status, const NodeOf& no
     const NodeId node = node_of(replica);
     if (progress.learner || node == NodeId()) continue;
     const bool self = replica == status.id;
-    candidates.push_back(
-        {.node = node,
-         .replica = replica,
-         .up = self || is_up(node),
-         .caught_up = self || (progress.state == raft::ProgressState::kReplicate &&
-                               progress.match.value() + kCaughtUpEntries >= last.value()),
-         .match = progress.match});
+    candidates.push_back({.node = node,
+                          .replica = replica,
+                          .up = self || is_up(node),
+                          .caught_up = self || IsCaughtUp(progress, last, recent),
+                          .match = progress.match});
   }
   return candidates;
 }

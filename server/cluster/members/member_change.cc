@@ -79,6 +79,8 @@ class Changer {
         return Replace();
       case Kind::kPromote:
         return Promote();
+      case Kind::kDemote:
+        return Demote();
       case Kind::kMove:
         return Move();
       case Kind::kJoin:
@@ -104,7 +106,15 @@ class Changer {
         " is being removed: try again when holdfast cluster status no longer shows it"));
   }
 
+  absl::Status CheckKnowsStandbys() const {
+    if (next_.level >= kLevelOfStandbys) return absl::OkStatus();
+    return RefuseChange(absl::StrCat("a standby needs feature level ", kLevelOfStandbys.value(),
+                                     ", but the cluster has ", next_.level.value(),
+                                     ": upgrade all nodes, and run holdfast cluster upgrade"));
+  }
+
   absl::Status Add() {
+    if (change_.as_standby) RETURN_IF_ERROR(CheckKnowsStandbys());
     RETURN_IF_ERROR(CheckNewAddress(next_, change_));
     if (member_ == nullptr) {
       const size_t limit = next_.level < kLevelOfPlacement ? kEarlyMembersMax : kMembersMax;
@@ -113,10 +123,19 @@ class Changer {
             absl::StrCat("the cluster has ", limit, " members, which is the limit"));
       }
       next_.members[change_.node] = {
-          .node = change_.node, .disk = {}, .address = change_.address, .state = change_.as};
+          .node = change_.node,
+          .disk = {},
+          .address = change_.address,
+          .state = change_.as_standby ? MemberState::kLearner : change_.as,
+          .is_standby = change_.as_standby};
       return absl::OkStatus();
     }
     if (member_->state == MemberState::kLeaving) return IsLeaving();
+    if (change_.as_standby && !member_->is_standby) {
+      return RefuseChange(absl::StrCat(NameOfNode(change_.node),
+                                       " is already a member, but not a standby. To make it one, "
+                                       "use holdfast cluster demote"));
+    }
     if (member_->address == change_.address) return absl::OkStatus();
     return RefuseChange(
         absl::StrCat(NameOfNode(change_.node), " is already a member, at ", member_->address,
@@ -134,6 +153,7 @@ class Changer {
       RETURN_IF_ERROR(CheckMajorityWithout(next_, change_, up_));
     }
     member_->state = MemberState::kLeaving;
+    member_->is_standby = false;
     return absl::OkStatus();
   }
 
@@ -163,6 +183,25 @@ class Changer {
     if (member_ == nullptr) return NotAMember();
     if (member_->state == MemberState::kLeaving) return IsLeaving();
     member_->state = MemberState::kVoter;
+    member_->is_standby = false;
+    return absl::OkStatus();
+  }
+
+  absl::Status Demote() {
+    if (member_ == nullptr) return NotAMember();
+    if (member_->state == MemberState::kLeaving) return IsLeaving();
+    RETURN_IF_ERROR(CheckKnowsStandbys());
+    if (member_->state == MemberState::kVoter) {
+      if (change_.is_placed) {
+        return RefuseChange(absl::StrCat(
+            NameOfNode(change_.node),
+            " votes in a cluster with placed shards, so it cannot become a standby. Remove it "
+            "(holdfast cluster remove), and add it again with --standby"));
+      }
+      RETURN_IF_ERROR(CheckMajorityWithout(next_, change_, up_));
+    }
+    member_->state = MemberState::kLearner;
+    member_->is_standby = true;
     return absl::OkStatus();
   }
 

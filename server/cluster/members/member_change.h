@@ -29,6 +29,7 @@ struct MemberChange {
     kJoin,     // an invited node has come with this disk
     kForget,   // it has left all groups
     kLevel,    // every member supports the feature level; of no node
+    kDemote,   // a voter or a learner is to be a standby
   };
   Kind kind = Kind::kAdd;
   NodeId node = {};
@@ -39,6 +40,7 @@ struct MemberChange {
   // The shards have placement rows. Then a majority of all members means nothing, and each shard's
   // leader waits until its own step is safe.
   bool is_placed = false;
+  bool as_standby = false;  // kAdd. It is then a learner, whatever `as` says
 };
 
 // The table after the change: of the next version, or equal to `now` if it is there already.

@@ -16,18 +16,19 @@ constexpr int64_t kChangeApartMicros = 1'000'000;
 bool MemberReconciler::Reconcile(ShardId shard, Group* group, const raft::Status& status,
                                  const MembersView& members, const std::set<NodeId>& up,
                                  int64_t now_micros) {
-  const GroupStep step = NextStep(status, members, up);
+  const GroupStep step = NextStep(status, members, up, group->standbys()->CommittedASecondAgo());
+  if (step == GroupStep()) return false;
+  // This paces hand-overs too, because the shard accepts nothing during one.
+  int64_t& changed_at = changed_at_[shard];
+  if (changed_at != 0 && now_micros - changed_at < kChangeApartMicros) return true;
+  changed_at = now_micros;
   if (step.change.has_value()) {
-    int64_t& changed_at = changed_at_[shard];
-    if (changed_at != 0 && now_micros - changed_at < kChangeApartMicros) return true;
-    changed_at = now_micros;
     raft::ConfigChange change;
     change.steps.push_back(*step.change);
     group->ProposeConfigChange(change);
-    return true;
+  } else {
+    group->TransferLeadership(step.hand_over_to);
   }
-  if (step.hand_over_to == ReplicaId()) return false;
-  group->TransferLeadership(step.hand_over_to);
   return true;
 }
 

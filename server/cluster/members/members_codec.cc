@@ -16,6 +16,7 @@ using nlohmann::json;
 constexpr uint64_t kFormat = 1;
 constexpr uint64_t kFormatLevel = 2;  // with a feature level above the first
 constexpr const char* kStates[] = {"voter", "learner", "leaving"};
+constexpr char kStandbyState[] = "standby";  // from kLevelOfStandbys on
 
 std::optional<uint64_t> Number(const json& object, const char* name) {
   const auto it = object.find(name);
@@ -45,12 +46,14 @@ std::optional<ClusterMember> ReadMember(const json& object) {
   if (!node || !disk || !address || !state) return std::nullopt;
   const std::optional<DiskId> disk_id = DiskFromText(*disk);
   if (*node == 0 || !disk_id) return std::nullopt;
+  const bool is_standby = *state == kStandbyState;
   for (size_t i = 0; i < std::size(kStates); ++i) {
-    if (*state != kStates[i]) continue;
+    if ((is_standby ? "learner" : *state) != kStates[i]) continue;
     return ClusterMember{.node = NodeId(*node),
                          .disk = *disk_id,
                          .address = *address,
-                         .state = static_cast<MemberState>(i)};
+                         .state = static_cast<MemberState>(i),
+                         .is_standby = is_standby};
   }
   return std::nullopt;
 }
@@ -64,7 +67,8 @@ std::string EncodeMembers(const MembersView& view) {
     members.push_back({{"node_id", node.value()},
                        {"disk_id", absl::StrCat(absl::Hex(member.disk.value(), absl::kZeroPad16))},
                        {"address", member.address},
-                       {"state", kStates[static_cast<size_t>(member.state)]}});
+                       {"state", member.is_standby ? kStandbyState
+                                                   : kStates[static_cast<size_t>(member.state)]}});
   }
   json fields = {{"format", kFormat}, {"version", view.version}, {"members", std::move(members)}};
   if (view.level > kFirstLevel) {
@@ -108,6 +112,9 @@ absl::StatusOr<MembersView> DecodeMembers(std::string_view text) {
   for (const json& object : *members) {
     std::optional<ClusterMember> member = ReadMember(object);
     if (!member.has_value()) return damaged("a member has unknown or missing fields");
+    if (member->is_standby && view.level < kLevelOfStandbys) {
+      return damaged("a standby at a feature level without them");
+    }
     const NodeId node = member->node;
     if (!view.members.emplace(node, *std::move(member)).second) return damaged("a repeated node");
   }

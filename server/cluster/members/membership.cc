@@ -11,13 +11,13 @@ namespace {
 
 constexpr char kNoLongerMemberMark[] = "holdfast/no-longer-member";
 
+}  // namespace
+
 absl::Status NoLongerMemberError(const std::string& message) {
   absl::Status status = absl::FailedPreconditionError(message);
   status.SetPayload(kNoLongerMemberMark, absl::Cord());
   return status;
 }
-
-}  // namespace
 
 const ClusterMember* MembersView::Find(NodeId node) const {
   const auto it = members.find(node);

@@ -37,6 +37,7 @@ struct ClusterMember {
   DiskId disk;          // 0: it is invited, and has not come yet
   std::string address;  // HOST:PORT; "": the cluster is of this node alone and never told others
   MemberState state = MemberState::kVoter;
+  bool is_standby = false;  // only a learner is: see standbys.h
   bool operator==(const ClusterMember&) const = default;
 };
 inline constexpr size_t kMembersMax = 256;
@@ -63,7 +64,8 @@ MembersView ViewOf(const std::vector<ClusterMember>& members);
 // FAILED_PRECONDITION, with what to do: it never will be again, by no later view either, since a
 // node that is added or that replaces its disk comes with another one.
 absl::Status CheckStillMember(const MembersView& view, NodeId node, DiskId disk);
-// Whether `status` is an error of CheckStillMember.
+// An error like those of CheckStillMember, and whether `status` is one.
+absl::Status NoLongerMemberError(const std::string& message);
 bool IsNoLongerMember(const absl::Status& status);
 
 class Membership {

@@ -1,7 +1,9 @@
 #include "server/cluster/members/reconciler.h"
 
+#include <algorithm>
 #include <vector>
 
+#include "base/mutant.h"
 #include "server/cluster/members/leader_balancer.h"
 
 namespace holdfast {
@@ -15,7 +17,8 @@ GroupStep Change(ConfigStep::Kind kind, ReplicaId replica) {
 
 class Planner {
  public:
-  Planner(const raft::Status& status, const MembersView& table, const std::set<NodeId>& up)
+  Planner(const raft::Status& status, const MembersView& table, const std::set<NodeId>& up,
+          std::optional<LogIndex> recent)
       : status_(status),
         table_(table),
         up_(up),
@@ -26,7 +29,7 @@ class Planner {
     for (auto& [replica, progress] : all.progress) progress.learner = false;
     candidates_ = CandidatesOf(
         all, [&](ReplicaId replica) { return table.NodeOf(replica); },
-        [&](NodeId node) { return up.contains(node); });
+        [&](NodeId node) { return up.contains(node); }, recent);
     for (const Candidate& candidate : candidates_) {
       if (candidate.up && candidate.caught_up) healthy_.insert(candidate.replica);
     }
@@ -58,10 +61,32 @@ class Planner {
       if (replica != status_.id) return Change(ConfigStep::Kind::kRemove, replica);
       return {.change = std::nullopt, .hand_over_to = Heir()};
     }
-    return {};
+    return Demotion();
   }
 
  private:
+  GroupStep Demotion() const {
+    const auto awaits_vote = [this](const auto& entry) {
+      const auto& [node, member] = entry;
+      return member.state == MemberState::kVoter && learners_.contains(table_.ReplicaOf(node));
+    };
+    if (std::ranges::any_of(table_.members, awaits_vote) &&
+        !MutantIs(Mutant::kDemotionBeforePromotion)) {
+      return {};
+    }
+    // The leader goes first. Once the other old voters are gone, all its commits cross regions.
+    if (IsStandby(status_.id)) return {.change = std::nullopt, .hand_over_to = Heir()};
+    for (const ReplicaId replica : voters_) {
+      if (IsStandby(replica) && IsLive(Without(replica))) {
+        return Change(ConfigStep::Kind::kAddLearner, replica);
+      }
+    }
+    return {};
+  }
+  bool IsStandby(ReplicaId replica) const {
+    const ClusterMember* const member = table_.Find(table_.NodeOf(replica));
+    return member != nullptr && member->is_standby;
+  }
   bool IsWanted(ReplicaId replica) const {
     const ClusterMember* const member = table_.Find(table_.NodeOf(replica));
     return member != nullptr && member->state != MemberState::kLeaving;
@@ -85,7 +110,8 @@ class Planner {
   ReplicaId Heir() const {
     std::vector<Candidate> staying;
     for (const Candidate& candidate : candidates_) {
-      if (voters_.contains(candidate.replica) && IsWanted(candidate.replica)) {
+      if (voters_.contains(candidate.replica) && IsWanted(candidate.replica) &&
+          !IsStandby(candidate.replica)) {
         staying.push_back(candidate);
       }
     }
@@ -103,12 +129,12 @@ class Planner {
 
 }  // namespace
 
-GroupStep NextStep(const raft::Status& status, const MembersView& table,
-                   const std::set<NodeId>& up) {
+GroupStep NextStep(const raft::Status& status, const MembersView& table, const std::set<NodeId>& up,
+                   std::optional<LogIndex> recent) {
   // Without a table the group is as it was made; and one change at a time.
   if (table.version == 0 || !status.configuration.voters_outgoing.empty()) return {};
   if (status.transferee != ReplicaId()) return {};
-  return Planner(status, table, up).Plan();
+  return Planner(status, table, up, recent).Plan();
 }
 
 std::set<ReplicaId> ReplicasIn(const raft::Configuration& configuration) {

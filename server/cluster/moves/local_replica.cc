@@ -30,13 +30,13 @@ std::vector<NodeId> NodesOfReplicas(const std::vector<ReplicaId>& replicas,
   return nodes;
 }
 
-std::vector<ReplicaId> CaughtUpReplicas(const raft::Status& status) {
+std::vector<ReplicaId> CaughtUpReplicas(const raft::Status& status,
+                                        std::optional<LogIndex> recent) {
   LogIndex last;
   for (const auto& [replica, progress] : status.progress) last = std::max(last, progress.match);
   std::vector<ReplicaId> replicas;
   for (const auto& [replica, progress] : status.progress) {
-    if (replica == status.id || (progress.state == raft::ProgressState::kReplicate &&
-                                 progress.match.value() + kCaughtUpEntries >= last.value())) {
+    if (replica == status.id || IsCaughtUp(progress, last, recent)) {
       replicas.push_back(replica);
     }
   }
@@ -94,7 +94,8 @@ std::optional<ReplicaFacts> LocalReplica::Describe(const MembersView& members) c
   if (!facts.leading) return facts;
   facts.is_changing = parts_.group->is_changing();
   facts.is_stalled = parts_.group->is_stalled();
-  facts.caught_up = NodesOfReplicas(CaughtUpReplicas(*status), members);
+  const std::optional<LogIndex> recent = parts_.group->standbys()->CommittedASecondAgo();
+  facts.caught_up = NodesOfReplicas(CaughtUpReplicas(*status, recent), members);
   std::erase(facts.caught_up, NodeId());
   return facts;
 }

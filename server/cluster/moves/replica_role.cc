@@ -9,10 +9,12 @@ namespace holdfast {
 
 ReplicaRole RoleOfReplica(const ReplicaCase& now) {
   const PlacementRow& row = now.row;
-  std::vector<NodeId> copies = now.learners;
+  std::vector<NodeId> copies;
   for (const NodeId voter : row.voters) {
     if (!std::ranges::binary_search(row.incoming, voter)) copies.push_back(voter);
   }
+  // Learners come last, because they may be standbys in another region.
+  copies.insert(copies.end(), now.learners.begin(), now.learners.end());
   const bool keeps_copy = std::erase(copies, now.self) > 0;
   const bool drops_early = MutantIs(Mutant::kDropBeforeRowCloses);
   const bool is_welcome =

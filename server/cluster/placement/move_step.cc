@@ -81,9 +81,8 @@ class GroupMover {
       if (id == replica) found = &progress;
     }
     if (replica == now_.status.id) return last;
-    const bool is_healthy = found != nullptr && found->state == raft::ProgressState::kReplicate &&
-                            found->match.value() + kCaughtUpEntries >= last.value() &&
-                            VersionAt(replica).has_value();
+    const bool is_healthy =
+        found != nullptr && IsCaughtUp(*found, last, now_.recent) && VersionAt(replica).has_value();
     return is_healthy ? found->match : LogIndex();
   }
 

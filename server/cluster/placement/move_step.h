@@ -45,6 +45,7 @@ struct MoveCase {
   // The leader has applied this entry, and it is no earlier than the last change of its
   // configuration. A learner must have it before it votes.
   LogIndex changed_at = {};
+  std::optional<LogIndex> recent = std::nullopt;  // as in IsCaughtUp (members/leader_balancer.h)
 };
 MoveStep NextMoveStep(const MoveCase& now);
 

@@ -16,6 +16,7 @@
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/peers/join.h"
 #include "server/cluster/placement/placement_advice.h"
+#include "server/cluster/status/standby_status.h"
 
 namespace holdfast {
 namespace {
@@ -101,7 +102,7 @@ void FillShards(const PlacementTable& table, v1::ClusterView* view) {
     keeps_up = member.has_status() ? Follow(shards, &member) : std::vector<bool>(shards.size());
     const bool keeps_all = has_rows ? member.state() == v1::MEMBER_STATE_LEARNER
                                     : member.state() != v1::MEMBER_STATE_LEAVING;
-    for (size_t i = 0; keeps_all && i < shards.size(); ++i) {
+    for (size_t i = 0; keeps_all && !member.has_standby() && i < shards.size(); ++i) {
       if (!keeps_up[i]) is_whole[i] = false;
     }
   }
@@ -147,6 +148,7 @@ void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& 
   }
   FillShards(table, view);
   if (!quorum_loss.empty()) view->add_warnings(quorum_loss);
+  FillStandbys(view);
   WarnOfClocks(clocks, view);
   if (std::abs(time_ahead_micros) > kWallClockOffMicros) {
     view->add_warnings(

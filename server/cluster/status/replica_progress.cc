@@ -20,7 +20,8 @@ std::optional<ReplicaProgress> ProgressOf(ShardId id, const Group& group, const 
       .last = group.last_index(),
       .level = shard.machine().level(),
       .state_hash = applied.state_hash,
-      .mark = shard.applier().mark()};
+      .mark = shard.applier().mark(),
+      .standbys = group.standbys().Progress()};
 }
 
 }  // namespace holdfast

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "base/types.h"
 #include "queue/model/feature_level.h"
@@ -27,6 +28,7 @@ struct ReplicaProgress {
   FeatureLevel level = kFirstLevel;
   uint64_t state_hash = 0;  // after `applied`; 0: not known
   Applier::StateMark mark;
+  std::vector<StandbyProgress> standbys = {};
 };
 
 // nullopt while the group is starting, and if the replica is vacant.

@@ -46,6 +46,7 @@ ShardReplica::ShardReplica(ReplicaAssembly* node, ShardId id, const Options& opt
     group_ = std::make_unique<Group>(options.group, loop_, parts.clock, parts.log_store, parts.io,
                                      machine);
     if (log_ == nullptr) log_ = group_.get();
+    shard_.barriers()->AttachStandbys(group_->standbys());
   }
   shard_.Attach(log_, &client_);
 }

@@ -14,7 +14,8 @@
 
 namespace holdfast {
 
-enum class Freshness : uint8_t { kLinearizable, kStale };
+// kAtLeader: linearizable, and no other replica can answer.
+enum class Freshness : uint8_t { kLinearizable, kStale, kAtLeader };
 
 struct ReadRoute {
   ShardId shard = {};
@@ -24,6 +25,7 @@ struct ReadRoute {
   std::string obstacle = {};  // as LeaderClient::SetObstacle
 
   bool IsLocal(Freshness freshness) const {
+    if (freshness == Freshness::kAtLeader) return leader == self;
     return !role.is_placed || leader == self || (freshness == Freshness::kStale && role.has_copy);
   }
   // No leader is to be expected soon.

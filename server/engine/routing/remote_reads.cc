@@ -85,7 +85,7 @@ void RemoteReads::Send(Calls::iterator it) {
 
 ReplicaId RemoteReads::NextTarget(const Call& call) const {
   if (forwarder_ == nullptr) return {};
-  if (call.freshness == Freshness::kLinearizable) return route_->leader;
+  if (call.freshness != Freshness::kStale) return route_->leader;
   const auto is_new = [&call](ReplicaId replica) {
     return replica != ReplicaId() && std::ranges::count(call.tried, replica) == 0;
   };

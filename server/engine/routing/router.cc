@@ -445,6 +445,9 @@ void Router::Ask(Query query, QueryDone done) {
   } else if (const auto* catalog = std::get_if<CatalogQuery>(&query)) {
     shard = catalog->shard.value();
     CHECK_LT(shard, shards_.size());
+  } else if (const auto* barrier = std::get_if<StandbyBarrierQuery>(&query)) {
+    shard = barrier->shard.value();
+    CHECK_LT(shard, shards_.size());
   } else if (std::holds_alternative<ClusterRecordQuery>(query)) {
     shard = 0;
   } else if (const auto* queues = std::get_if<QueueListQuery>(&query)) {

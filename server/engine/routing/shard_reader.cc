@@ -39,10 +39,12 @@ ShardReader::ShardReader(const Options& options, const Parts& parts)
 
 void ShardReader::Ask(Query query, QueryDone done) {
   ShardQueries* const local = shard_->queries();
-  if (!route_.role.is_placed) return local->Ask(std::move(query), std::move(done));
+  const bool needs_leader = std::holds_alternative<StandbyBarrierQuery>(query);
+  if (!route_.role.is_placed && !needs_leader) return local->Ask(std::move(query), std::move(done));
   if (std::holds_alternative<ReplicasQuery>(query)) return AskOwnReplica(std::move(done));
   const bool stale = std::visit([](const auto& asked) { return asked.stale; }, query);
-  const Freshness freshness = stale ? Freshness::kStale : Freshness::kLinearizable;
+  Freshness freshness = stale ? Freshness::kStale : Freshness::kLinearizable;
+  if (needs_leader) freshness = Freshness::kAtLeader;
   if (route_.IsLocal(freshness)) return local->AskUnlessVacant(std::move(query), std::move(done));
   std::string request = EncodeReadRequest(query);
   reads_.Ask(std::move(request), freshness,

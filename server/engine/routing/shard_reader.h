@@ -5,6 +5,8 @@
 //   placed, with a complete replica     the leader                    the local replica
 //   placed, without one                 the leader                    any complete replica
 //
+// A StandbyBarrierQuery always goes to the leader.
+//
 // Waits and unanswered remote queries move when the role or the leader changes. In a placed
 // cluster, a stale query may therefore see less than an earlier linearizable one.
 //

@@ -24,6 +24,11 @@ void ApplyBarriers::AfterApplied(LogIndex index, absl::AnyInvocable<void() &&> d
                    [done = std::move(done)](const absl::Status&) mutable { std::move(done)(); });
 }
 
+void ApplyBarriers::AfterStandbys(ReadFn done) {
+  if (standbys_ == nullptr) return std::move(done)(absl::OkStatus());
+  standbys_->Await(std::move(done));
+}
+
 void ApplyBarriers::Release() {
   // A callback may add others.
   while (!waiting_.empty() && waiting_.begin()->first <= applier_->applied().index) {

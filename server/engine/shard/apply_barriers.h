@@ -13,6 +13,7 @@
 #include "base/executor.h"
 #include "base/types.h"
 #include "replication/replicated_log.h"
+#include "replication/standby_barrier.h"
 #include "server/engine/shard/applier.h"
 #include "server/engine/shard/shard_leadership.h"
 
@@ -27,12 +28,17 @@ class ApplyBarriers {
 
   // Before anything else.
   void AttachLog(ReplicatedLog* log) { log_ = log; }
+  // Without this call, the shard has no standbys.
+  void AttachStandbys(StandbyBarrier* standbys) { standbys_ = standbys; }
 
   // Calls `read` when this replica has applied all that was committed before this call: what it
   // reads then is linearizable. Errors: of ReplicatedLog::ReadBarrier.
   void AfterBarrier(ReadFn read);
   // Calls `done` when the entry is applied, at once if it is, or when the node ends.
   void AfterApplied(LogIndex index, absl::AnyInvocable<void() &&> done);
+  // As those of StandbyBarrier.
+  bool has_standbys() const { return standbys_ != nullptr && standbys_->has_standbys(); }
+  void AfterStandbys(ReadFn done);
 
   // Entries were applied: calls what waited for them.
   void Release();
@@ -44,6 +50,7 @@ class ApplyBarriers {
   const Applier* const applier_;
   const ShardLeadership* const leadership_;
   ReplicatedLog* log_ = nullptr;
+  StandbyBarrier* standbys_ = nullptr;
   std::multimap<LogIndex, ReadFn> waiting_;  // by the entry that must be applied
 };
 

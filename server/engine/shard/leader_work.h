@@ -19,6 +19,7 @@
 #include "base/executor.h"
 #include "base/types.h"
 #include "queue/machine.h"
+#include "server/engine/shard/apply_barriers.h"
 #include "server/engine/shard/pacing/submission.h"
 #include "server/engine/shard/shard_leadership.h"
 
@@ -52,6 +53,7 @@ class LeaderWorkHost {
     const Machine* machine = nullptr;
     ShardLeadership* leadership = nullptr;
     std::function<void(Submission)> submit;
+    const ApplyBarriers* barriers = nullptr;  // nullptr: there are no standbys
   };
 
   explicit LeaderWorkHost(Parts parts) : parts_(std::move(parts)) {}
@@ -65,6 +67,9 @@ class LeaderWorkHost {
   Executor* loop() const { return parts_.loop; }
   const Machine& machine() const { return *parts_.machine; }
   LogTime Now() const { return parts_.leadership->Now(); }
+  bool has_standbys() const {
+    return parts_.barriers != nullptr && parts_.barriers->has_standbys();
+  }
   // Proposes a command on this replica only. If it does not lead, or another leader replaces the
   // entry, the answer is UNAVAILABLE: the next leader makes its own decision.
   void Submit(Submission submission) const;

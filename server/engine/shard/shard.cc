@@ -80,7 +80,8 @@ Shard::Shard(const Options& options, Parts parts)
       works_({.loop = parts_.executor,
               .machine = &*machine_,
               .leadership = &leadership_,
-              .submit = [this](Submission submission) { Submit(std::move(submission)); }}),
+              .submit = [this](Submission submission) { Submit(std::move(submission)); },
+              .barriers = &barriers_}),
       returns_([this](const Command& command) {
         if (source_ == nullptr) return proposer_.SubmitInternal(command);
         source_->SubmitReturn(command);

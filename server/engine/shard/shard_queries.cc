@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "base/check.h"
+#include "base/mutant.h"
 #include "queue/group_queries.h"
 #include "queue/history_queries.h"
 #include "queue/key_queries.h"
@@ -110,7 +111,9 @@ QueryResult ShardQueries::ResultNow() {
 
 void ShardQueries::Ask(Query query, QueryDone done) {
   CHECK(parts_.executor->IsCurrent());
-  if (std::visit([](const auto& asked) { return asked.stale; }, query)) {
+  if (std::visit([](const auto& asked) { return asked.stale; }, query) ||
+      (MutantIs(Mutant::kBarrierWithoutRead) &&
+       std::holds_alternative<StandbyBarrierQuery>(query))) {
     if (parts_.applier->stopped()) {
       return std::move(done)(FailedQuery(absl::UnavailableError("the shard is starting")));
     }
@@ -460,6 +463,12 @@ void ShardQueries::Answer(const ClusterRecordQuery&, QueryDone done) {
   QueryResult result = ResultNow();
   result.cluster_record = machine_->cluster_record();
   std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const StandbyBarrierQuery&, QueryDone done) {
+  parts_.barriers->AfterStandbys([done = std::move(done)](const absl::Status& status) mutable {
+    std::move(done)(status.ok() ? QueryResult() : FailedQuery(status));
+  });
 }
 
 void ShardQueries::Answer(const CatalogQuery& query, QueryDone done) {

@@ -102,6 +102,7 @@ class ShardQueries {
   void Answer(const LaneListQuery& query, QueryDone done);
   void Answer(const JobKeyQuery& query, QueryDone done);
   void Answer(const StepListQuery& query, QueryDone done);
+  void Answer(const StandbyBarrierQuery& query, QueryDone done);
   // Starts `query` again if the job changes while its stored row is read.
   template <class Asked>
   void FindJob(const Asked& query, JobId id, QueryDone done);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "base/mutant.h"
 #include "queue/model/history.h"
 #include "queue/model/records.h"
 #include "queue/tables/outbox.h"
@@ -35,6 +36,11 @@ std::vector<LostTransfers> ShardInventory::Lost() const {
     if (target == received_.end()) continue;
     const auto channel = target->second.find(ends.first);
     const uint64_t received = channel == target->second.end() ? 0 : channel->second;
+    if (MutantIs(Mutant::kChannelsComparedBackwards)) {
+      if (received > acknowledged)
+        lost.push_back({ends.first, ends.second, received - acknowledged});
+      continue;
+    }
     if (acknowledged > received) lost.push_back({ends.first, ends.second, acknowledged - received});
   }
   return lost;

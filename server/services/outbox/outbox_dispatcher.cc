@@ -363,7 +363,7 @@ void OutboxDispatcher::Send(const TransferPtr& transfer) {
     }
     if (!is_known) return End(*own, /*has_failed=*/true);
     NoteRefusals(*own, result.outcome);
-    Acknowledge(own, result.outcome);
+    AwaitStandbys(own, result.outcome);
   };
   engine_->Execute({.request = {}, .body = transfer->command}, OnLoop(transfer, answered),
                    kNoClient);
@@ -415,6 +415,19 @@ void OutboxDispatcher::NoteRefusals(const Transfer& transfer, const Outcome& del
       if (++backoff->second.entries_max >= kItemsPerCommandMax) backoffs.erase(backoff);
     }
   }
+}
+
+void OutboxDispatcher::AwaitStandbys(const TransferPtr& transfer, const Outcome& delivered) {
+  const ShardId to = transfer->command.to;
+  // Within one log, the delivery precedes the acknowledgement anyway.
+  if (!host_->has_standbys() || to == transfer->command.from ||
+      (MutantIs(Mutant::kRepeatSkipsStandbys) && channels_[to].rest_micros > 0)) {
+    return Acknowledge(transfer, delivered);
+  }
+  const auto passed = [this, delivered](const TransferPtr& own, const QueryStatus& barrier) {
+    barrier.status.ok() ? Acknowledge(own, delivered) : End(*own, /*has_failed=*/true);
+  };
+  engine_->Ask(StandbyBarrierQuery{.shard = to}, OnLoop(transfer, passed));
 }
 
 void OutboxDispatcher::Acknowledge(const TransferPtr& transfer, const Outcome& delivered) {

@@ -2,6 +2,9 @@
 //
 //   for each target shard:  read outbox entries ─▶ Deliver there ─▶ Acknowledge here ─▶ again
 //
+// If the cluster has standbys, Acknowledge waits until they have the delivery too
+// (replication/node/standby_watch.h).
+//
 // Correctness does not depend on the dispatcher's memory: the transfer's number is in the log, so a
 // repeat, or a command of a former leader, changes nothing. It reaches a target only through
 // Engine::Execute, so the target's shard needs no replica on this node.
@@ -101,6 +104,7 @@ class OutboxDispatcher final : private LeaderWork {
                       uint64_t payload_bytes);
   void ReadLane(const TransferPtr& transfer, const JobListQuery& query);
   void Send(const TransferPtr& transfer);
+  void AwaitStandbys(const TransferPtr& transfer, const Outcome& delivered);
   void Acknowledge(const TransferPtr& transfer, const Outcome& delivered);
   void NoteRefusals(const Transfer& transfer, const Outcome& delivered);
   void End(const Transfer& transfer, bool has_failed);

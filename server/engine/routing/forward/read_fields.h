@@ -70,6 +70,9 @@ void Fields(auto& io, Is<StepListQuery> auto& value) {
   io(job, first, stale, with_outbox_entry);
 }
 
+// The transport names the shard.
+void Fields(auto&, Is<StandbyBarrierQuery> auto&) {}
+
 void Fields(auto& io, Is<SetKey> auto& value) {
   auto& [key, id] = value;
   io(key, id);

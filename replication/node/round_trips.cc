@@ -1,0 +1,51 @@
+#include "replication/node/round_trips.h"
+
+#include <algorithm>
+#include <cstddef>
+
+namespace holdfast {
+namespace {
+
+constexpr size_t kTimedFollowersMax = 16;  // former members may be among them
+// A longer wait is an outage, and says nothing about the distance.
+constexpr int64_t kRoundTripMicrosMax = 1'000'000;
+
+}  // namespace
+
+void RoundTrips::OnSent(const raft::Message& message) {
+  if (message.type != raft::MessageType::kAppend || message.entries.empty()) return;
+  auto follower = std::ranges::find(followers_, message.to, &Follower::replica);
+  if (follower == followers_.end()) {
+    if (followers_.size() == kTimedFollowersMax) followers_.erase(followers_.begin());
+    follower = followers_.insert(followers_.end(), {.replica = message.to});
+  }
+  if (follower->state != State::kWantsSample) return;
+  follower->state = State::kWaits;
+  follower->awaited = message.entries.back().index;
+  follower->sent_micros = executor_->MonotonicMicros();
+}
+
+void RoundTrips::OnReceived(const raft::Message& message) {
+  if (message.type != raft::MessageType::kAppendResponse || message.reject) return;
+  const auto follower = std::ranges::find(followers_, message.from, &Follower::replica);
+  if (follower == followers_.end() || follower->state != State::kWaits) return;
+  if (message.index < follower->awaited) return;
+  follower->state = State::kRests;
+  const int64_t sample = executor_->MonotonicMicros() - follower->sent_micros;
+  int64_t& estimate = follower->estimate_micros;
+  if (sample > kRoundTripMicrosMax) return;
+  estimate = estimate == 0 ? sample : std::min(sample, estimate + estimate / 16 + 1'000);
+}
+
+void RoundTrips::Tick() {
+  for (Follower& follower : followers_) {
+    if (follower.state == State::kRests) follower.state = State::kWantsSample;
+  }
+}
+
+int64_t RoundTrips::MicrosTo(ReplicaId replica) const {
+  const auto follower = std::ranges::find(followers_, replica, &Follower::replica);
+  return follower == followers_.end() ? 0 : follower->estimate_micros;
+}
+
+}  // namespace holdfast

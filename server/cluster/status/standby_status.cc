@@ -1,0 +1,63 @@
+#include "server/cluster/status/standby_status.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "google/protobuf/util/time_util.h"
+#include "replication/node/standby_watch.h"
+
+namespace holdfast {
+namespace {
+
+using google::protobuf::util::TimeUtil;
+
+v1::StandbyStatus WorstOfLeaders(const v1::ClusterView& view, uint64_t node) {
+  int protecting = 0;
+  int measured = 0;
+  int64_t lag_micros = 0;
+  for (const v1::Member& member : view.members()) {
+    for (const v1::ReplicaStatus& replica : member.status().replicas()) {
+      const auto shard = static_cast<int>(replica.shard());
+      if (shard < 0 || shard >= view.shards_size()) continue;
+      if (view.shards(shard).leader() != member.node_id()) continue;
+      const auto found = std::ranges::find(replica.standbys(), node, &v1::StandbyStatus::node_id);
+      if (found == replica.standbys().end()) continue;
+      protecting += found->is_protected() ? 1 : 0;
+      measured += found->has_lag() ? 1 : 0;
+      lag_micros = std::max<int64_t>(lag_micros, TimeUtil::DurationToMicroseconds(found->lag()));
+    }
+  }
+  v1::StandbyStatus worst;
+  worst.set_node_id(node);
+  worst.set_is_protected(protecting == view.shards_size());
+  if (measured == view.shards_size()) {
+    *worst.mutable_lag() = TimeUtil::MicrosecondsToDuration(lag_micros);
+  }
+  return worst;
+}
+
+std::string WhyUnprotected(const v1::Member& member) {
+  if (member.disk_id() == 0) return "it has not joined yet. Start it with --join";
+  if (!member.connected()) return "it cannot be reached";
+  if (member.status().disk_sick()) return "its disk is sick";
+  if (!member.standby().has_lag()) return "it has not caught up with the leader of each shard";
+  const int64_t lag_micros = TimeUtil::DurationToMicroseconds(member.standby().lag());
+  if (lag_micros < StandbyWatch::kSkipAfterMicros) return "it is new, or is still catching up";
+  return absl::StrCat("it is ", lag_micros / 1'000'000, " s behind");
+}
+
+}  // namespace
+
+void FillStandbys(v1::ClusterView* view) {
+  for (v1::Member& member : *view->mutable_members()) {
+    if (!member.has_standby()) continue;
+    *member.mutable_standby() = WorstOfLeaders(*view, member.node_id());
+    if (member.standby().is_protected()) continue;
+    view->add_warnings(
+        absl::StrCat("standby ", member.node_id(), " is not protected: ", WhyUnprotected(member)));
+  }
+}
+
+}  // namespace holdfast
