@@ -21,7 +21,7 @@ TEST(MutantSwitch, IsOnForOneMutantAtATime) {
 #else
 
 constexpr bool AnyMutantIsOn() {
-  for (uint8_t i = 0; i < static_cast<uint8_t>(Mutant::kCount); ++i) {
+  for (uint16_t i = 0; i < static_cast<uint16_t>(Mutant::kCount); ++i) {
     if (MutantIs(static_cast<Mutant>(i))) return true;
   }
   return false;
