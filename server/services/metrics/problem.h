@@ -22,6 +22,7 @@ enum class ProblemKind : uint8_t {
   kMemberLost,
   kLastReplica,
   kReplicasMissing,
+  kStandbyUnprotected,
   kLinkBroken,
   kMemberLagging,
   kSlowSync,
@@ -46,6 +47,7 @@ enum class ProblemKind : uint8_t {
   kWorkerBlocked,
   kBatchOpen,
   kGroupSuspended,
+  kWorkflowStranded,
 };
 
 enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
@@ -63,6 +65,7 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"member_lost", Urgency::kCritical},
     {"last_replica", Urgency::kCritical},
     {"replicas_missing", Urgency::kWarning},
+    {"standby_unprotected", Urgency::kWarning},
     {"link_broken", Urgency::kWarning},
     {"member_lagging", Urgency::kWarning},
     {"slow_sync", Urgency::kWarning},
@@ -87,6 +90,7 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"worker_blocked", Urgency::kCritical},
     {"batch_open", Urgency::kWarning},
     {"group_suspended", Urgency::kWarning},
+    {"workflow_stranded", Urgency::kWarning},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {
