@@ -111,6 +111,10 @@ LogIndex PeerSender::LimitCut(LogIndex cut, LogIndex least, const raft::Status& 
     // A snapshot has been delivered, but perhaps not acknowledged yet.
     if (progress.state == raft::ProgressState::kProbe) has = Previous(progress.next);
     if (catches_up && has < std::min(least, cut)) stalled_[peer] = status.hard_state.commit;
+    // A new leader does not know what an absent standby has.
+    if (!catches_up && progress.match == LogIndex() && has >= least) {
+      has = std::max(least, Previous(parts_.log->First()));
+    }
     if (has < least || Next(has) < parts_.log->First() || (!receives && has >= cut)) continue;
     if (catches_up) catching_up_.push_back(peer);
     limit = std::min(limit, has);

@@ -360,5 +360,21 @@ TEST(PeerTransport, ANodeWithAReplacedDiskIsRefusedUntilItIsKnown) {
   ASSERT_TRUE(b.AwaitUp(a.id()));
 }
 
+TEST(Greeting, OnlyTheFencedClusterIsSuperseded) {
+  PeerIdentity recovered = IdentityOf(1);
+  recovered.cluster_id = kOther;
+  recovered.fenced_cluster_id = kCluster;
+  const auto refusal_for = [&recovered](const PeerIdentity& dialer) {
+    const Hello hello = MakeHello(dialer, recovered.node, 1);
+    return RefusalOf(ToStatus(CheckHello(hello, recovered, nullptr).value_or(Refusal())));
+  };
+  PeerIdentity dialer = IdentityOf(2);
+  EXPECT_EQ(refusal_for(dialer).reason, peer::v1::REFUSAL_REASON_SUPERSEDED);
+  EXPECT_EQ(refusal_for(dialer).superseded_by, recovered.replica);
+  dialer.cluster_id = std::string(32, 'a');
+  EXPECT_EQ(refusal_for(dialer).reason, peer::v1::REFUSAL_REASON_WRONG_CLUSTER);
+  EXPECT_EQ(refusal_for(dialer).superseded_by, ReplicaId());
+}
+
 }  // namespace
 }  // namespace holdfast

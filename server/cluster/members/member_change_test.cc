@@ -48,9 +48,12 @@ MemberChange Add(uint64_t node, const std::string& address) {
   return {.kind = Kind::kAdd, .node = NodeId(node), .address = address};
 }
 MemberChange Remove(uint64_t node) { return {.kind = Kind::kRemove, .node = NodeId(node)}; }
-MemberChange Join(uint64_t node, uint64_t disk) {
-  return {
-      .kind = Kind::kJoin, .node = NodeId(node), .address = "10.0.0.4:7400", .disk = DiskId(disk)};
+MemberChange Join(uint64_t node, uint64_t disk, FeatureLevel level = kFirstLevel) {
+  return {.kind = Kind::kJoin,
+          .node = NodeId(node),
+          .address = "10.0.0.4:7400",
+          .disk = DiskId(disk),
+          .level = level};
 }
 
 TEST(MemberChange, EachIsOnceAVersionAndMayBeRepeated) {
@@ -139,6 +142,35 @@ TEST(MemberChange, ChangeAfterARecoveryKeepsKnownChangesAndPassesLostOnes) {
   EXPECT_GT(first, 1'000'000'000u);
   EXPECT_EQ(VersionPastLostMembers(first + 1, 1), first + 1);
   EXPECT_GT(VersionPastLostMembers(first + 1, 2), first + 1'000'000'000);
+}
+
+TEST(MemberChange, StandbyNeedsItsLevelAndIsALearner) {
+  MemberChange add = Add(4, "10.0.0.4:7400");
+  add.as_standby = true;
+  MembersView view = Three();
+  EXPECT_TRUE(Says(Refusal(view, add), "holdfast cluster upgrade"));
+  view.level = kLevelOfStandbys;
+  view = Must(Must(view, add), Join(4, 104, kLevelOfStandbys));
+  EXPECT_EQ(Must(view, add), view);
+  EXPECT_EQ(view.Find(NodeId(4))->state, MemberState::kLearner);
+  EXPECT_TRUE(view.Find(NodeId(4))->is_standby);
+  EXPECT_FALSE(Must(view, Remove(4)).Find(NodeId(4))->is_standby);
+  view = Must(view, {.kind = Kind::kPromote, .node = NodeId(4)});
+  EXPECT_EQ(*view.Find(NodeId(4)), Member(4));
+  EXPECT_TRUE(Says(Refusal(view, add), "holdfast cluster demote"));
+}
+
+TEST(MemberChange, DemotionKeepsAMajority) {
+  MemberChange demote = {.kind = Kind::kDemote, .node = NodeId(3)};
+  MembersView view = Three();
+  EXPECT_TRUE(Says(Refusal(view, demote), "feature level 7"));
+  view.level = kLevelOfStandbys;
+  EXPECT_TRUE(Says(Refusal(view, demote, {NodeId(1), NodeId(3)}), "no majority"));
+  const MembersView demoted = Must(view, demote);
+  EXPECT_TRUE(demoted.Find(NodeId(3))->is_standby);
+  EXPECT_EQ(Must(demoted, demote), demoted);
+  demote.is_placed = true;
+  EXPECT_TRUE(Says(Refusal(view, demote), "placed shards"));
 }
 
 }  // namespace

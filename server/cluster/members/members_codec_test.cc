@@ -62,5 +62,15 @@ TEST(MembersCodec, AnythingElseIsRefused) {
       absl::IsUnimplemented(DecodeMembers(R"({"format":3,"version":1,"members":[]})").status()));
 }
 
+TEST(MembersCodec, StandbyIsStoredOnlyFromItsLevelOn) {
+  MembersView view = Three();
+  view.members[NodeId(2)].is_standby = true;
+  view.level = kLevelOfStandbys;
+  EXPECT_NE(EncodeMembers(view).find(R"("node_id":2,"state":"standby"})"), std::string::npos);
+  EXPECT_EQ(DecodeMembers(EncodeMembers(view)).value_or(MembersView()), view);
+  view.level = FeatureLevel(6);
+  EXPECT_TRUE(absl::IsDataLoss(DecodeMembers(EncodeMembers(view)).status()));
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -114,5 +114,27 @@ TEST(Reconciler, OneChangeAtATime) {
   EXPECT_EQ(NextStep(handing, Table({1, 2}), Up({1, 2})), GroupStep());
 }
 
+TEST(Reconciler, DistantLearnerVotesOnceItHasWhatIsASecondOld) {
+  const raft::Status status = Leader({1, 2, 3}, {4}, Up({4}));
+  const Nodes up = Up({1, 2, 3, 4});
+  EXPECT_EQ(NextStep(status, Table({1, 2, 3, 4}), up, LogIndex(6)), GroupStep());
+  EXPECT_EQ(NextStep(status, Table({1, 2, 3, 4}), up, LogIndex(5)), Step(Kind::kAddVoter, 4));
+}
+
+TEST(Reconciler, DemotionNeedsAllPromotionsAndALiveMajority) {
+  const auto with_standby = [](uint64_t node) {
+    MembersView table = Table({1, 2, 3, 4});
+    table.members[NodeId(node)].state = MemberState::kLearner;
+    table.members[NodeId(node)].is_standby = true;
+    return table;
+  };
+  const Nodes up = Up({1, 2, 3, 4});
+  EXPECT_EQ(NextStep(Leader({1, 2, 3}, {4}, Up({4})), with_standby(3), up), GroupStep());
+  EXPECT_EQ(NextStep(Leader({1, 2, 3, 4}), with_standby(3), Up({1, 3})), GroupStep());
+  EXPECT_EQ(NextStep(Leader({1, 2, 3, 4}), with_standby(3), up), Step(Kind::kAddLearner, 3));
+  EXPECT_EQ(NextStep(Leader({1, 2, 4}, {3}), with_standby(3), up), GroupStep());
+  EXPECT_EQ(NextStep(Leader({1, 2, 3, 4}), with_standby(1), up).hand_over_to, Replica(2));
+}
+
 }  // namespace
 }  // namespace holdfast
