@@ -83,6 +83,31 @@ class ChartTest(unittest.TestCase):
                 for source in volume["projected"]["sources"] for item in source["secret"]["items"]]
         self.assertEqual(keys, ["ca.crt", "backup.token"])
 
+    def test_only_pods_that_write_or_read_a_backup_get_its_key(self):
+        def pods_with_key(values):
+            objects = render(values | {"backup": {"keySecret": "keys"}})
+            self.assertNotIn("keys", [item["metadata"]["name"] for item in objects])
+            pods = [pod["spec"] for pod in pod_templates(objects) if "backup-key" in str(pod)]
+            for pod in pods:
+                (container,) = pod["containers"]
+                mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
+                (path,) = (f"{mounts[volume['name']]}/{item['path']}" for volume in pod["volumes"]
+                           for source in volume.get("projected", {}).get("sources", [])
+                           if source["secret"]["name"] == "keys"
+                           for item in source["secret"]["items"] if item["key"] == "backup.key")
+                self.assertIn(f"--backup-key-file={path}", container["args"])
+            return sorted(pod["containers"][0]["name"] for pod in pods)
+
+        self.assertEqual(pods_with_key({}), ["backup", "backup"])
+        self.assertEqual(pods_with_key(VARIANTS["restore"]), ["backup"] + 3 * ["restore"])
+        self.assertEqual(pods_with_key(VARIANTS["recover"]), ["backup", "recover"])
+        for args, names in (["--backup", "/backups/a"], ["recover"]), (["--unsafe"], []):
+            self.assertEqual(pods_with_key({"recover": {"node": 1, "args": args}}),
+                             ["backup", *names])
+        for variant in ("default", "restore", "recover"):
+            self.assertNotIn("backup-key", str(pod_templates(
+                render(VARIANTS[variant] | {"backup": {}}))))
+
     def test_alerts_arrive_unchanged(self):
         objects = render(VARIANTS["open"] | {"recover": {"node": 1}})
         *shared, own = only("PrometheusRule", objects)["spec"]["groups"]
@@ -167,6 +192,8 @@ class ChartTest(unittest.TestCase):
             "settings.sync=interval:10,founders=1,replicaCount=1": "settings.sync",
             "settings.push-proxy=http://me:secret@proxy:3128": "push.proxySecret",
             "auth.existingSecret=mine,auth.tokens.a={monitor}": "no effect",
+            "backup.keySecret=hfbk1:AAAA": "not the key",
+            "backup.keySecret=keys,image.tag=0.2.0": "cannot encrypt",
             "recover.node=4,recover.args={--unsafe}": "second cluster",
             "restore.file=a,recover.node=1": "either",
             f"fullnameOverride={'a' * 41}": "at most 40",

@@ -81,6 +81,38 @@ class LifecycleTest(ClusterCase):
             operate("helm", "rollback", "holdfast", 3, "--no-hooks", *WAIT)
             self.assertEqual(len(self.kubelet.pods("holdfast-recover")), 1)
 
+    def test_encrypted_backups(self):
+        release = self.release
+        values = "settings.shards=4,backup.keySecret=backup-key"
+        old, new = (run(HOLDFAST, "backup", "key").stdout for _ in range(2))
+        with self.scenario():
+            release.install("settings.shards=4")
+            ca = release.secret("holdfast-tls-1", "ca.crt")
+            self.add_kept_jobs(ca)
+            plain = release.back_up()
+            self.store_backup_keys(old)
+            before = self.founders()
+            release.upgrade(values)
+            self.assertEqual(before, self.founders())
+            encrypted = release.back_up()
+            release.destroy()
+
+            self.store_backup_keys(new)
+            release.install(values, f"restore.file={plain}", codes=[1])
+            self.assertIn("--allow-plain", self.kubelet.pods("holdfast-restore")[-1].log())
+            release.upgrade("restore.args={--allow-plain}")
+            release.destroy()
+            release.install(values, f"restore.file={encrypted}", codes=[1])
+            self.assertIn("key", self.kubelet.pods("holdfast-restore")[-1].log())
+            self.store_backup_keys(new + old)
+            release.upgrade(f"restore.file={encrypted}")
+            self.start_restored(ca)
+
+    def store_backup_keys(self, keys):
+        secret = run("kubectl", "create", "secret", "generic", "backup-key", "--dry-run=client",
+                     "--from-file=backup.key=/dev/stdin", "-oyaml", stdin=keys).stdout
+        operate("kubectl", "apply", "-f-", stdin=secret)
+
     def add_kept_jobs(self, ca):
         with self.release.client(ca) as client:
             for queue in KEPT:

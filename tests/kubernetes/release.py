@@ -47,6 +47,7 @@ class Release:
 
     def back_up(self) -> str:
         """Runs the CronJob now, and returns the name of its file."""
+        operate("kubectl", "delete", "job/now", "--ignore-not-found")
         operate("kubectl", "create", "job", "now", "--from=cronjob/holdfast-backup")
         operate("kubectl", "wait", "--for=condition=Complete", "job/now", "--timeout=5m")
         return str(re.findall(r"holdfast-\w+\.hfb", self._kubelet.pods("now")[-1].log())[0])

@@ -128,6 +128,9 @@ backup:
   enabled: true
   schedule: "17 * * * *"
   keep: 24
+  # A Secret with backup.key, the output of holdfast backup key. Backups are then encrypted, and
+  # restores and recoveries use it too. Create it yourself, and keep a copy outside the cluster.
+  keySecret: ""
   timeoutSeconds: 21600
   # Empty: the chart creates a claim, which outlives the release.
   existingClaim: ""
@@ -142,7 +145,8 @@ restore:
   # first: onto node 1, from which the others copy. founders: each founder takes its share, which
   # needs a backup volume that several machines can mount.
   onto: first
-  # Further flags of holdfast backup restore, such as --generation=2.
+  # Further flags of holdfast backup restore, such as --generation=2. With backup.keySecret, a
+  # backup that is not encrypted needs --allow-plain.
   args: []
   # Allows a new, empty cluster although the backups of an earlier one exist.
   startEmpty: false

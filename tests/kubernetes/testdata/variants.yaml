@@ -7,10 +7,14 @@ single: {replicaCount: 1, founders: 1, shardReplicas: all, spread: {oneNodePerMa
 own-secrets:
   tls: {existingSecret: certs}
   auth: {existingSecret: tokens}
-  backup: {existingClaim: archive}
+  backup: {existingClaim: archive, keySecret: keys}
   resize: {hook: always}
-restore: {restore: {file: monday.hfb, onto: founders, args: [--generation=2]}}
-recover: {recover: {node: 2, args: [--unsafe, --shard=3, --backup=/backups/monday.hfb]}}
+restore:
+  restore: {file: monday.hfb, onto: founders, args: [--generation=2]}
+  backup: {keySecret: keys}
+recover:
+  recover: {node: 2, args: [--unsafe, --shard=3, --backup=/backups/monday.hfb]}
+  backup: {keySecret: keys}
 everything:
   fullnameOverride: the-longest-name-that-the-chart-can-take
   image:

@@ -118,6 +118,25 @@ securityContext:
 {{- end }}
 {{- end }}
 
+{{/* Not a variable: an older image would ignore that, and write plain backups. */}}
+{{- define "holdfast.backupKeyFlag" -}}
+--backup-key-file=/etc/holdfast/backup/backup.key
+{{- end }}
+
+{{- define "holdfast.backupKeyMount" -}}
+- {name: backup-key, mountPath: /etc/holdfast/backup, readOnly: true}
+{{- end }}
+
+{{- define "holdfast.backupKeyVolume" -}}
+- name: backup-key
+  projected:
+    defaultMode: 0440
+    sources:
+      - secret:
+          name: {{ quote .Values.backup.keySecret }}
+          items: [{key: backup.key, path: backup.key}]
+{{- end }}
+
 {{/* Takes .Values.storage or .Values.backup. */}}
 {{- define "holdfast.claimSpec" -}}
 accessModes: [{{ .accessMode | default "ReadWriteOnce" }}]

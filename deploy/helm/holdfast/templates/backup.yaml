@@ -6,15 +6,22 @@ template:
     containers:
       - name: backup
         {{- include "holdfast.container" . | nindent 8 }}
-        args: [backup, create, /backups, --keep={{ int .Values.backup.keep }}, --timeout=2m]
+        args: [backup, create, /backups, --keep={{ int .Values.backup.keep }}, --timeout=2m
+          {{- if .Values.backup.keySecret }}, {{ include "holdfast.backupKeyFlag" . }}{{ end }}]
         resources: {{- toYaml .Values.jobResources | nindent 10 }}
         env: {{- include "holdfast.clientEnv" (list . "backup") | nindent 10 }}
         volumeMounts:
           - {name: backups, mountPath: /backups}
+          {{- if .Values.backup.keySecret }}
+          {{- include "holdfast.backupKeyMount" . | nindent 10 }}
+          {{- end }}
           {{- include "holdfast.credentialMounts" . | trim | nindent 10 }}
     volumes:
       - name: backups
         persistentVolumeClaim: {claimName: {{ include "holdfast.backupClaim" . }}}
+      {{- if .Values.backup.keySecret }}
+      {{- include "holdfast.backupKeyVolume" . | nindent 6 }}
+      {{- end }}
       {{- include "holdfast.clientVolumes" (list . "backup") | trim | nindent 6 }}
 {{- end }}
 

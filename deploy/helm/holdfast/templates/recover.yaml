@@ -1,6 +1,9 @@
 {{- if int .Values.recover.node }}
 {{- $name := include "holdfast.name" . }}
-{{- $backups := contains "/backups/" (join " " .Values.recover.args) -}}
+{{- $backups := contains "/backups/" (join " " .Values.recover.args) }}
+{{- /* Other recoveries must not wait for the Secret, which may be lost too. */}}
+{{- $key := and .Values.backup.keySecret (regexMatch "(^| )--backup[ =]" (join " " .Values.recover.args)) }}
+{{- $keyFlag := compact (list (and $key (include "holdfast.backupKeyFlag" .))) -}}
 # A hook, so that no rollback repeats it. It retries while the stopping node locks its directory.
 apiVersion: batch/v1
 kind: Job
@@ -18,12 +21,15 @@ spec:
       containers:
         - name: recover
           {{- include "holdfast.container" . | nindent 10 }}
-          args: {{ concat (list "cluster" "recover") .Values.recover.args | toJson }}
+          args: {{ concat (list "cluster" "recover") $keyFlag .Values.recover.args | toJson }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}
             {{- if $backups }}
             - {name: backups, mountPath: /backups, readOnly: true}
+            {{- end }}
+            {{- if $key }}
+            {{- include "holdfast.backupKeyMount" . | nindent 12 }}
             {{- end }}
       volumes:
         - name: data
@@ -31,5 +37,8 @@ spec:
         {{- if $backups }}
         - name: backups
           persistentVolumeClaim: {claimName: {{ include "holdfast.backupClaim" . }}}
+        {{- end }}
+        {{- if $key }}
+        {{- include "holdfast.backupKeyVolume" . | nindent 8 }}
         {{- end }}
 {{- end }}

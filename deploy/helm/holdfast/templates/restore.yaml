@@ -38,6 +38,9 @@ spec:
             - --initial-cluster={{ include "holdfast.initialCluster" $ }}
             - --replicas={{ $.Values.shardReplicas }}
             {{- end }}
+            {{- if $.Values.backup.keySecret }}
+            - {{ include "holdfast.backupKeyFlag" $ }}
+            {{- end }}
             {{- range $.Values.restore.args }}
             - {{ quote . }}
             {{- end }}
@@ -45,10 +48,16 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}
             - {name: backups, mountPath: /backups, readOnly: true}
+            {{- if $.Values.backup.keySecret }}
+            {{- include "holdfast.backupKeyMount" $ | nindent 12 }}
+            {{- end }}
       volumes:
         - name: data
           persistentVolumeClaim: {claimName: data-{{ $name }}-{{ $node }}}
         - name: backups
           persistentVolumeClaim: {claimName: {{ include "holdfast.backupClaim" $ }}}
+        {{- if $.Values.backup.keySecret }}
+        {{- include "holdfast.backupKeyVolume" $ | nindent 8 }}
+        {{- end }}
 {{- end }}
 {{- end }}
