@@ -79,6 +79,9 @@ def fail_backups(store: Store, source: Server, script: str) -> Iterator[str]:
 
 def run_s3(lab: Lab) -> Iterator[str]:
     page = pathlib.Path("docs/backup.md").read_text(encoding="utf-8")
+    key = lab.folder / "backup.key"
+    key.write_bytes(lab.run("backup", "key")[0])
+    page = page.replace("/etc/holdfast/backup.key", str(key))
     back_up, restore = re.findall(r"```bash\n(.*?)```", page, re.DOTALL)
     restore = restore.replace("/var/lib/holdfast", str(lab.folder / "restored"))
     store = Store(lab)
@@ -86,8 +89,8 @@ def run_s3(lab: Lab) -> Iterator[str]:
     store.env["HOLDFAST_ENDPOINT"] = source.address
     source.enqueue("large", *({"body": os.urandom(1 << 20)} for _ in range(12)))
     require_failure(store.spawn(restore), "there is no backup")
-    own = f"2020-{lab.back_up(source, 'probe', '--no-record')['cluster_id']}.hfb.gz"
-    for name in (own, "2020-other.hfb.gz"):
+    own = f"2020-{lab.back_up(source, 'probe', '--no-record')['cluster_id']}.hfb"
+    for name in (own, f"{own}.gz", "2020-other.hfb"):
         store.run(f"rclone touch --timestamp 2020-01-01T00:00:00 {FOLDER}/{name}")
     yield from fail_backups(store, source, back_up)
 
@@ -98,7 +101,11 @@ def run_s3(lab: Lab) -> Iterator[str]:
     objects = store.objects()
     require(len(objects) == 3 and own not in objects, f"the bucket has {objects}")
     require(source.last_backup() > 0, "the backup was not recorded")
-    yield "two backups are stored and recorded, and only this cluster's old one is deleted"
+    yield "two backups are stored and recorded, and only this cluster's old ones are deleted"
+
+    require_failure(store.spawn(f"rclone cat {FOLDER}/{objects[-1]} | holdfast backup verify -"),
+                    "--backup-key-file")
+    yield "a stored backup cannot be read without the key"
 
     store.run(restore)
     restored = lab.start("restored").wait_ready()
