@@ -1,9 +1,11 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "base/printable.h"
@@ -22,6 +24,7 @@ struct ClusterArguments {
   uint64_t node = 0;
   std::string address;
   bool learner = false;
+  bool standby = false;
   bool yes = false;
   std::vector<uint32_t> shards;
 };
@@ -64,6 +67,52 @@ bool ConfirmNewAddress(CliContext* context, const ClusterArguments& arguments) {
       context, absl::StrCat("move node ", arguments.node, " to ", Printable(arguments.address)));
 }
 
+// An old node would ignore or not know the request. nullopt: `context` has reported a failure.
+std::optional<v1::ClusterView> FetchViewForStandbys(CliContext* context) {
+  auto view = context->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
+  if (!view.has_value()) return std::nullopt;
+  const absl::Status level = CheckLevelHasStandbys(*view);
+  if (level.ok()) return view;
+  context->Fail(level);
+  return std::nullopt;
+}
+
+void RunAddMember(CliContext* context, const ClusterArguments& arguments) {
+  if (arguments.standby && !FetchViewForStandbys(context).has_value()) return;
+  v1::AddMemberRequest request;
+  request.set_node_id(arguments.node);
+  request.set_address(arguments.address);
+  // A node that ignores `standby` must not add a voter in another region.
+  request.set_learner(arguments.learner || arguments.standby);
+  request.set_standby(arguments.standby);
+  const auto view = context->Call(&v1::Cluster::Stub::AddMember, request);
+  if (!view.has_value()) return;
+  const auto added = std::ranges::find(view->members(), arguments.node, &v1::Member::node_id);
+  if (arguments.standby && (added == view->members().end() || !added->has_standby())) {
+    return context->Fail(absl::UnimplementedError(absl::StrCat(
+        "the version of node ", view->node_id(), " ignores --standby, so node ", arguments.node,
+        " is a member, but not a standby. Upgrade all nodes, and run holdfast cluster demote ",
+        arguments.node)));
+  }
+  PrintView(context, *view);
+  if (!context->json() && !request.learner()) SuggestPlacement(*view);
+}
+
+void RunDemoteMember(CliContext* context, const ClusterArguments& arguments) {
+  const auto view = FetchViewForStandbys(context);
+  if (!view.has_value()) return;
+  if (const std::string risk = RiskOfDemotion(*view, arguments.node); !risk.empty()) {
+    std::fprintf(stderr, "holdfast: warning: %s\n", risk.c_str());
+    if (!arguments.yes && WasTypedAtTerminal() &&
+        !AskToConfirm(context, absl::StrCat("make node ", arguments.node, " a standby"))) {
+      return;
+    }
+  }
+  v1::DemoteMemberRequest request;
+  request.set_node_id(arguments.node);
+  CallAndPrint(context, &v1::Cluster::Stub::DemoteMember, request);
+}
+
 // A subcommand about one node.
 template <class Run>
 CLI::App* AddOnNode(CLI::App* cluster, const char* name, const char* help,
@@ -94,20 +143,13 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
   auto add = std::make_shared<ClusterArguments>();
   CLI::App* command =
       AddOnNode(cluster, "add", "Adds a node to the cluster. Then start it with --join", add,
-                [context](const ClusterArguments& arguments) {
-                  v1::AddMemberRequest request;
-                  request.set_node_id(arguments.node);
-                  request.set_address(arguments.address);
-                  request.set_learner(arguments.learner);
-                  const auto view = context->Call(&v1::Cluster::Stub::AddMember, request);
-                  if (!view.has_value()) return;
-                  PrintView(context, *view);
-                  if (!context->json() && !arguments.learner) SuggestPlacement(*view);
-                });
+                [context](const ClusterArguments& arguments) { RunAddMember(context, arguments); });
   command->add_option("ADDRESS", add->address, "HOST:PORT at which the other nodes reach it")
       ->required();
   command->add_flag("--learner", add->learner,
                     "Add a copy that does not vote until you promote it");
+  command->add_flag("--standby", add->standby,
+                    "Add a copy in another region, which can take over if this region is lost");
 
   auto replace = std::make_shared<ClusterArguments>();
   command = AddOnNode(cluster, "replace",
@@ -120,12 +162,18 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
                       });
   command->add_option("ADDRESS", replace->address, "HOST:PORT, if the address has changed");
 
-  AddOnNode(cluster, "promote", "Lets a learner vote", std::make_shared<ClusterArguments>(),
-            [context](const ClusterArguments& arguments) {
+  AddOnNode(cluster, "promote", "Lets a learner or a standby vote",
+            std::make_shared<ClusterArguments>(), [context](const ClusterArguments& arguments) {
               v1::PromoteMemberRequest request;
               request.set_node_id(arguments.node);
               CallAndPrint(context, &v1::Cluster::Stub::PromoteMember, request);
             });
+
+  auto demote = std::make_shared<ClusterArguments>();
+  command = AddOnNode(
+      cluster, "demote", "Makes a voter or a learner a standby", demote,
+      [context](const ClusterArguments& arguments) { RunDemoteMember(context, arguments); });
+  AddYesFlag(command, &demote->yes);
 
   auto move = std::make_shared<ClusterArguments>();
   command = AddOnNode(cluster, "move", "Changes the address at which the other nodes reach a node",

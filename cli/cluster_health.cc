@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 namespace {
@@ -64,33 +65,25 @@ ClusterHealth HealthWithSickDisks(const v1::ClusterView& view, const std::vector
           .text = who + ". No majority has healthy disks, so jobs wait for the sick ones"};
 }
 
-}  // namespace
-
-bool HasTooFewReplicas(const v1::ClusterView& view, const v1::ShardStatus& shard) {
-  if (shard.health() == v1::SHARD_HEALTH_NO_LEADER) return false;
-  const int64_t voters = shard.nodes().empty()
-                             ? std::ranges::count_if(view.members(), IsVotingMember)
-                             : shard.nodes_size();
-  return voters < int64_t{view.replicas()};
-}
-
-bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node) {
-  const auto found = std::ranges::find(view.members(), node, &v1::Member::node_id);
-  if (found == view.members().end() || !IsVotingMember(*found) || !found->connected()) return false;
-  const int64_t voters = std::ranges::count_if(view.members(), IsVotingMember);
-  if (voters == 1) return false;
-  if (IsPlaced(view)) return !found->can_stop();
-  const int64_t up = std::ranges::count_if(view.members(), [](const v1::Member& each) {
-    return IsVotingMember(each) && each.connected();
+// Links to standbys do not count.
+bool HasBrokenLinkInRegion(const v1::ClusterView& view, const v1::Member& member) {
+  return std::ranges::any_of(member.status().broken_links(), [&view](uint64_t node) {
+    const auto other = std::ranges::find(view.members(), node, &v1::Member::node_id);
+    return other == view.members().end() || !other->has_standby();
   });
-  return 2 * (up - 1) <= voters;
 }
 
-bool IsPlaced(const v1::ClusterView& view) {
-  return !view.shards().empty() && !view.shards(0).nodes().empty();
+std::string UnprotectedStandbysText(const v1::ClusterView& view) {
+  std::vector<uint64_t> nodes;
+  for (const v1::Member& member : view.members()) {
+    if (member.has_standby() && !member.standby().is_protected()) nodes.push_back(member.node_id());
+  }
+  if (nodes.empty()) return "";
+  return absl::StrCat(nodes.size() == 1 ? "standby " : "standbys ", absl::StrJoin(nodes, ", "),
+                      nodes.size() == 1 ? " is" : " are", " not protected");
 }
 
-ClusterHealth HealthOf(const v1::ClusterView& view) {
+ClusterHealth HealthWithoutStandbys(const v1::ClusterView& view) {
   int voters = 0;
   std::vector<uint64_t> lost_voters;
   std::vector<uint64_t> missing;
@@ -98,13 +91,14 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
   std::vector<uint64_t> damaged;
   std::vector<uint64_t> cut_off;
   for (const v1::Member& member : view.members()) {
+    if (member.has_standby()) continue;
     const bool is_there = member.connected() && member.has_status();
     if (!is_there && member.state() != v1::MEMBER_STATE_LEAVING) {
       missing.push_back(member.node_id());
     }
     if (member.status().disk_sick()) sick.push_back(member.node_id());
     if (!member.status().damage().empty()) damaged.push_back(member.node_id());
-    if (!member.status().broken_links().empty()) cut_off.push_back(member.node_id());
+    if (HasBrokenLinkInRegion(view, member)) cut_off.push_back(member.node_id());
     if (!IsVotingMember(member)) continue;
     ++voters;
     if (!member.connected()) lost_voters.push_back(member.node_id());
@@ -146,6 +140,67 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
                                  " using a detour around a broken link")};
   }
   return {};
+}
+
+}  // namespace
+
+bool HasTooFewReplicas(const v1::ClusterView& view, const v1::ShardStatus& shard) {
+  if (shard.health() == v1::SHARD_HEALTH_NO_LEADER) return false;
+  const int64_t voters = shard.nodes().empty()
+                             ? std::ranges::count_if(view.members(), IsVotingMember)
+                             : shard.nodes_size();
+  return voters < int64_t{view.replicas()};
+}
+
+bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node) {
+  const auto found = std::ranges::find(view.members(), node, &v1::Member::node_id);
+  if (found == view.members().end() || !IsVotingMember(*found) || !found->connected()) return false;
+  const int64_t voters = std::ranges::count_if(view.members(), IsVotingMember);
+  if (voters == 1) return false;
+  if (IsPlaced(view)) return !found->can_stop();
+  const int64_t up = std::ranges::count_if(view.members(), [](const v1::Member& each) {
+    return IsVotingMember(each) && each.connected();
+  });
+  return 2 * (up - 1) <= voters;
+}
+
+bool IsPlaced(const v1::ClusterView& view) {
+  return !view.shards().empty() && !view.shards(0).nodes().empty();
+}
+
+absl::Status CheckLevelHasStandbys(const v1::ClusterView& view) {
+  if (view.feature_level() >= kLevelOfStandbys.value()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "a standby needs feature level ", kLevelOfStandbys.value(), ", but the cluster has ",
+      std::max(view.feature_level(), 1u), ": upgrade all nodes, and run holdfast cluster upgrade"));
+}
+
+std::string RiskOfDemotion(const v1::ClusterView& view, uint64_t node) {
+  const auto found = std::ranges::find(view.members(), node, &v1::Member::node_id);
+  if (found == view.members().end() || !IsVotingMember(*found) || IsPlaced(view)) return "";
+  size_t left = 0;
+  std::vector<uint64_t> down;
+  for (const v1::Member& member : view.members()) {
+    if (member.node_id() == node || !IsVotingMember(member)) continue;
+    ++left;
+    if (!member.connected()) down.push_back(member.node_id());
+  }
+  // With so many voters up, one more failure stops the cluster.
+  if (left - down.size() != left / 2 + 1) return "";
+  return absl::StrCat("without node ", node, ", the cluster has ", left,
+                      left == 1 ? " voter" : " voters",
+                      down.empty() ? "" : absl::StrCat(", of which ", NodesAre(down), " down"),
+                      ", so one failure would stop it");
+}
+
+ClusterHealth HealthOf(const v1::ClusterView& view) {
+  ClusterHealth health = HealthWithoutStandbys(view);
+  const std::string standbys = UnprotectedStandbysText(view);
+  // Without leaders, no standby is protected.
+  if (standbys.empty() || health.exit_code == kExitNoLeader) return health;
+  absl::StrAppend(&health.text, health.text.empty() ? "the cluster serves, but " : ", and ",
+                  standbys);
+  return health;
 }
 
 }  // namespace holdfast

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/status/status.h"
 #include "proto/holdfast/v1/admin.pb.h"
 
 namespace holdfast {
@@ -29,10 +30,17 @@ bool HasTooFewReplicas(const v1::ClusterView& view, const v1::ShardStatus& shard
 // REQUIRES: the answer to GetCluster.
 bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node);
 
+// FAILED_PRECONDITION: the cluster's feature level has no standbys.
+absl::Status CheckLevelHasStandbys(const v1::ClusterView& view);
+
+// What the cluster would lose if the node became a standby. Empty: nothing, or the cluster refuses.
+std::string RiskOfDemotion(const v1::ClusterView& view, uint64_t node);
+
 struct ClusterHealth {
   int exit_code = 0;  // 0 or one of the first two above
-  std::string text;   // why; "" with code 0
+  std::string text;   // why; with code 0, it names the unprotected standbys or is empty
 };
+// A standby never affects the exit code.
 // REQUIRES: the answer to GetCluster, which tells of every shard.
 ClusterHealth HealthOf(const v1::ClusterView& view);
 

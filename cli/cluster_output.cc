@@ -29,21 +29,13 @@ bool KnowsPlacement(const v1::ClusterView& view) {
   return view.feature_level() >= kLevelOfPlacement.value();
 }
 
-// "shard 1", or "shards 1, 4 and 20 more".
-std::string NumberedText(const char* noun, const std::vector<uint64_t>& numbers) {
-  const size_t named = std::min(numbers.size(), kNamedMax);
-  std::string text = absl::StrCat(noun, numbers.size() == 1 ? " " : "s ",
-                                  absl::StrJoin(numbers.data(), numbers.data() + named, ", "));
-  if (named < numbers.size()) absl::StrAppend(&text, " and ", numbers.size() - named, " more");
-  return text;
-}
-
 std::string StateName(const v1::Member& member) {
   switch (member.state()) {
     case v1::MEMBER_STATE_VOTER:
       return member.disk_id() == 0 ? "invited" : "voter";
     case v1::MEMBER_STATE_LEARNER:
-      return member.disk_id() == 0 ? "invited" : "learner";
+      if (member.disk_id() == 0) return "invited";
+      return member.has_standby() ? "standby" : "learner";
     case v1::MEMBER_STATE_LEAVING:
       return "leaving";
     default:
@@ -91,6 +83,14 @@ nlohmann::json StatusJson(const v1::NodeStatus& status) {
       {"replicas", std::move(replicas)}};
 }
 
+// The response to a change has no shards, and does not say how far a standby is.
+nlohmann::json StandbyJson(const v1::ClusterView& view, const v1::StandbyStatus& standby) {
+  nlohmann::json json = {{"node_id", standby.node_id()}};
+  if (!view.shards().empty()) json["is_protected"] = standby.is_protected();
+  if (standby.has_lag()) json["lag"] = absl::FormatDuration(FromProto(standby.lag()));
+  return json;
+}
+
 nlohmann::json MemberJson(const v1::ClusterView& view, const v1::Member& member) {
   nlohmann::json told = {{"node_id", member.node_id()},
                          {"address", member.address()},
@@ -98,6 +98,7 @@ nlohmann::json MemberJson(const v1::ClusterView& view, const v1::Member& member)
                          {"connected", member.connected()},
                          {"leads", LedBy(view, member.node_id())}};
   if (!member.problem().empty()) told["problem"] = member.problem();
+  if (member.has_standby()) told["standby"] = StandbyJson(view, member.standby());
   if (member.has_since()) told["since"] = TimeText(member.since());
   if (member.has_status()) {
     told["status"] = StatusJson(member.status());
@@ -163,6 +164,28 @@ std::string MembersTableText(const v1::ClusterView& view) {
                 member.has_status() ? absl::StrCat(status.replicas_size()) : "-"});
   }
   return TableText(rows);
+}
+
+// Rounds up, so that it never understates what a failover would lose.
+std::string StandbyLagText(const v1::StandbyStatus& standby) {
+  if (!standby.has_lag()) return "lag unknown";
+  const absl::Duration lag = absl::Ceil(FromProto(standby.lag()), absl::Milliseconds(100));
+  return absl::StrFormat("%.1f s behind", absl::ToDoubleSeconds(lag));
+}
+
+std::string StandbyLinesText(const v1::ClusterView& view) {
+  std::string text;
+  for (const v1::Member& member : view.members()) {
+    if (!member.has_standby()) continue;
+    if (member.disk_id() == 0) {
+      absl::StrAppend(&text, "standby ", member.node_id(), ": not joined yet\n");
+    } else if (!view.shards().empty()) {
+      absl::StrAppend(&text, "standby ", member.node_id(),
+                      member.standby().is_protected() ? ": protected, " : ": not protected, ",
+                      StandbyLagText(member.standby()), "\n");
+    }
+  }
+  return text;
 }
 
 // Nothing if the answer does not say, or for a lone node.
@@ -262,11 +285,15 @@ std::string AllShardsText(const v1::ClusterView& view) {
   const auto is_behind = [&](const v1::ShardStatus& shard) {
     return shard.health() == v1::SHARD_HEALTH_DEGRADED && !is_short(shard);
   };
-  const std::string text =
+  std::string text =
       ShardsText(view, "no leader can be reached", is_leaderless) +
       ShardsText(view, absl::StrCat("fewer than ", view.replicas(), " replicas"), is_short) +
       ShardsText(view, DegradedText(view), is_behind);
-  return text.empty() ? "every shard has a leader, and every member is up to date\n" : text;
+  if (!text.empty()) return text;
+  // The shards' health leaves standbys out.
+  const bool has_standbys = std::ranges::any_of(view.members(), &v1::Member::has_standby);
+  return absl::StrCat("every shard has a leader, and every ", has_standbys ? "voter" : "member",
+                      " is up to date\n");
 }
 
 // The feature level, and what keeps the cluster from a higher one.
@@ -332,6 +359,14 @@ std::string LoopbackText(const v1::ClusterView& view) {
 
 }  // namespace
 
+std::string NumberedText(const char* noun, const std::vector<uint64_t>& numbers) {
+  const size_t named = std::min(numbers.size(), kNamedMax);
+  std::string text = absl::StrCat(noun, numbers.size() == 1 ? " " : "s ",
+                                  absl::StrJoin(numbers.data(), numbers.data() + named, ", "));
+  if (named < numbers.size()) absl::StrAppend(&text, " and ", numbers.size() - named, " more");
+  return text;
+}
+
 nlohmann::json ClusterJson(const v1::ClusterView& view) {
   nlohmann::json members = nlohmann::json::array();
   for (const v1::Member& member : view.members()) members.push_back(MemberJson(view, member));
@@ -364,7 +399,8 @@ std::string ClusterText(const v1::ClusterView& view) {
       absl::StrFormat("cluster %s, %d shards%s, seen from node %d\n", view.cluster_id(),
                       view.leaders_size(), replicas, view.node_id());
   absl::StrAppend(&text, MembersTableText(view), ProblemsText(view), AllShardsText(view),
-                  CanStopText(view), LevelText(view), ZoneReleasesText(view), LoopbackText(view));
+                  StandbyLinesText(view), CanStopText(view), LevelText(view),
+                  ZoneReleasesText(view), LoopbackText(view));
   for (const std::string& warning : view.warnings()) {
     absl::StrAppend(&text, "warning: ", Printable(warning), "\n");
   }

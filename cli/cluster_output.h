@@ -7,12 +7,17 @@
 #ifndef HOLDFAST_CLI_CLUSTER_OUTPUT_H_
 #define HOLDFAST_CLI_CLUSTER_OUTPUT_H_
 
+#include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <vector>
 
 #include "proto/holdfast/v1/admin.pb.h"
 
 namespace holdfast {
+
+// "shard 1", or "shards 1, 4 and 20 more".
+std::string NumberedText(const char* noun, const std::vector<uint64_t>& numbers);
 
 nlohmann::json ClusterJson(const v1::ClusterView& view);
 // A table of the members, then what is wrong with them, with the shards and with the clocks.

@@ -224,6 +224,7 @@ TEST(Methods, HaveARequestIdOrMayBeRepeated) {
                                           "RemoveMember",
                                           "ReplaceMember",
                                           "PromoteMember",
+                                          "DemoteMember",
                                           "UpdateMemberAddress",
                                           "RaiseFeatureLevel",
                                           "TransferLeadership"};

@@ -52,6 +52,11 @@ bool QuorumNeedsNode(const v1::ClusterView& view, uint64_t node) {
   const auto& members = view.members();
   const auto member = std::ranges::find(members, node, &v1::Member::node_id);
   if (member == members.end() || member->can_stop()) return false;
+  // A demoted node keeps its votes for a moment.
+  if (member->has_standby() &&
+      std::ranges::none_of(member->status().replicas(), &v1::ReplicaStatus::votes)) {
+    return false;
+  }
   if (std::ranges::count(members, v1::MEMBER_STATE_VOTER, &v1::Member::state) < 3) return false;
   if (!member->stop_obstacle().empty()) return true;
   // The cluster gave no advice, as below feature level 6. So wait for a whole cluster.

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,6 +24,7 @@
 #include "cli/placement/remove_command.h"
 #include "cli/placement/resize_command.h"
 #include "cli/placement/spread_command.h"
+#include "cli/placement/switchover_command.h"
 #include "client/duration.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
 
@@ -67,11 +69,26 @@ void ChangePlacement(CliContext* context, const PlacementArguments& arguments, c
   if (context->json()) context->PrintJson(PlacementOutcomeJson(*outcome));
 }
 
+// Only GetCluster tells a standby from a learner. Empty if that call fails.
+std::set<uint64_t> FetchStandbyIds(Client* client, const plv1::PlacementView& view) {
+  std::set<uint64_t> standbys;
+  if (std::ranges::count(view.nodes(), v1::MEMBER_STATE_LEARNER, &plv1::NodePlacement::state) ==
+      0) {
+    return standbys;
+  }
+  const auto cluster = client->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
+  if (!cluster.ok()) return standbys;
+  for (const v1::Member& member : cluster->members()) {
+    if (member.has_standby()) standbys.insert(member.node_id());
+  }
+  return standbys;
+}
+
 void RunShowPlacement(CliContext* context, const PlacementArguments& arguments) {
   const auto view = AwaitPlacement(context, arguments.wait, IsViewSettled);
   if (!view.has_value()) return;
   if (context->json()) return context->PrintJson(PlacementJson(*view));
-  std::fputs(PlacementText(*view).c_str(), stdout);
+  std::fputs(PlacementText(*view, FetchStandbyIds(&context->client(), *view)).c_str(), stdout);
   if (arguments.lists_shards) std::printf("\n%s", PlacedShardsText(*view).c_str());
 }
 
@@ -194,6 +211,7 @@ void AddPlacementCommands(CLI::App* app, CliContext* context) {
   }
   AddRemoveCommand(cluster, context);
   AddResizeCommand(cluster, context);
+  AddSwitchoverCommand(cluster, context);
   AddSpreadCommand(app->get_subcommand("queue"), context);
 }
 

@@ -97,10 +97,11 @@ std::string PlacementPolicyText(const plv1::PlacementPolicy& settings) {
                       ", balance ", settings.balance() ? "on" : "off", "\n");
 }
 
-TableRow PlacedNodeRow(const plv1::NodePlacement& node) {
+TableRow PlacedNodeRow(const plv1::NodePlacement& node, const std::set<uint64_t>& standbys) {
   const bool drains = node.draining() && node.state() == v1::MEMBER_STATE_VOTER;
   std::string state = PlacedStateWord(node);
   if (drains) state = node.replicas() + node.copies() == 0 ? "drained" : "draining";
+  if (node.joined() && standbys.contains(node.node_id())) state = "standby";
   TableRow row = {node.zone().empty() ? "-" : Printable(node.zone()),
                   absl::StrCat(node.node_id()),
                   state,
@@ -120,13 +121,15 @@ TableRow PlacedNodeRow(const plv1::NodePlacement& node) {
   return row;
 }
 
-std::string PlacedNodesText(const plv1::PlacementView& view) {
+std::string PlacedNodesText(const plv1::PlacementView& view, const std::set<uint64_t>& standbys) {
   std::vector<const plv1::NodePlacement*> nodes;
   for (const plv1::NodePlacement& node : view.nodes()) nodes.push_back(&node);
   std::ranges::stable_sort(nodes, {}, [](const plv1::NodePlacement* node) { return node->zone(); });
   std::vector<TableRow> rows = {{"ZONE", "NODE", "STATE", "UP", "REPLICAS", "LEADS", "JOB BYTES",
                                  "COMMANDS/S", "DISK FREE", "CAN STOP"}};
-  for (const plv1::NodePlacement* const node : nodes) rows.push_back(PlacedNodeRow(*node));
+  for (const plv1::NodePlacement* const node : nodes) {
+    rows.push_back(PlacedNodeRow(*node, standbys));
+  }
   return TableText(rows);
 }
 
@@ -227,9 +230,9 @@ std::string ShardTroublesText(const plv1::PlacementView& view) {
   return ShardLinesText(unsafe) + ShardLinesText(waiting) + ShardLinesText(pinned);
 }
 
-std::string PlacementText(const plv1::PlacementView& view) {
+std::string PlacementText(const plv1::PlacementView& view, const std::set<uint64_t>& standbys) {
   return absl::StrCat(view.shards_size(), view.shards_size() == 1 ? " shard, " : " shards, ",
-                      PlacementPolicyText(view.settings()), PlacedNodesText(view),
+                      PlacementPolicyText(view.settings()), PlacedNodesText(view, standbys),
                       OpenMovesText(view), ShardTroublesText(view), PlacementProgressText(view),
                       "\n", PlacementWarningsText(view.warnings()));
 }

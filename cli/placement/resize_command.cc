@@ -14,6 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "cli/cluster_output.h"
 #include "cli/placement/placement_calls.h"
 
 namespace holdfast {
@@ -48,6 +49,7 @@ class Resizer {
       Say("nothing was changed");
     } else {
       Say(absl::StrCat("the members are the nodes 1 to ", arguments_.nodes));
+      if (!standbys_.empty()) Say(absl::StrCat("left alone: ", NumberedText("standby", standbys_)));
     }
   }
 
@@ -59,7 +61,11 @@ class Resizer {
     has_replicas_ = view->replicas() != 0;
     for (uint64_t id = 1; id <= arguments_.nodes; ++id) missing_.push_back(id);
     for (const v1::Member& member : view->members()) {
-      if (member.node_id() > arguments_.nodes) surplus_.push_back(member.node_id());
+      if (member.has_standby()) {
+        standbys_.push_back(member.node_id());
+      } else if (member.node_id() > arguments_.nodes) {
+        surplus_.push_back(member.node_id());
+      }
       // The cluster refuses to add a node that is leaving, and says when to try again.
       if (member.state() != v1::MEMBER_STATE_LEAVING) std::erase(missing_, member.node_id());
     }
@@ -70,6 +76,8 @@ class Resizer {
     return false;
   }
 
+  bool IsStandby(uint64_t id) const { return std::ranges::binary_search(standbys_, id); }
+
   // An interrupted shrink leaves drains, but so does an operator who wants a node to stay empty.
   bool CheckStayingDrains() {
     if (!has_replicas_) return true;
@@ -77,6 +85,7 @@ class Resizer {
     if (!view.has_value()) return false;
     return std::ranges::all_of(view->nodes(), [this](const plv1::NodePlacement& node) {
       if (node.node_id() > arguments_.nodes || !node.draining()) return true;
+      if (IsStandby(node.node_id())) return true;
       if (arguments_.undoes_drains) return SetDrain(node.node_id(), DrainStep::kUndo);
       const std::string warning = absl::StrCat("holdfast: node ", node.node_id(),
                                                " stays drained; --undo-drains gives it shards\n");
@@ -119,7 +128,7 @@ class Resizer {
 
   std::string ShrinkObstacle(const plv1::PlacementView& view) const {
     const auto has_data = [this](const plv1::NodePlacement& node) {
-      return node.node_id() > arguments_.nodes && node.joined();
+      return node.node_id() > arguments_.nodes && node.joined() && !IsStandby(node.node_id());
     };
     if (std::ranges::none_of(view.nodes(), has_data)) return "";
     const uint32_t least = std::max(kShrunkNodesMin, view.settings().replicas());
@@ -128,7 +137,15 @@ class Resizer {
                           arguments_.nodes < kShrunkNodesMin ? "holdfast cluster remove"
                                                              : "holdfast cluster set --replicas 3");
     }
+    // After a switch-over, the nodes with the low ids are the standbys.
+    const std::vector<uint64_t> low(
+        standbys_.begin(), std::ranges::upper_bound(standbys_, uint64_t{arguments_.nodes}));
+    if (arguments_.nodes - low.size() < least) {
+      return absl::StrCat("its shards need ", least, " nodes, not counting ",
+                          NumberedText("standby", low));
+    }
     for (uint64_t id = 1; id <= arguments_.nodes; ++id) {
+      if (IsStandby(id)) continue;
       const plv1::NodePlacement* const node = FindPlacedNode(view, id);
       if (node == nullptr) {
         return absl::StrCat("node ", id,
@@ -197,9 +214,26 @@ class Resizer {
   // The node that answers may not know of the last change yet.
   bool AwaitSettled() {
     return Await([this](const plv1::PlacementView& now) {
-      return now.settled() && now.version() >= version_ &&
-             static_cast<uint32_t>(now.nodes_size()) == arguments_.nodes;
+      for (uint64_t id = 1; id <= arguments_.nodes; ++id) {
+        if (!IsStandby(id) && FindPlacedNode(now, id) == nullptr) return false;
+      }
+      return now.version() >= version_ && (now.settled() || AwaitsOnlyStandbys(now));
     });
+  }
+
+  // A cluster does not settle while a standby has not joined.
+  bool AwaitsOnlyStandbys(const plv1::PlacementView& view) const {
+    const auto is_in_place = [this](const plv1::NodePlacement& node) {
+      if (IsStandby(node.node_id())) return true;
+      return node.joined() && node.state() != v1::MEMBER_STATE_LEAVING &&
+             node.copies() == node.replicas() && (node.replicas() > 0 || node.draining());
+    };
+    const auto is_at_rest = [](const plv1::ShardPlacement& shard) {
+      return shard.safety() == plv1::SAFETY_SAFE && !shard.has_move() && shard.wait().empty();
+    };
+    return !std::ranges::all_of(view.nodes(), &plv1::NodePlacement::joined) &&
+           std::ranges::all_of(view.nodes(), is_in_place) &&
+           std::ranges::all_of(view.shards(), is_at_rest);
   }
 
   // All waits share one timeout.
@@ -222,7 +256,8 @@ class Resizer {
   bool has_replicas_ = false;
   std::vector<uint64_t> missing_;
   std::vector<uint64_t> surplus_;
-  uint64_t version_ = 0;  // of the placement that has this run's drains
+  std::vector<uint64_t> standbys_;  // ascending
+  uint64_t version_ = 0;            // of the placement that has this run's drains
 };
 
 }  // namespace
@@ -230,7 +265,8 @@ class Resizer {
 void AddResizeCommand(CLI::App* cluster, CliContext* context) {
   const auto arguments = std::make_shared<ResizeArguments>();
   CLI::App* const command = cluster->add_subcommand(
-      "resize", "Adds, drains and removes nodes until the nodes 1 to NODES are the members");
+      "resize",
+      "Adds, drains and removes nodes until the nodes 1 to NODES are the members. Standbys stay");
   command->add_option("NODES", arguments->nodes, "The number of nodes")
       ->required()
       ->check(CLI::Range(1u, 256u));

@@ -1,5 +1,7 @@
 // `holdfast cluster resize`: makes the nodes 1 to N the members, as a StatefulSet numbers its pods.
 //
+// Standbys stay as they are, whatever their ids.
+//
 // The command keeps no state. Each step is a change that the cluster finishes by itself, and a
 // repeat continues from what it finds.
 

@@ -51,6 +51,7 @@ TEST_F(ClusterRequestsTest, NodeIdsThatNoNodeCanHaveAreRefused) {
     ExpectRefused(&Stub::RemoveMember, node, "", "node_id", value);
     ExpectRefused(&Stub::ReplaceMember, node, "", "node_id", value);
     ExpectRefused(&Stub::PromoteMember, node, "", "node_id", value);
+    ExpectRefused(&Stub::DemoteMember, node, "", "node_id", value);
     ExpectRefused(&Stub::UpdateMemberAddress, node, kGoodAddress, "node_id", value);
     ExpectRefused(&Stub::TransferLeadership, node, "", "node_id", value);
   }
