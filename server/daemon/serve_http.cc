@@ -28,6 +28,7 @@
 #include "server/daemon/serve_placement.h"
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_readiness.h"
+#include "server/daemon/serve_standbys.h"
 #include "server/frontend/console/console.h"
 #include "server/frontend/json/http_auth.h"
 #include "server/frontend/json/json_mapping.h"
@@ -233,6 +234,8 @@ void StartMetrics(const ServeConfig& config, ServedNode* node) {
           },
       .members = &node->member_metrics,
       .redundancy = &node->redundancy_metrics,
+      .standbys = &node->standby_metrics,
+      .before_scrape = [node] { RefreshStandbyMetrics(node); },
       .pushers = [node] { return SnapshotsOfPushers(*node); }});
 }
 
@@ -274,10 +277,20 @@ void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node) {
                     .clock_offset_micros = heard.clock.micros};
     if (!heard.status.ok()) *round[other].status.mutable_damage() = DamageOf(heard.status);
   }
-  node->reporter->Tell([node, round = std::move(round)](const peer::v1::NodeReport& own) mutable {
-    round[NodeId(own.node_id())] = {.answered = true, .status = own.status()};
-    for (auto& [member, report] : round) report.shards = ShardsKeptBy(member, *node);
+  node->reporter->Tell([node, round = std::move(round), standbys = StandbyRoundOf(reports, *node),
+                        asked = MonotonicTime::Now()](const peer::v1::NodeReport& own) mutable {
+    const NodeId self(own.node_id());
+    round[self] = {.answered = true, .status = own.status()};
+    const Membership::View members = node->membership->Get();
+    std::erase_if(round, [&](const auto& one) { return members->Find(one.first) == nullptr; });
+    for (auto& [member, report] : round) {
+      report.shards = ShardsKeptBy(member, *node);
+      report.is_standby = members->Find(member)->is_standby;
+      report.is_leaving = members->Find(member)->state == MemberState::kLeaving;
+    }
     node->member_metrics.Observe(round, MonotonicTime::Now());
+    if (!standbys.standbys.empty()) standbys.reports[self] = {own.status(), asked};
+    node->standby_metrics.Observe(standbys, MonotonicTime::Now());
   });
 }
 

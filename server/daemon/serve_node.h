@@ -43,6 +43,7 @@
 #include "server/services/metrics/metered_engine.h"
 #include "server/services/metrics/metrics_collector.h"
 #include "server/services/metrics/redundancy_metrics.h"
+#include "server/services/metrics/standby_metrics.h"
 #include "server/services/metrics/timed_log_store.h"
 #include "server/services/outbox/outbox_works.h"
 #include "server/services/placement/placement_metrics.h"
@@ -87,6 +88,7 @@ struct ServedMember {
   std::unique_ptr<MeteredEngine> metered;  // the engine as the frontends see it
   MemberMetrics member_metrics;
   RedundancyMetrics redundancy_metrics;
+  StandbyMetrics standby_metrics;
   PlacementMetrics placement_metrics;
   std::unique_ptr<Membership> membership;
   std::unique_ptr<ClusterNode> cluster;

@@ -18,6 +18,8 @@ from tools.reference.markdown import code, prose, table
 _LABELS_WITHOUT_SAMPLE = {
     "holdfast_member_ailment": ["member", "kind"],
     "holdfast_placement_zone_majority_shards": ["majority_zone", "avoidable"],
+    "holdfast_standby_lag_seconds": ["member"],
+    "holdfast_standby_protected": ["member"],
 }
 # A metric belongs to the first section that matches its name without "holdfast_".
 _SECTIONS = {
@@ -26,7 +28,7 @@ _SECTIONS = {
     "Pushes": r"push_",
     "Requests": r"requests_|http_|sqs_|comm(ands|it)_|forwarded_|connections|shard_request_",
     "Storage": r"log_|state_|disk_|(un)?flushe|compaction_|last_backup_",
-    "Cluster and placement": r"member_|shards|elections_|placement_|feature_",
+    "Cluster and placement": r"member_|shards|elections_|placement_|standby_|feature_",
     "Security": r"tls_|auth_|token_|jwt_|audit_",
     "Node": r"",
 }

@@ -12,6 +12,7 @@ holdfast_package(
         "//base:pure",
         "//proto/holdfast/v1",
         "//queue",
+        "//replication/node",
         "//replication/raft",
         "//server/api",
         "//server/cluster/data_dir",

@@ -45,9 +45,12 @@ std::vector<NodeProblem> AilmentsOf(NodeId node, const MemberMetrics::Report& re
     const ProblemKind kind = ailment.kind == Kind::kDamage     ? ProblemKind::kDataDamaged
                              : ailment.kind == Kind::kSickDisk ? ProblemKind::kDiskSick
                                                                : ProblemKind::kLinkBroken;
+    const std::string text = report.is_standby && kind == ProblemKind::kDiskSick
+                                 ? "has a sick disk. It is a standby, so no client waits for it"
+                                 : ailment.text;
     problems.push_back({.kind = kind,
                         .node = node.value(),
-                        .message = absl::StrCat("node ", node.value(), " ", ailment.text)});
+                        .message = absl::StrCat("node ", node.value(), " ", text)});
   }
   return problems;
 }
@@ -76,7 +79,9 @@ void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
     const uint64_t old_lag = before[node].lag_entries;
     const uint64_t lag = report.answered ? EntriesBehind(committed_, report) : old_lag;
     if ((lag > 0) != (old_lag > 0)) LogLag(node, lag);
+    const bool is_standby = report.is_leaving ? before[node].is_standby : report.is_standby;
     members_[node] = {.up = report.answered,
+                      .is_standby = is_standby,
                       .lag_entries = lag,
                       .slow_sync_ms = report.status.slow_sync_ms(),
                       .disk_free_bytes = report.status.disk_free_bytes(),
@@ -103,7 +108,9 @@ std::vector<NodeProblem> MemberMetrics::Problems() const {
     };
     problems.insert(problems.end(), member.ailments.begin(), member.ailments.end());
     if (!member.up) {
-      if (member.ailments.empty()) add(ProblemKind::kMemberLost, "does not answer");
+      if (member.ailments.empty() && !member.is_standby) {
+        add(ProblemKind::kMemberLost, "does not answer");
+      }
       continue;
     }
     const std::string disk =

@@ -4,6 +4,8 @@
 // The reports of one round are not from the same moment. So a member's lag is what was committed
 // by the previous round and is still not applied: 0 under any load that the member keeps up with.
 //
+// A standby that does not respond endangers no quorum, so it is left to StandbyMetrics.
+//
 // Thread-safety: thread-safe.
 
 #ifndef HOLDFAST_SERVER_SERVICES_METRICS_MEMBER_METRICS_H_
@@ -33,6 +35,8 @@ class MemberMetrics {
     int64_t clock_offset_micros = 0;
     // The shards of which it must have a complete replica. nullopt: all.
     std::optional<std::set<uint32_t>> shards = std::nullopt;
+    bool is_standby = false;
+    bool is_leaving = false;  // A standby that leaves is no longer marked as one.
   };
   // Of all members, including this node.
   using Round = std::map<NodeId, Report>;
@@ -46,6 +50,7 @@ class MemberMetrics {
  private:
   struct Member {
     bool up = false;
+    bool is_standby = false;
     uint64_t lag_entries = 0;
     uint64_t slow_sync_ms = 0;
     uint64_t disk_free_bytes = 0;

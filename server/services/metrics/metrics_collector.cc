@@ -102,6 +102,7 @@ void MetricsCollector::AnswerScrapes() {
     for (const auto& [status, count] : sqs_responses_)
       text.Value(count, MetricLabel("code", absl::StrCat(status)));
   }
+  if (options_.before_scrape) options_.before_scrape();
   scraped_at_ = MonotonicTime::Now();
   if (!queues_.has_value()) {
     queues_.emplace(options_.queues_listed_max);
@@ -123,6 +124,7 @@ void MetricsCollector::AnswerScrapes() {
   if (options_.redundancy != nullptr) options_.redundancy->WriteMetrics(&text);
   options_.write_more(&text);
   WriteProcessMetrics(&text);
+  if (options_.standbys != nullptr) options_.standbys->WriteMetrics(MonotonicTime::Now(), &text);
   const std::string page = text.Take();
   for (const Done& done : scrapes) done(page);
 }
@@ -187,6 +189,9 @@ void MetricsCollector::WatchNodes(MonotonicTime now) {
   if (options_.members != nullptr) problems = options_.members->Problems();
   if (options_.redundancy != nullptr) {
     std::ranges::move(options_.redundancy->Problems(), std::back_inserter(problems));
+  }
+  if (options_.standbys != nullptr) {
+    std::ranges::move(options_.standbys->Problems(), std::back_inserter(problems));
   }
   const uint32_t shards = options_.engine->options().shards;
   std::vector<ShardId> leaderless;

@@ -7,7 +7,7 @@
 // While nobody asks and no alert age is set, it surveys every 10 s plus 1 ms for each queue, for
 // the history and the warnings. Above 100,000 queues, it skips those surveys.
 //
-// In a placed cluster it covers only this node's complete replicas, and asks no other node.
+// In a placed cluster it covers only the queues of this node's complete replicas.
 //
 // Bounds: 64 scrapes wait at a time, and share one result.
 // Thread-safety: Stop from one thread; the rest is thread-safe.
@@ -38,6 +38,7 @@
 #include "server/services/metrics/queue_survey.h"
 #include "server/services/metrics/queue_warnings.h"
 #include "server/services/metrics/redundancy_metrics.h"
+#include "server/services/metrics/standby_metrics.h"
 #include "server/services/metrics/timed_log_store.h"
 #include "server/services/push/push_monitor.h"
 
@@ -55,6 +56,8 @@ class MetricsCollector {
     std::function<void(MetricsText*)> write_more;
     const MemberMetrics* members = nullptr;
     const RedundancyMetrics* redundancy = nullptr;
+    const StandbyMetrics* standbys = nullptr;
+    std::function<void()> before_scrape = nullptr;  // on the collector's thread. It may block.
     std::function<std::vector<PushSnapshot>()> pushers = nullptr;  // on the collector's thread
   };
   using Done = std::function<void(const std::string& text)>;

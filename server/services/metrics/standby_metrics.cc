@@ -1,0 +1,170 @@
+#include "server/services/metrics/standby_metrics.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/logging.h"
+#include "replication/node/standby_watch.h"
+#include "server/cluster/placement/placement_words.h"
+
+namespace holdfast {
+namespace {
+
+// From this lag on, a leader may let jobs move without the standby.
+constexpr absl::Duration kProtectionEndsAtLag = absl::Microseconds(StandbyWatch::kSkipAfterMicros);
+
+struct ShardLeaderReport {
+  uint64_t term = 0;
+  const v1::ReplicaStatus* replica = nullptr;  // nullptr: no leader has responded
+  MonotonicTime asked = {};
+};
+
+// By shard. A leader does not count if any replica is in a later term, because its successor may
+// have committed more.
+std::vector<ShardLeaderReport> LeaderReportsOf(const StandbyMetrics::Round& round) {
+  std::vector<ShardLeaderReport> leaders(round.shards);
+  for (const auto& [node, report] : round.reports) {
+    for (const v1::ReplicaStatus& replica : report.status.replicas()) {
+      if (replica.shard() >= leaders.size()) continue;
+      ShardLeaderReport& leader = leaders[replica.shard()];
+      if (replica.term() > leader.term) leader = {.term = replica.term()};
+      if (replica.term() < leader.term || !replica.leading()) continue;
+      leader.replica = &replica;
+      leader.asked = report.asked;
+    }
+  }
+  return leaders;
+}
+
+// Empty if nothing is known to be wrong with the standby's own node.
+std::string FaultOfStandby(const StandbyMetrics::Round& round, NodeId node) {
+  if (round.standbys.at(node) == DiskId()) return "it has not joined yet. Start it with --join";
+  // In an idle cluster it lacks nothing, but it could not take over.
+  if (round.silent.contains(node)) {
+    return "it cannot be reached. Start it, or check the network between the regions";
+  }
+  return "";
+}
+
+std::string WhyStandbyIsBehind(const StandbyMetrics::Round& round, NodeId node,
+                               absl::Duration lag) {
+  const auto own = round.reports.find(node);
+  if (own != round.reports.end() && own->second.status.disk_sick()) {
+    return "its disk is sick. Repair or replace the disk";
+  }
+  if (lag < kProtectionEndsAtLag || lag == absl::InfiniteDuration()) {
+    return "it is still catching up. If this lasts, check its disk and network";
+  }
+  return absl::StrCat("it is up to ", absl::ToInt64Seconds(absl::Ceil(lag, absl::Seconds(1))),
+                      " s behind. Check its disk and network");
+}
+
+std::string UnprotectedText(NodeId node, const std::string& cause) {
+  return absl::StrCat("standby ", node.value(), " is not protected: ", cause);
+}
+
+}  // namespace
+
+std::string StandbyMetrics::Judge(const Round& round, NodeId node, MonotonicTime now,
+                                  Standby* standby) {
+  standby->complete_until.resize(round.shards, MonotonicTime::InfinitePast());
+  const std::vector<ShardLeaderReport> leaders = LeaderReportsOf(round);
+  std::vector<ShardId> leaderless;
+  bool is_protected = true;
+  absl::Duration lag;
+  for (uint32_t shard = 0; shard < round.shards; ++shard) {
+    if (round.watched.has_value() && !round.watched->contains(shard)) continue;
+    const ShardLeaderReport& leader = leaders[shard];
+    if (leader.replica == nullptr) {
+      leaderless.emplace_back(shard);
+      continue;
+    }
+    const auto& all = leader.replica->standbys();
+    const auto found = std::ranges::find(all, node.value(), &v1::StandbyStatus::node_id);
+    is_protected &= found != all.end() && found->is_protected();
+    // A leader may still report on a disk that has been replaced.
+    if (found != all.end() && found->has_lag() && standby->disk != DiskId()) {
+      standby->complete_until[shard] = leader.asked - absl::Seconds(found->lag().seconds()) -
+                                       absl::Nanoseconds(found->lag().nanos());
+    }
+    lag = std::max(lag, now - standby->complete_until[shard]);
+  }
+  if (std::string fault = FaultOfStandby(round, node); !fault.empty()) return fault;
+  if (!leaderless.empty()) {
+    return absl::StrCat("this node reaches no leader of ", ShardsInWords(leaderless),
+                        ". holdfast cluster status shows which nodes are down");
+  }
+  return is_protected && lag < kProtectionEndsAtLag ? "" : WhyStandbyIsBehind(round, node, lag);
+}
+
+void StandbyMetrics::Observe(const Round& round, MonotonicTime now) {
+  absl::MutexLock lock(&mutex_);
+  observed_at_ = now;
+  watches_all_ = !round.watched.has_value();
+  std::erase_if(standbys_, [&](const auto& one) { return !round.standbys.contains(one.first); });
+  for (const auto& [node, disk] : round.standbys) {
+    Standby& standby = standbys_[node];
+    if (standby.disk != disk) standby.complete_until.clear();
+    standby.disk = disk;
+    standby.cause = Judge(round, node, now, &standby);
+    standby.unprotected_since = standby.cause.empty() ? MonotonicTime::InfiniteFuture()
+                                                      : std::min(standby.unprotected_since, now);
+    const bool is_problem = standby.unprotected_since + kGrace <= now;
+    if (is_problem && !standby.is_problem) {
+      LogEvent(Severity::kWarning, "standby_unprotected", UnprotectedText(node, standby.cause),
+               {{"member", node.value()}});
+    } else if (standby.is_problem && !is_problem) {
+      LogEvent(Severity::kInfo, "standby_protected",
+               absl::StrCat("standby ", node.value(), " is protected"), {{"member", node.value()}});
+    }
+    standby.is_problem = is_problem;
+  }
+}
+
+void StandbyMetrics::AwaitRound(MonotonicTime since, absl::Duration patience) const {
+  const auto has_come = [this, since] {
+    mutex_.AssertReaderHeld();
+    return observed_at_ >= since;
+  };
+  absl::MutexLock lock(&mutex_);
+  mutex_.AwaitWithTimeout(absl::Condition(&has_come), patience);
+}
+
+std::vector<NodeProblem> StandbyMetrics::Problems() const {
+  std::vector<NodeProblem> problems;
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [node, standby] : standbys_) {
+    if (!standby.is_problem) continue;
+    problems.push_back({.kind = ProblemKind::kStandbyUnprotected,
+                        .node = node.value(),
+                        .message = UnprotectedText(node, standby.cause)});
+  }
+  return problems;
+}
+
+void StandbyMetrics::WriteMetrics(MonotonicTime now, MetricsText* text) const {
+  const auto label = [](NodeId node) { return MetricLabel("member", absl::StrCat(node.value())); };
+  const auto lag_of = [now](const Standby& standby) {
+    return now - std::ranges::min(standby.complete_until);
+  };
+  absl::MutexLock lock(&mutex_);
+  text->Gauge("holdfast_standby_lag_seconds",
+              "The standby has every change that is older than this. No sample while unknown.");
+  for (const auto& [node, standby] : standbys_) {
+    if (!watches_all_ || lag_of(standby) == absl::InfiniteDuration()) continue;
+    const absl::Duration lag = absl::Ceil(lag_of(standby), absl::Milliseconds(1));
+    text->Micros(absl::ToInt64Microseconds(lag), label(node));
+  }
+  text->Gauge("holdfast_standby_protected",
+              "1 if the standby responds, and a failover to it would keep each job in transit.");
+  for (const auto& [node, standby] : standbys_) {
+    if (!watches_all_) continue;
+    const bool is_protected = standby.cause.empty() && lag_of(standby) < kProtectionEndsAtLag;
+    text->Value(is_protected ? 1 : 0, label(node));
+  }
+}
+
+}  // namespace holdfast
