@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -25,6 +26,7 @@
 #include "base/status_macros.h"
 #include "cli/backup/backup_download.h"
 #include "cli/backup/backup_output.h"
+#include "cli/backup/key_command.h"
 #include "cli/backup/push_restorer.h"
 #include "cli/backup/queue_restorer.h"
 #include "cli/backup/restored_founders.h"
@@ -33,6 +35,7 @@
 #include "client/endpoint_list.h"
 #include "queue/model/feature_level.h"
 #include "server/services/backup/backup_folder.h"
+#include "server/services/backup/backup_keys.h"
 #include "server/services/backup/backup_reader.h"
 #include "server/services/backup/backup_writer.h"
 #include "server/services/backup/outbox_census.h"
@@ -47,6 +50,7 @@ constexpr uint64_t kBackupRateMin = 64 << 10;
 
 struct BackupArguments {
   std::string path;
+  BackupAccess access;
   std::string rate = "32MiB";
   bool stale = false;
   uint32_t keep = 0;  // 0: the path is the backup itself
@@ -162,19 +166,20 @@ absl::Status CreateBackup(const BackupArguments& arguments, CliContext* context)
   const auto folder = arguments.keep > 0 ? std::make_unique<BackupFolder>(arguments.path) : nullptr;
   ASSIGN_OR_RETURN(BackupWriter writer,
                    folder != nullptr ? folder->Begin() : BackupWriter::Create(arguments.path));
+  if (!arguments.access.keys.empty()) writer.EncryptWith(arguments.access.keys.front());
   BackupDownload download(options);
   OutboxCensus census;
   const auto run = [&](const BackupProgress& show) { return download.Run(&writer, &census, show); };
   ASSIGN_OR_RETURN(const backup::v1::Trailer trailer, WithProgress("bytes written", run));
-  nlohmann::json json = BackupJson(download.header(), trailer, census.Total());
-  std::string text = BackupText(download.header(), trailer, census.Total());
+  nlohmann::json json = BackupJson(writer.header(), trailer, census.Total());
+  std::string text = BackupText(writer.header(), trailer, census.Total());
   if (folder != nullptr) {
     ASSIGN_OR_RETURN(const std::string path, folder->Publish());
     json["path"] = path;
     absl::StrAppend(&text, "\nSaved as ", Printable(path), "\n");
   }
-  WarnIfNoCut(download.header());
-  if (!arguments.stale && !arguments.no_record) RecordBackupOrWarn(options, download.header());
+  WarnIfNoCut(writer.header());
+  if (!arguments.stale && !arguments.no_record) RecordBackupOrWarn(options, writer.header());
   // The writer has its own descriptor. The summary must not end up in the stream.
   if (is_stream && dup2(STDERR_FILENO, STDOUT_FILENO) < 0) return absl::OkStatus();
   PrintBackupResult(*context, json, text);
@@ -182,7 +187,7 @@ absl::Status CreateBackup(const BackupArguments& arguments, CliContext* context)
 }
 
 absl::Status VerifyBackup(const BackupArguments& arguments, CliContext* context) {
-  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path, arguments.access));
   OutboxCensus census;
   ASSIGN_OR_RETURN(const backup::v1::Trailer trailer, ReadWholeBackup(&reader, &census));
   PrintBackupResult(*context, BackupJson(reader.header(), trailer, census.Total()),
@@ -194,7 +199,13 @@ absl::Status VerifyBackup(const BackupArguments& arguments, CliContext* context)
 }
 
 absl::Status ShowBackup(const BackupArguments& arguments, CliContext* context) {
-  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::OpenLocked(arguments.path));
+  if (reader.is_encrypted() && arguments.access.keys.empty() && !arguments.list_queues) {
+    PrintBackupResult(*context, LockedBackupJson(reader.header()),
+                      LockedBackupText(reader.header()));
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(reader.Unlock(arguments.access));
   QueueCatalog catalog;
   ASSIGN_OR_RETURN(const backup::v1::Trailer trailer,
                    arguments.list_queues ? ReadWholeBackup(&reader, &catalog) : reader.Skim());
@@ -235,7 +246,7 @@ absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* contex
   ASSIGN_OR_RETURN(options.founders, ParseFounders(arguments.founders, options.node));
   const std::string& replicas = arguments.founders.replicas;
   if (replicas != "all") options.replicas = replicas == "3" ? 3 : 5;
-  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path, arguments.access));
   const auto run = [&](const BackupProgress& show) { return RestoreNode(options, &reader, show); };
   ASSIGN_OR_RETURN(const RestoredNode node, WithProgress("bytes restored", run));
   WarnIfNoCut(reader.header());
@@ -268,7 +279,7 @@ absl::Status CheckChosenQueues(const BackupArguments& arguments, QueueCatalog* c
   if (arguments.path == "-" || std::filesystem::is_other(arguments.path, ignored)) {
     return absl::InvalidArgumentError("--queue reads the backup twice: save the stream to a file");
   }
-  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path, arguments.access));
   RETURN_IF_ERROR(ReadWholeBackup(&reader, catalog).status());
   for (const std::string& name : arguments.queues) {
     if (catalog->Has(name)) continue;
@@ -351,7 +362,7 @@ void ReportWorkflowLosses(const QueueRestorer::Counts& counts, nlohmann::json* j
 absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context) {
   QueueCatalog catalog;
   RETURN_IF_ERROR(CheckChosenQueues(arguments, &catalog));
-  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path, arguments.access));
   WarnIfNoCut(reader.header());
   PushRestorer pushes(&context->client(), arguments.pushes());
   QueueRestorer restorer(
@@ -398,6 +409,16 @@ void ReportBackupFailure(const absl::Status& status, CliContext* context) {
   if (is_local && absl::IsInvalidArgument(status)) return context->Misuse(status);
   context->Fail(is_local && absl::IsUnknown(status) ? absl::InternalError(status.message())
                                                     : status);
+}
+
+void AddBackupKeyFileFlag(CLI::App* command, std::string* path) {
+  command
+      ->add_option("--backup-key-file", *path,
+                   "A file or pipe with one key on each line: the first encrypts, and any decrypts")
+      ->type_name("FILE")
+      ->envname("HOLDFAST_BACKUP_KEY_FILE")
+      // An unset shell variable must not turn encryption off.
+      ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; });
 }
 
 void AddRestoreFlags(CLI::App* restore, BackupArguments* arguments) {
@@ -450,7 +471,17 @@ void AddBackupCommands(CLI::App* app, CliContext* context) {
   const auto add = [&](const char* name, const char* help, const char* path_help, auto* run) {
     CLI::App* const command = group->add_subcommand(name, help);
     command->add_option("path", arguments->path, path_help)->required();
-    command->callback([arguments, context, run] {
+    // Not shared: CLI11 also applies the variable to the other commands, which would undo the flag.
+    const auto key_file = std::make_shared<std::string>();
+    AddBackupKeyFileFlag(command, key_file.get());
+    if (run != CreateBackup) {
+      command->add_flag("--allow-plain", arguments->access.allow_plain,
+                        "Accept a backup that is not encrypted, although a key was given");
+    }
+    command->callback([arguments, key_file, context, run] {
+      absl::StatusOr<std::vector<BackupKey>> keys = ReadBackupKeys(*key_file);
+      if (!keys.ok()) return context->Misuse(keys.status());
+      arguments->access.keys = *std::move(keys);
       const absl::Status status = run(*arguments, context);
       if (!status.ok()) ReportBackupFailure(status, context);
     });
@@ -478,6 +509,7 @@ void AddBackupCommands(CLI::App* app, CliContext* context) {
   AddRestoreFlags(add("restore", "Makes a new cluster from a backup, or restores single queues",
                       source, RestoreBackup),
                   arguments.get());
+  AddBackupKeyCommand(group, context);
 }
 
 }  // namespace holdfast

@@ -188,7 +188,11 @@ void BackupDownload::Release() {
 absl::Status RecordStoredBackup(const BackupDownload::Options& options,
                                 const backup::v1::Header& header) {
   backup::v1::RecordBackupRequest request;
+  // The node gets back the header that it sent, so encryption asks nothing of its version.
   *request.mutable_header() = header;
+  request.mutable_header()->set_format(kBackupFormat);
+  request.mutable_header()->clear_key_id();
+  request.mutable_header()->clear_salt();
   return AtAnyBackupEndpoint(options, [&](const std::string& endpoint) {
     grpc::ClientContext context;
     context.set_deadline(GrpcDeadline(options.timeout));

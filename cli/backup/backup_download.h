@@ -45,8 +45,6 @@ class BackupDownload {
   // together; FAILED_PRECONDITION if this version is too old for the node.
   absl::StatusOr<backup::v1::Trailer> Run(BackupWriter* writer, BackupVisitor* visitor,
                                           const BackupProgress& progress);
-  // REQUIRES: Run has succeeded.
-  const backup::v1::Header& header() const { return header_; }
 
  private:
   absl::Status Begin();

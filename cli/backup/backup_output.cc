@@ -9,6 +9,7 @@
 #include "base/printable.h"
 #include "queue/model/history.h"
 #include "queue/tables/outbox.h"
+#include "server/services/backup/backup_keys.h"
 
 namespace holdfast {
 namespace {
@@ -38,6 +39,33 @@ std::string TimeAfterStart(const backup::v1::Header& header, int64_t micros) {
       absl::UTCTimeZone());
 }
 
+nlohmann::json BackupHeaderJson(const backup::v1::Header& header) {
+  nlohmann::json json = {{"backup_id", absl::StrFormat("%016x", header.backup_id())},
+                         {"cluster_id", header.cluster_id()},
+                         {"node_id", header.node_id()},
+                         {"version", header.version()},
+                         {"format", header.format()},
+                         {"feature_level", header.feature_level()},
+                         {"stale", header.stale()},
+                         {"start_time", TimeAfterStart(header, 0)}};
+  if (!header.key_id().empty()) json["key_id"] = BackupKeyIdText(header.key_id());
+  return json;
+}
+
+std::string BackupHeaderText(const backup::v1::Header& header) {
+  std::string text = absl::StrFormat("backup   %016x\n", header.backup_id());
+  absl::StrAppendFormat(&text, "source   node %d of cluster %s%s\n", header.node_id(),
+                        Printable(header.cluster_id()),
+                        header.stale() ? ", possibly out of date (--stale)" : "");
+  absl::StrAppendFormat(&text, "version  %s, feature level %d\n", Printable(header.version()),
+                        header.feature_level());
+  if (!header.key_id().empty()) {
+    absl::StrAppend(&text, "key      ", BackupKeyIdText(header.key_id()), "\n");
+  }
+  absl::StrAppend(&text, "began    ", TimeAfterStart(header, 0), "\n");
+  return text;
+}
+
 }  // namespace
 
 nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Trailer& trailer,
@@ -51,15 +79,7 @@ nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Tr
                       {"bytes", shard.bytes()}});
   }
   const backup::v1::ShardSummary sum = SumOfShards(trailer);
-  nlohmann::json json = {{"backup_id", absl::StrFormat("%016x", header.backup_id())},
-                         {"cluster_id", header.cluster_id()},
-                         {"node_id", header.node_id()},
-                         {"version", header.version()},
-                         {"format", header.format()},
-                         {"feature_level", header.feature_level()},
-                         {"stale", header.stale()},
-                         {"start_time", TimeAfterStart(header, 0)},
-                         {"end_time", TimeAfterStart(header, trailer.duration_micros())},
+  nlohmann::json json = {{"end_time", TimeAfterStart(header, trailer.duration_micros())},
                          {"bytes", sum.bytes()},
                          {"digest", absl::StrFormat("%016x", sum.digest())},
                          {"queue_count", sum.queues()},
@@ -69,6 +89,7 @@ nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Tr
                          {"reserved", sum.reserved()},
                          {"buried", sum.buried()},
                          {"shards", std::move(shards)}};
+  json.update(BackupHeaderJson(header));
   if (on_their_way > 0) json["on_their_way"] = on_their_way;
   return json;
 }
@@ -76,20 +97,26 @@ nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Tr
 std::string BackupText(const backup::v1::Header& header, const backup::v1::Trailer& trailer,
                        uint64_t on_their_way) {
   const backup::v1::ShardSummary sum = SumOfShards(trailer);
-  std::string text = absl::StrFormat("backup   %016x\n", header.backup_id());
-  absl::StrAppendFormat(&text, "source   node %d of cluster %s%s\n", header.node_id(),
-                        Printable(header.cluster_id()),
-                        header.stale() ? ", possibly out of date (--stale)" : "");
-  absl::StrAppendFormat(&text, "version  %s, feature level %d\n", Printable(header.version()),
-                        header.feature_level());
-  absl::StrAppendFormat(&text, "began    %s\nended    %s\n", TimeAfterStart(header, 0),
-                        TimeAfterStart(header, trailer.duration_micros()));
+  std::string text = BackupHeaderText(header);
+  absl::StrAppend(&text, "ended    ", TimeAfterStart(header, trailer.duration_micros()), "\n");
   absl::StrAppendFormat(&text, "shards   %d\nqueues   %d\n", header.shards(), sum.queues());
   absl::StrAppendFormat(&text, "jobs     %d: %d ready, %d delayed, %d reserved, %d buried\n",
                         JobsIn(sum), sum.ready(), sum.delayed(), sum.reserved(), sum.buried());
   if (on_their_way > 0) absl::StrAppend(&text, "outbox   ", on_their_way, " more on their way\n");
   absl::StrAppendFormat(&text, "bytes    %d\ndigest   %016x\n", sum.bytes(), sum.digest());
   return text;
+}
+
+nlohmann::json LockedBackupJson(const backup::v1::Header& header) {
+  nlohmann::json json = BackupHeaderJson(header);
+  json["unverified"] = true;
+  return json;
+}
+
+std::string LockedBackupText(const backup::v1::Header& header) {
+  return absl::StrCat(BackupHeaderText(header), "shards   ", header.shards(),
+                      "\n\nThe backup is encrypted, and this header is unverified. To check it "
+                      "and see the rest, add --backup-key-file.\n");
 }
 
 absl::Status QueueCatalog::OnQueue(const QueueRecord& queue) {

@@ -25,6 +25,10 @@ nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Tr
 std::string BackupText(const backup::v1::Header& header, const backup::v1::Trailer& trailer,
                        uint64_t on_their_way);
 
+// All that an encrypted backup shows without its key.
+nlohmann::json LockedBackupJson(const backup::v1::Header& header);
+std::string LockedBackupText(const backup::v1::Header& header);
+
 // Collects the names and counts of a backup's queues, including those that only jobs on their way
 // would create.
 class QueueCatalog final : public OutboxCensus {

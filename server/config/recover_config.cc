@@ -20,6 +20,15 @@ void AddShardRecoveryFlags(CLI::App* app, RecoverConfig* config) {
           ->type_name("PATH")
           ->check([](const std::string& path) { return path.empty() ? "it is empty" : ""; })
           ->needs(shard);
+  // It does not need --backup, because the variable may be set for other commands.
+  app->add_option("--backup-key-file", config->backup_key_file,
+                  "A file or pipe with the key of an encrypted --backup")
+      ->type_name("FILE")
+      ->envname("HOLDFAST_BACKUP_KEY_FILE")
+      ->check([](const std::string& path) { return path.empty() ? "it is empty" : ""; });
+  app->add_flag("--allow-plain", config->allow_plain,
+                "Accept a --backup that is not encrypted, although a key was given")
+      ->needs(backup);
   app->add_flag("--empty", config->from_nothing, "Give up all that the shard had")
       ->needs(shard)
       ->excludes(backup);

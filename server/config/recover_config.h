@@ -26,6 +26,9 @@ struct RecoverConfig {
   // The shard continues from the node's replica, unless one of these two is set.
   std::string backup;
   bool from_nothing = false;
+  // For `backup`: the file with its key, if any, and whether it may be plain despite that key.
+  std::string backup_key_file;
+  bool allow_plain = false;
   // For how long the cluster must have run before the starting node gives the shard up.
   absl::Duration grace = absl::Seconds(30);
 

@@ -27,6 +27,7 @@
 #include "server/daemon/recover_whole.h"
 #include "server/daemon/stopped_node.h"
 #include "server/net/tls/node_tls.h"
+#include "server/services/backup/backup_keys.h"
 #include "server/services/backup/backup_reader.h"
 #include "server/services/backup/shard_inventory.h"
 #include "server/services/backup/shard_recovery.h"
@@ -328,7 +329,9 @@ absl::Status RecoverCommand::RunForShard(ShardId shard) {
                             .table = *node_.table};
   std::optional<BackupReader> backup;
   if (!config_.backup.empty()) {
-    ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(config_.backup));
+    BackupAccess access = {.keys = {}, .allow_plain = config_.allow_plain};
+    ASSIGN_OR_RETURN(access.keys, ReadBackupKeys(config_.backup_key_file));
+    ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(config_.backup, access));
     recovery.backup = &backup.emplace(std::move(reader));
     recovery.source = ShardRecovery::Source::kBackup;
   }

@@ -17,7 +17,10 @@ _CUT_HEADERS = [
 ]
 
 holdfast_package(
-    end_to_end = ["//tests/backup:files_test"],
+    end_to_end = [
+        "//tests/backup:encrypted_checks_test",
+        "//tests/backup:files_test",
+    ],
     exclude = _CUT_SOURCES + _CUT_HEADERS,
     test_deps = [
         "//base/testing",
@@ -25,6 +28,10 @@ holdfast_package(
         "//storage/memory_log",
         "//storage/memory_state",
     ],
+    test_options = {"backup_seal_test": {"data": [
+        "testdata/corpus/format2.hfb",
+        "testdata/format2.key",
+    ]}},
     unit = "cold",
     deps = [
         ":backup_cut",
@@ -56,7 +63,9 @@ holdfast_package(
         "@absl",
         "@grpc//:grpc++",
         "@nlohmann_json//:json",
+        "@openssl",
         "@spdlog",
+        "@zlib",
     ],
 )
 
@@ -89,4 +98,8 @@ holdfast_fuzz_test(
     ],
 )
 
-exports_files(["testdata/corpus/format1.hfb"])
+exports_files([
+    "testdata/corpus/format1.hfb",
+    "testdata/corpus/format2.hfb",
+    "testdata/format2.key",
+])

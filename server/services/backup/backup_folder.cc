@@ -88,12 +88,12 @@ absl::StatusOr<std::string> BackupFolder::Publish() {
 }
 
 absl::StatusOr<size_t> BackupFolder::KeepNewest(size_t count) const {
-  ASSIGN_OR_RETURN(const BackupReader newest, BackupReader::Open(PathOf(name_)));
+  ASSIGN_OR_RETURN(const BackupReader newest, BackupReader::OpenLocked(PathOf(name_)));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, StampedBackupsIn(directory_));
   size_t alike = 0;
   for (const std::string& name : names) {
     if (name > name_) continue;
-    const absl::StatusOr<BackupReader> other = BackupReader::Open(PathOf(name));
+    const absl::StatusOr<BackupReader> other = BackupReader::OpenLocked(PathOf(name));
     if (!other.ok() || other->header().cluster_id() != newest.header().cluster_id() ||
         other->header().stale() != newest.header().stale()) {
       continue;

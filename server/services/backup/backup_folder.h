@@ -36,7 +36,8 @@ class BackupFolder {
   absl::StatusOr<std::string> Publish();
   // Deletes all but `count` backups like the new one, and returns the number of unlike ones. Those
   // are of another cluster, differ in --stale, have a later name or are unreadable. So a cluster
-  // that has come back empty never displaces the backups of its predecessor.
+  // that has come back empty never displaces the backups of its predecessor. It reads only
+  // headers, so it needs no keys, and plain and encrypted backups count alike.
   // REQUIRES: Publish has succeeded, and count >= 1.
   absl::StatusOr<size_t> KeepNewest(size_t count) const;
 

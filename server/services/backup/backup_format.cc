@@ -39,7 +39,9 @@ absl::Status CheckBackupHeader(const backup::v1::Header& header) {
         absl::StrCat("the backup has ", what, " ", has, ", and this version supports ", supported,
                      ": use holdfast ", header.version(), " or later"));
   };
-  if (header.format() > kBackupFormat) return too_new("format", header.format(), kBackupFormat);
+  if (header.format() > kSealedBackupFormat) {
+    return too_new("format", header.format(), kSealedBackupFormat);
+  }
   if (header.feature_level() > kNewestLevel.value()) {
     return too_new("feature level", header.feature_level(), kNewestLevel.value());
   }
@@ -51,6 +53,11 @@ absl::Status CheckBackupHeader(const backup::v1::Header& header) {
       header.shards() == 0 || header.shards() > kBackupShardsMax ||
       !is_time(header.start_time_micros()) || !is_time(header.wall_shift_micros())) {
     return absl::DataLossError("the header has a value that is out of range");
+  }
+  const bool is_sealed = header.format() == kSealedBackupFormat;
+  if (header.key_id().size() != (is_sealed ? kBackupKeyIdBytes : 0) ||
+      header.salt().size() != (is_sealed ? kBackupSaltBytes : 0)) {
+    return absl::DataLossError("the header's key id or salt does not fit its format");
   }
   return absl::OkStatus();
 }
@@ -86,7 +93,8 @@ absl::StatusOr<std::string_view> BackupFrames::Next(BackupFrameKind kind) {
     return Locate(absl::DataLossError("the checksum does not match"));
   };
   if (head_crc != Crc32c(head.substr(0, head.size() - sizeof(head_crc)))) return mismatch();
-  if (found != static_cast<uint8_t>(kind) || size > kBackupFrameBytesMax) {
+  if (!head.starts_with(kBackupMagic) || found != static_cast<uint8_t>(kind) ||
+      size > kBackupFrameBytesMax) {
     return Locate(absl::DataLossError(
         "this part does not belong here. Name the backup's directory, or a whole stream"));
   }

@@ -20,7 +20,10 @@
 
 namespace holdfast {
 
-inline constexpr uint32_t kBackupFormat = 1;
+inline constexpr uint32_t kBackupFormat = 1;        // plain, and all that a node knows
+inline constexpr uint32_t kSealedBackupFormat = 2;  // encrypted by the command line
+inline constexpr size_t kBackupKeyIdBytes = 8;
+inline constexpr size_t kBackupSaltBytes = 32;
 inline constexpr size_t kBackupFrameHeadBytes = 17;
 inline constexpr size_t kBackupFrameBytesMax = 4 << 20;  // of a frame's body
 
@@ -35,7 +38,7 @@ enum class BackupFrameKind : uint8_t { kHeader = 1, kChunk = 2, kTrailer = 3 };
 // The bytes that precede `body`. REQUIRES: it has at most kBackupFrameBytesMax bytes.
 std::string BackupFrameHead(BackupFrameKind kind, std::string_view body);
 
-// FAILED_PRECONDITION: the backup needs a later version. DATA_LOSS: no node writes such a header.
+// FAILED_PRECONDITION: the backup needs a later version. DATA_LOSS: no backup has such a header.
 absl::Status CheckBackupHeader(const backup::v1::Header& header);
 
 struct StdioCloser {
@@ -57,6 +60,7 @@ class BackupFrames {
 
   // Adds the file and the place of the last frame to a DATA_LOSS. Returns other statuses unchanged.
   absl::Status Locate(const absl::Status& status) const;
+  const std::string& name() const { return name_; }
 
  private:
   // Reads exactly `size` bytes into the buffer.

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/check.h"
 #include "base/errno_status.h"
+#include "base/mutant.h"
 #include "base/private_files.h"
 #include "base/status_macros.h"
 #include "storage/posix_file_system.h"
@@ -101,6 +103,13 @@ absl::Status BackupWriter::TurnTo(const std::string& file) {
 }
 
 absl::Status BackupWriter::Write(BackupFrameKind kind, std::string_view body) {
+  if (MutantIs(Mutant::kTrailerLeftPlain) && kind == BackupFrameKind::kTrailer) seal_.reset();
+  if (seal_.has_value()) body = seal_->Seal(kind, body);
+  // Sealing adds a little to a body that does not compress.
+  if (body.size() > kBackupFrameBytesMax) {
+    return absl::OutOfRangeError(
+        absl::StrCat("cannot write a part of ", body.size(), " bytes to ", name_));
+  }
   const std::string head = BackupFrameHead(kind, body);
   if (std::fwrite(head.data(), 1, head.size(), file_.get()) != head.size() ||
       std::fwrite(body.data(), 1, body.size(), file_.get()) != body.size() ||
@@ -111,12 +120,24 @@ absl::Status BackupWriter::Write(BackupFrameKind kind, std::string_view body) {
   return unsynced_bytes_ >= kBackupSyncBytes ? Sync() : absl::OkStatus();
 }
 
-absl::Status BackupWriter::WriteHeader(const backup::v1::Header& header) {
-  RETURN_IF_ERROR(TurnTo(kBackupHeaderFile));
-  return Write(BackupFrameKind::kHeader, header.SerializeAsString());
+void BackupWriter::EncryptWith(const BackupKey& key) {
+  CHECK_EQ(header_.format(), 0u);
+  key_ = key;
 }
 
-absl::Status BackupWriter::BeginShard(ShardId shard) { return TurnTo(BackupShardFile(shard)); }
+absl::Status BackupWriter::WriteHeader(const backup::v1::Header& header) {
+  RETURN_IF_ERROR(TurnTo(kBackupHeaderFile));
+  header_ = key_.has_value() ? SealedBackupHeader(header, *key_) : header;
+  const std::string body = header_.SerializeAsString();
+  RETURN_IF_ERROR(Write(BackupFrameKind::kHeader, body));
+  if (key_.has_value()) seal_.emplace(key_->Derive(header_.salt()), body);
+  return absl::OkStatus();
+}
+
+absl::Status BackupWriter::BeginShard(ShardId shard) {
+  if (MutantIs(Mutant::kNonceResetForShard) && seal_.has_value()) seal_->ResetCounter();
+  return TurnTo(BackupShardFile(shard));
+}
 
 absl::Status BackupWriter::WriteChunk(std::string_view chunk) {
   return Write(BackupFrameKind::kChunk, chunk);

@@ -1,6 +1,6 @@
 // Writes a backup to a directory, a file or standard output.
 //
-//   WriteHeader ─▶ for each shard: BeginShard, WriteChunk ... ─▶ WriteTrailer
+//   [EncryptWith] ─▶ WriteHeader ─▶ for each shard: BeginShard, WriteChunk ... ─▶ WriteTrailer
 //
 // The trailer's file appears atomically, after everything else is on stable storage. So a directory
 // with a trailer holds a complete backup. Errors of all methods: those of base/errno_status.h.
@@ -11,6 +11,7 @@
 #define HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_WRITER_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,8 @@
 #include "base/types.h"
 #include "proto/holdfast/backup/v1/backup.pb.h"
 #include "server/services/backup/backup_format.h"
+#include "server/services/backup/backup_keys.h"
+#include "server/services/backup/backup_seal.h"
 
 namespace holdfast {
 
@@ -35,10 +38,17 @@ class BackupWriter {
   // Writes a stream to a file, which must not exist.
   static absl::StatusOr<BackupWriter> CreateFile(const std::string& path);
 
+  // Makes it a backup of format 2. REQUIRES: nothing is written yet.
+  void EncryptWith(const BackupKey& key);
+
+  // `header`: as the node sent it.
   absl::Status WriteHeader(const backup::v1::Header& header);
   absl::Status BeginShard(ShardId shard);
   absl::Status WriteChunk(std::string_view chunk);
   absl::Status WriteTrailer(const backup::v1::Trailer& trailer);
+
+  // As WriteHeader has stored it.
+  const backup::v1::Header& header() const { return header_; }
 
  private:
   BackupWriter() = default;
@@ -53,6 +63,9 @@ class BackupWriter {
   StdioFile file_;
   std::string name_;  // of the current file
   uint64_t unsynced_bytes_ = 0;
+  backup::v1::Header header_;
+  std::optional<BackupKey> key_;
+  std::optional<BackupSeal> seal_;  // for the frames after the header
 };
 
 }  // namespace holdfast
