@@ -328,6 +328,8 @@ tests:
       - {series: 'holdfast_problems{job="bad-stuck",kind="worker_stuck"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="bad-batch",kind="batch_open"}', values: '0x29 2x30'}
       - {series: 'holdfast_problems{job="bad-group",kind="group_suspended"}', values: '0x29 2x30'}
+      - {series: 'holdfast_problems{job="bad-workflow",kind="workflow_stranded"}', values: '0x39 1x20'}
+      - {series: 'holdfast_problems{job="good",kind="workflow_stranded"}', values: '0x41 1x3'}
       - {series: 'holdfast_problems{job="good",kind="worker_blocked"}', values: '0x43 1x1'}
       - {series: 'holdfast_problems{job="good",kind="worker_stuck"}', values: '0x40 1x4'}
       - {series: 'holdfast_problems{job="good",kind="batch_open"}', values: '0x30 1x14'}
@@ -341,6 +343,7 @@ tests:
           - {labels: '{job="bad-stuck",alertname="HoldfastWorkerStuck"}', value: 1}
           - {labels: '{job="bad-batch",alertname="HoldfastBatchOpen"}', value: 1}
           - {labels: '{job="bad-group",alertname="HoldfastGroupSuspended"}', value: 1}
+          - {labels: '{job="bad-workflow",alertname="HoldfastWorkflowStranded"}', value: 1}
 
   # Expiries count as deletions, but do not show a worker.
   - interval: 1m

@@ -56,7 +56,8 @@ void RefreshStandbyMetrics(ServedNode* node) {
   const MonotonicTime now = MonotonicTime::Now();
   // The series of the last standby end at once.
   if (DisksOfStandbys(*node).empty()) return node->standby_metrics.Observe({}, now);
-  if (NodesToWatch(*node).has_value()) return;
+  // A node that stops may have stopped its monitor.
+  if (NodesToWatch(*node).has_value() || node->grpc->Info().draining()) return;
   node->monitor->Ask([](const ClusterMonitor::Reports&) {});
   node->standby_metrics.AwaitRound(now, kScrapeWaitsForRound);
 }

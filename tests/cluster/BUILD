@@ -216,6 +216,19 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "standby_metrics_test",
+    size = "large",
+    srcs = [
+        "//tests/api/http:node",
+        "//tests/api/manage:managed_node.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "standby_metrics_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "placed_calls_test",
     size = "medium",
     srcs = [

@@ -1,6 +1,6 @@
 import { call } from '../lib/api.js';
 import { h } from '../lib/dom.js';
-import { bytes, number, seconds, span, words } from '../lib/format.js';
+import { bytes, fineSpan, number, seconds, span, words } from '../lib/format.js';
 import { LEVEL_OF_PLACEMENT } from '../lib/level.js';
 import { live } from '../lib/live.js';
 import { href } from '../lib/route.js';
@@ -30,14 +30,29 @@ function healthBadge({ damage, disk_sick, broken_links }) {
   return broken_links.length > 0 ? badge('broken link', 'warning') : badge('up', 'good');
 }
 
+/** @param {Api.StandbyStatus} standby */
+function protection({ is_protected, lag }) {
+  return [
+    is_protected ? badge('protected', 'good') : badge('not protected', 'warning'),
+    note(lag ? `${fineSpan(Math.ceil(seconds(lag) * 10) / 10)} behind` : 'lag unknown'),
+  ];
+}
+
+/** @type {Column<Api.Member>} */
+const PROTECTION = { title: 'Protection', cell: ({ standby }) => standby && protection(standby) };
+
 /** @type {Column<Api.Member>[]} */
 const MEMBER_COLUMNS = [
   {
     title: 'Node',
     kind: 'text',
-    cell: ({ node_id, address, state, status }) => [
+    cell: ({ node_id, address, state, status, standby }) => [
       `Node ${node_id}`,
-      note(words(state), address && ` · ${address}`, status?.zone && ` · ${status.zone}`),
+      note(
+        standby ? 'standby' : words(state),
+        address && ` · ${address}`,
+        status?.zone && ` · ${status.zone}`,
+      ),
     ],
   },
   {
@@ -79,6 +94,8 @@ const SHARD_COLUMNS = [
 export function clusterView() {
   return live(async () => {
     const cluster = await call('Cluster/GetCluster', {});
+    const columns = [...MEMBER_COLUMNS];
+    if (cluster.members.some(({ standby }) => standby)) columns.splice(2, 0, PROTECTION);
     return [
       heading(
         'Cluster',
@@ -88,7 +105,7 @@ export function clusterView() {
         cluster.feature_level >= LEVEL_OF_PLACEMENT && link(href('placement'), 'Placement'),
         link(href('tokens'), 'Tokens'),
       ),
-      table(MEMBER_COLUMNS, cluster.members, {
+      table(columns, cluster.members, {
         key: ({ node_id }) => node_id,
         empty: 'No members.',
       }),

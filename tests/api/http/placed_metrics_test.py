@@ -15,8 +15,10 @@ WAIT = ("--wait", "--wait-timeout", PATIENCE_S)
 FROM_PROMETHEUS = {"job", "namespace", "instance", "up", "holdfast:nodes_wanted"}
 # The tests of the rules invent the values of the other labels.
 ENUMERATED = {"avoidable", "kind", "le", "safety", "state"}
-# These have samples only with TLS, JWTs, token files or a broken node, and their tests check them.
-NEED_MORE = ("holdfast_tls_", "holdfast_jwt_", "holdfast_token_files_", "holdfast_member_ailment")
+# These have samples only with TLS, JWTs, token files, a broken node or a standby, and their tests
+# check them.
+NEED_MORE = ("holdfast_tls_", "holdfast_jwt_", "holdfast_token_files_", "holdfast_member_ailment",
+             "holdfast_standby_")
 
 
 class PlacedMetricsTest(unittest.TestCase):
