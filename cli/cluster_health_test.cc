@@ -119,5 +119,45 @@ TEST(ClusterHealth, BlamesOnlySomeShardsIfAPlacedClusterLacksMostNodes) {
           std::string(kNextSteps));
 }
 
+v1::Member* AddDeadStandby(v1::ClusterView* view) {
+  v1::Member* const standby = view->add_members();
+  standby->set_node_id(10);
+  standby->set_disk_id(10);
+  standby->set_state(v1::MEMBER_STATE_LEARNER);
+  standby->mutable_standby()->set_node_id(10);
+  return standby;
+}
+
+TEST(ClusterHealth, NamesAnUnprotectedStandbyWithoutFailing) {
+  v1::ClusterView view = View();
+  v1::Member* const standby = AddDeadStandby(&view);
+  const std::string text = "the cluster serves, but standby 10 is not protected";
+  ExpectHealth(view, 0, text);
+  standby->set_connected(true);
+  standby->mutable_status()->set_disk_sick(true);
+  view.mutable_members(0)->mutable_status()->add_broken_links(10);
+  ExpectHealth(view, 0, text);
+  Lose(&view, 1);
+  ExpectHealth(view, 6,
+               "the cluster serves, but node 2 is missing, and standby 10 is not protected");
+  standby->mutable_standby()->set_is_protected(true);
+  ExpectHealth(view, 6, "the cluster serves, but node 2 is missing");
+}
+
+TEST(ClusterHealth, ADemotionIsRiskyIfOneFailureWouldThenStopTheCluster) {
+  v1::ClusterView view = View();
+  EXPECT_EQ(RiskOfDemotion(view, 3),
+            "without node 3, the cluster has 2 voters, so one failure would stop it");
+  *view.add_members() = view.members(0);
+  view.mutable_members(3)->set_node_id(4);
+  AddDeadStandby(&view);
+  for (const uint64_t node : {3, 9, 10}) EXPECT_EQ(RiskOfDemotion(view, node), "") << node;
+  Lose(&view, 1);
+  EXPECT_EQ(RiskOfDemotion(view, 2), "");
+  EXPECT_EQ(RiskOfDemotion(view, 3),
+            "without node 3, the cluster has 3 voters, of which node 2 is down, so one failure "
+            "would stop it");
+}
+
 }  // namespace
 }  // namespace holdfast

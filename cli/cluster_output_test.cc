@@ -179,6 +179,51 @@ TEST(ClusterJson, HasEverything) {
   EXPECT_FALSE(away.contains("clock_offset"));
 }
 
+v1::ClusterView ViewWithStandby() {
+  v1::ClusterView view = View();
+  view.mutable_members(1)->set_state(v1::MEMBER_STATE_LEARNER);
+  view.mutable_members(1)->mutable_standby()->set_node_id(2);
+  for (v1::ShardStatus& shard : *view.mutable_shards()) shard.set_health(v1::SHARD_HEALTH_OK);
+  return view;
+}
+
+void ExpectInClusterText(const v1::ClusterView& view, const std::string& part) {
+  EXPECT_NE(ClusterText(view).find(part), std::string::npos) << part << "\n" << ClusterText(view);
+}
+
+TEST(ClusterStandby, TextRoundsTheLagUp) {
+  v1::ClusterView view = ViewWithStandby();
+  ExpectInClusterText(view, "10.0.0.2:7400  standby  no");
+  ExpectInClusterText(view, "every voter is up to date\nstandby 2: not protected, lag unknown\n");
+  v1::StandbyStatus* const standby = view.mutable_members(1)->mutable_standby();
+  standby->set_is_protected(true);
+  standby->mutable_lag();
+  ExpectInClusterText(view, "\nstandby 2: protected, 0.0 s behind\n");
+  for (const int32_t nanos : {100'001'000, 200'000'000}) {
+    standby->mutable_lag()->set_nanos(nanos);
+    ExpectInClusterText(view, "\nstandby 2: protected, 0.2 s behind\n");
+  }
+  view.mutable_members(1)->set_disk_id(0);
+  ExpectInClusterText(view, "\nstandby 2: not joined yet\n");
+}
+
+TEST(ClusterStandby, JsonHasALagOnlyIfItIsKnown) {
+  v1::ClusterView view = ViewWithStandby();
+  const nlohmann::json members = ClusterJson(view)["members"];
+  EXPECT_FALSE(members[0].contains("standby"));
+  EXPECT_EQ(members[1]["state"], "standby");
+  EXPECT_EQ(members[1]["standby"], nlohmann::json({{"node_id", 2}, {"is_protected", false}}));
+  view.mutable_members(1)->mutable_standby()->mutable_lag()->set_nanos(150'000'000);
+  EXPECT_EQ(ClusterJson(view)["members"][1]["standby"]["lag"], "150ms");
+}
+
+TEST(ClusterStandby, TheResponseToAChangeSaysNothingOfProtection) {
+  v1::ClusterView view = ViewWithStandby();
+  view.clear_shards();
+  EXPECT_EQ(ClusterText(view).find("protected"), std::string::npos);
+  EXPECT_EQ(ClusterJson(view)["members"][1]["standby"], nlohmann::json({{"node_id", 2}}));
+}
+
 TEST(ClusterZoneReleases, EachReleaseIsShownWithItsNodesIfTheyDiffer) {
   v1::ClusterView view = View();
   EXPECT_EQ(ClusterText(view).find("time zone"), std::string::npos) << "older versions";

@@ -45,5 +45,16 @@ TEST(PreStop, WithoutAdviceWaitsForAWholeCluster) {
   EXPECT_FALSE(QuorumNeedsNode(view, 1));
 }
 
+TEST(PreStop, AStandbyWaitsOnlyWhileItStillVotes) {
+  v1::ClusterView view = ViewOfVoters(4);
+  view.mutable_shards(0)->set_health(v1::SHARD_HEALTH_DEGRADED);
+  v1::Member* const standby = view.mutable_members(3);
+  standby->set_state(v1::MEMBER_STATE_LEARNER);
+  standby->mutable_standby()->set_node_id(4);
+  EXPECT_FALSE(QuorumNeedsNode(view, 4));
+  standby->mutable_status()->add_replicas()->set_votes(true);
+  EXPECT_TRUE(QuorumNeedsNode(view, 4));
+}
+
 }  // namespace
 }  // namespace holdfast

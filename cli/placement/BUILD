@@ -3,7 +3,11 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/cluster:placement_commands_test"],
+    end_to_end = [
+        "//tests/cluster:placement_commands_test",
+        "//tests/cluster:switchover_commands_test",
+        "//tests/cluster:switchover_test",
+    ],
     test_options = {"spread_names_test": {"data": ["testdata/spread_names.golden"]}},
     unit = "cold",
     deps = [

@@ -277,6 +277,26 @@ holdfast_python_test(
     tags = ["no-tsan"],
 )
 
+[holdfast_python_test(
+    name = name,
+    size = "large",
+    srcs = [
+        "//tests/api/guards:terminal.py",
+        "//tests/harness:python",
+    ],
+    args = [
+        "$(rootpath //server:holdfast)",
+        case,
+    ],
+    data = ["//server:holdfast"],
+    main = "switchover_test.py",
+    tags = ["no-tsan"] + tags,
+) for name, case, tags in [
+    ("switchover_test", "LoadTest", []),
+    ("switchover_commands_test", "CommandsTest", []),
+    ("switchover_interruption_test", "InterruptionTest", ["slow"]),
+]]
+
 holdfast_python_test(
     name = "same_settings_test",
     size = "large",
