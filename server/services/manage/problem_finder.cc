@@ -25,6 +25,7 @@ namespace {
 
 constexpr absl::Duration kFoundProblemsAreFreshFor = absl::Seconds(1);
 constexpr absl::Duration kScheduleReadRestMax = absl::Minutes(1);
+constexpr absl::Duration kSearchWaitsForStranded = absl::Milliseconds(500);
 constexpr int64_t kScheduleReadRestFactor = 100;
 constexpr LogDuration kWorkerIsBlockedAfter = LogDuration::Seconds(10);
 constexpr LogDuration kOpenBatchIsForgottenAfter = LogDuration::Seconds(3600);
@@ -124,6 +125,22 @@ FoundProblem ProblemOfHeldGroups(const SuspendedGroups& held) {
   return problem;
 }
 
+FoundProblem ProblemOfStrandedJobs(const StrandedJobs& stranded) {
+  const bool is_one = stranded.jobs == 1;
+  FoundProblem problem = {
+      .kind = ProblemKind::kWorkflowStranded,
+      .queues = {stranded.queue},
+      .message = absl::StrCat("queue '", stranded.queue, "' has ",
+                              stranded.may_be_more ? "at least " : "", stranded.jobs,
+                              is_one ? " suspended job that waits" : " suspended jobs that wait",
+                              " for a child or a result that a failover, recovery or restore has "
+                              "lost. To resume ",
+                              is_one ? "it" : "them", ", run \"",
+                              RetrySuspendedCommand(stranded.queue, stranded.ids), "\"")};
+  FillWallTime(stranded.since, &problem.since);
+  return problem;
+}
+
 FoundProblem ProblemOfStuckLane(const LaneFacts& facts) {
   const LaneView& lane = facts.view;
   if (EndsOf(lane).kind() != LaneKind::kJobs) return ProblemOfStuckWorkflows(lane);
@@ -169,6 +186,7 @@ void ProblemFinder::Stop() {
     absl::MutexLock lock(&mutex_);
     stopped_ = true;
   }
+  stranded_.Stop();
   loop_.Stop();
 }
 
@@ -194,6 +212,12 @@ void ProblemFinder::Search() {
   found.insert(found.end(), schedules_.begin(), schedules_.end());
   found.insert(found.end(), batches_.begin(), batches_.end());
   found.insert(found.end(), groups_.begin(), groups_.end());
+  if (details() != nullptr) {
+    for (const StrandedJobs& jobs :
+         stranded_.Find(queues_with_suspended_, kSearchWaitsForStranded)) {
+      found.push_back(ProblemOfStrandedJobs(jobs));
+    }
+  }
   absl::MutexLock lock(&mutex_);
   found_ = std::make_shared<std::vector<FoundProblem>>(std::move(found));
   next_search_ = MonotonicTime::Now() + kFoundProblemsAreFreshFor;
@@ -239,7 +263,7 @@ std::vector<DoubtfulSchedule> ProblemFinder::ReadSchedules(std::span<const Shard
 
 LaneFacts ProblemFinder::ReadDetails(LaneView lane) {
   LaneFacts facts = {.view = std::move(lane)};
-  BlockingEngine* const engine = engine_ != nullptr ? engine_ : shards_.details;
+  BlockingEngine* const engine = details();
   if (engine == nullptr) return facts;
   QueueResult target = engine->Ask(QueueQuery{.queue = facts.view.target, .stale = true});
   if (!target.queues.empty()) facts.target = std::move(target.queues.front());
@@ -275,7 +299,7 @@ void ProblemFinder::AddSuspendedGroups(std::span<const ShardId> shards) {
                                          : shards_.ask(shards, query))
                          .front());
   };
-  for (const SuspendedGroups& held : FindSuspendedGroups(ask)) {
+  for (const SuspendedGroups& held : FindSuspendedGroups(ask, &queues_with_suspended_)) {
     if (groups_.size() < kQueuesWithHeldGroupsMax) groups_.push_back(ProblemOfHeldGroups(held));
   }
 }
@@ -298,6 +322,7 @@ void ProblemFinder::ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards
   if (engine_ != nullptr) AddOpenBatches({});
   for (const ShardId& shard : shards) AddOpenBatches({&shard, 1});
   groups_.clear();
+  queues_with_suspended_.clear();
   if (engine_ != nullptr) AddSuspendedGroups({});
   for (const ShardId& shard : shards) AddSuspendedGroups({&shard, 1});
   const MonotonicTime end = MonotonicTime::Now();

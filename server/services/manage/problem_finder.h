@@ -1,6 +1,7 @@
 // Finds the problems that a survey of the queues does not show: stuck or blocked workers of all
-// nodes, jobs that are stuck in the outbox, forgotten batches, groups behind suspended jobs, and
-// doubtful schedules. It searches only when asked, on a thread that starts with the first search.
+// nodes, jobs that are stuck in the outbox, forgotten batches, groups behind suspended jobs,
+// stranded workflows, and doubtful schedules. It searches only when asked, on a thread that starts
+// with the first search.
 //
 // Bounds: a result is reused for a second. Schedules, batches and groups are read for at most 1 %
 // of the time, or once a minute if that is more. Each search has a limit of 1,000 results.
@@ -26,6 +27,7 @@
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "server/net/lazy_loop.h"
 #include "server/services/manage/blocking_engine.h"
+#include "server/services/manage/stranded_watch.h"
 #include "server/services/metrics/problem.h"
 #include "server/services/why/wait_facts.h"
 
@@ -82,16 +84,19 @@ class ProblemFinder {
   void AddOpenBatches(std::span<const ShardId> shards);
   void AddSuspendedGroups(std::span<const ShardId> shards);
   void ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards);
+  BlockingEngine* details() const { return engine_ != nullptr ? engine_ : shards_.details; }
   bool IsStopped();
 
   BlockingEngine* const engine_ = nullptr;  // nullptr: shards_ answers
   const Shards shards_ = {};
   const StuckWorkers stuck_workers_;
+  StrandedWatch stranded_{details()};
 
   // On the loop.
   std::vector<FoundProblem> schedules_;
   std::vector<FoundProblem> batches_;
   std::vector<FoundProblem> groups_;
+  std::vector<std::string> queues_with_suspended_;
   MonotonicTime next_read_;
 
   absl::Mutex mutex_;

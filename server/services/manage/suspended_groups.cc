@@ -1,6 +1,7 @@
 #include "server/services/manage/suspended_groups.h"
 
 #include <cstddef>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -47,17 +48,17 @@ SuspendedGroups SearchGroupsOf(const QueueRecord& queue,
 
 }  // namespace
 
-std::vector<SuspendedGroups> FindSuspendedGroups(absl::FunctionRef<QueryResult(const Query&)> ask) {
+std::vector<SuspendedGroups> FindSuspendedGroups(absl::FunctionRef<QueryResult(const Query&)> ask,
+                                                 std::vector<std::string>* queues) {
   std::vector<SuspendedGroups> found;
   int group_pages_left = kGroupPagesSearchedMax;
   QueueListQuery query = {.after = "", .prefix = "", .limit = 1000, .stale = true};
   for (int page = 0; page < kQueuePagesSearchedMax; ++page) {
     const QueryResult result = ask(query);
     for (const QueueRecord& queue : result.queues) {
-      if (queue.flow->suspended == 0 ||
-          queue.groups->waiting[static_cast<size_t>(GroupWait::kRetry)] == 0) {
-        continue;
-      }
+      if (queue.flow->suspended == 0) continue;
+      queues->push_back(queue.name);
+      if (queue.groups->waiting[static_cast<size_t>(GroupWait::kRetry)] == 0) continue;
       SuspendedGroups held = SearchGroupsOf(queue, ask, &group_pages_left);
       if (held.groups > 0) found.push_back(std::move(held));
     }

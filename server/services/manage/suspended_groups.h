@@ -24,7 +24,9 @@ struct SuspendedGroups {
   LogDuration waited = {};
 };
 
-std::vector<SuspendedGroups> FindSuspendedGroups(absl::FunctionRef<QueryResult(const Query&)> ask);
+// Also appends the names of all queues that have suspended jobs to `queues`.
+std::vector<SuspendedGroups> FindSuspendedGroups(absl::FunctionRef<QueryResult(const Query&)> ask,
+                                                 std::vector<std::string>* queues);
 
 }  // namespace holdfast
 

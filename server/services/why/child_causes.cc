@@ -26,7 +26,8 @@ WaitCause CauseOfOpenCall(const WaitFacts& facts, const MayInspectFn& may_inspec
                                                          " open children have ended"),
                      .since = SuspendedSince(job),
                      .open_children = open};
-  const char* const lead = open == 1 ? ". That is " : ". The oldest is ";
+  const char* lead = awaited.is_missing ? ". One is " : ". The oldest is ";
+  if (open == 1) lead = ". That is ";
   if (!awaited.call.queue.empty() && !may_inspect(awaited.call.queue)) {
     // The step stays hidden too, because an unnamed one has the name of its queue.
     absl::StrAppend(&cause.message, lead, "in another queue");
@@ -44,9 +45,8 @@ WaitCause CauseOfOpenCall(const WaitFacts& facts, const MayInspectFn& may_inspec
   // A purge reports its children in the background, and so does a child that cancels its own.
   cause.message +=
       ". The child is neither in its queue nor in transit. Unless it was just purged or cancelled, "
-      "a forced recovery has lost it, and a retry of the parent sends it again";
-  cause.command = absl::StrCat("holdfast jobs retry --queue ", QuotedWord(facts.queue_name),
-                               " --state suspended --id ", job.id.value());
+      "a failover, recovery or restore has lost it, and a retry of the parent sends it again";
+  cause.command = RetrySuspendedCommand(facts.queue_name, {&job.id, 1});
   return cause;
 }
 

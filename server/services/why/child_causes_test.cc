@@ -20,6 +20,7 @@ namespace holdfast {
 namespace {
 
 // Job N is in the queue "qN". If it is suspended, it has called job N + 1 as the step "next".
+// With two steps, it has also made a call whose child is in no queue.
 class ChildCausesTest : public testing::Test {
  protected:
   ChildCausesTest() {
@@ -51,8 +52,11 @@ class ChildCausesTest : public testing::Test {
     } else if (const auto* const steps = std::get_if<StepListQuery>(&query)) {
       id = steps->job.value();
       const std::string queue = absl::StrCat("q", id + 1);
-      result.step_rows = {EncodeStepRow(
-          {now_, EncodeStep({.kind = StepKind::kCall, .name = "next", .queue = queue})})};
+      for (const char* const name : {"next", "lost"}) {
+        if (result.step_rows.size() == jobs_.at(id).kin.steps) break;
+        result.step_rows.push_back(EncodeStepRow(
+            {now_, EncodeStep({.kind = StepKind::kCall, .name = name, .queue = queue})}));
+      }
     } else if (const auto* const queue = std::get_if<QueueQuery>(&query)) {
       result.queues.emplace_back().name = queue->queue;
     }
@@ -114,6 +118,18 @@ TEST_F(ChildCausesTest, ChildIsMissingOnlyIfNoLaneCanHoldIt) {
   lanes_ = {{.target = "*other", .source = shard}, {.target = "q3", .source = "q2"}};
   ASSERT_EQ(Why(), "children 2 q2;child_missing 0 q3;");
   EXPECT_EQ(causes_[1].command, "holdfast jobs retry --queue q2 --state suspended --id 2");
+}
+
+TEST_F(ChildCausesTest, LiveChildDoesNotHideALaterOneThatIsMissing) {
+  Add(2, JobState::kBuried);
+  jobs_[1].kin.steps = jobs_[1].kin.open_children = 2;
+  ASSERT_EQ(Why(), "child_missing 0 q2;");
+  EXPECT_EQ(causes_[0].step, "lost");
+  lanes_ = {{.target = "*q2", .source = ShardEnd(ShardOfLaneEnd("q1", engine_.Info().shards))}};
+  EXPECT_EQ(Why(), "children 2 q2;buried 2 q2;");
+  lanes_ = {};
+  jobs_[1].kin.open_children = 1;
+  EXPECT_EQ(Why(), "children 2 q2;buried 2 q2;");
 }
 
 }  // namespace

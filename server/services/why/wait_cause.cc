@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -247,6 +248,13 @@ std::string_view NameOf(WaitKind kind) { return kWaitKindNames[static_cast<size_
 std::string CloseBatchCommand(const BatchRow& batch) {
   return absl::StrCat("holdfast batch close ", batch.name.starts_with('-') ? "-- " : "",
                       QuotedWord(batch.queue), " ", QuotedWord(batch.name));
+}
+
+std::string RetrySuspendedCommand(const std::string& queue, std::span<const JobId> ids) {
+  std::string command =
+      absl::StrCat("holdfast jobs retry --queue ", QuotedWord(queue), " --state suspended");
+  for (const JobId id : ids) absl::StrAppend(&command, " --id ", id.value());
+  return command;
 }
 
 bool HasSubject(const WaitFacts& facts) {

@@ -6,6 +6,7 @@
 #define HOLDFAST_SERVER_SERVICES_WHY_WAIT_CAUSE_H_
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -76,6 +77,8 @@ inline constexpr LogDuration kLaneIsStuckAfter = LogDuration::Seconds(60);
 
 // The command that closes the batch.
 std::string CloseBatchCommand(const BatchRow& batch);
+// The command that replays these suspended jobs of the queue. Without ids, it replays all.
+std::string RetrySuspendedCommand(const std::string& queue, std::span<const JobId> ids);
 
 // False if there is no such job, or no such queue and no job on its way from or to it.
 bool HasSubject(const WaitFacts& facts);

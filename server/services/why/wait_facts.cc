@@ -1,6 +1,7 @@
 #include "server/services/why/wait_facts.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -22,6 +23,7 @@ namespace holdfast {
 namespace {
 
 constexpr uint32_t kFirstGroupsExamined = 16;
+constexpr size_t kLaterCallsExamined = 16;
 
 // Whether the child that `parent` awaits, or its result, can be in the lane. `shard`: the parent's.
 bool MayHoldChild(const LaneView& lane, const std::string& shard, const WaitFacts& parent) {
@@ -52,6 +54,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
  private:
   void Next() {
+    if (steps_.empty() && after_steps_ && facts_.status.ok()) std::exchange(after_steps_, {})();
     if (steps_.empty()) return std::move(done_)(std::move(facts_));
     const std::function<void()> step = std::move(steps_.front());
     steps_.pop_front();
@@ -158,25 +161,47 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
       facts_.status = calls_.Add(result.step_rows);
       if (!facts_.status.ok()) return;
       if (calls_.rows() < job.kin.steps) return result.step_rows.empty() ? void() : PlanSteps();
-      const std::vector<OpenCalls::Call> open = calls_.Open();
-      if (open.empty()) return PlanLossOfChild();
-      facts_.awaited.call = open.front();
-      if (!sources_.may_inspect(open.front().queue)) return;
-      // A child goes from a lane to its queue, to another lane and to its parent. A search in that
-      // order cannot miss one that is moving.
-      PlanChildInQueue([this] {
-        PlanChildInLanes([this] {
-          PlanChildInQueue([this] { PlanChildInLanes([this] { PlanLossOfChild(); }); });
-        });
-      });
+      open_ = calls_.Open();
+      if (open_.empty()) return PlanLossOfChild();
+      facts_.awaited.call = open_.front();
+      // With more open calls than the job waits for, it may not need the lost one.
+      if (depth_ == 0 && open_.size() <= job.kin.open_children) {
+        after_steps_ = [this] { PlanLaterCall(1); };
+      }
+      if (sources_.may_inspect(open_.front().queue))
+        PlanChildInQueue([this] { PlanAbsentChild(); });
     });
   }
 
+  // A child goes from a lane to its queue, to another lane and to its parent. A search in that
+  // order cannot miss one that is moving.
+  void PlanAbsentChild() {
+    PlanChildInLanes(
+        [this] { PlanChildInQueue([this] { PlanChildInLanes([this] { PlanLossOfChild(); }); }); });
+  }
+
+  // The oldest child may be slow, while a later one is lost. Follows the first that is absent.
+  void PlanLaterCall(size_t place) {
+    if (facts_.awaited.is_missing || place == open_.size() || place > kLaterCallsExamined) return;
+    if (!sources_.may_inspect(open_[place].queue)) return PlanLaterCall(place + 1);
+    PlanAny(QueryForChild(open_[place]), [this, place](const JobResult& result) {
+      if (!result.status.ok()) return;
+      if (!result.jobs.empty()) return PlanLaterCall(place + 1);
+      after_steps_ = [this, oldest = std::exchange(facts_.awaited, {.call = open_[place]})] {
+        if (!facts_.awaited.is_missing) facts_.awaited = oldest;
+      };
+      PlanAbsentChild();
+    });
+  }
+
+  JobKeyQuery QueryForChild(const OpenCalls::Call& call) const {
+    return {.queue = call.queue,
+            .dedup_key = ChildKey(facts_.subject.job, call.name),
+            .with_payload = false};
+  }
+
   void PlanChildInQueue(std::function<void()> if_absent) {
-    const OpenCalls::Call& call = facts_.awaited.call;
-    const JobKeyQuery query = {.queue = call.queue,
-                               .dedup_key = ChildKey(facts_.subject.job, call.name),
-                               .with_payload = false};
+    const JobKeyQuery query = QueryForChild(facts_.awaited.call);
     PlanAny(query, [this, if_absent = std::move(if_absent)](const JobResult& result) {
       if (result.status.ok()) {
         return result.jobs.empty() ? if_absent() : PlanChild(result.jobs.front().job.id);
@@ -361,7 +386,9 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   absl::AnyInvocable<void(WaitFacts) &&> done_;
   WaitFacts facts_;
   OpenCalls calls_;
+  std::vector<OpenCalls::Call> open_;
   std::deque<std::function<void()>> steps_;
+  std::function<void()> after_steps_;  // may plan further ones
 };
 
 }  // namespace

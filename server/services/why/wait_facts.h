@@ -108,8 +108,9 @@ inline constexpr uint32_t kJobsAheadCountedMax = 100;
 
 struct WaitFacts;
 
-// The oldest open call of a suspended job. If its child is not found, and is neither in transit nor
-// missing, then it is moving, or the reader may not inspect its queue.
+// The oldest open call of a suspended job, or one of the next 16 if its child is missing. If the
+// child is not found, and is neither in transit nor missing, then it is moving, or the reader may
+// not inspect its queue.
 struct CallFacts {
   OpenCalls::Call call = {};  // empty if none is open
   std::shared_ptr<const WaitFacts> child = nullptr;
