@@ -140,6 +140,7 @@ cc_binary(
         ":runs",
         "//base/testing",
         "//tests/sim/scale",
+        "//tests/sim/scale/standby",
         "@cli11",
     ],
 )

@@ -128,6 +128,20 @@ constexpr Column kColumns[] = {
     {"nodes sick for good", &RunStats::sick_nodes},
     {"shards stopped for good", &RunStats::stopped_shards},
     {"batches, ticks and pushes beside them", &RunStats::chores},
+    {"acknowledgements on protected standbys", &RunStats::protected_acknowledgements},
+    {"gaps on unprotected ones", &RunStats::unprotected_gaps},
+    {"lags compared", &RunStats::standby_lags},
+    {"barriers probed", &RunStats::standby_barriers},
+    {"transfers timed", &RunStats::timed_transfers},
+    {"transfers past a dead standby", &RunStats::skipping_transfers},
+    {"calls faster than a standby", &RunStats::local_calls},
+    {"standbys protected at the end", &RunStats::protected_standbys},
+    {"switch-overs", &RunStats::switch_overs},
+    {"calls timed in them", &RunStats::switch_over_calls},
+    {"hand-overs timed in them", &RunStats::far_hand_overs},
+    {"starts after a failover", &RunStats::held_starts},
+    {"nodes fenced", &RunStats::fenced_nodes},
+    {"rejections by other clusters", &RunStats::false_fences},
 };
 
 std::string WithCommas(uint64_t n) {

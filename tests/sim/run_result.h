@@ -129,6 +129,20 @@ struct RunStats {
   uint64_t sick_nodes = 0;
   uint64_t stopped_shards = 0;
   uint64_t chores = 0;
+  uint64_t protected_acknowledgements = 0;
+  uint64_t unprotected_gaps = 0;
+  uint64_t standby_lags = 0;
+  uint64_t standby_barriers = 0;
+  uint64_t timed_transfers = 0;
+  uint64_t skipping_transfers = 0;
+  uint64_t local_calls = 0;
+  uint64_t protected_standbys = 0;
+  uint64_t switch_overs = 0;
+  uint64_t switch_over_calls = 0;
+  uint64_t far_hand_overs = 0;
+  uint64_t held_starts = 0;
+  uint64_t fenced_nodes = 0;
+  uint64_t false_fences = 0;
   uint64_t heal_micros = 0;      // the sum, and the longest, of the time from healing to progress
   uint64_t heal_micros_max = 0;  // of one run
 

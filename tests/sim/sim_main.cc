@@ -21,6 +21,7 @@
 #include "tests/sim/scale/hundred_run.h"
 #include "tests/sim/scale/lasting_run.h"
 #include "tests/sim/scale/placement_run.h"
+#include "tests/sim/scale/standby/standby_run.h"
 #include "tests/sim/seed_pool.h"
 #include "tests/sim/shrink.h"
 
@@ -99,6 +100,9 @@ std::vector<Choice> Choices() {
   choices.push_back({.name = "lasting",
                      .what = "faults that never heal, beside a healthy majority",
                      .run = scale::RunLasting});
+  choices.push_back({.name = "standby",
+                     .what = "standbys in another region, switch-overs and the fence",
+                     .run = scale::RunStandby});
   const auto hundred = [](uint64_t seed, std::FILE* trace) {
     ChildProcess::BeforeRun(10);
     return scale::RunHundred(seed, trace);

@@ -97,7 +97,7 @@ void Cluster::Disturb(int64_t span) {
 
 bool Cluster::IsCalmAt(NodeId id, int64_t since) const {
   const Node& at = node(id);
-  return IsCalm(since) && Serves(id) && at.fate() == Node::Fate::kMember &&
+  return IsCalm(since) && !is_stretched_ && Serves(id) && at.fate() == Node::Fate::kMember &&
          at.started_at() + kSettlingIn <= since;
 }
 

@@ -14,6 +14,8 @@
 #include "absl/status/statusor.h"
 #include "base/prng.h"
 #include "base/types.h"
+#include "replication/node/log_write.h"
+#include "replication/raft/types.h"
 #include "server/cluster/members/member_change.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/placement/placement_table.h"
@@ -35,6 +37,12 @@ class Cluster {
   struct Hooks {
     std::function<void(NodeId)> on_exit = nullptr;
     std::function<void(Step, NodeId)> on_step = nullptr;
+    std::function<void(NodeId)> on_fenced = nullptr;
+    // Once for each entry, in order.
+    std::function<void(ShardId, const raft::Entry&)> on_committed = nullptr;
+    std::function<void(NodeId, const LogWrite&)> on_synced = nullptr;
+    std::function<void(NodeId, ShardId, const raft::Message&)> on_sent = nullptr;
+    std::function<void(NodeId, ShardId)> on_leader_start = nullptr;
   };
 
   // Starts the founders.
@@ -63,8 +71,12 @@ class Cluster {
   void Disturb(int64_t span);
   // Whether all faults were over, and the cluster had time to recover, by `since`.
   bool IsCalm(int64_t since) const { return since >= calm_from_; }
-  // Also, the node has been a running member for long enough.
+  int64_t calm_from() const { return calm_from_; }
+  // Also, the node has been a running member for long enough, and the cluster is not stretched.
   bool IsCalmAt(NodeId id, int64_t since) const;
+  // From now on, the clients' commands may have to cross regions.
+  void Stretch() { is_stretched_ = true; }
+  bool is_stretched() const { return is_stretched_; }
   // The node's clients leave it for good, although it may run.
   void Desert(NodeId id);
   bool Serves(NodeId id) const { return node(id).process() != nullptr && !deserted_.contains(id); }
@@ -94,6 +106,7 @@ class Cluster {
   PlacementTable first_table_;
   MembersView members_;
   int64_t calm_from_ = 0;
+  bool is_stretched_ = false;
   std::set<NodeId> deserted_;
   std::set<ShardId> given_up_;
 };

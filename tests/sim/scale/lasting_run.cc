@@ -16,7 +16,6 @@
 namespace holdfast::sim::scale {
 namespace {
 
-constexpr int64_t kForGood = 10'000 * kSecond;
 // The leaders are balanced by then.
 constexpr int64_t kWarmUp = 9 * kSecond;
 constexpr int64_t kEpisodesFor = 18 * kSecond;

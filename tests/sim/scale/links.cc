@@ -35,6 +35,12 @@ Connection Links::Find(NodeId from, NodeId to) const {
   return {from, to, to == NodeId() ? 0 : At(from, to).number};
 }
 
+bool Links::AreFarApart(NodeId one, NodeId other) const {
+  const Shape& shape = cluster_->shape();
+  return !shape.distances.empty() &&
+         (one.value() > shape.founders) != (other.value() > shape.founders);
+}
+
 void Links::Carry(const Connection& connection, Stream stream, ShardId shard, Task arrive) {
   Link& link = At(connection.from, connection.to);
   if (connection.number == 0 || link.number != connection.number) return;
@@ -49,7 +55,14 @@ void Links::Carry(const Connection& connection, Stream stream, ShardId shard, Ta
   int64_t at = std::max(world.now(), link.cut_until) + 50;
   at += DrawUpTo(random_, cluster_->shape().delay_max);
   if (world.now() < weather_.delay_until) at += DrawUpTo(random_, 300 * kMillisecond);
-  int64_t& busy_until = link.busy_until[static_cast<size_t>(stream)];
+  const bool is_far = AreFarApart(connection.from, connection.to);
+  if (is_far) at += cluster_->shape().distances[shard.value()];
+  if (is_far && stream == Stream::kRaft) {
+    const Jam& held = jam(connection.to, shard);
+    at = std::max(at + (world.now() < held.slow_until ? held.slow_by : 0), held.stalled_until);
+  }
+  int64_t& busy_until =
+      is_far ? link.far_busy_until[{stream, shard}] : link.busy_until[static_cast<size_t>(stream)];
   busy_until = std::max(busy_until, at);
   const NodeId receiver = goes_back ? connection.from : connection.to;
   world.After(busy_until - world.now(), [this, &link, number = connection.number, receiver, shard,
@@ -62,6 +75,10 @@ void Links::Carry(const Connection& connection, Stream stream, ShardId shard, Ta
 bool Links::SendRaft(NodeId from, NodeId to, std::vector<PeerEnvelope> messages) {
   World& world = cluster_->world();
   const ShardId shard = messages.front().shard;
+  if (AreFarApart(from, to) && messages.size() > 1) {
+    for (PeerEnvelope& envelope : messages) SendRaft(from, to, {std::move(envelope)});
+    return Find(from, to).number != 0;
+  }
   for (const PeerEnvelope& envelope : messages) Remember(from, to, envelope);
   const Connection connection = Find(from, to);
   if (connection.number == 0) return false;
@@ -148,8 +165,13 @@ void Links::Dial(NodeId from, NodeId to, int64_t pause) {
 bool Links::Greet(NodeId from, NodeId to) {
   const Node& caller = cluster_->node(from);
   const Node& called = cluster_->node(to);
-  if (!caller.is_awake() || !called.is_awake()) return false;
+  if (!caller.is_awake()) return false;
   if (At(from, to).is_refused || At(from, to).cut_until > cluster_->world().now()) return false;
+  if (const auto stranger = strangers_.find(to); stranger != strangers_.end()) {
+    cluster_->world().stats().false_fences += stranger->second != called.replica() ? 1 : 0;
+    caller.process()->OnRefused(to, stranger->second);
+  }
+  if (!called.is_awake()) return false;
   if (Expects(caller, called) && Expects(called, caller)) return true;
   // After a refusal, the daemon asks the others for their members.
   caller.process()->Learn(called.process()->members());

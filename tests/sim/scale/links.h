@@ -1,7 +1,8 @@
 // The connections between the nodes, as PeerTransport has them: each node dials each other one.
 //
 // A stream delivers in order and at most once. Across a cut, data waits, and the connection breaks
-// if the cut lasts. Only Raft messages are also lost, reordered and repeated one by one.
+// if the cut lasts. Only Raft messages are also lost, reordered and repeated one by one. Between
+// regions, each shard has its own streams.
 //
 // Thread-safety: thread-compatible. Ownership: the cluster owns it.
 
@@ -43,6 +44,13 @@ class Links {
     bool has_old_nodes = false;  // they know neither detours nor checks of disks
   };
 
+  // Holds up one shard's Raft messages to a node from the other region.
+  struct Jam {
+    int64_t stalled_until = 0;
+    int64_t slow_until = 0;
+    int64_t slow_by = 0;
+  };
+
   explicit Links(Cluster* cluster);
 
   Connection Find(NodeId from, NodeId to) const;
@@ -63,7 +71,11 @@ class Links {
   void Break(NodeId from, NodeId to);
   // Breaks the connection, and lets every later dial fail.
   void Refuse(NodeId from, NodeId to);
+  // From now on, a node of another cluster has this node's address, and rejects every handshake.
+  // `superseded_by`: as in PeerChange. REQUIRES: the node is down for good.
+  void PutStranger(NodeId node, ReplicaId superseded_by) { strangers_[node] = superseded_by; }
   Weather& weather() { return weather_; }
+  Jam& jam(NodeId to, ShardId shard) { return jams_[{to, shard}]; }
 
   // Whether the two could talk at all times from `since` on.
   bool WereConnected(NodeId one, NodeId other, int64_t since) const;
@@ -80,6 +92,7 @@ class Links {
     int64_t cut_until = 0;
     int64_t sound_since = 0;
     std::array<int64_t, 5> busy_until = {};  // by Stream
+    std::map<std::pair<Stream, ShardId>, int64_t> far_busy_until = {};
   };
   struct Past {
     NodeId from;
@@ -90,6 +103,7 @@ class Links {
   const Link& At(NodeId from, NodeId to) const {
     return links_[from.value() * width_ + to.value()];
   }
+  bool AreFarApart(NodeId one, NodeId other) const;
   void Dial(NodeId from, NodeId to, int64_t pause);
   bool Greet(NodeId from, NodeId to);
   void TimeOut(const Connection& connection, int64_t span);
@@ -103,6 +117,8 @@ class Links {
   std::vector<uint64_t> sent_;
   uint64_t connections_ = 0;
   Weather weather_;
+  std::map<std::pair<NodeId, ShardId>, Jam> jams_;
+  std::map<NodeId, ReplicaId> strangers_;
   // A sample of what was sent to each replica.
   std::map<std::pair<NodeId, ShardId>, std::vector<Past>> past_;
 };

@@ -27,7 +27,10 @@ class Operator {
   // REQUIRES: the deed is one of the operator's.
   void Do(const Act& act);
   // These are tried until they succeed.
+  void Insist(const MemberChange& change, const std::function<void(const MembersView&)>& then);
   void Add(MemberState as);
+  // REQUIRES: the node is invited.
+  void Join(Node* node);
   void Remove(Node* node);
   // REQUIRES: the node is down, and has a new disk.
   void Replace(Node* node);
@@ -48,8 +51,6 @@ class Operator {
   };
 
   void Try(const std::shared_ptr<Attempt>& attempt);
-  void Insist(const MemberChange& change, const std::function<void(const MembersView&)>& then);
-  void Join(Node* node);
   // One try.
   void Change(const PlacementChange& change);
   void Later(int64_t span, std::function<void()> what);

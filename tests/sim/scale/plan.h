@@ -40,6 +40,8 @@ struct Shape {
   int64_t flush_every = kSecond;
   uint64_t keep_bytes = 1 << 20;  // of the log, for followers
   bool echoes = false;            // the links keep some messages for Deed::kEcho
+  // If not empty, the spares are in another region. A message of each shard takes so long to cross.
+  std::vector<int64_t> distances = {};
 };
 
 enum class Deed : uint8_t {

@@ -104,6 +104,9 @@ ClusterAssembly::Options Process::AssemblyOptions() {
     cluster_->world().Trace("node ", id().value(), ": detour to ", node.value(), " via ",
                             via.value());
   };
+  options.hooks.on_fenced = [this](NodeId) {
+    if (cluster_->hooks().on_fenced) cluster_->hooks().on_fenced(id());
+  };
   options.hooks.on_left = [this](const ClusterMember& member) {
     cluster_->ChangeMembers(
         this, {.kind = MemberChange::Kind::kForget, .node = member.node, .disk = member.disk},
@@ -151,6 +154,17 @@ void Process::OnPeerChange(NodeId peer, PeerChange::Kind kind) {
     loops_[i]->Post([this, i, connection, is_up = kind == PeerChange::Kind::kUp] {
       is_up ? ports_[i]->OnConnected(connection) : ports_[i]->OnDisconnected(connection.to);
     });
+  }
+}
+
+void Process::OnRefused(NodeId peer, ReplicaId superseded_by) {
+  const PeerChange change = {.kind = PeerChange::Kind::kRefused,
+                             .node = peer,
+                             .replica = {},
+                             .why = "it belongs to another cluster",
+                             .superseded_by = superseded_by};
+  for (const ClusterAssembly::LoopParts& loop : assembly_->loops()) {
+    loop.executor->Post([&loop, change] { loop.detours->OnPeerChange(change); });
   }
 }
 

@@ -62,6 +62,7 @@ class Process final {
   // Follows `members` if they are newer.
   void Learn(const MembersView& members);
   void OnPeerChange(NodeId peer, PeerChange::Kind kind);
+  void OnRefused(NodeId peer, ReplicaId superseded_by);
   // The whole process runs nothing for `span`.
   void Pause(int64_t span);
   // No read or write ends for `span`.

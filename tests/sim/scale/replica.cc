@@ -90,6 +90,7 @@ absl::Status Replica::Store(const std::optional<LogWrite>& write) {
   write->AddTo(id_, &batch);
   absl::Status status = node.disk().log.Write(batch, SyncMode::kNow);
   status.ok() ? judge_->OnStored(self_, *write) : OnFatal(status);
+  if (cluster_->hooks().on_synced) cluster_->hooks().on_synced(node.id(), *write);
   return status;
 }
 
@@ -120,6 +121,7 @@ void Replica::Step(PeerMessage message) {
 
 void Replica::Send(PeerMessage message) {
   judge_->OnSent(self_, message.message);
+  if (cluster_->hooks().on_sent) cluster_->hooks().on_sent(process_->id(), id_, message.message);
   process_->assembly().Send(id_, std::move(message), nullptr);
 }
 
@@ -147,6 +149,7 @@ void Replica::ShowState() {
 
 void Replica::OnLeaderStart(Term term) {
   judge_->OnLeaderStart(*this, term);
+  if (cluster_->hooks().on_leader_start) cluster_->hooks().on_leader_start(process_->id(), id_);
   shard().OnLeaderStart(term);
 }
 

@@ -129,6 +129,7 @@ void ShardJudge::OnCommitted(Replica& replica, const raft::Entry& entry) {
   const Term term = status.has_value() ? status->hard_state.term : entry.term;
   checker_.OnCommit(replica.self(), Previous(entry.index),
                     {entry.index, term, raft::Role::kFollower, {}}, log);
+  if (is_new && cluster_->hooks().on_committed) cluster_->hooks().on_committed(shard_, entry);
   if (entry.type == raft::EntryType::kConfiguration) {
     const std::optional<raft::Configuration> now = raft::DecodeConfiguration(*entry.data);
     CHECK(now.has_value());

@@ -49,6 +49,8 @@ class ShardJudge final : private RaftChecker::Disks {
   Replica* Leader() const;
   // When the newest term began.
   int64_t led_since() const { return led_since_; }
+  // What the replica has synced.
+  const LogImage& LogOf(ReplicaId replica) { return records_[replica].log; }
   // When a leader last logged that the node was lost; -1: never.
   int64_t LostAt(NodeId node) const;
 

@@ -31,6 +31,7 @@ namespace holdfast::sim::scale {
 // Times and spans are in microseconds.
 inline constexpr int64_t kMillisecond = 1'000;
 inline constexpr int64_t kSecond = 1'000'000;
+inline constexpr int64_t kForGood = 10'000 * kSecond;  // longer than any run
 
 // Uniform in [0, most].
 inline int64_t DrawUpTo(Prng& random, int64_t most) {
