@@ -73,14 +73,16 @@ bool HasBrokenLinkInRegion(const v1::ClusterView& view, const v1::Member& member
   });
 }
 
-std::string UnprotectedStandbysText(const v1::ClusterView& view) {
-  std::vector<uint64_t> nodes;
+// In an idle cluster, a standby that is down lacks nothing, and so stays protected.
+std::string TroubledStandbysText(const v1::ClusterView& view) {
+  std::vector<std::string> troubles;
   for (const v1::Member& member : view.members()) {
-    if (member.has_standby() && !member.standby().is_protected()) nodes.push_back(member.node_id());
+    const bool is_protected = member.standby().is_protected();
+    if (!member.has_standby() || (is_protected && member.connected())) continue;
+    troubles.push_back(absl::StrCat("standby ", member.node_id(),
+                                    is_protected ? " is missing" : " is not protected"));
   }
-  if (nodes.empty()) return "";
-  return absl::StrCat(nodes.size() == 1 ? "standby " : "standbys ", absl::StrJoin(nodes, ", "),
-                      nodes.size() == 1 ? " is" : " are", " not protected");
+  return absl::StrJoin(troubles, ", and ");
 }
 
 ClusterHealth HealthWithoutStandbys(const v1::ClusterView& view) {
@@ -195,7 +197,7 @@ std::string RiskOfDemotion(const v1::ClusterView& view, uint64_t node) {
 
 ClusterHealth HealthOf(const v1::ClusterView& view) {
   ClusterHealth health = HealthWithoutStandbys(view);
-  const std::string standbys = UnprotectedStandbysText(view);
+  const std::string standbys = TroubledStandbysText(view);
   // Without leaders, no standby is protected.
   if (standbys.empty() || health.exit_code == kExitNoLeader) return health;
   absl::StrAppend(&health.text, health.text.empty() ? "the cluster serves, but " : ", and ",

@@ -38,7 +38,7 @@ std::string RiskOfDemotion(const v1::ClusterView& view, uint64_t node);
 
 struct ClusterHealth {
   int exit_code = 0;  // 0 or one of the first two above
-  std::string text;   // why; with code 0, it names the unprotected standbys or is empty
+  std::string text;   // why; with code 0, it names the standbys in trouble, or is empty
 };
 // A standby never affects the exit code.
 // REQUIRES: the answer to GetCluster, which tells of every shard.

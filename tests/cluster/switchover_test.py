@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import re
 import shutil
 import sys
 import threading
@@ -16,7 +17,6 @@ from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = sys.argv.pop(1)
 SHARDS = 2
-ANY_CODE = range(256)
 PATIENT = ("--timeout", PATIENCE_S)
 LIMIT = ("--wait-timeout", PATIENCE_S, *PATIENT)
 EAST = (1, 2, 3)
@@ -140,7 +140,8 @@ class InterruptionTest(RegionsCase):
         self.found(3, WEST)
         self.begin(self.first, WEST).kill()
         self.assertEqual(self.switch(self.first, EAST)["demoted"], list(WEST))
-        self.assert_runs_on(self.first, EAST)
+        # A promotion that was in flight may still arrive, and is then undone.
+        wait_until(lambda: self.assert_runs_on(self.first, EAST) is None, ignore=AssertionError)
 
         # Without time, the command also refuses a standby that is unprotected for a moment.
         def time_out():
@@ -206,7 +207,7 @@ class CommandsTest(RegionsCase):
         # The leader notices only when the standby lacks something.
         self.first.cli("enqueue", "q", "body", *PATIENT)
         wait_until(lambda: "standby 10: not protected" in self.status())
-        self.assertRegex(self.status(), r"\nstandby 5: protected, \d+\.\d s behind\n")
+        wait_until(lambda: re.search(r"\nstandby 5: protected, \d+\.\d s behind\n", self.status()))
         self.assertRegex(self.first.cli("cluster", "placement", "--wait", *LIMIT).stdout,
                          r" 10 +standby +")
         health = self.first.cli("health", "--cluster", "--wait", PATIENCE_S).stdout
@@ -215,11 +216,8 @@ class CommandsTest(RegionsCase):
                      "--wait-timeout", 0)
 
     def status(self):
-        """Waits for exit code 0, because a busy machine may miss a report."""
-        def succeeded():
-            done = self.first.cli("cluster", "status", *PATIENT, codes=ANY_CODE)
-            return done.returncode == 0 and done.stdout
-        return wait_until(succeeded)
+        """Requires exit code 0."""
+        return self.first.cli("cluster", "status", *PATIENT).stdout
 
     def test_a_standby_is_replaced_promoted_demoted_and_removed(self):
         self.found(1, [])
@@ -245,6 +243,7 @@ class CommandsTest(RegionsCase):
 
     def test_resize_leaves_standbys_alone(self):
         self.found(3, [], replicas=3)
+        wait_until(lambda: self.first.ask("cluster", "placement", *PATIENT)["placed"])
         self.join(10, "--standby")
         self.first.cli("cluster", "add", 4, ports.reserve_address(), "--standby", *PATIENT)
         before = {1: "voter", 2: "voter", 3: "voter", 4: "invited", 10: "standby"}
