@@ -5,6 +5,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     size = "large",
     srcs = [
         "flips.py",
+        "frames.py",
         "lab.py",
         "twins.py",
         "//tests/api/contract:helpers",
@@ -24,6 +25,29 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     ("files_test", "Files"),
     ("groups_test", "Groups"),
     ("queues_test", "Queues"),
+]]
+
+[holdfast_python_test(
+    name = name,
+    size = "medium",
+    srcs = [
+        "flips.py",
+        "frames.py",
+        "lab.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//server/services/backup:testdata/corpus/format1.hfb",
+        "//server/services/backup:testdata/corpus/format2.hfb",
+        "//server/services/backup:testdata/format2.key",
+    ],
+    main = name + ".py",
+    tags = ["no-tsan"],
+) for name in [
+    "encrypted_checks_test",
+    "encrypted_test",
 ]]
 
 holdfast_python_test(

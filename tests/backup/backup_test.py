@@ -8,7 +8,6 @@ import os
 import pathlib
 import random
 import shutil
-import struct
 import sys
 import time
 import unittest
@@ -16,6 +15,7 @@ from typing import Any
 
 from tests.api.contract.stubs import v1
 from tests.backup.flips import run_flips
+from tests.backup.frames import join, split
 from tests.backup.lab import Lab, Server, add_samples
 from tests.backup.twins import run_twins
 from tests.harness.ports import reserve_address
@@ -30,21 +30,10 @@ RECORDED = pathlib.Path("server/services/backup/testdata/corpus/format1.hfb").ab
 READY_BODIES = [b"urgent", b"first", b"\x00\xff", b""]
 
 
-def crc32c(data: bytes) -> int:
-    crc = 0xffffffff
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = (crc >> 1) ^ (0x82f63b78 if crc & 1 else 0)
-    return crc ^ 0xffffffff
-
-
 def with_header_field(stream: bytes, number: int, value: int) -> bytes:
     """Rewrites the first frame as FORMAT.md describes it. Of two equal fields, the last counts."""
-    end = 17 + int.from_bytes(stream[5:9], "little")
-    body = stream[17:end] + bytes([number << 3, value])
-    head = b"HFBK" + struct.pack("<BII", 1, len(body), crc32c(body))
-    return head + struct.pack("<I", crc32c(head)) + body + stream[end:]
+    header, *rest = split(stream)
+    return join([header.with_body(header.body + bytes([number << 3, value])), *rest])
 
 
 class Case(unittest.TestCase):

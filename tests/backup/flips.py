@@ -1,8 +1,12 @@
-"""Single flipped bits in a backup: each must be detected, with its file and place."""
+"""Single flipped bits in a backup: each must be detected, with its file and place.
+
+An encrypted backup must also detect those whose checksums were repaired.
+"""
 
 import random
 import re
 
+from tests.backup.frames import CHECKED_HEAD_BYTES, HEAD_BYTES, Frame, join, repaired, split
 from tests.backup.lab import Lab, add_samples, require
 
 
@@ -34,3 +38,32 @@ def run_flips(lab: Lab, flips: int, seed: int) -> str:
     for name in ("backup", "stream"):
         lab.run("backup", "verify", name)
     return f"all {flips} flips were detected, with the right file and place. The last:\n{error}"
+
+
+def run_forgeries(lab: Lab, flips: int, seed: int) -> str:
+    """Changes each byte of an encrypted backup's header, and `flips` others, one at a time."""
+    draw = random.Random(seed)
+    server = lab.start("small", "--shards", "2").wait_ready()
+    add_samples(server, "mail")
+    key = lab.new_key("forgeries.key")
+    frames = split(lab.run("backup", "create", "-", "--endpoint", server.address, *key)[0])
+    server.kill()
+    lab.run("backup", "verify", "-", *key, stdin=join(frames))
+    places = [(number, offset) for number, frame in enumerate(frames)
+              for offset in range(len(frame.stored))
+              if not CHECKED_HEAD_BYTES <= offset < HEAD_BYTES]
+    chosen = {place for place in places if place[0] == 0}
+    others = [place for place in places if place[0] > 0]
+    chosen |= set(draw.sample(others, min(flips, len(others))))
+    for number, frame in enumerate(frames):  # the magic, the counter and the tag
+        chosen |= {(number, 0), (number, HEAD_BYTES), (number, len(frame.stored) - 1)}
+    for number, offset in sorted(chosen):
+        changed = bytearray(frames[number].stored)
+        changed[offset] ^= 1 << draw.randrange(8)
+        forged = [*frames[:number], Frame(repaired(bytes(changed))), *frames[number + 1:]]
+        _, error = lab.run("backup", "verify", "-", *key, stdin=join(forged), code=1)
+        # A changed length moves the body's end, which no checksum can follow.
+        require("checksum" not in error or 5 <= offset < CHECKED_HEAD_BYTES,
+                f"byte {offset} of frame {number} was not repaired: {error}")
+    return (f"all {len(chosen)} changes to an encrypted backup were refused despite repaired "
+            f"checksums. It has {len(places)} bytes besides those")

@@ -104,6 +104,11 @@ class Lab(contextlib.ExitStack):
     def ask(self, *words: object, stdin: bytes = b"") -> Any:
         return json.loads(self.run(*words, "--format", "json", stdin=stdin)[0])
 
+    def new_key(self, name: str) -> tuple[str, str]:
+        """Writes a key file into the folder. Returns the flag that names it."""
+        (self.folder / name).write_bytes(self.run("backup", "key")[0])
+        return "--backup-key-file", name
+
     def back_up(self, server: Server, name: str, *flags: str) -> Any:
         return self.ask("backup", "create", name, "--endpoint", server.address,
                         "--timeout", PATIENCE_S, *flags)

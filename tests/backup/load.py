@@ -28,6 +28,11 @@ def describe(windows: list[Any]) -> str:
             f"(median of {len(p99)} windows; worst {max(p99):.1f} ms)")
 
 
+def run_window(lab: Lab, server: Server, options: Any) -> Any:
+    return lab.ask("bench", options.scenario, "--endpoint", server.address, "--queue", "load",
+                   "--rate", options.cycles, "--seconds", options.window)
+
+
 def run_load(lab: Lab, options: Any) -> Iterator[str]:
     nodes = lab.cluster(options.nodes)
     source = nodes[-1]
@@ -35,8 +40,7 @@ def run_load(lab: Lab, options: Any) -> Iterator[str]:
             "--queues", 32, "--jobs", options.jobs, "--seconds", 0, "--body-bytes", 100)
 
     def window() -> Any:
-        return lab.ask("bench", options.scenario, "--endpoint", nodes[0].address, "--queue", "load",
-                       "--rate", options.cycles, "--seconds", options.window)
+        return run_window(lab, nodes[0], options)
 
     def back_up() -> tuple[Any, float]:
         threading.Event().wait(options.window / 5)  # the load is under way by then
