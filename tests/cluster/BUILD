@@ -402,3 +402,27 @@ holdfast_python_test(
         "slow",
     ],
 )
+
+# Each runs some classes of a file. Nodes reach other regions through a proxy.
+[holdfast_python_test(
+    name = name,
+    size = "large",
+    srcs = [
+        "standby_case.py",
+        "standby_load.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"] + classes.split(" "),
+    data = ["//server:holdfast"],
+    main = main,
+    tags = [
+        "no-asan",
+        "no-tsan",
+    ] + tags,
+) for name, main, classes, tags in [
+    ("standby_test", "standby_test.py", "Outage", []),
+    ("standby_long_test", "standby_test.py", "Restart WayBack", ["slow"]),
+    ("failover_test", "failover_test.py", "Recovery", []),
+    ("fence_test", "failover_test.py", "Fence", []),
+    ("failover_long_test", "failover_test.py", "NoFence Variants", ["slow"]),
+]]

@@ -4,12 +4,13 @@
 
 It reads one command from each line of its input, responds with one line, and exits at the end:
 
-    route PORT TARGET_PORT REGION   forwards PORT to a node of that region
-    up|cut|silent REGION            sets the state of all links into and out of the region
+    route PORT TARGET_PORT REGION NODE   forwards PORT to a node of that region
+    up|cut|silent REGION                 sets the state of all links into and out of the region
+    up|cut|silent NODE NODE              sets the state of the link between two nodes
 
 All nodes dial a node at the same address, so the proxy finds the dialer's region from the process
 that owns the other end of the connection. That works with TLS too. FOLDER has a file for each
-process in a region, named after its pid. Other dialers get no delay.
+process in a region, named after its pid, with its region and node. Other dialers get no delay.
 """
 
 import asyncio
@@ -53,32 +54,42 @@ def owns_socket(pid: str, inode: int) -> bool:
     return False
 
 
+class Link:
+    """The two ends of a connection, each as a region and a node. Either may be ""."""
+
+    def __init__(self, *ends: list[str]) -> None:
+        regions, nodes = (frozenset(part) for part in zip(*ends, strict=True))
+        self.is_distant = len(regions - {""}) > 1
+        # The keys of the states that apply to it.
+        self.keys = [nodes, *(frozenset([region]) for region in regions if len(regions) > 1)]
+
+
 class Network:
     """The states of the regions, and all open connections."""
 
     def __init__(self, folder: pathlib.Path, round_trip_s: float) -> None:
         self.folder = folder
         self.one_way_s = round_trip_s / 2
-        self.states: dict[str, str] = {}
+        self.states: dict[frozenset[str], str] = {}
         self.ends: set[End] = set()
 
-    def region_of(self, port: int, peer_port: int) -> str:
-        """The region of the process that owns a socket, or "" if it is in none."""
+    def place_of(self, port: int, peer_port: int) -> list[str]:
+        """The region and the node of the process that owns a socket."""
         inode = socket_inode(port, peer_port)
         for entry in self.folder.iterdir():
             if owns_socket(entry.name, inode):
-                return entry.read_text().strip()
-        return ""
+                return entry.read_text().split()
+        return ["", ""]
 
-    def has_state(self, regions: set[str], state: str) -> bool:
-        return len(regions) > 1 and any(self.states.get(region) == state for region in regions)
+    def has_state(self, link: Link, state: str) -> bool:
+        return any(self.states.get(key) == state for key in link.keys)
 
     async def obey(self, command: str, *words: str) -> None:
         if command == "route":
-            accept = functools.partial(AcceptedEnd, self, int(words[1]), words[2])
+            accept = functools.partial(AcceptedEnd, self, int(words[1]), list(words[2:]))
             await asyncio.get_running_loop().create_server(accept, HOST, int(words[0]))
             return
-        self.states[words[0]] = command
+        self.states[frozenset(words)] = command
         for end in list(self.ends):
             end.deliver()
 
@@ -88,10 +99,10 @@ class End(asyncio.Protocol):
 
     transport: asyncio.Transport
 
-    def __init__(self, network: Network) -> None:
+    def __init__(self, network: Network, link: Link) -> None:
         self.network = network
+        self.link = link
         self.loop = asyncio.get_running_loop()
-        self.regions: set[str] = set()
         self.other: End | None = None
         self.is_full = False  # its socket takes no more
         self._held: collections.deque[tuple[float, bytes]] = collections.deque()
@@ -104,8 +115,7 @@ class End(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Empty `data` marks the end of the input."""
-        is_distant = len(self.regions - {""}) > 1
-        self._held.append((self.loop.time() + self.network.one_way_s * is_distant, data))
+        self._held.append((self.loop.time() + self.network.one_way_s * self.link.is_distant, data))
         self._held_bytes += len(data)
         if self._held_bytes > _HELD_BYTES_MAX:
             self.transport.pause_reading()
@@ -133,9 +143,9 @@ class End(asyncio.Protocol):
         if self._timer:
             self._timer.cancel()
             self._timer = None
-        if self.network.has_state(self.regions, "cut"):
+        if self.network.has_state(self.link, "cut"):
             return self.drop()
-        if self.other is None or self.network.has_state(self.regions, "silent"):
+        if self.other is None or self.network.has_state(self.link, "silent"):
             return
         while self._held and (not self.other.is_full or self.other.transport.is_closing()):
             if self._held[0][0] > self.loop.time():
@@ -155,29 +165,29 @@ class End(asyncio.Protocol):
 class AcceptedEnd(End):
     """The dialer's side, which opens the node's side."""
 
-    def __init__(self, network: Network, target_port: int, region: str) -> None:
-        super().__init__(network)
+    def __init__(self, network: Network, target_port: int, place: list[str]) -> None:
+        super().__init__(network, Link(place))
         self._target_port = target_port
-        self._region = region
+        self._place = place
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
         dialer, own = transport.get_extra_info("peername"), transport.get_extra_info("sockname")
         if dialer is None:
             return self.drop()
-        self.regions = {self._region, self.network.region_of(dialer[1], own[1])}
-        if self.network.has_state(self.regions, "cut"):
+        self.link = Link(self._place, self.network.place_of(dialer[1], own[1]))
+        if self.network.has_state(self.link, "cut"):
             return self.drop()
         self._dial_task = self.loop.create_task(self._dial())
 
     async def _dial(self) -> None:
-        other = End(self.network)
-        other.regions, other.other = self.regions, self
+        other = End(self.network, self.link)
+        other.other = self
         try:
             await self.loop.create_connection(lambda: other, HOST, self._target_port)
         except OSError:
             # A silent region must not reveal that its node is down.
-            while self.network.has_state(self.regions, "silent") and self in self.network.ends:
+            while self.network.has_state(self.link, "silent") and self in self.network.ends:
                 await asyncio.sleep(0.1)
             return self.drop()
         if self not in self.network.ends:

@@ -87,9 +87,9 @@ class Regions:
     def nodes_in(self, region: str) -> list[Any]:
         return [node for number, node in self.nodes.items() if self.region_of[number] == region]
 
-    def prefix(self, region: str) -> list[object]:
-        """What a command line begins with to run in a region."""
-        return ["/bin/sh", "-c", _ENTER_REGION, self.folder / "pids", region]
+    def prefix(self, region: str, node: int = 0) -> list[object]:
+        """What a command line begins with to run in a region, or on the machine of a node."""
+        return ["/bin/sh", "-c", _ENTER_REGION, self.folder / "pids", f"{region} {node}"]
 
     def place(self, node: int, region: str) -> str:
         """Gives a node its addresses, unless it has them. Returns the one that it advertises."""
@@ -97,7 +97,7 @@ class Regions:
             outer, inner = ports.reserve_port(), ports.reserve_port()
             for port in (outer, inner):
                 self._cleanup.callback(ports.release_port, port)
-            self._command("route", outer, inner, region)
+            self._command("route", outer, inner, region, node)
             self.advertised[node] = f"{ports.HOST}:{outer}"
             self._listen[node] = f"{ports.HOST}:{inner}"
             self.region_of[node] = region
@@ -109,7 +109,8 @@ class Regions:
             self.nodes[node].close()
         region = self.region_of[node]
         own = {"node_id": node, "listen": self._listen[node], "advertise": self.advertised[node],
-               "zone": region, "folder": self.folder / str(node), "prefix": self.prefix(region)}
+               "zone": region, "folder": self.folder / str(node),
+               "prefix": self.prefix(region, node)}
         self.nodes[node] = self._node_class(self._binary, **(own | self._settings | settings))
         self._cleanup.callback(self.nodes[node].close)
         return self.nodes[node]
@@ -165,6 +166,10 @@ class Regions:
 
     def heal(self, region: str) -> None:
         self._command("up", region)
+
+    def silence_link(self, node: int, other: int) -> None:
+        """Holds back all data between two nodes, for good. They soon use a third node instead."""
+        self._command("silent", node, other)
 
     def lose(self, region: str) -> None:
         """Cuts a region off, and kills its nodes. It stays cut off until heal()."""

@@ -96,11 +96,13 @@ def _run_chaos(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
 
 
 def _run_test(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
-    """(caught, how) of a row whose mutant must fail a test of tests/cluster/faulty_nodes.py."""
+    """(caught, how) of a row whose mutant must fail a Python test of tests/cluster."""
     module, _, pattern = row.what.partition("/")
+    has_faults = "faulty_nodes" in (_HERE.parent / f"cluster/{module}.py").read_text()
+    library = [binaries.absolute() / "tests/support/powercut/libfaults.so"] if has_faults else []
     run = subprocess.run(
         [sys.executable, "-m", f"tests.cluster.{module}", binaries.absolute() / "server/holdfast",
-         binaries.absolute() / "tests/support/powercut/libfaults.so", "-k", pattern],
+         *library, "-k", pattern],
         cwd=_HERE.parent.parent, env={**os.environ, "HOLDFAST_MUTANT": row.mutant},
         capture_output=True, text=True, check=False)
     failed = re.search(r"^(?:FAIL|ERROR): (test\w+)", run.stderr, re.MULTILINE)
