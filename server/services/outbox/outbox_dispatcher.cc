@@ -352,6 +352,22 @@ void OutboxDispatcher::Send(const TransferPtr& transfer) {
   if (transfer->command.arrivals.empty() && !transfer->passes_fence) {
     return End(*transfer, /*has_failed=*/!transfer->has_left_out);
   }
+  // A standby must not have a child without its parent's steps. After a failover the parent would
+  // compute them again, perhaps with other values, and take the old child for its new call. Nor may
+  // it have a cancel whose parent goes on.
+  const DeliverCommand& command = transfer->command;
+  const auto is_from_parent = [](const Arrival& each) { return each.job.role != JobRole::kPlain; };
+  if (!host_->has_standbys() || command.to == command.from ||
+      std::ranges::none_of(command.arrivals, is_from_parent)) {
+    return Deliver(transfer);
+  }
+  const auto passed = [this](const TransferPtr& own, const QueryStatus& barrier) {
+    barrier.status.ok() ? Deliver(own) : End(*own, /*has_failed=*/true);
+  };
+  engine_->Ask(StandbyBarrierQuery{.shard = command.from}, OnLoop(transfer, passed));
+}
+
+void OutboxDispatcher::Deliver(const TransferPtr& transfer) {
   const auto answered = [this](const TransferPtr& own, const ExecuteResult& result) {
     const bool is_known = result.status.ok() && result.outcome.code == OutcomeCode::kOk;
     if (MutantIs(is_known ? Mutant::kRepeatAcknowledgesAll : Mutant::kOutboxEntryGoesUnanswered)) {

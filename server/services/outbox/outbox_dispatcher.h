@@ -3,7 +3,8 @@
 //   for each target shard:  read outbox entries ─▶ Deliver there ─▶ Acknowledge here ─▶ again
 //
 // If the cluster has standbys, Acknowledge waits until they have the delivery too
-// (replication/node/standby_watch.h).
+// (replication/node/standby_watch.h). A Deliver with children or cancels first waits until they
+// have the source's commands.
 //
 // Correctness does not depend on the dispatcher's memory: the transfer's number is in the log, so a
 // repeat, or a command of a former leader, changes nothing. It reaches a target only through
@@ -104,6 +105,7 @@ class OutboxDispatcher final : private LeaderWork {
                       uint64_t payload_bytes);
   void ReadLane(const TransferPtr& transfer, const JobListQuery& query);
   void Send(const TransferPtr& transfer);
+  void Deliver(const TransferPtr& transfer);
   void AwaitStandbys(const TransferPtr& transfer, const Outcome& delivered);
   void Acknowledge(const TransferPtr& transfer, const Outcome& delivered);
   void NoteRefusals(const Transfer& transfer, const Outcome& delivered);
