@@ -36,18 +36,34 @@ load("//tools/build:python.bzl", "holdfast_python_test")
         "lab.py",
         "//tests/api/contract:helpers",
     ],
-    args = ["$(rootpath //server:holdfast)"],
+    args = ["$(rootpath //server:holdfast)"] + cases,
     data = [
         "//server:holdfast",
         "//server/services/backup:testdata/corpus/format1.hfb",
         "//server/services/backup:testdata/corpus/format2.hfb",
         "//server/services/backup:testdata/format2.key",
     ],
-    main = name + ".py",
+    main = main,
     tags = ["no-tsan"],
-) for name in [
-    "encrypted_checks_test",
-    "encrypted_test",
+) for name, main, cases in [
+    (
+        "encrypted_checks_test",
+        "encrypted_checks_test.py",
+        [],
+    ),
+    (
+        "encrypted_keys_test",
+        "encrypted_test.py",
+        ["Keys"],
+    ),
+    (
+        "encrypted_test",
+        "encrypted_test.py",
+        [
+            "OneNode",
+            "Cluster",
+        ],
+    ),
 ]]
 
 holdfast_python_test(
@@ -226,5 +242,24 @@ holdfast_python_test(
         "//server/services/backup:testdata/corpus/format1.hfb",
     ],
     main = "schedule_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
+    name = "format2_reader_test",
+    size = "medium",
+    srcs = [
+        "format2_reader.py",
+        "lab.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//server/services/backup:FORMAT.md",
+        "//server/services/backup:testdata/corpus/format2.hfb",
+        "//server/services/backup:testdata/format2.key",
+    ],
+    main = "format2_reader_test.py",
     tags = ["no-tsan"],
 )

@@ -70,7 +70,7 @@ class Trailer:
         """With a field that readers ignore: its tag, a length of 4 bytes, and zeros."""
         message = zlib.decompress(self.deflated, -15)
         rest = size - len(message) - 5
-        length = bytes([rest & 127 | 128, rest >> 7 & 127 | 128, rest >> 14 & 127 | 128, rest >> 21])
+        length = bytes([*(rest >> shift & 127 | 128 for shift in (0, 7, 14)), rest >> 21])
         return zlib.compress(message + bytes([15 << 3 | 2]) + length + bytes(rest), wbits=-15)
 
     def stream_with(self, deflated):
@@ -167,7 +167,8 @@ class Read(Case):
             before, after = frames[:at], frames[at + 1:]
             forged = {"truncated": before, "dropped": before + after,
                       "repeated": [*before, frame, frame, *after],
-                      "foreign": [*before, other[at], *after], "plain": [*before, plain[at], *after]}
+                      "foreign": [*before, other[at], *after],
+                      "plain": [*before, plain[at], *after]}
             if after:
                 forged["swapped"] = [*before, after[0], frame, *after[1:]]
             for name, changed in forged.items():

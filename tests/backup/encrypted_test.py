@@ -145,6 +145,15 @@ class OneNode(Case):
         new = self.lab.restore("backup", "new", *WITH_KEY)
         self.assertTrue(list(new.contents()) == list(old.contents()))
 
+    def test_failed_write_fails_the_backup(self):
+        server = self.source()
+        server.enqueue("large", {"body": os.urandom(900_000)})
+        done = self.shell('trap "" XFSZ; ulimit -f 300; "$0" "$@"', "backup", "create", "kept",
+                          "--keep", 1, "--endpoint", server.address, *WITH_KEY)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("File too large", done.stderr)
+        self.assertEqual(os.listdir(self.lab.folder / "kept"), [])
+
     def test_variable_gives_the_key_and_the_flag_overrides_it(self):
         server = self.source()
         in_variable = self.new_key("variable")

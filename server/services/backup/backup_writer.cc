@@ -1,11 +1,13 @@
 #include "server/services/backup/backup_writer.h"
 
+#include <pthread.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -103,8 +105,6 @@ absl::Status BackupWriter::TurnTo(const std::string& file) {
 }
 
 absl::Status BackupWriter::Write(BackupFrameKind kind, std::string_view body) {
-  if (MutantIs(Mutant::kTrailerLeftPlain) && kind == BackupFrameKind::kTrailer) seal_.reset();
-  if (seal_.has_value()) body = seal_->Seal(kind, body);
   // Sealing adds a little to a body that does not compress.
   if (body.size() > kBackupFrameBytesMax) {
     return absl::OutOfRangeError(
@@ -120,6 +120,11 @@ absl::Status BackupWriter::Write(BackupFrameKind kind, std::string_view body) {
   return unsynced_bytes_ >= kBackupSyncBytes ? Sync() : absl::OkStatus();
 }
 
+absl::Status BackupWriter::WriteSealedChunk() {
+  if (!sealed_chunk_.valid()) return absl::OkStatus();
+  return Write(BackupFrameKind::kChunk, sealed_chunk_.get());
+}
+
 void BackupWriter::EncryptWith(const BackupKey& key) {
   CHECK_EQ(header_.format(), 0u);
   key_ = key;
@@ -130,22 +135,36 @@ absl::Status BackupWriter::WriteHeader(const backup::v1::Header& header) {
   header_ = key_.has_value() ? SealedBackupHeader(header, *key_) : header;
   const std::string body = header_.SerializeAsString();
   RETURN_IF_ERROR(Write(BackupFrameKind::kHeader, body));
-  if (key_.has_value()) seal_.emplace(key_->Derive(header_.salt()), body);
+  if (key_.has_value()) seal_ = std::make_shared<BackupSeal>(key_->Derive(header_.salt()), body);
   return absl::OkStatus();
 }
 
 absl::Status BackupWriter::BeginShard(ShardId shard) {
-  if (MutantIs(Mutant::kNonceResetForShard) && seal_.has_value()) seal_->ResetCounter();
+  RETURN_IF_ERROR(WriteSealedChunk());
+  if (MutantIs(Mutant::kNonceResetForShard) && seal_ != nullptr) seal_->ResetCounter();
   return TurnTo(BackupShardFile(shard));
 }
 
 absl::Status BackupWriter::WriteChunk(std::string_view chunk) {
-  return Write(BackupFrameKind::kChunk, chunk);
+  if (seal_ == nullptr) return Write(BackupFrameKind::kChunk, chunk);
+  RETURN_IF_ERROR(WriteSealedChunk());
+  auto seal_chunk = [seal = seal_, body = std::string(chunk), caller = pthread_self()] {
+    if (pthread_self() != caller) pthread_setname_np(pthread_self(), "backup-seal");
+    return seal->Seal(BackupFrameKind::kChunk, body);
+  };
+  // If the system has no thread to spare, this policy runs it on the caller's.
+  sealed_chunk_ = std::async(std::launch::async | std::launch::deferred, std::move(seal_chunk));
+  return absl::OkStatus();
 }
 
 absl::Status BackupWriter::WriteTrailer(const backup::v1::Trailer& trailer) {
+  RETURN_IF_ERROR(WriteSealedChunk());
   RETURN_IF_ERROR(TurnTo(kUnfinishedTrailerFile));
-  RETURN_IF_ERROR(Write(BackupFrameKind::kTrailer, trailer.SerializeAsString()));
+  std::string body = trailer.SerializeAsString();
+  if (seal_ != nullptr && !MutantIs(Mutant::kTrailerLeftPlain)) {
+    body = seal_->Seal(BackupFrameKind::kTrailer, body);
+  }
+  RETURN_IF_ERROR(Write(BackupFrameKind::kTrailer, body));
   RETURN_IF_ERROR(Sync());
   if (directory_.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(directory_));

@@ -5,12 +5,17 @@
 // The trailer's file appears atomically, after everything else is on stable storage. So a directory
 // with a trailer holds a complete backup. Errors of all methods: those of base/errno_status.h.
 //
+// Compressing a chunk takes as long as fetching it. So an encrypted chunk is sealed on a thread
+// while the caller fetches the next one, and the next call writes it and reports its errors.
+//
 // Thread-safety: thread-compatible. Ownership: locks the directory until it is destroyed.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_WRITER_H_
 #define HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_WRITER_H_
 
 #include <cstdint>
+#include <future>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -56,6 +61,8 @@ class BackupWriter {
   // In a directory, syncs the current file and creates the next one.
   absl::Status TurnTo(const std::string& file);
   absl::Status Write(BackupFrameKind kind, std::string_view body);
+  // Waits for the chunk that is being sealed, if any, and writes it.
+  absl::Status WriteSealedChunk();
   absl::Status Sync();
 
   std::string directory_;  // empty: a stream
@@ -65,7 +72,8 @@ class BackupWriter {
   uint64_t unsynced_bytes_ = 0;
   backup::v1::Header header_;
   std::optional<BackupKey> key_;
-  std::optional<BackupSeal> seal_;  // for the frames after the header
+  std::shared_ptr<BackupSeal> seal_;  // only the thread uses it while sealed_chunk_ is valid
+  std::future<std::string_view> sealed_chunk_;  // its destructor joins the thread
 };
 
 }  // namespace holdfast
