@@ -21,3 +21,31 @@ holdfast_python_test(
     main = "reference_test.py",
     tags = ["no-tsan"],
 )
+
+# Each follows a part of the pages on disasters.
+[holdfast_python_test(
+    name = "disasters_%s_test" % part.lower(),
+    size = "large",
+    srcs = [
+        "reader.py",
+        "//tests/api/readme:page.py",
+        "//tests/harness:python",
+    ],
+    args = [
+        "$(rootpath //server:holdfast)",
+        part,
+    ],
+    data = [
+        "//docs:disasters.md",
+        "//docs:reference/disasters.md",
+        "//server:holdfast",
+    ],
+    main = "disasters_test.py",
+    tags = ["no-tsan"],
+) for part in [
+    "Drill",
+    "Failover",
+    "Switchover",
+    "Undo",
+    "Zones",
+]]

@@ -1,5 +1,7 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
+exports_files(["page.py"])
+
 holdfast_python_test(
     name = "pages_test",
     size = "medium",
