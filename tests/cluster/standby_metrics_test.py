@@ -64,7 +64,7 @@ class StandbyMetricsTest(unittest.TestCase):
         for node in voters:
             self.check_lag(node, lacked_since)
         for node in voters:
-            node.wait_until(lambda node=node: "standby 10 is not protected: it cannot be reached"
+            node.wait_until(lambda node=node: "Standby 10 is not protected: it cannot be reached"
                             in problems_of(node).get("standby_unprotected", ""))
             self.check_lag(node, lacked_since)
             node.wait_until(lambda node=node: not ABOUT_REDUNDANCY & problems_of(node).keys())
