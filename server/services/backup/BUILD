@@ -99,6 +99,7 @@ holdfast_fuzz_test(
 )
 
 exports_files([
+    "FORMAT.md",
     "testdata/corpus/format1.hfb",
     "testdata/corpus/format2.hfb",
     "testdata/format2.key",
