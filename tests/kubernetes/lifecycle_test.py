@@ -103,7 +103,7 @@ class LifecycleTest(ClusterCase):
             release.upgrade("restore.args={--allow-plain}")
             release.destroy()
             release.install(values, f"restore.file={encrypted}", codes=[1])
-            self.assertIn("key", self.kubelet.pods("holdfast-restore")[-1].log())
+            self.assertIn("wrong key", self.kubelet.pods("holdfast-restore")[-1].log())
             self.store_backup_keys(new + old)
             release.upgrade(f"restore.file={encrypted}")
             self.start_restored(ca)
