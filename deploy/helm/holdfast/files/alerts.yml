@@ -36,12 +36,18 @@ groups:
             Unless Prometheus's own network is at fault, clients are not being served. If you deleted the
             cluster or renamed its job, silence this alert.
 
+      # Standbys count on neither side of the second part: another Prometheus may scrape them.
       - alert: HoldfastNodesMissing
         expr: |
           max by (job, namespace) (holdfast:nodes_wanted)
             - count by (job, namespace) (up{job=~"holdfast.*"}) > 0
-          or count by (job, namespace) (count by (job, namespace, member) (holdfast_member_up))
-            - count by (job, namespace) (up{job=~"holdfast.*"}) > 0
+          or count by (job, namespace) (
+              count by (job, namespace, member) (holdfast_member_up)
+              unless on (job, namespace, member) holdfast_standby_protected)
+            - count by (job, namespace) (
+              up{job=~"holdfast.*"} unless on (job, namespace, instance) (
+                label_replace(holdfast_build_info, "member", "$1", "node_id", "(.*)")
+                and on (job, namespace, member) holdfast_standby_protected)) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -61,7 +67,9 @@ groups:
             that has a copy. See docs/troubleshooting.md.
 
       - alert: HoldfastMemberUnreachable
-        expr: min by (job, namespace, member) (holdfast_member_up) == 0
+        expr: |
+          min by (job, namespace, member) (holdfast_member_up) == 0
+          unless max by (job, namespace, member) (holdfast_standby_protected) == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -80,6 +88,18 @@ groups:
             This is normal while a new node copies a large backlog. Otherwise, check the node's disk, CPU and
             network.
 
+      # A node reports 0 if it cannot tell, so one node's 1 is enough.
+      - alert: HoldfastStandbyUnprotected
+        expr: max by (job, namespace, member) (holdfast_standby_protected) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Standby {{ $labels.member }} of {{ $labels.job }} is not protected."
+          description: >-
+            Clients do not wait for the standby, but a failover to it would lose more than the last few
+            seconds. `holdfast problems` gives the cause. This is normal while a new standby copies a large
+            backlog. See docs/disasters.md.
+
       - alert: HoldfastDataDamaged
         expr: max by (job, namespace, member) (holdfast_member_ailment{kind="data_damaged"}) > 0
         labels: {severity: critical}
@@ -96,8 +116,8 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.member }} hangs or crawls."
           description: >-
-            Repair or replace the disk. Other nodes take over this node's shards if they can, but the cluster has no
-            node to spare. See docs/troubleshooting.md.
+            Repair or replace the disk. If the node is a voter, other nodes take over its shards if they can, but
+            the cluster has no node to spare. See docs/troubleshooting.md.
 
       - alert: HoldfastLinkBroken
         expr: max by (job, namespace, member) (holdfast_member_ailment{kind="link_broken"}) > 0
@@ -422,6 +442,16 @@ groups:
           description: >-
             The group's ready jobs wait until the workflow ends. `holdfast problems` names the job, and
             `holdfast why` shows the child that it waits for. Finish that child, or delete the job.
+
+      - alert: HoldfastWorkflowStranded
+        expr: max by (job, namespace) (holdfast_problems{kind="workflow_stranded"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A workflow of {{ $labels.job }} waits for a child or a result that a recovery lost."
+          description: >-
+            The job stays suspended until you act. `holdfast problems` names it, and the command that resumes
+            it. See docs/disasters.md.
 
       # A new leader counts from 0. The range keeps the old leader's alert until the new one fires.
       - alert: HoldfastSubscriberDown
