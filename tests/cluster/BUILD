@@ -426,3 +426,44 @@ holdfast_python_test(
     ("fence_test", "failover_test.py", "Fence", []),
     ("failover_long_test", "failover_test.py", "NoFence Variants", ["slow"]),
 ]]
+
+[holdfast_python_test(
+    name = name,
+    size = "large",
+    srcs = [
+        "workflow_failover_worker.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = [
+        "$(rootpath //server:holdfast)",
+        case,
+    ],
+    data = [
+        "//client/python:sources",
+        "//proto/holdfast/manage/v1:sources",
+        "//proto/holdfast/push/v1:sources",
+        "//proto/holdfast/schedule/v1:sources",
+        "//server:holdfast",
+    ],
+    main = "workflow_failover_test.py",
+    tags = [
+        "no-asan",
+        "no-tsan",
+    ] + tags,
+) for name, case, tags in [
+    ("workflow_failover_test", "Protected", ["slow"]),
+    ("workflow_stranded_test", "Unprotected", []),
+]]
+
+holdfast_python_test(
+    name = "failover_crossings_test",
+    size = "large",
+    srcs = ["//tests/api/contract:helpers"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "failover_crossings_test.py",
+    tags = [
+        "no-asan",
+        "no-tsan",
+    ],
+)
