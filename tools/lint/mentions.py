@@ -30,6 +30,7 @@ _FOREIGN = {
     "TriggerAuthentication", "endpoint-url", "message-body", "Consumer.create", "SqsClient.builder",
     "CurlClient", "AWS_ENDPOINT_URL_SQS", "save-dev", "save-optional", "sys_platform", "entrypoint",
     "Node.js", "wildcards", "TransactionTestCase",
+    "LoadCredential", "CREDENTIALS_DIRECTORY", "tpm2-device", "StorageClass",
     # The job queues in docs/coming-from.md.
     "AsyncResult", "acks_late", "apply_async", "autoretry_for", "max_retries", "rate_limit",
     "result_expires", "retry_backoff", "time_limit", "update_state",
