@@ -73,7 +73,6 @@ bool HasBrokenLinkInRegion(const v1::ClusterView& view, const v1::Member& member
   });
 }
 
-// In an idle cluster, a standby that is down lacks nothing, and so stays protected.
 std::string TroubledStandbysText(const v1::ClusterView& view) {
   std::vector<std::string> troubles;
   for (const v1::Member& member : view.members()) {

@@ -36,6 +36,10 @@ namespace holdfast {
 namespace {
 
 constexpr absl::Duration kRecoverAsksEvery = absl::Milliseconds(250);
+constexpr char kNotFencedWarning[] =
+    "the old cluster is not fenced, which is right for a drill. Start a drill's copy on an "
+    "isolated network, with another --listen and with --push-allow none. For a real failover, run "
+    "this command again with --fence";
 
 absl::StatusOr<std::unique_ptr<NodeTls>> OpenRecoveryTls(const TlsConfig& tls, NodeId node) {
   ServeConfig settings;
@@ -77,20 +81,6 @@ std::string WhatNextForNode(const StoppedNode& node, uint32_t generation) {
       generation + 1, ".\n");
 }
 
-// The old nodes accept a fence only from a standby.
-absl::Status CheckCanFence(const StoppedNode& node) {
-  const ClusterMember* const self = node.members.Find(node.identity().node);
-  // An interrupted recovery may have rewritten the members.
-  if ((self != nullptr && self->is_standby) || node.identity().recovery.has_value()) {
-    return absl::OkStatus();
-  }
-  if (IsAlone(node) && !node.identity().fenced_cluster_id.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "nothing was changed: --fence works only on a standby, and node ",
-      node.identity().node.value(),
-      " is not one. Leave out --fence, and make sure that the old nodes stay stopped"));
-}
-
 std::string WhatNextForShard(const RecoverConfig& config, ShardId shard, uint32_t generation) {
   const char* lost = "the changes that only the lost replicas had";
   if (!config.backup.empty()) lost = "all changes since the backup";
@@ -120,7 +110,8 @@ class RecoverCommand {
   std::vector<std::pair<ShardId, ShardFinding>> FindLivingShards(uint32_t generation);
   absl::Status WarnOfPreparedShards();
   void AdviseOnWorkflows();
-  void ReportFence(const std::string& old_cluster, bool was_standby);
+  absl::Status Fence();
+  absl::Status RunOnlyFence();
   absl::Status RunForNode();
   absl::Status RunForShard(ShardId shard);
   // Errors: FAILED_PRECONDITION if the shard is alive. A dry run only says so.
@@ -210,21 +201,36 @@ void RecoverCommand::AdviseOnWorkflows() {
   report_.Set("workflow_advice", kWorkflowRepairAdvice);
 }
 
-void RecoverCommand::ReportFence(const std::string& old_cluster, bool was_standby) {
-  if (config_.fence) {
-    report_.Say(absl::StrCat("Cluster ", old_cluster,
-                             " is fenced: each of its nodes stops for good once it reaches this "
-                             "node at its old address.\nUntil then they may still serve, so point "
-                             "your clients at this node.\n"));
-  } else if (was_standby) {
-    report_.Warn(
-        "the old cluster is not fenced, which is right for a drill. After a real failover, make "
-        "sure that its nodes stay stopped");
+absl::Status RecoverCommand::Fence() {
+  RETURN_IF_ERROR(node_.data->FenceFormerCluster());
+  const std::string& fenced = node_.identity().fenced_cluster_id;
+  report_.Set("fenced_cluster_id", fenced);
+  report_.Say(absl::StrCat("Cluster ", fenced,
+                           " is fenced: each of its nodes stops for good once it reaches this node "
+                           "at its old address.\nUntil then they may still serve, so point your "
+                           "clients at this node.\n"));
+  return absl::OkStatus();
+}
+
+// The old nodes accept a fence only from a standby. One that has been recovered can still add it.
+absl::Status RecoverCommand::RunOnlyFence() {
+  const Identity& identity = node_.identity();
+  if (identity.former_cluster_id.empty() || identity.recovery.has_value()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "nothing was changed: --fence works only on a standby, and node ", identity.node.value(),
+        " is not one. Leave out --fence, and make sure that the old nodes stay stopped"));
   }
+  report_.Set("recovered_cluster_id", identity.cluster.cluster_id);
+  report_.Warn(absl::StrCat("this node has already taken over from cluster ",
+                            identity.former_cluster_id,
+                            ", so --fence only fences that one. To recover the present cluster, "
+                            "leave out --fence"));
+  return is_dry_run() ? absl::OkStatus() : Fence();
 }
 
 absl::Status RecoverCommand::RunForNode() {
-  if (config_.fence) RETURN_IF_ERROR(CheckCanFence(node_));
+  const bool is_standby = IsStandbyNode(node_);
+  if (config_.fence && !is_standby) return RunOnlyFence();
   const bool is_alone = IsAlone(node_);
   std::vector<ShardId> living;
   for (const auto& [shard, finding] : FindLivingShards(UINT32_MAX)) living.push_back(shard);
@@ -237,7 +243,8 @@ absl::Status RecoverCommand::RunForNode() {
         "the old cluster still has a majority for ", ShardsInWords(living),
         ", so that needs no recovery. A recovery makes a second cluster that hands out the same "
         "jobs, and this node can never return to the old one",
-        node_.RowOf(living.front()).voters.empty()
+        config_.fence ? ". Once this node starts, its fence stops that cluster" : "",
+        node_.RowOf(living.front()).voters.empty() || is_standby
             ? ""
             : ". To recover only a stopped shard, add --shard with its number"));
   }
@@ -247,19 +254,18 @@ absl::Status RecoverCommand::RunForNode() {
     report_.Say("Nothing to do: this node is already the only member. Ids and tokens stay.\n");
   } else {
     const uint32_t generation = std::max(config_.generation, 1u);
-    const std::string old_cluster = node_.identity().cluster.cluster_id;
-    const ClusterMember* const self = node_.members.Find(node_.identity().node);
-    const bool was_standby = self != nullptr && self->is_standby;
-    const auto fence = config_.fence ? DataDir::OldCluster::kFence : DataDir::OldCluster::kLeave;
-    ASSIGN_OR_RETURN(const UnreadableShards unreadable,
-                     RecoverWholeNode(&node_, generation, fence));
+    ASSIGN_OR_RETURN(const UnreadableShards unreadable, RecoverWholeNode(&node_, generation));
     ShardInventory inventory;
     for (const ShardId shard : report_.shards()) {
       RETURN_IF_ERROR(inventory.Add(shard, *node_.state->Snapshot()));
     }
     report_.AddLostTransfers(inventory.Lost());
     report_.Say(WhatNextForNode(node_, generation));
-    ReportFence(old_cluster, was_standby);
+    if (config_.fence) {
+      RETURN_IF_ERROR(Fence());
+    } else if (is_standby) {
+      report_.Warn(kNotFencedWarning);
+    }
     AdviseOnWorkflows();
     for (const auto& [shard, status] : unreadable) {
       report_.Warn(absl::StrCat("shard ", shard.value(),
@@ -269,7 +275,6 @@ absl::Status RecoverCommand::RunForNode() {
     }
   }
   report_.Set("recovered_cluster_id", node_.identity().cluster.cluster_id);
-  if (config_.fence) report_.Set("fenced_cluster_id", node_.identity().fenced_cluster_id);
   return absl::OkStatus();
 }
 

@@ -110,8 +110,16 @@ absl::StatusOr<UnreadableShards> AdvanceAllShards(const StoppedNode& node,
 
 }  // namespace
 
-absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps,
-                                                  DataDir::OldCluster old_cluster) {
+bool IsStandbyNode(const StoppedNode& node) {
+  const Identity& identity = node.identity();
+  // An interrupted recovery may have rewritten the members.
+  if (identity.recovery.has_value())
+    return identity.former_cluster_id == identity.cluster.cluster_id;
+  const ClusterMember* const self = node.members.Find(identity.node);
+  return self != nullptr && self->is_standby;
+}
+
+absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps) {
   DataDir* const data = node->data;
   ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*data));
   RETURN_IF_ERROR(CheckHasAllShards(*node, prepared));
@@ -121,7 +129,10 @@ absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t st
                                {{.node = self.node, .disk = self.disk, .address = self.address}},
                                node->identity().level));
   const InitialCluster made = node->identity().recovery.value_or(drawn);
-  if (!node->identity().recovery.has_value()) RETURN_IF_ERROR(data->BeginRecovery(made));
+  if (!node->identity().recovery.has_value()) {
+    const auto role = IsStandbyNode(*node) ? DataDir::Role::kStandby : DataDir::Role::kOther;
+    RETURN_IF_ERROR(data->BeginRecovery(made, role));
+  }
   for (const auto& [shard, recovery] : prepared) {
     if (node->MayInstall(shard, recovery)) RETURN_IF_ERROR(node->Install(shard, recovery));
     RETURN_IF_ERROR(RemovePrepared(*data, shard));
@@ -138,7 +149,7 @@ absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t st
   RETURN_IF_ERROR(RemoveRecoveryFiles(data->path() + "/placement"));
   RETURN_IF_ERROR(data->WriteMembers(EncodeMembers(members)));
   RETURN_IF_ERROR(ForgetDamage(data->path()));
-  RETURN_IF_ERROR(data->EndRecovery(old_cluster));
+  RETURN_IF_ERROR(data->EndRecovery());
   RETURN_IF_ERROR(RemoveRecoveryFiles(absl::StrCat(data->path(), "/", kRecoveryIdsFile)));
   return unreadable;
 }

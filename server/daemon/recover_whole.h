@@ -28,10 +28,12 @@ namespace holdfast {
 // The shards that could not be read whole, with the error. Only their ids have advanced.
 using UnreadableShards = std::map<ShardId, absl::Status>;
 
+// Whether the node is a standby, or was one when a recovery began that has not ended.
+bool IsStandbyNode(const StoppedNode& node);
+
 // Ids and tokens advance by `steps` × 2^32. Errors: FAILED_PRECONDITION if the node lacks a shard;
 // those of the steps above.
-absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps,
-                                                  DataDir::OldCluster old_cluster);
+absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps);
 
 }  // namespace holdfast
 

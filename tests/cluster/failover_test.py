@@ -191,9 +191,14 @@ class NoFence(StandbyCase):
                             "the recovered node's refusal")
         for node in regions.nodes_in("east"):
             Caller([node]).add("q")
-        for node in regions.nodes_in("east"):
-            node.stop()
             self.assertFalse((node.data / "fenced").exists())
+
+        # A forgotten fence can be added.
+        regions[10].stop()
+        self.assertIn("is fenced", regions.recover(10, "--unsafe", "--fence").stdout)
+        self.assertEqual(self.status(regions[10].start().wait_ready())["cluster_id"], new_cluster)
+        for node in regions.nodes_in("east"):
+            wait_until((node.data / "fenced").exists)
 
 
 class Variants(StandbyCase):

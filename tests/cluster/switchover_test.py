@@ -204,8 +204,6 @@ class CommandsTest(RegionsCase):
         self.first.cli("cluster", "demote", 5, *PATIENT)
         self.await_protection(5, 10)
         self.nodes[10].kill()
-        # The leader notices only when the standby lacks something.
-        self.first.cli("enqueue", "q", "body", *PATIENT)
         wait_until(lambda: "standby 10: not protected" in self.status())
         wait_until(lambda: re.search(r"\nstandby 5: protected, \d+\.\d s behind\n", self.status()))
         self.assertRegex(self.first.cli("cluster", "placement", "--wait", *LIMIT).stdout,

@@ -90,6 +90,7 @@ std::string IdentityText(const Identity& identity) {
       fields["recovery"]["feature_level"] = identity.recovery->level.value();
     }
   }
+  if (!identity.former_cluster_id.empty()) fields["former_cluster_id"] = identity.former_cluster_id;
   if (!identity.fenced_cluster_id.empty()) fields["fenced_cluster_id"] = identity.fenced_cluster_id;
   fields["checksum"] = ChecksumOf(fields);
   return fields.dump(2) + "\n";
@@ -137,6 +138,7 @@ absl::StatusOr<Identity> FromText(const std::string& path, const std::string& te
                      ", and this version supports ", kNewestLevel.value(),
                      ": start a newer version of holdfast"));
   }
+  identity.former_cluster_id = fields.value("former_cluster_id", "");
   identity.fenced_cluster_id = fields.value("fenced_cluster_id", "");
   InitialCluster& cluster = identity.cluster;
   cluster.cluster_id = fields.value("cluster_id", "");
@@ -341,19 +343,26 @@ absl::Status DataDir::RaiseLevel(FeatureLevel level) {
   return absl::OkStatus();
 }
 
-absl::Status DataDir::BeginRecovery(InitialCluster cluster) {
+absl::Status DataDir::BeginRecovery(InitialCluster cluster, Role role) {
   CHECK(!identity_.recovery.has_value());
   CHECK(!cluster.cluster_id.empty());
   Identity identity = identity_;
   identity.recovery = std::move(cluster);
+  if (role == Role::kStandby) identity.former_cluster_id = identity.cluster.cluster_id;
   return Replace(std::move(identity));
 }
 
-absl::Status DataDir::EndRecovery(OldCluster old_cluster) {
+absl::Status DataDir::EndRecovery() {
   CHECK(identity_.recovery.has_value());
   Identity identity = identity_;
-  if (old_cluster == OldCluster::kFence) identity.fenced_cluster_id = identity.cluster.cluster_id;
   identity.cluster = *std::exchange(identity.recovery, std::nullopt);
+  return Replace(std::move(identity));
+}
+
+absl::Status DataDir::FenceFormerCluster() {
+  CHECK(!identity_.former_cluster_id.empty());
+  Identity identity = identity_;
+  identity.fenced_cluster_id = identity.former_cluster_id;
   return Replace(std::move(identity));
 }
 

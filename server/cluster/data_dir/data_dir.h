@@ -66,7 +66,9 @@ struct Identity {
   std::optional<InitialCluster> recovery;
   // Builds that do not support this level cannot open the directory.
   FeatureLevel level = kFirstLevel;
-  // The cluster from which this node has taken over as a standby, with a fence. "": none.
+  // The last cluster in which this node was a standby when it was recovered. "": none.
+  std::string former_cluster_id = {};
+  // The cluster whose nodes this one rejects as superseded. "": none.
   std::string fenced_cluster_id = {};
 
   bool has_cluster() const { return !cluster.cluster_id.empty(); }
@@ -108,11 +110,12 @@ class DataDir {
 
   // From here on the directory cannot be opened but for repair, until the recovery has ended.
   // Durably. REQUIRES: none was begun. Errors: those of base/errno_status.h.
-  absl::Status BeginRecovery(InitialCluster cluster);
+  enum class Role : uint8_t { kOther, kStandby };
+  absl::Status BeginRecovery(InitialCluster cluster, Role role = Role::kOther);
   // The directory is of the cluster that the recovery has made. Durably. REQUIRES: one was begun.
-  // With kFence, the node rejects its former cluster as superseded from then on.
-  enum class OldCluster : uint8_t { kLeave, kFence };
-  absl::Status EndRecovery(OldCluster old_cluster = OldCluster::kLeave);
+  absl::Status EndRecovery();
+  // Fences the former cluster. Durably. REQUIRES: there is one.
+  absl::Status FenceFormerCluster();
 
   const Identity& identity() const { return identity_; }
   const std::string& path() const { return path_; }

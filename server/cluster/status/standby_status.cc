@@ -38,10 +38,18 @@ v1::StandbyStatus WorstOfLeaders(const v1::ClusterView& view, uint64_t node) {
   return worst;
 }
 
-std::string WhyUnprotected(const v1::Member& member) {
+bool LacksALeader(const v1::ClusterView& view) {
+  return std::ranges::count(view.shards(), uint64_t{0}, &v1::ShardStatus::leader) > 0;
+}
+
+std::string WhyUnprotected(const v1::ClusterView& view, const v1::Member& member) {
   if (member.disk_id() == 0) return "it has not joined yet. Start it with --join";
   if (!member.connected()) return "it cannot be reached";
   if (member.status().disk_sick()) return "its disk is sick";
+  if (LacksALeader(view)) {
+    return "a shard has no leader. If the voters' region is lost, stop the standby, and fail over "
+           "to it with holdfast cluster recover --unsafe --fence";
+  }
   if (!member.standby().has_lag()) return "it has not caught up with the leader of each shard";
   const int64_t lag_micros = TimeUtil::DurationToMicroseconds(member.standby().lag());
   if (lag_micros < StandbyWatch::kSkipAfterMicros) return "it is new, or is still catching up";
@@ -54,9 +62,11 @@ void FillStandbys(v1::ClusterView* view) {
   for (v1::Member& member : *view->mutable_members()) {
     if (!member.has_standby()) continue;
     *member.mutable_standby() = WorstOfLeaders(*view, member.node_id());
+    // In an idle cluster, a standby that is down lacks nothing.
+    if (!member.connected() && !member.has_status()) member.mutable_standby()->clear_is_protected();
     if (member.standby().is_protected()) continue;
-    view->add_warnings(
-        absl::StrCat("standby ", member.node_id(), " is not protected: ", WhyUnprotected(member)));
+    view->add_warnings(absl::StrCat("standby ", member.node_id(),
+                                    " is not protected: ", WhyUnprotected(*view, member)));
   }
 }
 
