@@ -1,5 +1,6 @@
 """What the tests of standbys share. The first argument is the binary."""
 
+import json
 import sys
 import unittest
 from collections.abc import Sequence
@@ -25,13 +26,17 @@ def pass_on(node: Node, source: str, target: str) -> None:
 
 class StandbyCase(unittest.TestCase):
     def start(self, voters: Sequence[str] = ("east",) * 3, **settings: Any) -> Regions:
-        """Starts the voters, and standby 10 in "west". Returns when all have caught up."""
+        """Starts the voters, and standby 10 in "west". Returns when it has caught up."""
         defaults = {"shards": 2, "removed_exit_code": FENCED, "min_free_bytes": "64MiB"}
         regions = self.enterContext(Regions(HOLDFAST, voters, node_class=Node,
                                             **(defaults | settings)))
         regions.add_standby(10).wait_ready()
-        for node in regions.nodes:
-            regions.wait_copied(node)
+        regions.wait_copied(10)
+        # Only a disk that a voter knows can fence it.
+        disk = json.loads((regions[10].data / "identity.json").read_text())["disk_id"]
+        for node in regions.nodes_in("east"):
+            node.wait_until(lambda node=node: disk in (node.data / "members.json").read_text(),
+                            ignore=FileNotFoundError)
         return regions
 
     def status(self, node: Node) -> Any:

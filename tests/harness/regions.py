@@ -108,9 +108,9 @@ class Regions:
         if node in self.nodes:
             self.nodes[node].close()
         region = self.region_of[node]
-        own = {"node_id": node, "listen": self._listen[node], "advertise": self.advertised[node],
-               "zone": region, "folder": self.folder / str(node),
-               "prefix": self.prefix(region, node)}
+        own: dict[str, Any] = {
+            "node_id": node, "listen": self._listen[node], "advertise": self.advertised[node],
+            "zone": region, "folder": self.folder / str(node), "prefix": self.prefix(region, node)}
         self.nodes[node] = self._node_class(self._binary, **(own | self._settings | settings))
         self._cleanup.callback(self.nodes[node].close)
         return self.nodes[node]
