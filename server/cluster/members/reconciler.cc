@@ -1,6 +1,7 @@
 #include "server/cluster/members/reconciler.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <vector>
 
 #include "base/mutant.h"
@@ -75,13 +76,20 @@ class Planner {
       return {};
     }
     // The leader goes first. Once the other old voters are gone, all its commits cross regions.
-    if (IsStandby(status_.id)) return {.change = std::nullopt, .hand_over_to = Heir()};
-    for (const ReplicaId replica : voters_) {
-      if (IsStandby(replica) && IsLive(Without(replica))) {
-        return Change(ConfigStep::Kind::kAddLearner, replica);
+    // But while the old voters are a majority, they would elect one of themselves again before a
+    // distant successor's first append arrives.
+    const auto old_voters = static_cast<size_t>(
+        std::ranges::count_if(voters_, [this](ReplicaId replica) { return IsStandby(replica); }));
+    if (!IsStandby(status_.id) || 2 * old_voters > voters_.size()) {
+      for (const ReplicaId replica : voters_) {
+        if (replica != status_.id && IsStandby(replica) && IsLive(Without(replica))) {
+          return Change(ConfigStep::Kind::kAddLearner, replica);
+        }
       }
     }
-    return {};
+    // Until the successor has responded, a new leader cannot know how long a hand-over may take.
+    if (!IsStandby(status_.id) || !healthy_.contains(Heir())) return {};
+    return {.change = std::nullopt, .hand_over_to = Heir()};
   }
   bool IsStandby(ReplicaId replica) const {
     const ClusterMember* const member = table_.Find(table_.NodeOf(replica));
