@@ -15,6 +15,9 @@ constexpr size_t kStandbyBarriersMax = 16'384;
 // Before this node knew of a standby, its outboxes asked for no barriers. After so long, a standby
 // that keeps up with the target shards has those jobs anyway.
 constexpr int64_t kStandbySettlesMicros = StandbyWatch::kSkipAfterMicros + 1'000'000;
+// A term begins between two ticks, and only a tick notices that the time is up. Without a margin, a
+// new leader's first barrier would outlast 5 s, and with that the timeout of a forwarded request.
+constexpr int64_t kNewLeaderSkipsAfterMicros = StandbyWatch::kSkipAfterMicros - 300'000;
 
 absl::Status BarrierNeedsLeader() {
   return absl::UnavailableError("only the shard's leader can wait for its standbys");
@@ -97,7 +100,8 @@ void StandbyWatch::Look() {
     const int64_t lag = LagOf(standby, match);
     standby.match = match;
     standby.lacks_since_micros = lag == 0 ? 0 : executor_->MonotonicMicros() - lag;
-    const bool keeps_up = lag < kSkipAfterMicros || MutantIs(Mutant::kStandbyNeverSkipped);
+    const int64_t patience = match < first_ ? kNewLeaderSkipsAfterMicros : kSkipAfterMicros;
+    const bool keeps_up = lag < patience || MutantIs(Mutant::kStandbyNeverSkipped);
     if (synced.has_value() && keeps_up) passed = std::min(passed, match);
   }
   const auto end = std::ranges::upper_bound(waiting_, passed, {}, &Barrier::index);
