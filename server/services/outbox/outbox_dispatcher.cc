@@ -435,9 +435,12 @@ void OutboxDispatcher::NoteRefusals(const Transfer& transfer, const Outcome& del
 
 void OutboxDispatcher::AwaitStandbys(const TransferPtr& transfer, const Outcome& delivered) {
   const ShardId to = transfer->command.to;
+  // A new leader's repeat shows only by its outcome, which is that of the first try.
+  const bool skips = MutantIs(Mutant::kRepeatSkipsStandbys) &&
+                     (channels_[to].rest_micros > 0 ||
+                      delivered.items.size() != transfer->command.arrivals.size());
   // Within one log, the delivery precedes the acknowledgement anyway.
-  if (!host_->has_standbys() || to == transfer->command.from ||
-      (MutantIs(Mutant::kRepeatSkipsStandbys) && channels_[to].rest_micros > 0)) {
+  if (!host_->has_standbys() || to == transfer->command.from || skips) {
     return Acknowledge(transfer, delivered);
   }
   const auto passed = [this, delivered](const TransferPtr& own, const QueryStatus& barrier) {

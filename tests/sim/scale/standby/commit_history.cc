@@ -37,31 +37,33 @@ std::vector<std::pair<ShardId, uint64_t>> AcknowledgementsIn(const raft::Entry& 
   return TransfersIn(entry, &AcknowledgeCommand::to);
 }
 
-std::vector<ShardPair> CommitHistory::OnCommitted(ShardId shard, const raft::Entry& entry) {
+CommitHistory::Effects CommitHistory::OnCommitted(ShardId shard, const raft::Entry& entry) {
   const int64_t now = cluster_->world().now();
   CHECK_EQ(entry.index, Next(committed(shard)));
   commits_[shard.value()].push_back({entry.term, now});
+  Effects effects;
   for (const auto& [from, number] : TransfersIn(entry, &DeliverCommand::from)) {
     if (from == shard) continue;
     Transfers& transfers = transfers_[{from, shard}];
+    if (number == transfers.delivered.size()) transfers.tries.push_back(now);
     if (number <= transfers.delivered.size()) continue;
     transfers.delivered.push_back(entry.index);
     CHECK_EQ(number, transfers.delivered.size());
-    transfers.last_delivered_at = now;
+    transfers.tries = {now};
+    effects.delivered.emplace_back(from, shard);
     cluster_->world().Trace("transfer ", number, " from shard ", from.value(), " to ",
                             shard.value(), " is delivered at ", entry.index.value());
   }
-  std::vector<ShardPair> ended;
   for (const auto& [to, number] : AcknowledgementsIn(entry)) {
     if (to == shard) continue;
     std::vector<LogIndex>& acknowledged = transfers_[{shard, to}].acknowledged;
     if (number != acknowledged.size() + 1) continue;
     acknowledged.push_back(entry.index);
-    ended.emplace_back(shard, to);
+    effects.acknowledged.emplace_back(shard, to);
     cluster_->world().Trace("transfer ", number, " from shard ", shard.value(), " to ", to.value(),
                             " is acknowledged at ", entry.index.value());
   }
-  return ended;
+  return effects;
 }
 
 Term CommitHistory::TermOf(ShardId shard) const {

@@ -27,17 +27,21 @@ std::vector<std::pair<ShardId, uint64_t>> AcknowledgementsIn(const raft::Entry& 
 
 class CommitHistory {
  public:
-  // Transfer n is at [n - 1]. Repeats are left out.
+  // Transfer n is at [n - 1].
   struct Transfers {
     std::vector<LogIndex> delivered;     // in the target's log
     std::vector<LogIndex> acknowledged;  // in the source's log
-    int64_t last_delivered_at = 0;
+    std::vector<int64_t> tries;          // when the last one was delivered, and each repeat of it
+  };
+  // The pairs whose transfer an entry delivers or ends.
+  struct Effects {
+    std::vector<ShardPair> delivered;
+    std::vector<ShardPair> acknowledged;
   };
 
   explicit CommitHistory(Cluster* cluster) : cluster_(cluster), commits_(cluster->shape().shards) {}
 
-  // Returns the pairs whose transfer this entry ends.
-  std::vector<ShardPair> OnCommitted(ShardId shard, const raft::Entry& entry);
+  Effects OnCommitted(ShardId shard, const raft::Entry& entry);
 
   LogIndex committed(ShardId shard) const { return LogIndex(commits_[shard.value()].size()); }
   // Of the last committed entry.

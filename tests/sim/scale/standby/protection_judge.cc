@@ -102,12 +102,14 @@ void ProtectionJudge::JudgeReport(NodeId standby, ShardId shard, const StandbyPr
 }
 
 void ProtectionJudge::ProbeBarriers() {
-  world_.After(DrawUpTo(random_, 400 * kMillisecond), [this] { ProbeBarriers(); });
-  const ShardId shard(static_cast<uint32_t>(random_.Below(cluster_->shape().shards)));
+  world_.After(100 * kMillisecond, [this] { ProbeBarriers(); });
   for (const auto& node : cluster_->nodes()) {
     if (!node->is_awake()) continue;
-    Process* const process = node->process();
-    if (process->at(shard).group().leading() || random_.Chance(1, 10)) Probe(process, shard);
+    for (const auto& replica : node->process()->replicas()) {
+      const bool is_deposed =
+          replica->group().leading() && replica.get() != cluster_->judge(replica->id()).Leader();
+      if (is_deposed || random_.Chance(1, 40)) Probe(node->process(), replica->id());
+    }
   }
 }
 

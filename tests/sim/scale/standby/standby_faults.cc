@@ -5,6 +5,7 @@
 
 #include "server/cluster/members/standbys.h"
 #include "tests/sim/scale/process.h"
+#include "tests/sim/scale/replica.h"
 
 namespace holdfast::sim::scale {
 namespace {
@@ -57,19 +58,31 @@ void StandbyFaults::Do(const Act& act) {
 }
 
 void StandbyFaults::StrikeHome(const Blow& blow, Prng& random) {
-  Node* const voter = cluster_->AnyRunning(random);
-  if (voter == nullptr) return;
-  if (blow.mishap == Mishap::kFrozenVoter) {
+  cluster_->Disturb(blow.lasts);
+  if (blow.mishap == Mishap::kFrozenLeader) {
+    const ShardId shard(static_cast<uint32_t>(random.Below(cluster_->shape().shards)));
+    Replica* const leader = cluster_->judge(shard).Leader();
+    if (leader == nullptr) return;
     const int64_t apart = blow.lasts + 1'500 * kMillisecond;
     cluster_->Disturb(apart);
-    CutOff(voter->id(), apart);
-    return PauseFor(blow.lasts, voter);
+    CutOff(leader->process().id(), apart);
+    PauseFor(blow.lasts, &leader->process().node());
+  } else if (blow.mishap == Mishap::kLostResponses) {
+    loses_responses_until_ = std::max(loses_responses_until_, world_.now() + blow.lasts);
+  } else {
+    AllowForStart(blow.lasts);
+    for (const auto& node : cluster_->nodes()) {
+      if (node->is_founder()) CrashFor(blow.lasts, node.get(), Links::Exit::kSilent);
+    }
   }
-  cluster_->Disturb(blow.lasts);
-  AllowForStart(blow.lasts);
-  for (const auto& node : cluster_->nodes()) {
-    if (node->is_founder()) CrashFor(blow.lasts, node.get(), Links::Exit::kSilent);
-  }
+}
+
+void StandbyFaults::OnDelivered(ShardId source, ShardId target) {
+  if (world_.now() >= loses_responses_until_) return;
+  Replica* const sender = cluster_->judge(source).Leader();
+  Replica* const receiver = cluster_->judge(target).Leader();
+  if (sender == nullptr || receiver == nullptr) return;
+  cluster_->links().Break(sender->process().id(), receiver->process().id());
 }
 
 void StandbyFaults::AllowForStart(int64_t span) {
@@ -86,7 +99,7 @@ void StandbyFaults::AllowForStart(int64_t span) {
 void StandbyFaults::Do(const Blow& blow) {
   Prng random(blow.seed);
   world_.Trace("== ", Describe(blow));
-  if (blow.mishap >= Mishap::kFrozenVoter) return StrikeHome(blow, random);
+  if (blow.mishap >= Mishap::kFrozenLeader) return StrikeHome(blow, random);
   Node* const node = ChooseStandby(blow, random);
   if (node == nullptr) return;
   world_.Trace("it strikes node ", node->id().value());

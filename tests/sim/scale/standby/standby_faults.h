@@ -27,6 +27,8 @@ class StandbyFaults {
 
   // Their times count from now.
   void Schedule(const Troubles& troubles);
+  // The target has just committed a transfer.
+  void OnDelivered(ShardId source, ShardId target);
 
   // Whether the node has run, and had time to catch up after its own faults, by `since`.
   bool IsWell(NodeId node, int64_t since) const;
@@ -54,6 +56,7 @@ class StandbyFaults {
   Faults home_faults_;
   const uint32_t successors_;
   std::map<NodeId, int64_t> troubled_until_;
+  int64_t loses_responses_until_ = 0;
 };
 
 }  // namespace holdfast::sim::scale

@@ -28,7 +28,8 @@ constexpr std::array kMishapNames = {"crash a standby",
                                      "replace a standby's disk",
                                      "give a standby's address to another cluster",
                                      "remove a standby",
-                                     "freeze a voter",
+                                     "freeze a leader",
+                                     "lose the responses to deliveries",
                                      "cut the home region's power"};
 static_assert(kMishapNames.size() == static_cast<size_t>(Mishap::kCount));
 
@@ -63,11 +64,12 @@ Troubles DrawTroubles(const Shape& shape, int64_t span, Prng& random) {
   Troubles troubles;
   for (uint64_t left = random.Between(1, 5); left > 0; --left) {
     const int64_t at = DrawUpTo(random, span);
-    const auto mishap = AnyOf<Mishap>(
-        random, {kCrash, kPowerCut, kPause, kCutOff, kSlowDisk, kHungDisk, kFullDisk, kNewDisk,
-                 kStalledStream, kStalledStream, kSlowStream, kSlowStream, kRecoveringStream,
-                 kRecoveringStream, kRecoveringStream, kFrozenVoter, kFrozenVoter, kBlackout});
-    const int64_t lasts = DrawUpTo(random, mishap < kFrozenVoter ? 10 * kSecond : 4 * kSecond);
+    const auto mishap =
+        AnyOf<Mishap>(random, {kCrash, kPowerCut, kPause, kCutOff, kSlowDisk, kHungDisk, kFullDisk,
+                               kNewDisk, kStalledStream, kStalledStream, kSlowStream, kSlowStream,
+                               kRecoveringStream, kRecoveringStream, kRecoveringStream,
+                               kFrozenLeader, kLostResponses, kLostResponses, kBlackout});
+    const int64_t lasts = DrawUpTo(random, mishap < kFrozenLeader ? 10 * kSecond : 4 * kSecond);
     troubles.blows.push_back({at, mishap, std::min(lasts, span - at), random.Next()});
   }
   for (uint64_t left = random.Chance(1, 4) ? 0 : random.Between(1, 6); left > 0; --left) {
@@ -125,6 +127,10 @@ StandbyPlan DrawStandbyPlan(uint64_t seed) {
   plan.faults_end = kStandbyFaultsBegin + span;
   plan.troubles = DrawTroubles(plan.shape, span, random);
   plan.probes_barriers = random.Chance(1, 3);
+  if (plan.probes_barriers && plan.finale == Finale::kNone) {
+    plan.troubles.blows.push_back(
+        {DrawUpTo(random, span / 2), Mishap::kFrozenLeader, 2 * kSecond, random.Next()});
+  }
   for (int64_t i = 0; i < plan.shape.spares; ++i) {
     plan.joins.push_back(random.Chance(1, 5) ? kStandbyFaultsBegin + DrawUpTo(random, span / 2)
                                              : 1'500 * kMillisecond + i * 100 * kMillisecond);

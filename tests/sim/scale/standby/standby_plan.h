@@ -37,7 +37,8 @@ enum class Mishap : uint8_t {
   kStranger,  // another cluster takes its address for good
   kRemoval,
   // Of the home region.
-  kFrozenVoter,  // pauses while it is cut off, so it wakes up as a deposed leader
+  kFrozenLeader,   // pauses while it is cut off, so it wakes up without knowing its successor
+  kLostResponses,  // connections break between a delivery and its response
   kBlackout,
   kCount,
 };

@@ -33,9 +33,9 @@ class StandbyRun {
   StandbyRun(uint64_t seed, std::FILE* trace)
       : plan_(DrawStandbyPlan(seed)), world_(trace), random_(seed ^ 0x57a9) {
     cluster_.hooks().on_committed = [this](ShardId shard, const raft::Entry& entry) {
-      for (const ShardPair& pair : history_.OnCommitted(shard, entry)) {
-        transfers_.OnAcknowledged(pair);
-      }
+      const CommitHistory::Effects effects = history_.OnCommitted(shard, entry);
+      for (const auto& [source, target] : effects.delivered) faults_.OnDelivered(source, target);
+      for (const ShardPair& pair : effects.acknowledged) transfers_.OnAcknowledged(pair);
     };
   }
 

@@ -1,6 +1,6 @@
 // Times each transfer from its delivery to its acknowledgement, while the voters are calm:
 //
-//   a standby delays a transfer by 5 s at most   under one pair of leaders
+//   a standby delays a transfer by 5 s at most   from its first try under the present leaders
 //   a dead standby delays the outbox once        for each leader of the target
 //
 // Thread-safety: thread-compatible. Ownership: it outlives the cluster's last step.
