@@ -5,6 +5,7 @@
 #include <cstring>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -196,6 +197,13 @@ int RunCli(int argc, const char* const* argv, AddCommands add_more) {
   try {
     app.parse(WordsToParse(CutCommand(argc, argv, &context), argv));
   } catch (const CLI::ParseError& error) {
+    // The error would print the key.
+    if (std::string_view(error.what()).find("hfbk1:") != std::string_view::npos) {
+      std::fputs(
+          "an argument is a backup key. Put it into a file, and pass --backup-key-file FILE\n",
+          stderr);
+      return kExitUsage;
+    }
     if (app.exit(error) == 0) return kExitOk;
     if (IsUnexpectedFlag(error, "--zone")) {
       std::fputs("--zone is a setting of each node: start the node with holdfast serve --zone\n",

@@ -5,6 +5,8 @@
 #ifndef HOLDFAST_REPLICATION_STANDBY_BARRIER_H_
 #define HOLDFAST_REPLICATION_STANDBY_BARRIER_H_
 
+#include <cstdint>
+
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 
@@ -13,6 +15,8 @@ namespace holdfast {
 class StandbyBarrier {
  public:
   using Done = absl::AnyInvocable<void(const absl::Status&) &&>;
+  // How far behind a standby must be to be skipped: 5 s, or half a second.
+  enum class Patience : uint8_t { kUsual, kShort };
 
   virtual ~StandbyBarrier() = default;
 
@@ -22,7 +26,7 @@ class StandbyBarrier {
   // Calls `done` when each standby has synced all that this replica knows to be committed, or has
   // been skipped. That takes at most 5 s. Pass a read barrier first, or this replica may be a
   // deposed leader. UNAVAILABLE: it does not lead. RESOURCE_EXHAUSTED: too many calls wait.
-  virtual void Await(Done done) = 0;
+  virtual void Await(Patience patience, Done done) = 0;
 };
 
 }  // namespace holdfast

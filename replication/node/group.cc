@@ -325,7 +325,10 @@ void Group::FollowCore() {
 
 int64_t Group::TransferMicros() const {
   if (MutantIs(Mutant::kHandOverIgnoresDistance)) return options_.transfer_micros;
-  return std::max(options_.transfer_micros, 4 * peers_.round_trips().MicrosTo(transferee_));
+  // The first append is often slow, so it shows a distance only where one is expected.
+  const uint64_t samples_min = standbys_.has_standbys() ? 1 : 2;
+  return std::max(options_.transfer_micros,
+                  4 * peers_.round_trips().MicrosTo(transferee_, samples_min));
 }
 
 void Group::FetchForCore() {

@@ -156,7 +156,6 @@ class Group final : public ReplicatedLog {
   // May precede Start.
   void SetAmbition(Ambition ambition);
   StandbyWatch* standbys() { return &standbys_; }
-  const StandbyWatch& standbys() const { return standbys_; }
 
   // --- From the placement. A replica is *vacant* while it has neither state nor entries.
   // Whether a vacant replica listens to other replicas. At first it does. One that does not listen

@@ -34,7 +34,7 @@ void RoundTrips::OnReceived(const raft::Message& message) {
   const int64_t sample = executor_->MonotonicMicros() - follower->sent_micros;
   int64_t& estimate = follower->estimate_micros;
   if (sample > kRoundTripMicrosMax) return;
-  estimate = estimate == 0 ? sample : std::min(sample, estimate + estimate / 16 + 1'000);
+  estimate = ++follower->samples == 1 ? sample : std::min(sample, estimate + estimate / 16 + 1'000);
 }
 
 void RoundTrips::Tick() {
@@ -43,9 +43,10 @@ void RoundTrips::Tick() {
   }
 }
 
-int64_t RoundTrips::MicrosTo(ReplicaId replica) const {
+int64_t RoundTrips::MicrosTo(ReplicaId replica, uint64_t samples_min) const {
   const auto follower = std::ranges::find(followers_, replica, &Follower::replica);
-  return follower == followers_.end() ? 0 : follower->estimate_micros;
+  if (follower == followers_.end() || follower->samples < samples_min) return 0;
+  return follower->estimate_micros;
 }
 
 }  // namespace holdfast

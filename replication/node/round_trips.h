@@ -27,8 +27,8 @@ class RoundTrips {
   void OnReceived(const raft::Message& message);
   void Tick();
 
-  // 0: unknown.
-  int64_t MicrosTo(ReplicaId replica) const;
+  // 0: it has been timed fewer than `samples_min` times.
+  int64_t MicrosTo(ReplicaId replica, uint64_t samples_min) const;
 
  private:
   enum class State : uint8_t { kWantsSample, kWaits, kRests };
@@ -38,6 +38,7 @@ class RoundTrips {
     LogIndex awaited = {};
     int64_t sent_micros = 0;
     int64_t estimate_micros = 0;
+    uint64_t samples = 0;
   };
 
   const Executor* const executor_;

@@ -11,6 +11,7 @@
 namespace holdfast {
 namespace {
 
+constexpr int64_t kSkipSoonerAfterMicros = 500'000;
 constexpr size_t kStandbyBarriersMax = 16'384;
 // Before this node knew of a standby, its outboxes asked for no barriers. After so long, a standby
 // that keeps up with the target shards has those jobs anyway.
@@ -71,13 +72,13 @@ void StandbyWatch::Tick() {
   Look();
 }
 
-void StandbyWatch::Await(Done done) {
+void StandbyWatch::Await(Patience patience, Done done) {
   if (core_ != nullptr) Follow(*core_);
   if (core_ == nullptr) return std::move(done)(BarrierNeedsLeader());
   if (waiting_.size() >= kStandbyBarriersMax) {
     return std::move(done)(absl::ResourceExhaustedError("too many transfers wait for standbys"));
   }
-  waiting_.push_back({core_->commit(), std::move(done)});
+  waiting_.push_back({core_->commit(), patience, std::move(done)});
   Look();
 }
 
@@ -94,6 +95,7 @@ void StandbyWatch::Look() {
   if (core_ == nullptr || (standbys_.empty() && waiting_.empty())) return;
   const raft::Status status = core_->GetStatus();
   LogIndex passed = core_->commit();
+  LogIndex passed_sooner = passed;
   for (auto& [replica, standby] : standbys_) {
     const std::optional<LogIndex> synced = SyncedAt(status, replica);
     const LogIndex match = synced.value_or(LogIndex());
@@ -103,8 +105,12 @@ void StandbyWatch::Look() {
     const int64_t patience = match < first_ ? kNewLeaderSkipsAfterMicros : kSkipAfterMicros;
     const bool keeps_up = lag < patience || MutantIs(Mutant::kStandbyNeverSkipped);
     if (synced.has_value() && keeps_up) passed = std::min(passed, match);
+    if (synced.has_value() && lag < kSkipSoonerAfterMicros)
+      passed_sooner = std::min(passed_sooner, match);
   }
-  const auto end = std::ranges::upper_bound(waiting_, passed, {}, &Barrier::index);
+  const auto end = std::stable_partition(waiting_.begin(), waiting_.end(), [&](const Barrier& one) {
+    return one.index <= (one.patience == Patience::kShort ? passed_sooner : passed);
+  });
   if (end == waiting_.begin()) return;
   // A callback may add a barrier.
   std::vector<Barrier> ended(std::make_move_iterator(waiting_.begin()),

@@ -5,7 +5,8 @@
 // has the deletion without the arrival, although it copies each shard at its own pace.
 //
 // A barrier skips a standby that is over 5 s behind, because a dead one would otherwise fill the
-// outbox. That standby is unprotected until it has the skipped entry. A new leader cannot know what
+// outbox. So would a slow one, which is why an outbox that is filling up allows only half a second.
+// A skipped standby is unprotected until it has the skipped entry. A new leader cannot know what
 // its predecessor skipped, so it counts its own first entry as skipped.
 //
 // Bounds: 16,384 waiting barriers. Thread-safety: loop-bound; owned by one Group.
@@ -54,7 +55,7 @@ class StandbyWatch final : public StandbyBarrier {
 
   // --- StandbyBarrier.
   bool has_standbys() const override { return !standbys_.empty(); }
-  void Await(Done done) override;
+  void Await(Patience patience, Done done) override;
 
   // --- From the group.
   // Notes whether `core` leads. REQUIRES: End is called before the core is destroyed.
@@ -81,6 +82,7 @@ class StandbyWatch final : public StandbyBarrier {
   };
   struct Barrier {
     LogIndex index;
+    Patience patience = Patience::kUsual;
     Done done;
   };
 

@@ -37,14 +37,16 @@ class StandbyGroup {
   StandbyProgress Progress() { return leader().group().standbys()->Progress().at(0); }
 
   // Commits an entry, and begins a barrier. The result is set when that ends.
-  std::shared_ptr<std::optional<absl::Status>> CommitAndAwait() {
+  std::shared_ptr<std::optional<absl::Status>> CommitAndAwait(
+      StandbyBarrier::Patience patience = StandbyBarrier::Patience::kUsual) {
     TestReplica& node = leader();
     const size_t before = node.machine().state().commands.size();
     EXPECT_TRUE(node.Propose("job").ok());
     EXPECT_TRUE(cluster_.Await([&] { return node.machine().state().commands.size() > before; }));
     auto result = std::make_shared<std::optional<absl::Status>>();
     node.OnLoop([&] {
-      node.group().standbys()->Await([result](const absl::Status& status) { *result = status; });
+      node.group().standbys()->Await(patience,
+                                     [result](const absl::Status& status) { *result = status; });
     });
     return result;
   }
@@ -78,6 +80,19 @@ TEST(StandbyWatch, DeadStandbyDelaysOnlyTheFirstBarrier) {
   EXPECT_EQ(*group.CommitAndAwait(), absl::OkStatus());
   EXPECT_FALSE(group.Progress().is_protected);
   group.cluster().Heal();
+  EXPECT_TRUE(group.cluster().Await([&] { return group.Progress().is_protected; }));
+}
+
+TEST(StandbyWatch, ShortPatienceSkipsASlowStandbyAndEndsItsProtection) {
+  StandbyGroup group(1);
+  group.standby().disk().write_micros = 2 * kStandbySecond;
+  const auto patient = group.CommitAndAwait();
+  const auto hurried = group.CommitAndAwait(StandbyBarrier::Patience::kShort);
+  EXPECT_EQ(*hurried, std::nullopt);
+  group.cluster().RunFor(kStandbySecond);
+  EXPECT_EQ(*patient, std::nullopt);
+  EXPECT_EQ(*hurried, absl::OkStatus());
+  EXPECT_FALSE(group.Progress().is_protected);
   EXPECT_TRUE(group.cluster().Await([&] { return group.Progress().is_protected; }));
 }
 

@@ -152,7 +152,7 @@ void ClusterNode::AskReplicas(absl::AnyInvocable<void(std::vector<ReplicaProgres
       std::vector<ReplicaProgress> all;
       for (const ShardId shard : assembly_.ShardsOf(i)) {
         const std::optional<ReplicaProgress> progress =
-            ProgressOf(shard, *engine_->group(shard), *engine_->shard(shard));
+            ProgressOf(shard, engine_->group(shard), *engine_->shard(shard));
         if (progress.has_value()) all.push_back(*progress);
       }
       {

@@ -215,7 +215,9 @@ absl::Status RecoverCommand::Fence() {
 // The old nodes accept a fence only from a standby. One that has been recovered can still add it.
 absl::Status RecoverCommand::RunOnlyFence() {
   const Identity& identity = node_.identity();
-  if (identity.former_cluster_id.empty() || identity.recovery.has_value()) {
+  // A repeat of the failover's command succeeds, until the new cluster has grown.
+  const bool is_done = identity.former_cluster_id == identity.fenced_cluster_id && !IsAlone(node_);
+  if (identity.former_cluster_id.empty() || identity.recovery.has_value() || is_done) {
     return absl::FailedPreconditionError(absl::StrCat(
         "nothing was changed: --fence works only on a standby, and node ", identity.node.value(),
         " is not one. Leave out --fence, and make sure that the old nodes stay stopped"));

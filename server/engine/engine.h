@@ -439,6 +439,7 @@ struct StandbyBarrierQuery {
   using Result = ResultWith<QueryStatus>;
   static constexpr bool stale = false;
   ShardId shard = {};
+  bool is_urgent = false;  // a slow standby is skipped sooner
 };
 using Query =
     std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery, ReplicasQuery,

@@ -165,6 +165,19 @@ class OneNode(Case):
                 self.assertEqual(self.lab.ask("backup", *command, "one")["jobs"], 6)
             self.assertEqual(self.lab.ask("backup", "verify", "two", *WITH_KEY)["jobs"], 6)
 
+    def test_mistaken_variable_or_flag_gives_no_plain_backup_and_prints_no_key(self):
+        create = ("backup", "create", "one", "--endpoint", self.source().address)
+        for name, value in (("HOLDFAST_BACKUP_KEY_FILE", ""), ("HOLDFAST_BACKUP_KEY", KEY)):
+            with mock.patch.dict(os.environ, {name: value}):
+                self.assertIn(f"{name} is ", self.shell('"$0" "$@"', *create).stderr)
+        secret = KEY.strip().removeprefix("hfbk1:")
+        for words in ((*create, "--backup-key", KEY.strip()), (*create, FLAG, secret),
+                      ("cluster", "recover", "--dry-run", KEY.strip())):
+            done = self.shell('"$0" "$@"', *words)
+            self.assertEqual(done.returncode, 2)
+            self.assertNotIn(secret, done.stderr)
+        self.assertFalse((self.lab.folder / "one").exists())
+
     def test_rotation_and_keep_need_no_old_key(self):
         server = self.source()
 

@@ -19,7 +19,7 @@ bool MemberReconciler::Reconcile(ShardId shard, Group* group, const raft::Status
   const GroupStep step = NextStep(status, members, up, group->standbys()->CommittedASecondAgo());
   if (step == GroupStep()) return false;
   // This paces hand-overs too, because the shard accepts nothing during one.
-  int64_t& changed_at = changed_at_[shard];
+  int64_t& changed_at = (step.change.has_value() ? changed_at_ : handed_over_at_)[shard];
   if (changed_at != 0 && now_micros - changed_at < kChangeApartMicros) return true;
   changed_at = now_micros;
   if (step.change.has_value()) {

@@ -46,7 +46,8 @@ class MemberReconciler {
   const size_t loop_;
   ReplicasInUse* const in_use_;
   const OnLeft on_left_;
-  std::map<ShardId, int64_t> changed_at_;  // when the last step was taken
+  std::map<ShardId, int64_t> changed_at_;  // when a change was proposed last
+  std::map<ShardId, int64_t> handed_over_at_;
   int64_t reported_at_ = 0;
 };
 

@@ -13,10 +13,7 @@ std::vector<NodeId> StandbysOf(const MembersView& members) {
 }
 
 bool IsFence(const PeerChange& change, const MembersView& members) {
-  const ClusterMember* const member = members.Find(change.node);
-  if (change.kind != PeerChange::Kind::kRefused || member == nullptr || !member->is_standby) {
-    return false;
-  }
+  if (change.kind != PeerChange::Kind::kRefused) return false;
   if (MutantIs(Mutant::kAnyRefusalFences)) return true;
   return change.superseded_by != ReplicaId() &&
          change.superseded_by == members.ReplicaOf(change.node);

@@ -25,7 +25,9 @@ inline constexpr int64_t kAwaitStandbysMicros = 10'000'000;
 // The standbys that have joined, ascending.
 std::vector<NodeId> StandbysOf(const MembersView& members);
 
-// Whether the change says that a standby of this cluster has taken over from it.
+// Whether the change says that a standby of this cluster has taken over from it. Only a node that
+// took itself for a standby says so. Its role in `members` does not matter, because the link may
+// have broken just after a promotion or a demotion.
 bool IsFence(const PeerChange& change, const MembersView& members);
 
 }  // namespace holdfast

@@ -5,23 +5,23 @@
 
 namespace holdfast {
 
-std::optional<ReplicaProgress> ProgressOf(ShardId id, const Group& group, const Shard& shard) {
-  const std::optional<raft::Status> status = group.GetStatus();
-  if (!status.has_value() || group.is_vacant()) return std::nullopt;
+std::optional<ReplicaProgress> ProgressOf(ShardId id, Group* group, const Shard& shard) {
+  const std::optional<raft::Status> status = group->GetStatus();
+  if (!status.has_value() || group->is_vacant()) return std::nullopt;
   const std::vector<ReplicaId>& voters = status->configuration.voters;
   const AppliedRow& applied = shard.applied();
   return ReplicaProgress{
       .shard = id,
-      .leading = group.leading(),
+      .leading = group->leading(),
       .votes = std::find(voters.begin(), voters.end(), status->id) != voters.end(),
       .term = status->hard_state.term,
       .applied = applied.index,
       .commit = status->hard_state.commit,
-      .last = group.last_index(),
+      .last = group->last_index(),
       .level = shard.machine().level(),
       .state_hash = applied.state_hash,
       .mark = shard.applier().mark(),
-      .standbys = group.standbys().Progress()};
+      .standbys = group->standbys()->Progress()};
 }
 
 }  // namespace holdfast

@@ -32,7 +32,7 @@ struct ReplicaProgress {
 };
 
 // nullopt while the group is starting, and if the replica is vacant.
-std::optional<ReplicaProgress> ProgressOf(ShardId id, const Group& group, const Shard& shard);
+std::optional<ReplicaProgress> ProgressOf(ShardId id, Group* group, const Shard& shard);
 
 }  // namespace holdfast
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -14,6 +15,12 @@ namespace {
 using google::protobuf::util::TimeUtil;
 
 v1::StandbyStatus WorstOfLeaders(const v1::ClusterView& view, uint64_t node) {
+  std::map<uint32_t, uint64_t> terms;  // by shard, the latest that any node reports
+  for (const v1::Member& member : view.members()) {
+    for (const v1::ReplicaStatus& replica : member.status().replicas()) {
+      terms[replica.shard()] = std::max(terms[replica.shard()], replica.term());
+    }
+  }
   int protecting = 0;
   int measured = 0;
   int64_t lag_micros = 0;
@@ -22,6 +29,7 @@ v1::StandbyStatus WorstOfLeaders(const v1::ClusterView& view, uint64_t node) {
       const auto shard = static_cast<int>(replica.shard());
       if (shard < 0 || shard >= view.shards_size()) continue;
       if (view.shards(shard).leader() != member.node_id()) continue;
+      if (replica.term() < terms[replica.shard()]) continue;  // it has been deposed
       const auto found = std::ranges::find(replica.standbys(), node, &v1::StandbyStatus::node_id);
       if (found == replica.standbys().end()) continue;
       protecting += found->is_protected() ? 1 : 0;

@@ -39,6 +39,13 @@ TEST(StandbyStatus, HasTheWorstLagOfAllShards) {
 
 TEST(StandbyStatus, ReportOfADeposedLeaderDoesNotCount) {
   v1::ClusterView view = ViewWithStandby();
+  view.mutable_members(2)->mutable_status()->add_replicas()->set_term(1);
+  FillStandbys(&view);
+  EXPECT_FALSE(view.members(2).standby().is_protected());
+}
+
+TEST(StandbyStatus, ShardWithoutALeaderSuggestsAFailover) {
+  v1::ClusterView view = ViewWithStandby();
   view.mutable_shards(1)->set_leader(0);
   FillStandbys(&view);
   EXPECT_FALSE(view.members(2).standby().is_protected());

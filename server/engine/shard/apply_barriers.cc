@@ -24,9 +24,9 @@ void ApplyBarriers::AfterApplied(LogIndex index, absl::AnyInvocable<void() &&> d
                    [done = std::move(done)](const absl::Status&) mutable { std::move(done)(); });
 }
 
-void ApplyBarriers::AfterStandbys(ReadFn done) {
+void ApplyBarriers::AfterStandbys(StandbyBarrier::Patience patience, ReadFn done) {
   if (standbys_ == nullptr) return std::move(done)(absl::OkStatus());
-  standbys_->Await(std::move(done));
+  standbys_->Await(patience, std::move(done));
 }
 
 void ApplyBarriers::Release() {

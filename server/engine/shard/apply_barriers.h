@@ -38,7 +38,7 @@ class ApplyBarriers {
   void AfterApplied(LogIndex index, absl::AnyInvocable<void() &&> done);
   // As those of StandbyBarrier.
   bool has_standbys() const { return standbys_ != nullptr && standbys_->has_standbys(); }
-  void AfterStandbys(ReadFn done);
+  void AfterStandbys(StandbyBarrier::Patience patience, ReadFn done);
 
   // Entries were applied: calls what waited for them.
   void Release();

@@ -465,10 +465,13 @@ void ShardQueries::Answer(const ClusterRecordQuery&, QueryDone done) {
   std::move(done)(std::move(result));
 }
 
-void ShardQueries::Answer(const StandbyBarrierQuery&, QueryDone done) {
-  parts_.barriers->AfterStandbys([done = std::move(done)](const absl::Status& status) mutable {
-    std::move(done)(status.ok() ? QueryResult() : FailedQuery(status));
-  });
+void ShardQueries::Answer(const StandbyBarrierQuery& query, QueryDone done) {
+  using Patience = StandbyBarrier::Patience;
+  const Patience patience = query.is_urgent ? Patience::kShort : Patience::kUsual;
+  parts_.barriers->AfterStandbys(
+      patience, [done = std::move(done)](const absl::Status& status) mutable {
+        std::move(done)(status.ok() ? QueryResult() : FailedQuery(status));
+      });
 }
 
 void ShardQueries::Answer(const CatalogQuery& query, QueryDone done) {

@@ -9,6 +9,7 @@
 #include <openssl/rand.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <memory>
 
 #include "absl/cleanup/cleanup.h"
@@ -149,9 +150,20 @@ absl::StatusOr<std::vector<BackupKey>> ParseBackupKeys(std::string_view text) {
 }
 
 absl::StatusOr<std::vector<BackupKey>> ReadBackupKeys(const std::string& path) {
-  if (path.empty()) return std::vector<BackupKey>();
+  if (path.empty()) {
+    // An unset shell variable or a guessed name must not turn encryption off.
+    if (std::getenv("HOLDFAST_BACKUP_KEY_FILE") != nullptr) {
+      return absl::InvalidArgumentError(
+          "HOLDFAST_BACKUP_KEY_FILE is empty: set it to the key's file, or unset it");
+    }
+    if (std::getenv("HOLDFAST_BACKUP_KEY") == nullptr) return std::vector<BackupKey>();
+    return absl::InvalidArgumentError(
+        "HOLDFAST_BACKUP_KEY is not a setting: put the key into a file, and name that in "
+        "HOLDFAST_BACKUP_KEY_FILE");
+  }
   // Every other error would print this path.
-  if (path.find(kBackupKeyPrefix) != std::string::npos) {
+  if (path.find(kBackupKeyPrefix) != std::string::npos ||
+      BackupKey::FromText(std::string(kBackupKeyPrefix) + path).has_value()) {
     return absl::InvalidArgumentError(
         "--backup-key-file and HOLDFAST_BACKUP_KEY_FILE take the name of a file, not the key");
   }

@@ -33,7 +33,8 @@ constexpr char kTransitOfChildren[] = "children";
 constexpr char kTransitOfResults[] = "results";
 constexpr size_t kTransitBodyBytesShown = 1 << 10;
 constexpr uint64_t kTransitPageBytesMax = 8 << 20;
-constexpr absl::Duration kDiscardPatience = absl::Seconds(5);
+// A transfer can wait twice for a standby that has just failed.
+constexpr absl::Duration kDiscardPatience = absl::Seconds(12);
 constexpr absl::Duration kDiscardRetryAfter = absl::Milliseconds(50);
 
 template <class Request>

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -50,6 +51,12 @@ bool MayEnter(const QueueRecord& target, uint64_t payload_bytes, FeatureLevel le
   if (!HasRoomForJob(target) || MutantIs(Mutant::kDispatcherMissesRoom)) return false;
   if (!IsOversized(target, payload_bytes)) return HasRoomForBytes(target, payload_bytes);
   return level >= kLevelOfDraining && HasRoomForOversized(target, payload_bytes);
+}
+
+// Half-way to the limit for a single target queue, which is a quarter of the outbox.
+bool IsFillingUp(const Outbox& outbox) {
+  return outbox.load().jobs >= outbox.row().jobs_max / 8 ||
+         outbox.load().bytes >= outbox.row().bytes_max / 8;
 }
 
 int64_t LongerRest(int64_t micros, int64_t micros_max) {
@@ -200,6 +207,7 @@ void OutboxDispatcher::Look() {
   // Beginning only asks a query, so the lanes do not change during the loop.
   for (const auto& [to, lanes] : outbox_->busy_lanes()) {
     Channel& channel = channels_[to];
+    if (channel.hurry != nullptr && IsFillingUp(*outbox_)) std::exchange(channel.hurry, nullptr)();
     if (channel.is_busy) continue;
     if (channel.until_micros > now) {
       LookIn(channel.until_micros - now);
@@ -361,10 +369,7 @@ void OutboxDispatcher::Send(const TransferPtr& transfer) {
       std::ranges::none_of(command.arrivals, is_from_parent)) {
     return Deliver(transfer);
   }
-  const auto passed = [this](const TransferPtr& own, const QueryStatus& barrier) {
-    barrier.status.ok() ? Deliver(own) : End(*own, /*has_failed=*/true);
-  };
-  engine_->Ask(StandbyBarrierQuery{.shard = command.from}, OnLoop(transfer, passed));
+  AfterStandbys(transfer, command.from, [this, transfer] { Deliver(transfer); });
 }
 
 void OutboxDispatcher::Deliver(const TransferPtr& transfer) {
@@ -379,7 +384,16 @@ void OutboxDispatcher::Deliver(const TransferPtr& transfer) {
     }
     if (!is_known) return End(*own, /*has_failed=*/true);
     NoteRefusals(*own, result.outcome);
-    AwaitStandbys(own, result.outcome);
+    const ShardId to = own->command.to;
+    // A new leader's repeat shows only by its outcome, which is that of the first try.
+    const bool skips = MutantIs(Mutant::kRepeatSkipsStandbys) &&
+                       (channels_[to].rest_micros > 0 ||
+                        result.outcome.items.size() != own->command.arrivals.size());
+    // Within one log, the delivery precedes the acknowledgement anyway.
+    if (!host_->has_standbys() || to == own->command.from || skips) {
+      return Acknowledge(own, result.outcome);
+    }
+    AfterStandbys(own, to, [this, own, outcome = result.outcome] { Acknowledge(own, outcome); });
   };
   engine_->Execute({.request = {}, .body = transfer->command}, OnLoop(transfer, answered),
                    kNoClient);
@@ -433,20 +447,22 @@ void OutboxDispatcher::NoteRefusals(const Transfer& transfer, const Outcome& del
   }
 }
 
-void OutboxDispatcher::AwaitStandbys(const TransferPtr& transfer, const Outcome& delivered) {
-  const ShardId to = transfer->command.to;
-  // A new leader's repeat shows only by its outcome, which is that of the first try.
-  const bool skips = MutantIs(Mutant::kRepeatSkipsStandbys) &&
-                     (channels_[to].rest_micros > 0 ||
-                      delivered.items.size() != transfer->command.arrivals.size());
-  // Within one log, the delivery precedes the acknowledgement anyway.
-  if (!host_->has_standbys() || to == transfer->command.from || skips) {
-    return Acknowledge(transfer, delivered);
-  }
-  const auto passed = [this, delivered](const TransferPtr& own, const QueryStatus& barrier) {
-    barrier.status.ok() ? Acknowledge(own, delivered) : End(*own, /*has_failed=*/true);
+void OutboxDispatcher::AfterStandbys(const TransferPtr& transfer, ShardId shard,
+                                     std::function<void()> then) {
+  // Of a patient and an urgent barrier, the first to end counts.
+  const auto next = std::make_shared<std::function<void()>>(std::move(then));
+  const auto passed = [this, next](const TransferPtr& own, const QueryStatus& barrier) {
+    const std::function<void()> go_on = std::exchange(*next, nullptr);
+    if (go_on == nullptr) return;
+    channels_[own->command.to].hurry = nullptr;
+    barrier.status.ok() ? go_on() : End(*own, /*has_failed=*/true);
   };
-  engine_->Ask(StandbyBarrierQuery{.shard = to}, OnLoop(transfer, passed));
+  const auto hurry = [this, transfer, shard, passed] {
+    engine_->Ask(StandbyBarrierQuery{.shard = shard, .is_urgent = true}, OnLoop(transfer, passed));
+  };
+  if (IsFillingUp(*outbox_)) return hurry();
+  channels_[transfer->command.to].hurry = hurry;
+  engine_->Ask(StandbyBarrierQuery{.shard = shard}, OnLoop(transfer, passed));
 }
 
 void OutboxDispatcher::Acknowledge(const TransferPtr& transfer, const Outcome& delivered) {

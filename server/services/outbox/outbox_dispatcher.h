@@ -23,6 +23,7 @@
 #define HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_DISPATCHER_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -82,6 +83,8 @@ class OutboxDispatcher final : private LeaderWork {
     std::string last_lane;                                // the lanes take turns
     absl::flat_hash_map<std::string, Backoff> backoffs;   // by target queue
     absl::flat_hash_map<std::string, Rejected> rejected;  // by lane
+    // Set while the transfer waits patiently for the standbys. Repeats that wait as an urgent one.
+    std::function<void()> hurry;
   };
   struct Transfer;
   using TransferPtr = std::shared_ptr<Transfer>;
@@ -106,7 +109,8 @@ class OutboxDispatcher final : private LeaderWork {
   void ReadLane(const TransferPtr& transfer, const JobListQuery& query);
   void Send(const TransferPtr& transfer);
   void Deliver(const TransferPtr& transfer);
-  void AwaitStandbys(const TransferPtr& transfer, const Outcome& delivered);
+  // Calls `then` once the standbys have what `shard` has committed. Otherwise ends the transfer.
+  void AfterStandbys(const TransferPtr& transfer, ShardId shard, std::function<void()> then);
   void Acknowledge(const TransferPtr& transfer, const Outcome& delivered);
   void NoteRefusals(const Transfer& transfer, const Outcome& delivered);
   void End(const Transfer& transfer, bool has_failed);

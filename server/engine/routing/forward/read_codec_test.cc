@@ -84,7 +84,7 @@ auto ReadTie(const PeerWait& v) {
 }
 auto ReadTie(const WaitNews& v) { return std::tie(v.id, v.kind, v.value); }
 auto ReadTie(const ReplicasQuery&) { return std::tie(); }
-auto ReadTie(const StandbyBarrierQuery&) { return std::tie(); }
+auto ReadTie(const StandbyBarrierQuery& v) { return std::tie(v.is_urgent); }
 
 template <class Item>
 bool AreTiedAlike(const std::vector<Item>& a, const std::vector<Item>& b) {
@@ -129,7 +129,7 @@ class RandomReads : public RandomValues {
         LaneListQuery{Text(), Limit(), Flag()},
         JobKeyQuery{Text(), "k" + Text(), Flag(), Number32(), Flag(), Flag(), Flag()},
         StepListQuery{JobId(Number()), Number32(), Flag(), Flag()},
-        StandbyBarrierQuery()};
+        StandbyBarrierQuery{.is_urgent = Flag()}};
   }
 
   JobView View() {
@@ -285,7 +285,7 @@ TEST(ReadCodec, BytesAreAsDocumented) {
             "10010d0171016b0000000001");
   EXPECT_EQ(hex(EncodeReadRequest(Query(StepListQuery{JobId(300), 7, false, true}))),
             "10010eac02070001");
-  EXPECT_EQ(hex(EncodeReadRequest(Query(StandbyBarrierQuery()))), "10010f");
+  EXPECT_EQ(hex(EncodeReadRequest(Query(StandbyBarrierQuery()))), "10010f00");
   EXPECT_EQ(hex(EncodeReadRequest(AddWaits{.session = {ReplicaId(2), 5}})), "1201020500");
   EXPECT_EQ(hex(EncodeReadRequest(CancelWaits{{ReplicaId(2), 5}, {WaitId(3)}})), "130102050103");
   EXPECT_EQ(hex(EncodeQueryReply(FailedQuery(absl::UnavailableError("no")))), "0e026e6f");

@@ -71,7 +71,10 @@ void Fields(auto& io, Is<StepListQuery> auto& value) {
 }
 
 // The transport names the shard.
-void Fields(auto&, Is<StandbyBarrierQuery> auto&) {}
+void Fields(auto& io, Is<StandbyBarrierQuery> auto& value) {
+  auto& [shard, is_urgent] = value;
+  io(is_urgent);
+}
 
 void Fields(auto& io, Is<SetKey> auto& value) {
   auto& [key, id] = value;
