@@ -32,6 +32,7 @@ const (
 	// Never set.
 	ShardHealth_SHARD_HEALTH_UNSPECIFIED ShardHealth = 0
 	// It has a leader and enough replicas, and every member that is to keep it is up to date.
+	// Standbys do not count: see Member.standby.
 	ShardHealth_SHARD_HEALTH_OK ShardHealth = 1
 	// It has a leader, but the copy of a member cannot be reached, is missing, does not vote yet
 	// although it should, or is more than 1000 entries behind. Or it has fewer voters than
@@ -187,7 +188,10 @@ type AddMemberRequest struct {
 	// nor that of another member. Required.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// True: it gets a copy of everything, but does not vote until PromoteMember.
-	Learner       bool `protobuf:"varint,3,opt,name=learner,proto3" json:"learner,omitempty"`
+	Learner bool `protobuf:"varint,3,opt,name=learner,proto3" json:"learner,omitempty"`
+	// True: it is a standby, a learner in another region that can take over if this one is lost.
+	// Needs feature level 7. Also set `learner`, because an older node ignores this field.
+	Standby       bool `protobuf:"varint,4,opt,name=standby,proto3" json:"standby,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -239,6 +243,13 @@ func (x *AddMemberRequest) GetAddress() string {
 func (x *AddMemberRequest) GetLearner() bool {
 	if x != nil {
 		return x.Learner
+	}
+	return false
+}
+
+func (x *AddMemberRequest) GetStandby() bool {
+	if x != nil {
+		return x.Standby
 	}
 	return false
 }
@@ -390,6 +401,52 @@ func (x *PromoteMemberRequest) GetNodeId() uint64 {
 	return 0
 }
 
+// For DemoteMember.
+type DemoteMemberRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// [1, 2^63). Required.
+	NodeId        uint64 `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DemoteMemberRequest) Reset() {
+	*x = DemoteMemberRequest{}
+	mi := &file_holdfast_v1_admin_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DemoteMemberRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DemoteMemberRequest) ProtoMessage() {}
+
+func (x *DemoteMemberRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_admin_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DemoteMemberRequest.ProtoReflect.Descriptor instead.
+func (*DemoteMemberRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *DemoteMemberRequest) GetNodeId() uint64 {
+	if x != nil {
+		return x.NodeId
+	}
+	return 0
+}
+
 // For UpdateMemberAddress.
 type UpdateMemberAddressRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -403,7 +460,7 @@ type UpdateMemberAddressRequest struct {
 
 func (x *UpdateMemberAddressRequest) Reset() {
 	*x = UpdateMemberAddressRequest{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[5]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -415,7 +472,7 @@ func (x *UpdateMemberAddressRequest) String() string {
 func (*UpdateMemberAddressRequest) ProtoMessage() {}
 
 func (x *UpdateMemberAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[5]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -428,7 +485,7 @@ func (x *UpdateMemberAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMemberAddressRequest.ProtoReflect.Descriptor instead.
 func (*UpdateMemberAddressRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *UpdateMemberAddressRequest) GetNodeId() uint64 {
@@ -458,7 +515,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[6]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -470,7 +527,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[6]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -483,7 +540,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() uint64 {
@@ -512,7 +569,7 @@ type RaiseFeatureLevelRequest struct {
 
 func (x *RaiseFeatureLevelRequest) Reset() {
 	*x = RaiseFeatureLevelRequest{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[7]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -524,7 +581,7 @@ func (x *RaiseFeatureLevelRequest) String() string {
 func (*RaiseFeatureLevelRequest) ProtoMessage() {}
 
 func (x *RaiseFeatureLevelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[7]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -537,7 +594,7 @@ func (x *RaiseFeatureLevelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatureLevelRequest.ProtoReflect.Descriptor instead.
 func (*RaiseFeatureLevelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RaiseFeatureLevelRequest) GetLevel() uint32 {
@@ -576,7 +633,7 @@ type ClusterView struct {
 
 func (x *ClusterView) Reset() {
 	*x = ClusterView{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[8]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -588,7 +645,7 @@ func (x *ClusterView) String() string {
 func (*ClusterView) ProtoMessage() {}
 
 func (x *ClusterView) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[8]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -601,7 +658,7 @@ func (x *ClusterView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterView.ProtoReflect.Descriptor instead.
 func (*ClusterView) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ClusterView) GetClusterId() string {
@@ -686,7 +743,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[9]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -698,7 +755,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[9]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -711,7 +768,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ShardStatus) GetShard() uint32 {
@@ -780,14 +837,17 @@ type Member struct {
 	// if the cluster has a number of replicas.
 	CanStop bool `protobuf:"varint,11,opt,name=can_stop,json=canStop,proto3" json:"can_stop,omitempty"`
 	// Why it cannot stop now. Empty if it can, or if that is not known.
-	StopObstacle  string `protobuf:"bytes,12,opt,name=stop_obstacle,json=stopObstacle,proto3" json:"stop_obstacle,omitempty"`
+	StopObstacle string `protobuf:"bytes,12,opt,name=stop_obstacle,json=stopObstacle,proto3" json:"stop_obstacle,omitempty"`
+	// Set if it is a standby, whose state is MEMBER_STATE_LEARNER. Only GetCluster fills it in, with
+	// the worst values of all shards.
+	Standby       *StandbyStatus `protobuf:"bytes,13,opt,name=standby,proto3" json:"standby,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[10]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -799,7 +859,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[10]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -812,7 +872,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Member) GetNodeId() uint64 {
@@ -899,6 +959,79 @@ func (x *Member) GetStopObstacle() string {
 	return ""
 }
 
+func (x *Member) GetStandby() *StandbyStatus {
+	if x != nil {
+		return x.Standby
+	}
+	return nil
+}
+
+// How far a standby is, according to the leaders. Set by the server.
+type StandbyStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The standby. > 0.
+	NodeId uint64 `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// True if a failover to it would keep each job that is on its way between queues. False if it is
+	// over 5 s behind, lacks a job that has moved without it, or has just become a standby.
+	IsProtected bool `protobuf:"varint,2,opt,name=is_protected,json=isProtected,proto3" json:"is_protected,omitempty"`
+	// The age of the oldest committed change that is not on its disk, rounded up. Unset: not known,
+	// because a shard has no leader, or the standby has not caught up since that leader's election.
+	Lag           *durationpb.Duration `protobuf:"bytes,3,opt,name=lag,proto3" json:"lag,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StandbyStatus) Reset() {
+	*x = StandbyStatus{}
+	mi := &file_holdfast_v1_admin_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StandbyStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StandbyStatus) ProtoMessage() {}
+
+func (x *StandbyStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_admin_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StandbyStatus.ProtoReflect.Descriptor instead.
+func (*StandbyStatus) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *StandbyStatus) GetNodeId() uint64 {
+	if x != nil {
+		return x.NodeId
+	}
+	return 0
+}
+
+func (x *StandbyStatus) GetIsProtected() bool {
+	if x != nil {
+		return x.IsProtected
+	}
+	return false
+}
+
+func (x *StandbyStatus) GetLag() *durationpb.Duration {
+	if x != nil {
+		return x.Lag
+	}
+	return nil
+}
+
 // The status of a node, as it reports it. Set by the server.
 type NodeStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -943,7 +1076,7 @@ type NodeStatus struct {
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[11]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -955,7 +1088,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[11]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -968,7 +1101,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *NodeStatus) GetVersion() string {
@@ -1097,14 +1230,16 @@ type ReplicaStatus struct {
 	// The last entry that was marked so that replicas can be compared after it. 0: none.
 	MarkedIndex uint64 `protobuf:"varint,11,opt,name=marked_index,json=markedIndex,proto3" json:"marked_index,omitempty"`
 	// Like state_hash, but after marked_index.
-	MarkedHash    uint64 `protobuf:"fixed64,12,opt,name=marked_hash,json=markedHash,proto3" json:"marked_hash,omitempty"`
+	MarkedHash uint64 `protobuf:"fixed64,12,opt,name=marked_hash,json=markedHash,proto3" json:"marked_hash,omitempty"`
+	// The standbys, as far as this shard is concerned. Empty unless it leads.
+	Standbys      []*StandbyStatus `protobuf:"bytes,13,rep,name=standbys,proto3" json:"standbys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReplicaStatus) Reset() {
 	*x = ReplicaStatus{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[12]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1116,7 +1251,7 @@ func (x *ReplicaStatus) String() string {
 func (*ReplicaStatus) ProtoMessage() {}
 
 func (x *ReplicaStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[12]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1129,7 +1264,7 @@ func (x *ReplicaStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStatus.ProtoReflect.Descriptor instead.
 func (*ReplicaStatus) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReplicaStatus) GetShard() uint32 {
@@ -1216,6 +1351,13 @@ func (x *ReplicaStatus) GetMarkedHash() uint64 {
 	return 0
 }
 
+func (x *ReplicaStatus) GetStandbys() []*StandbyStatus {
+	if x != nil {
+		return x.Standbys
+	}
+	return nil
+}
+
 // For GetNodeInfo.
 type GetNodeInfoRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1225,7 +1367,7 @@ type GetNodeInfoRequest struct {
 
 func (x *GetNodeInfoRequest) Reset() {
 	*x = GetNodeInfoRequest{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[13]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1237,7 +1379,7 @@ func (x *GetNodeInfoRequest) String() string {
 func (*GetNodeInfoRequest) ProtoMessage() {}
 
 func (x *GetNodeInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[13]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1250,7 +1392,7 @@ func (x *GetNodeInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeInfoRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 // For ListReplicas.
@@ -1262,7 +1404,7 @@ type ListReplicasRequest struct {
 
 func (x *ListReplicasRequest) Reset() {
 	*x = ListReplicasRequest{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[14]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1274,7 +1416,7 @@ func (x *ListReplicasRequest) String() string {
 func (*ListReplicasRequest) ProtoMessage() {}
 
 func (x *ListReplicasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[14]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1287,7 +1429,7 @@ func (x *ListReplicasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplicasRequest.ProtoReflect.Descriptor instead.
 func (*ListReplicasRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 // From ListReplicas.
@@ -1301,7 +1443,7 @@ type ListReplicasResponse struct {
 
 func (x *ListReplicasResponse) Reset() {
 	*x = ListReplicasResponse{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[15]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1313,7 +1455,7 @@ func (x *ListReplicasResponse) String() string {
 func (*ListReplicasResponse) ProtoMessage() {}
 
 func (x *ListReplicasResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[15]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1326,7 +1468,7 @@ func (x *ListReplicasResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplicasResponse.ProtoReflect.Descriptor instead.
 func (*ListReplicasResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListReplicasResponse) GetReplicas() []*Replica {
@@ -1353,7 +1495,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[16]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1507,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[16]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1520,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Replica) GetShard() uint32 {
@@ -1443,7 +1585,7 @@ type NodeInfo struct {
 
 func (x *NodeInfo) Reset() {
 	*x = NodeInfo{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[17]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1455,7 +1597,7 @@ func (x *NodeInfo) String() string {
 func (*NodeInfo) ProtoMessage() {}
 
 func (x *NodeInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[17]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1610,7 @@ func (x *NodeInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeInfo.ProtoReflect.Descriptor instead.
 func (*NodeInfo) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *NodeInfo) GetNodeId() uint64 {
@@ -1546,17 +1688,20 @@ var File_holdfast_v1_admin_proto protoreflect.FileDescriptor
 const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"\x17holdfast/v1/admin.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x13\n" +
-	"\x11GetClusterRequest\"_\n" +
+	"\x11GetClusterRequest\"y\n" +
 	"\x10AddMemberRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x18\n" +
-	"\alearner\x18\x03 \x01(\bR\alearner\".\n" +
+	"\alearner\x18\x03 \x01(\bR\alearner\x12\x18\n" +
+	"\astandby\x18\x04 \x01(\bR\astandby\".\n" +
 	"\x13RemoveMemberRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\"I\n" +
 	"\x14ReplaceMemberRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"/\n" +
 	"\x14PromoteMemberRequest\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\".\n" +
+	"\x13DemoteMemberRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\"O\n" +
 	"\x1aUpdateMemberAddressRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12\x18\n" +
@@ -1582,7 +1727,7 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x06leader\x18\x02 \x01(\x04R\x06leader\x12!\n" +
 	"\fcommit_index\x18\x03 \x01(\x04R\vcommitIndex\x120\n" +
 	"\x06health\x18\x04 \x01(\x0e2\x18.holdfast.v1.ShardHealthR\x06health\x12\x14\n" +
-	"\x05nodes\x18\x05 \x03(\x04R\x05nodes\"\xe5\x03\n" +
+	"\x05nodes\x18\x05 \x03(\x04R\x05nodes\"\x9b\x04\n" +
 	"\x06Member\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12.\n" +
@@ -1596,7 +1741,12 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x11clock_uncertainty\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\x10clockUncertainty\x12\x19\n" +
 	"\bcan_stop\x18\v \x01(\bR\acanStop\x12#\n" +
-	"\rstop_obstacle\x18\f \x01(\tR\fstopObstacle\"\x88\x04\n" +
+	"\rstop_obstacle\x18\f \x01(\tR\fstopObstacle\x124\n" +
+	"\astandby\x18\r \x01(\v2\x1a.holdfast.v1.StandbyStatusR\astandby\"x\n" +
+	"\rStandbyStatus\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12!\n" +
+	"\fis_protected\x18\x02 \x01(\bR\visProtected\x12+\n" +
+	"\x03lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03lag\"\x88\x04\n" +
 	"\n" +
 	"NodeStatus\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x121\n" +
@@ -1615,7 +1765,7 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x04zone\x18\v \x01(\tR\x04zone\x12\x1b\n" +
 	"\tdisk_sick\x18\f \x01(\bR\bdiskSick\x12!\n" +
 	"\fbroken_links\x18\r \x03(\x04R\vbrokenLinks\x12\x16\n" +
-	"\x06damage\x18\x0e \x01(\tR\x06damage\"\xea\x02\n" +
+	"\x06damage\x18\x0e \x01(\tR\x06damage\"\xa2\x03\n" +
 	"\rReplicaStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12\x14\n" +
@@ -1632,7 +1782,8 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	" \x01(\x06R\tstateHash\x12!\n" +
 	"\fmarked_index\x18\v \x01(\x04R\vmarkedIndex\x12\x1f\n" +
 	"\vmarked_hash\x18\f \x01(\x06R\n" +
-	"markedHash\"\x14\n" +
+	"markedHash\x126\n" +
+	"\bstandbys\x18\r \x03(\v2\x1a.holdfast.v1.StandbyStatusR\bstandbys\"\x14\n" +
 	"\x12GetNodeInfoRequest\"\x15\n" +
 	"\x13ListReplicasRequest\"H\n" +
 	"\x14ListReplicasResponse\x120\n" +
@@ -1668,14 +1819,15 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x14MEMBER_STATE_LEAVING\x10\x032\xa3\x01\n" +
 	"\x05Admin\x12E\n" +
 	"\vGetNodeInfo\x12\x1f.holdfast.v1.GetNodeInfoRequest\x1a\x15.holdfast.v1.NodeInfo\x12S\n" +
-	"\fListReplicas\x12 .holdfast.v1.ListReplicasRequest\x1a!.holdfast.v1.ListReplicasResponse2\x87\x05\n" +
+	"\fListReplicas\x12 .holdfast.v1.ListReplicasRequest\x1a!.holdfast.v1.ListReplicasResponse2\xd3\x05\n" +
 	"\aCluster\x12F\n" +
 	"\n" +
 	"GetCluster\x12\x1e.holdfast.v1.GetClusterRequest\x1a\x18.holdfast.v1.ClusterView\x12D\n" +
 	"\tAddMember\x12\x1d.holdfast.v1.AddMemberRequest\x1a\x18.holdfast.v1.ClusterView\x12J\n" +
 	"\fRemoveMember\x12 .holdfast.v1.RemoveMemberRequest\x1a\x18.holdfast.v1.ClusterView\x12L\n" +
 	"\rReplaceMember\x12!.holdfast.v1.ReplaceMemberRequest\x1a\x18.holdfast.v1.ClusterView\x12L\n" +
-	"\rPromoteMember\x12!.holdfast.v1.PromoteMemberRequest\x1a\x18.holdfast.v1.ClusterView\x12X\n" +
+	"\rPromoteMember\x12!.holdfast.v1.PromoteMemberRequest\x1a\x18.holdfast.v1.ClusterView\x12J\n" +
+	"\fDemoteMember\x12 .holdfast.v1.DemoteMemberRequest\x1a\x18.holdfast.v1.ClusterView\x12X\n" +
 	"\x13UpdateMemberAddress\x12'.holdfast.v1.UpdateMemberAddressRequest\x1a\x18.holdfast.v1.ClusterView\x12T\n" +
 	"\x11RaiseFeatureLevel\x12%.holdfast.v1.RaiseFeatureLevelRequest\x1a\x18.holdfast.v1.ClusterView\x12V\n" +
 	"\x12TransferLeadership\x12&.holdfast.v1.TransferLeadershipRequest\x1a\x18.holdfast.v1.ClusterViewBJ\n" +
@@ -1695,7 +1847,7 @@ func file_holdfast_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_holdfast_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_holdfast_v1_admin_proto_goTypes = []any{
 	(ShardHealth)(0),                   // 0: holdfast.v1.ShardHealth
 	(MemberState)(0),                   // 1: holdfast.v1.MemberState
@@ -1704,60 +1856,67 @@ var file_holdfast_v1_admin_proto_goTypes = []any{
 	(*RemoveMemberRequest)(nil),        // 4: holdfast.v1.RemoveMemberRequest
 	(*ReplaceMemberRequest)(nil),       // 5: holdfast.v1.ReplaceMemberRequest
 	(*PromoteMemberRequest)(nil),       // 6: holdfast.v1.PromoteMemberRequest
-	(*UpdateMemberAddressRequest)(nil), // 7: holdfast.v1.UpdateMemberAddressRequest
-	(*TransferLeadershipRequest)(nil),  // 8: holdfast.v1.TransferLeadershipRequest
-	(*RaiseFeatureLevelRequest)(nil),   // 9: holdfast.v1.RaiseFeatureLevelRequest
-	(*ClusterView)(nil),                // 10: holdfast.v1.ClusterView
-	(*ShardStatus)(nil),                // 11: holdfast.v1.ShardStatus
-	(*Member)(nil),                     // 12: holdfast.v1.Member
-	(*NodeStatus)(nil),                 // 13: holdfast.v1.NodeStatus
-	(*ReplicaStatus)(nil),              // 14: holdfast.v1.ReplicaStatus
-	(*GetNodeInfoRequest)(nil),         // 15: holdfast.v1.GetNodeInfoRequest
-	(*ListReplicasRequest)(nil),        // 16: holdfast.v1.ListReplicasRequest
-	(*ListReplicasResponse)(nil),       // 17: holdfast.v1.ListReplicasResponse
-	(*Replica)(nil),                    // 18: holdfast.v1.Replica
-	(*NodeInfo)(nil),                   // 19: holdfast.v1.NodeInfo
-	(*timestamppb.Timestamp)(nil),      // 20: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 21: google.protobuf.Duration
+	(*DemoteMemberRequest)(nil),        // 7: holdfast.v1.DemoteMemberRequest
+	(*UpdateMemberAddressRequest)(nil), // 8: holdfast.v1.UpdateMemberAddressRequest
+	(*TransferLeadershipRequest)(nil),  // 9: holdfast.v1.TransferLeadershipRequest
+	(*RaiseFeatureLevelRequest)(nil),   // 10: holdfast.v1.RaiseFeatureLevelRequest
+	(*ClusterView)(nil),                // 11: holdfast.v1.ClusterView
+	(*ShardStatus)(nil),                // 12: holdfast.v1.ShardStatus
+	(*Member)(nil),                     // 13: holdfast.v1.Member
+	(*StandbyStatus)(nil),              // 14: holdfast.v1.StandbyStatus
+	(*NodeStatus)(nil),                 // 15: holdfast.v1.NodeStatus
+	(*ReplicaStatus)(nil),              // 16: holdfast.v1.ReplicaStatus
+	(*GetNodeInfoRequest)(nil),         // 17: holdfast.v1.GetNodeInfoRequest
+	(*ListReplicasRequest)(nil),        // 18: holdfast.v1.ListReplicasRequest
+	(*ListReplicasResponse)(nil),       // 19: holdfast.v1.ListReplicasResponse
+	(*Replica)(nil),                    // 20: holdfast.v1.Replica
+	(*NodeInfo)(nil),                   // 21: holdfast.v1.NodeInfo
+	(*timestamppb.Timestamp)(nil),      // 22: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 23: google.protobuf.Duration
 }
 var file_holdfast_v1_admin_proto_depIdxs = []int32{
-	12, // 0: holdfast.v1.ClusterView.members:type_name -> holdfast.v1.Member
-	11, // 1: holdfast.v1.ClusterView.shards:type_name -> holdfast.v1.ShardStatus
+	13, // 0: holdfast.v1.ClusterView.members:type_name -> holdfast.v1.Member
+	12, // 1: holdfast.v1.ClusterView.shards:type_name -> holdfast.v1.ShardStatus
 	0,  // 2: holdfast.v1.ShardStatus.health:type_name -> holdfast.v1.ShardHealth
 	1,  // 3: holdfast.v1.Member.state:type_name -> holdfast.v1.MemberState
-	13, // 4: holdfast.v1.Member.status:type_name -> holdfast.v1.NodeStatus
-	20, // 5: holdfast.v1.Member.since:type_name -> google.protobuf.Timestamp
-	21, // 6: holdfast.v1.Member.clock_offset:type_name -> google.protobuf.Duration
-	21, // 7: holdfast.v1.Member.clock_uncertainty:type_name -> google.protobuf.Duration
-	21, // 8: holdfast.v1.NodeStatus.uptime:type_name -> google.protobuf.Duration
-	14, // 9: holdfast.v1.NodeStatus.replicas:type_name -> holdfast.v1.ReplicaStatus
-	18, // 10: holdfast.v1.ListReplicasResponse.replicas:type_name -> holdfast.v1.Replica
-	20, // 11: holdfast.v1.NodeInfo.start_time:type_name -> google.protobuf.Timestamp
-	15, // 12: holdfast.v1.Admin.GetNodeInfo:input_type -> holdfast.v1.GetNodeInfoRequest
-	16, // 13: holdfast.v1.Admin.ListReplicas:input_type -> holdfast.v1.ListReplicasRequest
-	2,  // 14: holdfast.v1.Cluster.GetCluster:input_type -> holdfast.v1.GetClusterRequest
-	3,  // 15: holdfast.v1.Cluster.AddMember:input_type -> holdfast.v1.AddMemberRequest
-	4,  // 16: holdfast.v1.Cluster.RemoveMember:input_type -> holdfast.v1.RemoveMemberRequest
-	5,  // 17: holdfast.v1.Cluster.ReplaceMember:input_type -> holdfast.v1.ReplaceMemberRequest
-	6,  // 18: holdfast.v1.Cluster.PromoteMember:input_type -> holdfast.v1.PromoteMemberRequest
-	7,  // 19: holdfast.v1.Cluster.UpdateMemberAddress:input_type -> holdfast.v1.UpdateMemberAddressRequest
-	9,  // 20: holdfast.v1.Cluster.RaiseFeatureLevel:input_type -> holdfast.v1.RaiseFeatureLevelRequest
-	8,  // 21: holdfast.v1.Cluster.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
-	19, // 22: holdfast.v1.Admin.GetNodeInfo:output_type -> holdfast.v1.NodeInfo
-	17, // 23: holdfast.v1.Admin.ListReplicas:output_type -> holdfast.v1.ListReplicasResponse
-	10, // 24: holdfast.v1.Cluster.GetCluster:output_type -> holdfast.v1.ClusterView
-	10, // 25: holdfast.v1.Cluster.AddMember:output_type -> holdfast.v1.ClusterView
-	10, // 26: holdfast.v1.Cluster.RemoveMember:output_type -> holdfast.v1.ClusterView
-	10, // 27: holdfast.v1.Cluster.ReplaceMember:output_type -> holdfast.v1.ClusterView
-	10, // 28: holdfast.v1.Cluster.PromoteMember:output_type -> holdfast.v1.ClusterView
-	10, // 29: holdfast.v1.Cluster.UpdateMemberAddress:output_type -> holdfast.v1.ClusterView
-	10, // 30: holdfast.v1.Cluster.RaiseFeatureLevel:output_type -> holdfast.v1.ClusterView
-	10, // 31: holdfast.v1.Cluster.TransferLeadership:output_type -> holdfast.v1.ClusterView
-	22, // [22:32] is the sub-list for method output_type
-	12, // [12:22] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	15, // 4: holdfast.v1.Member.status:type_name -> holdfast.v1.NodeStatus
+	22, // 5: holdfast.v1.Member.since:type_name -> google.protobuf.Timestamp
+	23, // 6: holdfast.v1.Member.clock_offset:type_name -> google.protobuf.Duration
+	23, // 7: holdfast.v1.Member.clock_uncertainty:type_name -> google.protobuf.Duration
+	14, // 8: holdfast.v1.Member.standby:type_name -> holdfast.v1.StandbyStatus
+	23, // 9: holdfast.v1.StandbyStatus.lag:type_name -> google.protobuf.Duration
+	23, // 10: holdfast.v1.NodeStatus.uptime:type_name -> google.protobuf.Duration
+	16, // 11: holdfast.v1.NodeStatus.replicas:type_name -> holdfast.v1.ReplicaStatus
+	14, // 12: holdfast.v1.ReplicaStatus.standbys:type_name -> holdfast.v1.StandbyStatus
+	20, // 13: holdfast.v1.ListReplicasResponse.replicas:type_name -> holdfast.v1.Replica
+	22, // 14: holdfast.v1.NodeInfo.start_time:type_name -> google.protobuf.Timestamp
+	17, // 15: holdfast.v1.Admin.GetNodeInfo:input_type -> holdfast.v1.GetNodeInfoRequest
+	18, // 16: holdfast.v1.Admin.ListReplicas:input_type -> holdfast.v1.ListReplicasRequest
+	2,  // 17: holdfast.v1.Cluster.GetCluster:input_type -> holdfast.v1.GetClusterRequest
+	3,  // 18: holdfast.v1.Cluster.AddMember:input_type -> holdfast.v1.AddMemberRequest
+	4,  // 19: holdfast.v1.Cluster.RemoveMember:input_type -> holdfast.v1.RemoveMemberRequest
+	5,  // 20: holdfast.v1.Cluster.ReplaceMember:input_type -> holdfast.v1.ReplaceMemberRequest
+	6,  // 21: holdfast.v1.Cluster.PromoteMember:input_type -> holdfast.v1.PromoteMemberRequest
+	7,  // 22: holdfast.v1.Cluster.DemoteMember:input_type -> holdfast.v1.DemoteMemberRequest
+	8,  // 23: holdfast.v1.Cluster.UpdateMemberAddress:input_type -> holdfast.v1.UpdateMemberAddressRequest
+	10, // 24: holdfast.v1.Cluster.RaiseFeatureLevel:input_type -> holdfast.v1.RaiseFeatureLevelRequest
+	9,  // 25: holdfast.v1.Cluster.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
+	21, // 26: holdfast.v1.Admin.GetNodeInfo:output_type -> holdfast.v1.NodeInfo
+	19, // 27: holdfast.v1.Admin.ListReplicas:output_type -> holdfast.v1.ListReplicasResponse
+	11, // 28: holdfast.v1.Cluster.GetCluster:output_type -> holdfast.v1.ClusterView
+	11, // 29: holdfast.v1.Cluster.AddMember:output_type -> holdfast.v1.ClusterView
+	11, // 30: holdfast.v1.Cluster.RemoveMember:output_type -> holdfast.v1.ClusterView
+	11, // 31: holdfast.v1.Cluster.ReplaceMember:output_type -> holdfast.v1.ClusterView
+	11, // 32: holdfast.v1.Cluster.PromoteMember:output_type -> holdfast.v1.ClusterView
+	11, // 33: holdfast.v1.Cluster.DemoteMember:output_type -> holdfast.v1.ClusterView
+	11, // 34: holdfast.v1.Cluster.UpdateMemberAddress:output_type -> holdfast.v1.ClusterView
+	11, // 35: holdfast.v1.Cluster.RaiseFeatureLevel:output_type -> holdfast.v1.ClusterView
+	11, // 36: holdfast.v1.Cluster.TransferLeadership:output_type -> holdfast.v1.ClusterView
+	26, // [26:37] is the sub-list for method output_type
+	15, // [15:26] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_admin_proto_init() }
@@ -1771,7 +1930,7 @@ func file_holdfast_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_admin_proto_rawDesc), len(file_holdfast_v1_admin_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

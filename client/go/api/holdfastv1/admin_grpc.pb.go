@@ -183,6 +183,7 @@ const (
 	Cluster_RemoveMember_FullMethodName        = "/holdfast.v1.Cluster/RemoveMember"
 	Cluster_ReplaceMember_FullMethodName       = "/holdfast.v1.Cluster/ReplaceMember"
 	Cluster_PromoteMember_FullMethodName       = "/holdfast.v1.Cluster/PromoteMember"
+	Cluster_DemoteMember_FullMethodName        = "/holdfast.v1.Cluster/DemoteMember"
 	Cluster_UpdateMemberAddress_FullMethodName = "/holdfast.v1.Cluster/UpdateMemberAddress"
 	Cluster_RaiseFeatureLevel_FullMethodName   = "/holdfast.v1.Cluster/RaiseFeatureLevel"
 	Cluster_TransferLeadership_FullMethodName  = "/holdfast.v1.Cluster/TransferLeadership"
@@ -217,10 +218,16 @@ type ClusterClient interface {
 	// Refused while the node is running. Idempotency: safe to repeat until the node has joined.
 	// Options: permission=admin
 	ReplaceMember(ctx context.Context, in *ReplaceMemberRequest, opts ...grpc.CallOption) (*ClusterView, error)
-	// Lets a learner vote.
+	// Lets a learner or a standby vote.
 	// Idempotency: safe to repeat.
 	// Options: permission=admin
 	PromoteMember(ctx context.Context, in *PromoteMemberRequest, opts ...grpc.CallOption) (*ClusterView, error)
+	// Makes a voter or a learner a standby. A voter first hands over the shards that it leads, and
+	// waits for promotions that are in progress. FAILED_PRECONDITION also: the cluster's feature
+	// level is below 7, or the node is a voter and the shards are placed.
+	// Idempotency: safe to repeat.
+	// Options: permission=admin
+	DemoteMember(ctx context.Context, in *DemoteMemberRequest, opts ...grpc.CallOption) (*ClusterView, error)
 	// Changes the address at which the other nodes reach a node. Start that node with the same
 	// --advertise. INVALID_ARGUMENT: a field is out of its range. Idempotency: safe to repeat.
 	// Options: permission=admin
@@ -297,6 +304,16 @@ func (c *clusterClient) PromoteMember(ctx context.Context, in *PromoteMemberRequ
 	return out, nil
 }
 
+func (c *clusterClient) DemoteMember(ctx context.Context, in *DemoteMemberRequest, opts ...grpc.CallOption) (*ClusterView, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ClusterView)
+	err := c.cc.Invoke(ctx, Cluster_DemoteMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterClient) UpdateMemberAddress(ctx context.Context, in *UpdateMemberAddressRequest, opts ...grpc.CallOption) (*ClusterView, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ClusterView)
@@ -356,10 +373,16 @@ type ClusterServer interface {
 	// Refused while the node is running. Idempotency: safe to repeat until the node has joined.
 	// Options: permission=admin
 	ReplaceMember(context.Context, *ReplaceMemberRequest) (*ClusterView, error)
-	// Lets a learner vote.
+	// Lets a learner or a standby vote.
 	// Idempotency: safe to repeat.
 	// Options: permission=admin
 	PromoteMember(context.Context, *PromoteMemberRequest) (*ClusterView, error)
+	// Makes a voter or a learner a standby. A voter first hands over the shards that it leads, and
+	// waits for promotions that are in progress. FAILED_PRECONDITION also: the cluster's feature
+	// level is below 7, or the node is a voter and the shards are placed.
+	// Idempotency: safe to repeat.
+	// Options: permission=admin
+	DemoteMember(context.Context, *DemoteMemberRequest) (*ClusterView, error)
 	// Changes the address at which the other nodes reach a node. Start that node with the same
 	// --advertise. INVALID_ARGUMENT: a field is out of its range. Idempotency: safe to repeat.
 	// Options: permission=admin
@@ -400,6 +423,9 @@ func (UnimplementedClusterServer) ReplaceMember(context.Context, *ReplaceMemberR
 }
 func (UnimplementedClusterServer) PromoteMember(context.Context, *PromoteMemberRequest) (*ClusterView, error) {
 	return nil, status.Error(codes.Unimplemented, "method PromoteMember not implemented")
+}
+func (UnimplementedClusterServer) DemoteMember(context.Context, *DemoteMemberRequest) (*ClusterView, error) {
+	return nil, status.Error(codes.Unimplemented, "method DemoteMember not implemented")
 }
 func (UnimplementedClusterServer) UpdateMemberAddress(context.Context, *UpdateMemberAddressRequest) (*ClusterView, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdateMemberAddress not implemented")
@@ -521,6 +547,24 @@ func _Cluster_PromoteMember_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_DemoteMember_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DemoteMemberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).DemoteMember(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_DemoteMember_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).DemoteMember(ctx, req.(*DemoteMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Cluster_UpdateMemberAddress_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpdateMemberAddressRequest)
 	if err := dec(in); err != nil {
@@ -601,6 +645,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PromoteMember",
 			Handler:    _Cluster_PromoteMember_Handler,
+		},
+		{
+			MethodName: "DemoteMember",
+			Handler:    _Cluster_DemoteMember_Handler,
 		},
 		{
 			MethodName: "UpdateMemberAddress",

@@ -444,9 +444,10 @@ type Problem struct {
 	// For queues: queue_no_workers, queue_late, queue_failing, queue_buried, queue_growing,
 	// queue_paused, queue_held, queue_groups_stopped, queue_groups_paused, queue_expiring,
 	// outbox_stuck, worker_stuck, worker_blocked, batch_open, subscriber_down, subscriber_held,
-	// group_suspended or schedule_doubtful. For nodes: no_leader, member_lost, member_lagging,
-	// disk_full, disk_filling, disk_sick, data_damaged, slow_sync, link_broken or clock_offset. For
-	// the placement of shards: last_replica, replicas_missing or zone_majority. More may be added.
+	// group_suspended, workflow_stranded or schedule_doubtful. For nodes: no_leader, member_lost,
+	// member_lagging, disk_full, disk_filling, disk_sick, data_damaged, slow_sync, link_broken,
+	// clock_offset or standby_unprotected. For the placement of shards: last_replica,
+	// replicas_missing or zone_majority. More may be added.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// How urgent it is.
 	Severity ProblemSeverity `protobuf:"varint,2,opt,name=severity,proto3,enum=holdfast.manage.v1.ProblemSeverity" json:"severity,omitempty"`
