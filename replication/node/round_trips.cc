@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 namespace holdfast {
 namespace {
@@ -19,9 +20,11 @@ void RoundTrips::OnSent(const raft::Message& message) {
     if (followers_.size() == kTimedFollowersMax) followers_.erase(followers_.begin());
     follower = followers_.insert(followers_.end(), {.replica = message.to});
   }
-  if (follower->state != State::kWantsSample) return;
+  if (follower->state == State::kWaits) return;
+  // A repeated append is not timed, because the response to an earlier copy would end the wait.
+  const LogIndex last = message.entries.back().index;
+  if (std::exchange(follower->awaited, last) == last || follower->state == State::kRests) return;
   follower->state = State::kWaits;
-  follower->awaited = message.entries.back().index;
   follower->sent_micros = executor_->MonotonicMicros();
 }
 
@@ -31,7 +34,10 @@ void RoundTrips::OnReceived(const raft::Message& message) {
   if (follower == followers_.end() || follower->state != State::kWaits) return;
   if (message.index < follower->awaited) return;
   follower->state = State::kRests;
-  const int64_t sample = executor_->MonotonicMicros() - follower->sent_micros;
+  const int64_t now = executor_->MonotonicMicros();
+  const int64_t sample = now - follower->sent_micros;
+  // The appends that were sent meanwhile may be repeated too, so the next sample waits for them.
+  follower->sent_micros = now + std::min(sample, kRoundTripMicrosMax);
   int64_t& estimate = follower->estimate_micros;
   if (sample > kRoundTripMicrosMax) return;
   estimate = ++follower->samples == 1 ? sample : std::min(sample, estimate + estimate / 16 + 1'000);
@@ -39,7 +45,9 @@ void RoundTrips::OnReceived(const raft::Message& message) {
 
 void RoundTrips::Tick() {
   for (Follower& follower : followers_) {
-    if (follower.state == State::kRests) follower.state = State::kWantsSample;
+    if (follower.state == State::kRests && executor_->MonotonicMicros() >= follower.sent_micros) {
+      follower.state = State::kWantsSample;
+    }
   }
 }
 
