@@ -24,8 +24,12 @@ StandbyFaults::StandbyFaults(Cluster* cluster, Clients* clients, Operator* admin
       successors_(successors) {}
 
 void StandbyFaults::Schedule(const Troubles& troubles) {
-  for (const Act& act : troubles.acts) world_.After(act.at, [this, act] { Do(act); });
-  for (const Blow& blow : troubles.blows) world_.After(blow.at, [this, blow] { Do(blow); });
+  const auto schedule = [this](const auto& fault) {
+    last_at_ = std::max(last_at_, world_.now() + fault.at);
+    world_.After(fault.at, [this, fault] { Do(fault); });
+  };
+  std::ranges::for_each(troubles.acts, schedule);
+  std::ranges::for_each(troubles.blows, schedule);
 }
 
 bool StandbyFaults::IsWell(NodeId node, int64_t since) const {

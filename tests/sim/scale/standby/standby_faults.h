@@ -27,6 +27,7 @@ class StandbyFaults {
 
   // Their times count from now.
   void Schedule(const Troubles& troubles);
+  bool have_all_begun() const { return world_.now() > last_at_; }
   // The target has just committed a transfer.
   void OnDelivered(ShardId source, ShardId target);
 
@@ -56,6 +57,7 @@ class StandbyFaults {
   Faults home_faults_;
   const uint32_t successors_;
   std::map<NodeId, int64_t> troubled_until_;
+  int64_t last_at_ = 0;
   int64_t loses_responses_until_ = 0;
 };
 

@@ -10,6 +10,7 @@
 #include "tests/sim/scale/clients.h"
 #include "tests/sim/scale/cluster.h"
 #include "tests/sim/scale/operator.h"
+#include "tests/sim/scale/process.h"
 #include "tests/sim/scale/standby/commit_history.h"
 #include "tests/sim/scale/standby/failover.h"
 #include "tests/sim/scale/standby/protection_judge.h"
@@ -80,8 +81,8 @@ class StandbyRun {
       return faults_.HasLastingFault(node->id()) || faults_.IsWell(node->id(), world_.now());
     };
     const auto is_calm = [&] {
-      return cluster_.IsCalm(world_.now() - kSecond) && admin_.is_idle() &&
-             std::ranges::all_of(cluster_.nodes(), has_recovered);
+      return faults_.have_all_begun() && cluster_.IsCalm(world_.now() - kSecond) &&
+             admin_.is_idle() && std::ranges::all_of(cluster_.nodes(), has_recovered);
     };
     if (!world_.AdvanceUntil(is_calm, 60 * kSecond)) {
       world_.Fail("progress", "a change of the members is never made");
@@ -111,6 +112,13 @@ class StandbyRun {
   }
 
   bool SwitchOverTo(const std::vector<NodeId>& successors) {
+    // A disk counts as sick for a while after it has recovered, and its node refuses to lead.
+    const auto counts_as_sick = [this](const auto& node) {
+      return !faults_.HasLastingFault(node->id()) &&
+             node->process()->agent().facts()->at(node->id()).ailments.has_sick_disk;
+    };
+    world_.AdvanceUntil([&] { return std::ranges::none_of(cluster_.nodes(), counts_as_sick); },
+                        60 * kSecond);
     clients_.BeginEpisode(random_.Next(), {.habit = Clients::Habit::kHold});
     faults_.Schedule(plan_.switch_over.troubles);
     if (!switch_over_.Run(successors, plan_.switch_over) || !AwaitProtection()) return false;
