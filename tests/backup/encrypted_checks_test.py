@@ -23,6 +23,7 @@ from tests.api.contract.stubs import v1
 from tests.backup.flips import run_forgeries
 from tests.backup.frames import join, split
 from tests.backup.lab import Lab
+from tests.harness.wait import PATIENCE_S
 
 BINARY = os.path.abspath(sys.argv.pop(1))
 SEED = int(os.environ.get("HOLDFAST_SEED", random.randrange(1 << 32)))
@@ -82,9 +83,6 @@ class Case(unittest.TestCase):
     def setUp(self):
         self.lab = self.enterContext(Lab(BINARY))
 
-    def stream_of(self, server, *flags):
-        return self.lab.run("backup", "create", "-", "--endpoint", server.address, *flags)[0]
-
     def verify(self, stream, code):
         return self.lab.run("backup", "verify", "-", *WITH_KEY, stdin=stream, code=code)[1]
 
@@ -112,9 +110,9 @@ class Written(Case):
 
     def test_no_marker_appears_even_after_inflating(self):
         server = self.marked_server()
-        plain = self.stream_of(server)
+        plain = self.lab.stream_of(server)
         self.assertEqual([text for text in MARKERS.values() if text.encode() not in plain], [])
-        stream = self.stream_of(server, *WITH_KEY)
+        stream = self.lab.stream_of(server, *WITH_KEY)
         # The trailer has no user's text, but like each chunk it has the backup's id.
         header, *sealed = split(stream)
         self.assertEqual(header.body[2], 2 << 3 | 1)
@@ -127,7 +125,7 @@ class Written(Case):
     def test_no_nonce_repeats_across_shards(self):
         server = self.lab.start("source", "--shards", "3").wait_ready()
         server.enqueue("large", {"body": bytes(600_000)})
-        counters = [frame.body[:8] for frame in split(self.stream_of(server, *WITH_KEY))[1:]]
+        counters = [frame.body[:8] for frame in split(self.lab.stream_of(server, *WITH_KEY))[1:]]
         self.assertGreater(len(counters), 4)
         self.assertEqual(len(set(counters)), len(counters))
 
@@ -144,7 +142,8 @@ class Written(Case):
         self.addCleanup(node.stop, None)
         salts = set()
         for _ in range(2):
-            self.lab.run("backup", "create", "backup", "--endpoint", address, *WITH_KEY, code=1)
+            self.lab.run("backup", "create", "backup", "--endpoint", address, *WITH_KEY,
+                         "--timeout", PATIENCE_S, code=1)
             stored, = split((self.lab.folder / "backup/header.hfb").read_bytes())
             self.assertIn(header[2:], stored.body)
             salts.add(salt_of(stored))
@@ -159,8 +158,8 @@ class Read(Case):
     def test_dropped_repeated_swapped_and_foreign_frames_are_refused(self):
         server = self.lab.start("source", "--shards", "2").wait_ready()
         server.enqueue("large", {"body": bytes(300_000)})
-        frames, other = (split(self.stream_of(server, *WITH_KEY)) for _ in range(2))
-        plain = split(self.stream_of(server))
+        frames, other = (split(self.lab.stream_of(server, *WITH_KEY)) for _ in range(2))
+        plain = split(self.lab.stream_of(server))
         self.assertGreater(len(frames), 4)
         self.verify(join(frames), 0)
         for at, frame in enumerate(frames):
@@ -172,9 +171,10 @@ class Read(Case):
             if after:
                 forged["swapped"] = [*before, after[0], frame, *after[1:]]
             for name, changed in forged.items():
+                why = ("is not encrypted" if (at, name) == (0, "plain")
+                       else "is damaged in bytes|ends too early|has more")
                 with self.subTest(f"frame {at} {name}"):
-                    self.assertRegex(self.verify(join(changed), 1),
-                                     "is damaged in bytes|ends too early|has more|not encrypted")
+                    self.assertRegex(self.verify(join(changed), 1), why)
 
     def test_plain_backup_is_refused_when_a_key_is_given(self):
         restore = ("restore", "--data-dir", "new")

@@ -11,6 +11,8 @@ import sys
 import unittest
 from unittest import mock
 
+from tests.api.contract.calls import Caller
+from tests.api.contract.stubs import v1
 from tests.backup.frames import join, split
 from tests.backup.lab import Lab, add_samples
 from tests.harness.cluster import member_settings
@@ -149,7 +151,8 @@ class OneNode(Case):
         server = self.source()
         server.enqueue("large", {"body": os.urandom(900_000)})
         done = self.shell('trap "" XFSZ; ulimit -f 300; "$0" "$@"', "backup", "create", "kept",
-                          "--keep", 1, "--endpoint", server.address, *WITH_KEY)
+                          "--keep", 1, "--endpoint", server.address, *WITH_KEY,
+                          "--timeout", PATIENCE_S)
         self.assertEqual(done.returncode, 1)
         self.assertIn("File too large", done.stderr)
         self.assertEqual(os.listdir(self.lab.folder / "kept"), [])
@@ -231,10 +234,11 @@ class Cluster(Case):
         nodes = [lab.start(f"node{member['node_id']}", **member) for member in members]
         first, *_ = [node.wait_ready() for node in nodes]
         first.cli("cluster", "placement", "--wait", "--wait-timeout", PATIENCE_S)
-        self.assertEqual(len(first.jobs("mail")), 4)
+        caller = Caller([first])
+        self.assertEqual(len(caller.jobs("mail", v1.JOB_STATE_READY)), 4)
         lab.back_up(first, "sealed", *WITH_KEY)
         lab.back_up(first, "plain")
-        shard = first.enqueue("mail", {"body": b"after the backups"})[0] % 2
+        shard = caller.add("mail", body=b"after the backups") % 2
         for node in nodes:
             node.kill()
 
@@ -248,7 +252,8 @@ class Cluster(Case):
             lab.run("cluster", "recover", "--dry-run", "--data-dir", first.data)
             lab.run(*recover, "--shard", 1 - shard, "--backup", "plain", "--allow-plain")
         lab.run(*mail, "sealed", FLAG, "/dev/stdin", stdin=KEY.encode())
-        self.assertEqual(len(first.start().wait_ready().jobs("mail")), 4)
+        first.start().wait_ready()
+        self.assertEqual(len(caller.jobs("mail", v1.JOB_STATE_READY)), 4)
 
 
 if __name__ == "__main__":

@@ -46,7 +46,7 @@ def run_forgeries(lab: Lab, flips: int, seed: int) -> str:
     server = lab.start("small", "--shards", "2").wait_ready()
     add_samples(server, "mail")
     key = lab.new_key("forgeries.key")
-    frames = split(lab.run("backup", "create", "-", "--endpoint", server.address, *key)[0])
+    frames = split(lab.stream_of(server, *key))
     server.kill()
     lab.run("backup", "verify", "-", *key, stdin=join(frames))
     places = [(number, offset) for number, frame in enumerate(frames)

@@ -113,6 +113,11 @@ class Lab(contextlib.ExitStack):
         return self.ask("backup", "create", name, "--endpoint", server.address,
                         "--timeout", PATIENCE_S, *flags)
 
+    def stream_of(self, server: Server, *flags: object) -> bytes:
+        """Returns a backup as one stream."""
+        return self.run("backup", "create", "-", "--endpoint", server.address,
+                        "--timeout", PATIENCE_S, *flags)[0]
+
     def restore(self, backup: object, name: str, *flags: str) -> Server:
         self.run("backup", "restore", backup, "--data-dir", name, *flags)
         return self.start(name).wait_ready()

@@ -17,7 +17,7 @@ from tests.harness.ports import ANY_PORT
 from tests.harness.process import run
 from tests.harness.receiver import Receiver, receiving
 from tests.harness.regions import ANY_CODE, Regions
-from tests.harness.wait import wait_until
+from tests.harness.wait import PATIENCE_S, wait_until
 
 HOLDFAST = sys.argv.pop(1)
 Story = Iterator[None]
@@ -173,19 +173,20 @@ class Crossings(unittest.TestCase):
         yield
         self.assertEqual(self.ready("forwarded"), [b"x"])
         self.assertGreater(self.take("forwarded").lease.token, lease.token)
-        stale = self.node.stubs[0].Delete(v1.DeleteRequest(leases=[lease]))
+        stale = self.node.stubs[0].Delete(v1.DeleteRequest(leases=[lease]), timeout=PATIENCE_S)
         self.assertTrue(stale.results[0].error.code)
 
     def backups(self) -> Story:
         folder = self.regions.folder
+        create = ("backup", "create", "--timeout", PATIENCE_S)
         self.enqueue("saved", "1")
-        self.regions[10].cli("backup", "create", folder / "at-standby")
+        self.regions[10].cli(*create, folder / "at-standby")
         yield
         self.enqueue("saved", "2")
-        self.node.cli("backup", "create", folder / "without-standby")
+        self.node.cli(*create, folder / "without-standby")
         yield
         self.enqueue("saved", "3")
-        self.node.cli("backup", "create", folder / "recovered")
+        self.node.cli(*create, folder / "recovered")
         for name, bodies in ("at-standby", b"1"), ("without-standby", b"12"), ("recovered", b"13"):
             data = folder / f"{name}-data"
             run(self.node.binary, "backup", "restore", folder / name, "--data-dir", data)

@@ -1,5 +1,6 @@
 """A failover to a standby 70 ms away, and its fence: failover_test.py HOLDFAST [TEST...]"""
 
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -12,20 +13,33 @@ from tests.api.contract.calls import HOUR, Caller, lead
 from tests.api.contract.stubs import v1
 from tests.cluster.standby_case import AWAIT_STANDBYS_S, SKIP_AFTER_S, StandbyCase, pass_on
 from tests.cluster.standby_load import Forwarder, body_of, numbers_in, queues_by_shard
-from tests.harness.process import Process
+from tests.harness.process import Process, ProcessFailed
 from tests.harness.regions import ANY_CODE
 from tests.harness.wait import PATIENCE_S, wait_until
 
 TRAVELLERS = 200
+CLUSTERS_MAX = 4
 
 
 def identity_of(node):
     return json.loads((node.data / "identity.json").read_text())
 
 
+def time_of_hand_out(node):
+    """Asks for a job until the node gives one, or else returns None when it has stopped."""
+    def reserve():
+        if not node.running():
+            return [None]
+        # A shorter timeout could drop a response that has the job.
+        jobs = node.stubs[0].Reserve(v1.ReserveRequest(queues=["q"]), timeout=PATIENCE_S).jobs
+        return [time.monotonic()] if jobs else []
+
+    return wait_until(reserve, "the node to stop", ignore=grpc.RpcError)[0]
+
+
 class Recovery(StandbyCase):
-    def test_a_protected_standby_keeps_every_travelling_job(self):
-        regions = self.start()
+    def lose_east_amid_transfers(self, regions):
+        """Returns the jobs' queues, or None if a stall may have left the standby unprotected."""
         ring = queues_by_shard(regions[1], 2)
         # The balancer leaves them there.
         lead(regions[1], 1, 0)
@@ -34,6 +48,7 @@ class Recovery(StandbyCase):
             for first in range(0, TRAVELLERS, 10):
                 jobs = [{"body": body_of(first + number)} for number in range(10)]
                 Caller([regions[3]]).call("Enqueue", queue=ring[first // 10 % 2], jobs=jobs)
+            wait_until(lambda: worker.forwarded)
             regions.wait_protected(10)
             begin = time.monotonic()
             regions.wait_copied(10)
@@ -43,9 +58,16 @@ class Recovery(StandbyCase):
             wait_until(lambda: worker.forwarded > before + 3 * TRAVELLERS
                        or time.monotonic() > silenced + 0.5)
             regions.lose("east")
-            if time.monotonic() - begin >= SKIP_AFTER_S:
-                self.skipTest("the machine stalled, so the standby may have been unprotected")
-        self.assertGreater(worker.forwarded, 0)
+            return ring if time.monotonic() - begin < SKIP_AFTER_S else None
+
+    def test_a_protected_standby_keeps_every_travelling_job(self):
+        for _ in range(CLUSTERS_MAX):
+            regions = self.start()
+            if ring := self.lose_east_amid_transfers(regions):
+                break
+            regions.close()
+        else:
+            self.skipTest(f"the machine stalled with each of {CLUSTERS_MAX} clusters")
 
         regions[10].kill()
         report = json.loads(regions.recover(10, "--unsafe", "--fence", "--format=json").stdout)
@@ -147,21 +169,13 @@ class Fence(StandbyCase):
         nodes = [node.start() for node in regions.nodes_in("east")]
         for node in nodes:
             node.ports()
-        heal_at = time.monotonic() + 3
-
-        def have_stopped():
-            if time.monotonic() > heal_at:
-                regions.heal("east")
-            for node in nodes:
-                try:
-                    jobs = node.stubs[0].Reserve(v1.ReserveRequest(queues=["q"]), timeout=0.2).jobs
-                except grpc.RpcError:
-                    continue
-                # On a stalled machine, their wait may end before the network returns.
-                self.assertFalse(jobs and time.monotonic() - begin < AWAIT_STANDBYS_S, jobs)
-            return not any(node.running() for node in nodes)
-
-        wait_until(have_stopped)
+        with concurrent.futures.ThreadPoolExecutor(voters) as workers:
+            hand_outs = [workers.submit(time_of_hand_out, node) for node in nodes]
+            concurrent.futures.wait(hand_outs, timeout=3)
+            regions.heal("east")
+        for handed_out in filter(None, (hand_out.result() for hand_out in hand_outs)):
+            # On a stalled machine, their wait may end before the network returns.
+            self.assertGreaterEqual(handed_out - begin, AWAIT_STANDBYS_S, "an old job ran")
         for node in nodes:
             self.check_is_fenced(node)
 
@@ -205,9 +219,11 @@ class Variants(StandbyCase):
     def test_an_unprotected_standby_of_a_placed_cluster_names_its_lost_transfers(self):
         regions = self.start(["east"] * 4, shards=3, replicas=3)
         first, wait = regions[1], ("--wait", "--wait-timeout", PATIENCE_S)
+        wait_until(lambda: first.ask("cluster", "placement")["placed"], ignore=ProcessFailed)
         first.cli("cluster", "placement", *wait)
         for shard, nodes in enumerate(("1,2,3", "2,3,4", "1,2,3")):
-            first.cli("cluster", "place", shard, nodes)
+            wait_until(lambda s=shard, n=nodes: first.cli("cluster", "place", s, n),
+                       ignore=ProcessFailed)
         first.cli("cluster", "placement", *wait)
         zero, one, two = queues_by_shard(first, 3)
         first.cli("enqueue", one, "0", "--delay=1h")

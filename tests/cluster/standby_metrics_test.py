@@ -7,6 +7,7 @@ import unittest
 from tests.api.manage.managed_node import ManagedNode
 from tests.harness.cluster import member_settings
 from tests.harness.ports import reserve_address
+from tests.harness.process import ProcessFailed
 from tests.harness.wait import wait_until
 
 LAG = 'holdfast_standby_lag_seconds{member="10"}'
@@ -20,6 +21,13 @@ def problems_of(node: ManagedNode) -> dict[str, str]:
             for problem in node.manage("GetOverview")["problems"]}
 
 
+def reports_only_the_standby(node: ManagedNode) -> bool:
+    """One response must show both, or it may date from before the node noticed the loss."""
+    problems = problems_of(node)
+    return ("Standby 10 is not protected: it cannot be reached"
+            in problems.get("standby_unprotected", "") and not ABOUT_REDUNDANCY & problems.keys())
+
+
 def standby_series(node: ManagedNode) -> dict[str, float]:
     return {name: value for name, value in node.metrics().items()
             if name.startswith("holdfast_standby_")}
@@ -29,7 +37,8 @@ class StandbyMetricsTest(unittest.TestCase):
     def add_standby(self, voter: ManagedNode) -> ManagedNode:
         self.assertEqual(standby_series(voter), {})
         address = reserve_address()
-        voter.cli("cluster", "add", 10, address, "--standby")
+        wait_until(lambda: voter.cli("cluster", "add", 10, address, "--standby"),
+                   ignore=ProcessFailed)
         wait_until(lambda: standby_series(voter) == {PROTECTED: 0})
         standby = ManagedNode(self, node_id=10, listen=address, join=voter.address, shards=None,
                               **SETTINGS).wait_ready()
@@ -64,14 +73,11 @@ class StandbyMetricsTest(unittest.TestCase):
         for node in voters:
             self.check_lag(node, lacked_since)
         for node in voters:
-            node.wait_until(lambda node=node: "Standby 10 is not protected: it cannot be reached"
-                            in problems_of(node).get("standby_unprotected", ""))
+            node.wait_until(lambda node=node: reports_only_the_standby(node))
             self.check_lag(node, lacked_since)
-            node.wait_until(lambda node=node: not ABOUT_REDUNDANCY & problems_of(node).keys())
-        metrics = first.metrics()
-        self.assertEqual(metrics[PROTECTED], 0)
-        self.assertEqual(metrics['holdfast_problems{kind="standby_unprotected"}'], 1)
-        self.assertEqual(metrics["holdfast_placement_short_shards"], 0)
+        wanted = {PROTECTED: 0, 'holdfast_problems{kind="standby_unprotected"}': 1,
+                  "holdfast_placement_short_shards": 0}
+        first.wait_until(lambda: wanted.items() <= first.metrics().items(), str(wanted))
         wait_until(lambda: any(node.metrics().get('holdfast_placement_shards{safety="safe"}') == 2
                                for node in voters))
         self.assertEqual(first.events("standby_unprotected")[-1]["member"], 10)
@@ -80,7 +86,7 @@ class StandbyMetricsTest(unittest.TestCase):
         standby.signal(signal.SIGCONT)
         first.await_metric(PROTECTED, 1)
         first.wait_until(lambda: "standby_unprotected" not in problems_of(first))
-        self.assertGreater(len(first.events("standby_protected")), regained)
+        first.wait_until(lambda: len(first.events("standby_protected")) > regained)
 
         standby.kill()
         lacked_since = self.enqueue(first)
@@ -89,7 +95,7 @@ class StandbyMetricsTest(unittest.TestCase):
         first.cli("cluster", "remove", 10)
         for node in voters:
             node.wait_until(lambda node=node: not standby_series(node))
-            self.assertNotIn("standby_unprotected", problems_of(node))
+            node.wait_until(lambda node=node: "standby_unprotected" not in problems_of(node))
 
     def test_standby_tells_what_it_may_lack_after_the_loss_of_the_other_region(self) -> None:
         voter = ManagedNode(self, **member_settings(1)[0], **SETTINGS).wait_ready()

@@ -138,8 +138,16 @@ class WorkflowCase(unittest.TestCase):
             self.assertLessEqual(set(found), set(wanted))
             return found if all(wanted[queue] in found.get(queue, "") for queue in wanted) else None
 
+        found = wait_until(messages, str(wanted), timeout_s=2 * PATIENCE_S, pause_s=0.25)
         return {queue: shlex.split(re.findall(r'run "holdfast (.*)"', message)[0])
-                for queue, message in wait_until(messages, str(wanted), pause_s=0.25).items()}
+                for queue, message in found.items()}
+
+    def wait_none_stranded(self) -> None:
+        wait_until(lambda: not self.stranded(), timeout_s=2 * PATIENCE_S, pause_s=0.25)
+
+    def back_up(self, path: pathlib.Path) -> None:
+        wait_until(lambda: self.node.cli("backup", "create", path, "--timeout", PATIENCE_S),
+                   ignore=ProcessFailed)
 
 
 class Protected(WorkflowCase):
@@ -266,7 +274,7 @@ class Unprotected(WorkflowCase):
                              ("child_missing", commands[queue]))
             self.node.cli(*commands[queue])
         self.assertEqual([self.result_of(loses_child), self.result_of(loses_result)], [16, 4])
-        wait_until(lambda: not self.stranded(), pause_s=0.25)
+        self.wait_none_stranded()
 
         self.end_healthy_workflows(healthy)
         self.assertEqual(self.result_of(loses_suspension), 9)
@@ -278,7 +286,7 @@ class Unprotected(WorkflowCase):
     def test_problem_appears_after_the_recovery_of_another_shard_and_after_a_restore(self) -> None:
         regions = self.start_placed()
         older, newer, restored = (regions.folder / name for name in ("older", "newer", "restored"))
-        self.node.cli("backup", "create", older)
+        self.back_up(older)
         with self.worker(PARENTS[0]):
             # The search needs several pages to pass these.
             healthy = [self.add_parent(0, 0, "approvals") for _ in range(220)]
@@ -294,14 +302,14 @@ class Unprotected(WorkflowCase):
         wanted = {PARENTS[0]: "has 12 suspended jobs that wait"}
         self.wait_stranded(wanted)
 
-        wait_until(lambda: self.node.cli("backup", "create", newer), ignore=ProcessFailed)
+        self.back_up(newer)
         regions.lose("east")
         run(self.node.binary, "backup", "restore", newer, "--data-dir", restored)
         self.node = self.enterContext(Node(HOLDFAST, data_dir=restored))
         self.node.cli(*self.wait_stranded(wanted)[PARENTS[0]])
         self.worker(PARENTS[0], LEAVES[1])
         self.assertEqual([self.result_of(parent) for parent in parents], [n * n for n in range(12)])
-        wait_until(lambda: not self.stranded(), pause_s=0.25)
+        self.wait_none_stranded()
         self.wait_suspended(*healthy)
         self.assertEqual(self.jobs_in("approvals"), len(healthy))
 

@@ -15,7 +15,7 @@ import unittest
 from tests.docs.reader import Reader, sections
 from tests.harness.process import temporary_folder
 from tests.harness.receiver import receiving
-from tests.harness.wait import wait_until
+from tests.harness.wait import PATIENCE_S, wait_until
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
 GUIDE = "docs/disasters.md"
@@ -56,9 +56,11 @@ class PageTest(unittest.TestCase):
         listed = self.on(node, "jobs list mail --bodies")
         self.assertEqual(re.findall(r"\b(?:first|second|drill)\b", listed), list(bodies))
 
-    def assert_voters(self, *voters):
-        status = self.on(voters[0], "cluster status", ANY_CODE)
-        self.assertEqual(tuple(map(int, re.findall(r"(?m)^(\d+) +\S+ +voter ", status))), voters)
+    def await_voters(self, *voters):
+        def listed():
+            status = self.on(voters[0], "cluster status", ANY_CODE)
+            return tuple(map(int, re.findall(r"(?m)^(\d+) +\S+ +voter ", status)))
+        wait_until(lambda: listed() == voters, f"the voters {voters}", pause_s=0.5)
 
     def empty(self, *nodes):
         for node in nodes:
@@ -118,7 +120,7 @@ class Failover(PageTest):
             self.on(10, "enqueue mail second")
             for _ in range(3):
                 reader.step()
-        self.assert_voters(*WEST)
+        self.await_voters(*WEST)
 
         # The old region regains power.
         for node in EAST:
@@ -128,7 +130,7 @@ class Failover(PageTest):
             self.empty(*EAST)
             for _ in range(3):
                 reader.step()
-        self.assert_voters(*EAST)
+        self.await_voters(*EAST)
         self.assert_mail(1, "first", "second")
 
 
@@ -146,7 +148,7 @@ class Switchover(PageTest):
         with reader.section(GUIDE, "Switch over"):
             self.await_protected(*WEST)
             reader.step()
-        self.assert_voters(*WEST)
+        self.await_voters(*WEST)
         self.on(1, f"delete {lease}")
         self.assert_mail(10, "second")
 
@@ -161,7 +163,8 @@ class Drill(PageTest):
         self.on(1, f"push subscribe hooks {receiver.url}/200/hooks")
         self.on(1, "pause hooks")
         event = self.on(1, "enqueue hooks event").strip()
-        self.on(1, "backup create offsite.hfb --backup-key-file /etc/holdfast/backup.key")
+        self.on(1, "backup create offsite.hfb --backup-key-file /etc/holdfast/backup.key "
+                   f"--timeout {PATIENCE_S}")
         reader.run("cp /etc/holdfast/backup.key offsite.key")
         self.add_standby()
         standby = self.nodes[10]

@@ -32,7 +32,29 @@ _INODE_OFFSET = 16 + 68  # of idiag_inode, after the netlink header
 
 
 def socket_inode(port: int, peer_port: int) -> int:
-    """The inode of a connected loopback socket, or 0 if it is gone. See sock_diag(7)."""
+    """The inode of a connected loopback socket, or 0 if it is gone."""
+    # A kernel without sock_diag either fails the call or reports that the socket is gone.
+    with contextlib.suppress(OSError):
+        if inode := inode_from_sock_diag(port, peer_port):
+            return inode
+    return inode_from_proc(port, peer_port)
+
+
+def inode_from_proc(port: int, peer_port: int) -> int:
+    """Slow, because it lists all sockets. gRPC's are in tcp6, with IPv4 addresses at the end."""
+    host = int.from_bytes(socket.inet_aton(HOST), sys.byteorder)
+    own, peer = (f"{host:08X}:{number:04X}" for number in (port, peer_port))
+    for table in ("tcp", "tcp6"):
+        with contextlib.suppress(FileNotFoundError):
+            for line in pathlib.Path("/proc/net", table).read_text().splitlines():
+                row = line.split()
+                if row[1].endswith(own) and row[2].endswith(peer) and row[9] != "0":
+                    return int(row[9])
+    return 0
+
+
+def inode_from_sock_diag(port: int, peer_port: int) -> int:
+    """See sock_diag(7)."""
     host = socket.inet_aton(HOST)
     request = struct.pack("=BBxxI", socket.AF_INET, socket.IPPROTO_TCP, 0xFFFFFFFF)
     request += struct.pack("!HH16s16sIq", port, peer_port, host, host, 0, -1)

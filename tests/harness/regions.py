@@ -130,9 +130,12 @@ class Regions:
         return self.add(node, region, "--standby", via=via, **settings)
 
     def is_protected(self, standby: int, via: int = 1) -> bool:
-        """What `cluster status` at the node `via` says of the standby."""
-        status = self[via].cli("cluster", "status", codes=ANY_CODE).stdout
-        return bool(re.search(rf"^standby {standby}: protected", status, re.MULTILINE))
+        """What `cluster status` at the node `via` says of the standby. Repeats a failed command."""
+        def verdict() -> re.Match[str] | None:
+            status = self[via].cli("cluster", "status", codes=ANY_CODE).stdout
+            return re.search(rf"^standby {standby}: (protected)?", status, re.MULTILINE)
+
+        return bool(self[via].wait_until(verdict, f"the status of standby {standby}")[1])
 
     def wait_protected(self, standby: int = 10, via: int = 1) -> None:
         self[standby].wait_until(lambda: self.is_protected(standby, via),
