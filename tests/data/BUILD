@@ -23,13 +23,14 @@ holdfast_python_test(
 
 holdfast_python_test(
     name = "features_test",
-    size = "medium",
+    size = "large",
     srcs = [
         "beanstalk.py",
         "json_node.py",
         "placed.py",
         "receiver.py",
         "recording.py",
+        "standbys.py",
         "//tests/api/contract:helpers",
     ] + glob(["features/*.py"]),
     args = ["$(rootpath //server:holdfast)"],

@@ -11,7 +11,7 @@ import struct
 from collections.abc import Iterator
 from typing import Any
 
-from tests.data import placed
+from tests.data import placed, standbys
 from tests.data.features.table import FEATURES
 from tests.data.json_node import JsonNode
 
@@ -22,15 +22,16 @@ ENTRY, COMMANDS = 1, 1
 # The message of each part of JsonNode.contents.
 MESSAGES = {"defaults": "QueueDefaults", "queues": "Queue", "jobs": "Job", "groups": "JobGroup",
             "batches": "Batch", "pushes": "GetPushResponse", "statuses": "GetPushStatusResponse",
-            "schedules": "Schedule", "tasks": "Task", "tokens": "Token"}
+            "schedules": "Schedule", "steps": "Step", "tasks": "Task", "tokens": "Token"}
 # Names that no recording can have, by reason.
 EXEMPT = {
     "only a view of what is stored":
         "Job.json Job.text Job.omitted_body_bytes JobSpec.json JobSpec.text WorkResult.json "
-        "WorkResult.text WorkResult.omitted_bytes QueueDefaults.mixed",
+        "WorkResult.text WorkResult.omitted_bytes QueueDefaults.mixed Job.steps",
     "observed by the node that responds":
         "Job.lease_remaining JobHolder.address JobHolder.worker Queue.activity "
-        "QueueCounts.oldest_ready_age Token.last_use_time JOB_OUTCOME_PURGED JOB_OUTCOME_UNKNOWN",
+        "QueueCounts.oldest_ready_age Token.last_use_time JOB_OUTCOME_PURGED JOB_OUTCOME_UNKNOWN "
+        "GetPushResponse.activities PushStatus.activity",
     "never in a response": "RESULT_FORMAT_NONE TaskSpec.origin_scope",
     "not allowed in a schedule or a task":
         "JobSpec.envelope JobSpec.run_at JobSpec.typed_attributes JobFilter.outcome",
@@ -48,7 +49,8 @@ def check_gates() -> None:
     gates = {name for name, level in re.findall(r"kLevelOf(\w+)\((\d+)\)", text)
              if int(level) >= FIRST_CHECKED_LEVEL}
     assert gates
-    require("gates", gates.difference(placed.GATES, *(one.GATES for one in FEATURES.values())))
+    require("gates", gates.difference(placed.GATES, standbys.GATES,
+                                      *(one.GATES for one in FEATURES.values())))
 
 
 def check_commands(log: pathlib.Path) -> None:
@@ -101,7 +103,7 @@ def check_fields(node: JsonNode, contents: dict[str, Any]) -> None:
                         visit(target(field), value[key])
 
     for part, value in contents.items():
-        by_queue = isinstance(value, dict) and part != "defaults"
-        visit(MESSAGES[part], list(value.values()) if by_queue else value)
+        by_key = isinstance(value, dict) and part != "defaults"
+        visit(MESSAGES[part], list(value.values()) if by_key else value)
     require("fields and values", wanted - used - {name for names in EXEMPT.values()
                                                   for name in names.split()})

@@ -17,7 +17,7 @@ import sys
 import unittest
 from unittest import mock
 
-from tests.data import placed
+from tests.data import placed, standbys
 from tests.data.features.basics import Basics
 from tests.data.features.table import BACKLOG, FEATURES
 from tests.data.json_node import JsonNode, Refused, clock_at
@@ -29,6 +29,8 @@ BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve())
 RELEASED = os.environ.get("HOLDFAST_RELEASED", "")
 DATA = pathlib.Path("tests/data")
 CHECKS_AT_ONCE = 16
+# These levels have standbys and an encrypted backup.
+FROM_LEVEL_7 = [path.name for path in DATA.glob("level*") if int(path.name[len("level"):]) >= 7]
 
 
 def differences(was, now, path=""):
@@ -56,27 +58,36 @@ def without(contents, *words):
 
 
 def end_leases(contents):
-    """A restore makes reserved jobs ready, in their old places."""
+    """A restore or a recovery makes reserved jobs ready, in their old places."""
+    def place(job):
+        return job["priority"], int(job["id"])
+
+    def add(counts, **changes):
+        counts.update({name: str(int(counts[name]) + change) for name, change in changes.items()})
+
     for name, jobs in contents["jobs"].items():
         counts = contents["queues"][name]["counts"]
-        for one in jobs:
-            if one["state"] == "JOB_STATE_RESERVED":
-                one["state"] = "JOB_STATE_READY"
-                for field in ("holder", "lease", "lease_duration", "lease_expire_time",
-                              "start_time"):
-                    one.pop(field, None)
-                for count, change in (("reserved", -1), ("ready", 1),
-                                      ("urgent", one["priority"] < 1024)):
-                    counts[count] = str(int(counts[count]) + change)
-        ready = [one for one in jobs if one["state"] == "JOB_STATE_READY"]
-        ready.sort(key=lambda one: (one["priority"], int(one["id"])))
-        jobs[:] = ready + [one for one in jobs if one not in ready]
-        groups = contents.get("groups", {}).get(name, [])
-        for i, group in enumerate(groups):
-            if group["reserved"] != "0":
-                groups[i] = {"name": group["name"], "wait": "GROUP_WAIT_UNSPECIFIED",
-                             "ready": str(int(group["ready"]) + int(group["reserved"]))}
-                counts["waiting_groups"] = str(int(counts["waiting_groups"]) - 1)
+        for one in [one for one in jobs if one["state"] == "JOB_STATE_RESERVED"]:
+            jobs.remove(one)
+            one["state"] = "JOB_STATE_READY"
+            for field in ("holder", "lease", "lease_duration", "lease_expire_time", "start_time"):
+                one.pop(field, None)
+            add(counts, reserved=-1, ready=1, urgent=one["priority"] < 1024)
+            # With back_after_attempts, the other ready jobs are not in the order of their ids.
+            jobs.insert(sum(other["state"] == "JOB_STATE_READY" and place(other) < place(one)
+                            for other in jobs), one)
+        for group in contents.get("groups", {}).get(name, []):
+            if group["reserved"] == "0":
+                continue
+            oldest = next(one for one in jobs if one["group"] == group["name"])
+            group.update(oldest_job_id=oldest["id"], oldest_job_create_time=oldest["create_time"])
+            add(group, ready=int(group["reserved"]), reserved=-int(group["reserved"]))
+            # A pause stays. A group that only yields (group_balance) has not waited at all.
+            if group["wait"] in ("GROUP_WAIT_LIMIT", "GROUP_WAIT_RUN"):
+                group["wait"] = "GROUP_WAIT_UNSPECIFIED"
+                for field in ("holding_job_id", "wait_end_time"):
+                    group.pop(field, None)
+                add(counts, waiting_groups=-1)
 
 
 class Case(unittest.TestCase):
@@ -220,19 +231,31 @@ class Features(Case):
 
         self.for_each_level("placed", check)
 
+    def check_restore(self, folder, known, summary, *backup):
+        for command in ("verify", "show"):
+            shown = run(BINARY, "backup", command, *backup, "--format", "json").stdout
+            self.assertEqual(differences(summary, json.loads(shown)), [])
+        run(BINARY, "backup", "restore", *backup, "--data-dir", folder / "node",
+            "--resume-pushing", env=clock_at(known["time"] + 2))
+        node = self.start(folder / "node", known, later_s=10)
+        end_leases(known["contents"])
+        self.assert_contents(node, known["contents"], restored=True)
+        self.check_features(node, known, restored=True)
+
     def test_backup_restores_everything(self):
         def check(folder, known):
-            for command in ("verify", "show"):
-                shown = run(BINARY, "backup", command, folder / "backup", "--format", "json").stdout
-                self.assertEqual(differences(known["summary"], json.loads(shown)), [])
-            run(BINARY, "backup", "restore", folder / "backup", "--data-dir", folder / "node",
-                "--resume-pushing", env=clock_at(known["time"] + 2))
-            node = self.start(folder / "node", known, later_s=10)
-            end_leases(known["contents"])
-            self.assert_contents(node, known["contents"], restored=True)
-            self.check_features(node, known, restored=True)
+            self.check_restore(folder, known, known["summary"], folder / "backup")
 
         self.for_each_level("backup", check)
+
+    @unittest.skipUnless(FROM_LEVEL_7, "level 7 is not recorded")
+    def test_encrypted_backup_restores_everything(self):
+        def check(folder, known):
+            self.check_restore(folder, known, known["encrypted_summary"], folder / "encrypted",
+                               "--backup-key-file", folder / "encrypted.key")
+
+        for level in FROM_LEVEL_7:
+            self.for_each_level("backup", check, level)
 
     def test_groups_need_level_6(self):
         level = DATA / "level5"
@@ -302,6 +325,50 @@ class Features(Case):
             self.check_features(node, known, "check_a_year_later")
 
         self.for_each_level("features", check)
+
+
+@unittest.skipUnless(FROM_LEVEL_7, "level 7 is not recorded")
+class Standbys(Case):
+    def start_member(self, data, number, known):
+        (data / "clock.json").unlink(missing_ok=True)
+        return standbys.start(self.stack, BINARY, data, number, clock_at(known["time"] + 10))
+
+    def check_takes_over(self, folder, known, data):
+        node = self.start_member(data, standbys.STANDBY, known).wait_ready()
+        end_leases(known["contents"])
+        self.assert_contents(node, known["contents"], restored=True)
+        self.check_features(node, known, restored=True)
+        [added] = node.call("Enqueue", queue="new", jobs=[{}])["results"]
+        self.assertGreater(int(added["job_id"]), 2**32)
+        standbys.expect_fenced(self.start_member(folder / "2", 2, known))
+
+    def test_standby_is_protected_again(self):
+        def check(folder, known):
+            nodes = [self.start_member(folder / str(number), number, known)
+                     for number in standbys.ADDRESSES]
+            *_, standby = [node.wait_ready() for node in nodes]
+            standbys.wait_protected(standby)
+            self.assert_contents(standby, known["contents"])
+            self.check_features(standby, known)
+
+        self.for_each_level("standbys", check)
+
+    def test_standby_can_be_recovered_with_a_fence(self):
+        def check(folder, known):
+            data = folder / str(standbys.STANDBY)
+            (data / "clock.json").unlink(missing_ok=True)
+            standbys.recover(BINARY, data, clock_at(known["time"] + 2))
+            self.check_takes_over(folder, known, data)
+
+        self.for_each_level("standbys", check)
+
+    def test_fenced_node_stays_stopped_and_recovered_standby_still_fences(self):
+        def check(folder, known):
+            # No other node runs yet, so only its own mark can stop it.
+            standbys.expect_fenced(self.start_member(folder / "fenced", 1, known))
+            self.check_takes_over(folder, known, folder / "recovered")
+
+        self.for_each_level("standbys", check)
 
 
 if __name__ == "__main__":

@@ -67,6 +67,8 @@ class JsonNode(Node):
             "defaults": self.call("GetQueueDefaults"),
             "queues": queues,
             "jobs": jobs,
+            "steps": {job["id"]: self.call("ListSteps", job_id=job["id"])["steps"]
+                      for name in queues for job in jobs[name] if job.get("step_count")},
             "groups": {name: self._list("ListGroups", "groups", queue=name)
                        for name, queue in queues.items() if queue["counts"]["groups"] != "0"},
             "batches": self._list("ListBatches", "batches"),

@@ -18,7 +18,12 @@ import grpc
 
 from tests.api.contract.stubs import v1
 from tests.data.beanstalk import drop_in
-from tests.data.record_features import record_backlog, record_features, record_placed
+from tests.data.record_features import (
+    record_backlog,
+    record_features,
+    record_placed,
+    record_standbys,
+)
 from tests.data.recording import (
     CALL_S,
     Node,
@@ -237,8 +242,8 @@ def main() -> None:
     binary, out = sys.argv[1], pathlib.Path(sys.argv[2])
     if out.exists():
         sys.exit(f"{out} exists, and the recording of a released level never changes")
-    records = (record_features, record_backlog, record_placed, record_cluster, record_killed,
-               record_beanstalkd)
+    records = (record_features, record_backlog, record_placed, record_standbys, record_cluster,
+               record_killed, record_beanstalkd)
     with tempfile.TemporaryDirectory(prefix="holdfast-recording-") as recording:
         for record in records:
             with tempfile.TemporaryDirectory(prefix="holdfast-record-") as data:

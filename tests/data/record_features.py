@@ -1,4 +1,4 @@
-"""Records a node and a cluster that use every feature, and a backup.
+"""Records a node and a cluster that use every feature, their backups, and a failover.
 
 The node gets everything twice. The queues `stored.*` are flushed, so they are rows of the state
 store and are in the backup. The queues `logged.*` come after that flush and before a SIGKILL, so
@@ -11,7 +11,7 @@ import re
 import time
 from typing import Any
 
-from tests.data import completeness, placed
+from tests.data import completeness, placed, standbys
 from tests.data.features.basics import Basics
 from tests.data.features.table import BACKLOG, FEATURES
 from tests.data.json_node import JsonNode
@@ -46,15 +46,19 @@ def record_features(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
         completeness.check_gates()
         completeness.check_fields(node, known["contents"])
         node.cli("backup", "create", data / "backup")
-        write_json(out / "backup.json",
-                   known | {"summary": node.ask("backup", "show", data / "backup")})
+        (data / "encrypted.key").write_text(node.cli("backup", "key").stdout)
+        encrypted = (data / "encrypted", "--backup-key-file", data / "encrypted.key")
+        node.cli("backup", "create", *encrypted)
+        write_json(out / "backup.json", known | {
+            "summary": node.ask("backup", "show", data / "backup"),
+            "encrypted_summary": node.ask("backup", "show", *encrypted)})
         before = flushes(node)
         write_json(out / "features.json", fill(node, receiver, "logged", known["parts"]))
         if flushes(node) != before:
             raise RuntimeError("the node flushed the queues logged.*; record on a quieter machine")
     completeness.check_commands(data / "node/log")
     pack(data, ["node"], out / "features.tar.xz")
-    pack(data, ["backup"], out / "backup.tar.xz")
+    pack(data, ["backup", "encrypted", "encrypted.key"], out / "backup.tar.xz")
 
 
 def record_backlog(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
@@ -79,3 +83,18 @@ def record_placed(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
         write_json(out / "placed.json", known | {"placement": placement})
         placed.stop(nodes)
     pack(data, [node.data.name for node in nodes], out / "placed.tar.xz")
+
+
+def record_standbys(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
+    with receiving() as receiver, contextlib.ExitStack() as stack:
+        nodes = standbys.create(stack, binary, data)
+        parts = {"standby": {"features": {
+            name: FEATURES[name](nodes[0], "standby", receiver).fill()
+            for name in standbys.FEATURES}}}
+        standbys.wait_protected(nodes[0])
+        write_json(out / "standbys.json", {"parts": parts, "admin_token": "",
+                                           "contents": nodes[0].contents(), "time": time.time()})
+        placed.stop(nodes)
+        standbys.fail_over_copies(stack, binary, data)
+    pack(data, [*(node.data.name for node in nodes), "recovered", "fenced"],
+         out / "standbys.tar.xz")

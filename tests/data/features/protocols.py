@@ -1,12 +1,13 @@
 """Queues of SQS and IronMQ, with the handles and keys that their clients still have."""
 
+import datetime
 import json
 import time
 from typing import Any
 
 from botocore import auth, awsrequest, credentials
 
-from tests.data.features.feature import Feature, Notes, encoded, expect, expect_refusal
+from tests.data.features.feature import Feature, Notes, encoded, expect, expect_refusal, job
 from tests.data.receiver import URL
 
 ARN = "arn:aws:sqs:us-east-1:000000000000:"
@@ -16,16 +17,58 @@ ATTRIBUTES = {"text": {"DataType": "String", "StringValue": "héllo"},
 TRACE = "Root=1-5759e988-bd862e3fe1be46a994272793"
 
 
-class Sqs(Feature):
-    GATES = ("Labels", "LateLeases", "LetterRules", "Revisions", "TypedPayloads")
-
+class _SqsFeature(Feature):
     _keys: list[str]
 
-    def fill(self) -> Notes:
+    def _create_keys(self, name: str) -> None:
         allow = [f"{verb}:{self._prefix}-*" for verb in ("enqueue", "work", "inspect", "manage")]
-        token = self._node.call("Tokens/CreateToken", name=self._name("sqs"), allow=allow, sqs=True)
+        token = self._node.call("Tokens/CreateToken", name=self._name(name), allow=allow, sqs=True)
         self._keys = [token["token"]["sqs_access_key_id"], token["sqs_secret_access_key"]]
 
+    def _queue(self, name: str) -> str:
+        return f"{self._prefix}-{name}"
+
+    def _create(self, queue: str, **attributes: str) -> None:
+        self._call("CreateQueue", QueueName=self._queue(queue), Attributes=attributes,
+                   tags={"team": "shop"})
+
+    def _send(self, queue: str, body: str, **request: Any) -> Any:
+        return self._ask("SendMessage", queue, MessageBody=body, **request)
+
+    def _receive(self, queue: str, **request: Any) -> list[Any]:
+        request = {"MaxNumberOfMessages": 10, "MessageAttributeNames": ["All"],
+                   "MessageSystemAttributeNames": ["All"]} | request
+        return list(self._ask("ReceiveMessage", queue, **request).get("Messages", []))
+
+    def _give_back(self, handle: str, queue: str = "standard") -> None:
+        self._ask("ChangeMessageVisibility", queue, ReceiptHandle=handle, VisibilityTimeout=0)
+
+    def _ask(self, action: str, queue: str, **request: Any) -> Any:
+        return self._call(action, QueueUrl=self._queue(queue), **request)
+
+    def _call(self, action: str, **parameters: Any) -> Any:
+        """Signs with the node's time, which is that of the recording."""
+        stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(self._node.now()))
+
+        class FixedTime(dict[str, str]):
+            def __setitem__(self, name: str, value: str) -> None:
+                super().__setitem__(name, stamp if name == "timestamp" else value)
+
+        body = json.dumps(parameters)
+        request = awsrequest.AWSRequest(
+            "POST", f"http://{self._node.ports()['sqs']}/", data=body.encode(), headers={
+                "Content-Type": "application/x-amz-json-1.0",
+                "X-Amz-Target": f"AmazonSQS.{action}"})
+        request.context = FixedTime()
+        auth.SigV4Auth(credentials.Credentials(*self._keys), "sqs", "us-east-1").add_auth(request)
+        return json.loads(self._node.send("sqs", "POST", "/", body, dict(request.headers)) or "{}")
+
+
+class Sqs(_SqsFeature):
+    GATES = ("Labels", "LateLeases", "LetterRules", "Revisions", "TypedPayloads")
+
+    def fill(self) -> Notes:
+        self._create_keys("sqs")
         self._create("dead", RedriveAllowPolicy=json.dumps({"redrivePermission": "allowAll"}))
         self._create("standard", VisibilityTimeout="3600", MessageRetentionPeriod="1209600",
                      MaximumMessageSize="4096", DelaySeconds="900", RedrivePolicy=json.dumps(
@@ -83,48 +126,75 @@ class Sqs(Feature):
         expect([message["Body"] for message in self._receive("dead", WaitTimeSeconds=20)],
                ["in flight"])
 
-    def _queue(self, name: str) -> str:
-        return f"{self._prefix}-{name}"
-
-    def _create(self, queue: str, **attributes: str) -> None:
-        self._call("CreateQueue", QueueName=self._queue(queue), Attributes=attributes,
-                   tags={"team": "shop"})
-
-    def _send(self, queue: str, body: str, **request: Any) -> Any:
-        return self._ask("SendMessage", queue, MessageBody=body, **request)
-
-    def _receive(self, queue: str, **request: Any) -> list[Any]:
-        request = {"MaxNumberOfMessages": 10, "MessageAttributeNames": ["All"],
-                   "MessageSystemAttributeNames": ["All"]} | request
-        return list(self._ask("ReceiveMessage", queue, **request).get("Messages", []))
-
-    def _give_back(self, handle: str) -> None:
-        self._ask("ChangeMessageVisibility", "standard", ReceiptHandle=handle, VisibilityTimeout=0)
-
     def _settings(self, queue: str) -> dict[str, Any]:
         attributes = self._ask("GetQueueAttributes", queue, AttributeNames=["All"])["Attributes"]
         return dict(self._ask("ListQueueTags", queue)) | {
             name: value for name, value in attributes.items() if not name.startswith("Approximate")}
 
-    def _ask(self, action: str, queue: str, **request: Any) -> Any:
-        return self._call(action, QueueUrl=self._queue(queue), **request)
 
-    def _call(self, action: str, **parameters: Any) -> Any:
-        """Signs with the node's time, which is that of the recording."""
-        stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(self._node.now()))
+class Retiming(_SqsFeature):
+    """A new retention and a new delay, which have reached messages that were already there."""
 
-        class FixedTime(dict[str, str]):
-            def __setitem__(self, name: str, value: str) -> None:
-                super().__setitem__(name, stamp if name == "timestamp" else value)
+    GATES = ("Retiming",)
 
-        body = json.dumps(parameters)
-        request = awsrequest.AWSRequest(
-            "POST", f"http://{self._node.ports()['sqs']}/", data=body.encode(), headers={
-                "Content-Type": "application/x-amz-json-1.0",
-                "X-Amz-Target": f"AmazonSQS.{action}"})
-        request.context = FixedTime()
-        auth.SigV4Auth(credentials.Credentials(*self._keys), "sqs", "us-east-1").add_auth(request)
-        return json.loads(self._node.send("sqs", "POST", "/", body, dict(request.headers)) or "{}")
+    def fill(self) -> Notes:
+        self._create_keys("retiming")
+        self._create("retimed", MessageRetentionPeriod="3600")
+        self._send("retimed", "follows the queue")
+        self._ask("SetQueueAttributes", "retimed", Attributes={"MessageRetentionPeriod": "1209600"})
+        # Only a stored mark tells this ttl from that of the queue.
+        self._node.call("Enqueue", queue=self._queue("retimed"), jobs=[job("own", ttl="1209600s")])
+        expect(self._days_to_live(), [14, 14])
+
+        self._create("retimed.fifo", FifoQueue="true", ContentBasedDeduplication="true",
+                     DelaySeconds="900")
+        self._send("retimed.fifo", "early", MessageGroupId="g")
+        self._ask("SetQueueAttributes", "retimed.fifo", Attributes={"DelaySeconds": "0"})
+        self._node.wait_until(lambda: self._node.call(
+            "GetQueue", name=self._queue("retimed.fifo"))["counts"]["ready"] == "1")
+        return {"keys": self._keys}
+
+    def check(self, notes: Notes) -> None:
+        self._keys = notes["keys"]
+        self._ask("SetQueueAttributes", "retimed", Attributes={"MessageRetentionPeriod": "172800"})
+        expect(self._days_to_live(), [2, 14])
+        expect([message["Body"] for message in self._receive("retimed.fifo")], ["early"])
+
+    def _days_to_live(self) -> list[int]:
+        jobs = self._node.call("ListJobs", queue=self._queue("retimed"), state="JOB_STATE_READY",
+                               view="JOB_VIEW_FULL")["jobs"]
+        ends = (datetime.datetime.fromisoformat(one["expire_time"]).timestamp() for one in jobs)
+        return [round((end - self._node.now()) / 86400) for end in ends]
+
+
+class EarlierHandles(_SqsFeature):
+    """Messages that were received twice. The first receipt handle still deletes them."""
+
+    GATES = ("IssuedTokens",)
+
+    def fill(self) -> Notes:
+        self._create_keys("handles")
+        self._create("twice", VisibilityTimeout="3600")
+        deleted, kept = self._receive_twice(), self._receive_twice()
+        self._delete(deleted, left=1)
+        return {"keys": self._keys, "handle": kept}
+
+    def check(self, notes: Notes) -> None:
+        self._keys = notes["keys"]
+        if not self._restored:
+            self._delete(notes["handle"], left=0)
+
+    def _receive_twice(self) -> str:
+        self._send("twice", "twice")
+        [first] = self._receive("twice")
+        self._give_back(first["ReceiptHandle"], "twice")
+        expect(len(self._receive("twice", WaitTimeSeconds=20)), 1)
+        return str(first["ReceiptHandle"])
+
+    def _delete(self, handle: str, *, left: int) -> None:
+        self._ask("DeleteMessage", "twice", ReceiptHandle=handle)
+        counts = self._node.call("GetQueue", name=self._queue("twice"))["counts"]
+        expect(counts["reserved"], str(left))
 
 
 class IronMq(Feature):

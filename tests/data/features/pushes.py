@@ -31,7 +31,19 @@ def expect_signatures(push: Push, *keys: bytes) -> None:
         for key in keys})
 
 
-class Pushes(Feature):
+class _PushFeature(Feature):
+    def _path(self, status: str, name: str) -> str:
+        return f"/{status}/{self._name(name)}"
+
+    def _url(self, status: str, name: str) -> Any:
+        return {"name": status, "url": URL + self._path(status, name),
+                "headers": {"X-Api-Key": "k"}}
+
+    def _first(self, status: str, name: str) -> Push:
+        return self._receiver.first(self._path(status, name))
+
+
+class Pushes(_PushFeature):
     """A node repeats a push as soon as it starts, so two queues have "busy" in their names."""
 
     GATES = ("Push",)
@@ -65,16 +77,6 @@ class Pushes(Feature):
         return {"retried": retried, "accepted": accepted, "flight": flight,
                 "ack": self._first("202", "accepted").headers["Holdfast-Ack"],
                 "webhook_id": self._first("hang", "flight").headers["webhook-id"]}
-
-    def _path(self, status: str, name: str) -> str:
-        return f"/{status}/{self._name(name)}"
-
-    def _url(self, status: str, name: str) -> Any:
-        return {"name": status, "url": URL + self._path(status, name),
-                "headers": {"X-Api-Key": "k"}}
-
-    def _first(self, status: str, name: str) -> Push:
-        return self._receiver.first(self._path(status, name))
 
     def _subscribe(self, queue: str, subscribers: list[Any], **settings: Any) -> None:
         self._node.call("Push/UpdatePush", queue=self._name(queue), secret=secret(OLD_KEY),
@@ -115,3 +117,43 @@ class Pushes(Feature):
 
     def check_a_year_later(self, notes: Notes) -> None:
         expect_signatures(self._first("500", "push"), NEW_KEY)
+
+
+class PushOptions(_PushFeature):
+    """A job that one subscriber has rejected for good, one awaits, and one does not want."""
+
+    GATES = ("PushFilters", "PushOptions")
+
+    def fill(self) -> Notes:
+        def statuses() -> list[Any]:
+            found = self._node.call("Push/GetPushStatus", job_id=job_id)["statuses"]
+            return [(status["state"], status["tries"]) for status in found]
+
+        queue = self._name("filtered")
+        mail = {"match": [{"attribute": "kind", "values": ["mail", "fax"]}]}
+        reports = {"match": [{"attribute": "kind", "prefixes": ["report/"]}]}
+        self._set("filtered", retry_policy={"max_attempts": 5, "backoff_min": HOUR})
+        self._node.call("Push/UpdatePush", queue=queue, subscriber_secrets={"500": secret(OLD_KEY)},
+                        settings={"subscribers": [self._url("410", "filtered") | mail,
+                                                  self._url("500", "filtered") | mail,
+                                                  self._url("200", "filtered") | reports],
+                                  "timeout": HOUR, "send_attributes": True,
+                                  "no_retry_statuses": [410], "secret_per_subscriber": True})
+        self._node.call("Push/RotateSubscriberSecret", queue=queue, subscriber="500",
+                        secret=secret(NEW_KEY), keep_old=MONTH)
+        [job_id] = self._enqueue("filtered", job("mail", attributes={"kind": "mail"}))
+        self._node.wait_until(lambda: statuses() == [
+            ("PUSH_STATE_FAILED", 1), ("PUSH_STATE_PENDING", 1), ("PUSH_STATE_SKIPPED", 0)])
+        self._wait_for(job_id, "DELAYED")
+        return {"job": job_id}
+
+    def check(self, notes: Notes) -> None:
+        self._node.call("KickJobs", job_ids=[notes["job"]])
+        retry = self._first("500", "filtered")
+        expect((retry.body, retry.headers["Holdfast-Attribute-kind"]), ("mail", "mail"))
+        expect_signatures(retry, OLD_KEY, NEW_KEY)
+        self._enqueue("filtered", job("report", attributes={"kind": "report/daily"}))
+        expect(self._first("200", "filtered").body, "report")
+
+    def check_a_year_later(self, notes: Notes) -> None:
+        expect_signatures(self._first("500", "filtered"), NEW_KEY)

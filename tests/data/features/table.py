@@ -8,6 +8,7 @@ from tests.data.features import (
     protocols,
     pushes,
     requests,
+    steps,
     ties,
     workflows,
     yielding,
@@ -21,7 +22,8 @@ FEATURES: dict[str, type[Feature]] = {feature.__name__: feature for feature in (
     workflows.DeadLetters, workflows.FollowUps, workflows.Moves,
     requests.LargeRequests, requests.QueueTurns, ties.FailedMembers, ties.FollowUpLists,
     ties.StrictBatches, ties.WaitingCancels, limits.Limits, yielding.Yielding, requests.Slots,
-    overrides.GroupOverrides)}
+    overrides.GroupOverrides, protocols.EarlierHandles, protocols.Retiming, pushes.PushOptions,
+    steps.Workflows, workflows.OrderedLetters)}
 
 # Unfinished work that level 6 can store too.
 BACKLOG = ("Batches", "DeadLetters", "FailedMembers", "FollowUps", "LargeRequests")

@@ -139,6 +139,28 @@ class DeadLetters(Feature):
         expect(bodies([self._next("letters-3")]), ["arrived"])
 
 
+class OrderedLetters(Feature):
+    """Dead letters that wait for an earlier job of their run."""
+
+    GATES = ("LetterOrder",)
+
+    def fill(self) -> Notes:
+        self._set("run", group_runs=True, dead_letter_queue=self._name("run-letters"),
+                  retry_policy={"max_attempts": 1})
+        self._enqueue("run", *(job(body, group="g") for body in "123"))
+        first, second, third = (one["lease"] for one in self._take("run"))
+        for lease in (third, second):
+            self._settle("Release", lease, mode="RELEASE_MODE_FAIL")
+        counts = self._node.call("GetQueue", name=self._name("run"))["counts"]
+        expect(counts["waiting_dead_letters"], "2")
+        return {"first": first}
+
+    def check(self, notes: Notes) -> None:
+        self._settle("Release", self._held("run", notes["first"]), mode="RELEASE_MODE_FAIL")
+        self._wait_for_ready("run-letters", 3)
+        expect(bodies(self._take("run-letters")), ["1", "2", "3"])
+
+
 class Moves(Feature):
     """Bulk tasks that wait for room in their target, and some that have ended."""
 
