@@ -171,7 +171,7 @@ class Fence(StandbyCase):
             node.ports()
         with concurrent.futures.ThreadPoolExecutor(voters) as workers:
             hand_outs = [workers.submit(time_of_hand_out, node) for node in nodes]
-            concurrent.futures.wait(hand_outs, timeout=3)
+            concurrent.futures.wait(hand_outs, timeout=AWAIT_STANDBYS_S - 4)
             regions.heal("east")
         for handed_out in filter(None, (hand_out.result() for hand_out in hand_outs)):
             # On a stalled machine, their wait may end before the network returns.
