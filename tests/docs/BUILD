@@ -41,7 +41,7 @@ holdfast_python_test(
         "//server:holdfast",
     ],
     main = "disasters_test.py",
-    tags = ["no-tsan"],
+    tags = ["no-tsan"] + (["slow"] if part in ("Switchover", "Undo", "Zones") else []),
 ) for part in [
     "Drill",
     "Failover",
