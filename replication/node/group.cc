@@ -314,7 +314,10 @@ void Group::FollowCore() {
   if (std::exchange(leader_, core_->leader()) != core_->leader()) {
     reads_.AskAgain(core_.get());
     const bool lacks_leader = leader_ == ReplicaId() && !configuration_.IsAlone() && is_listening();
-    if (lacks_leader) ScheduleElection(EarlyElections::Cause::kNoLeaderYet);
+    // Only a hand-over makes a follower a candidate at once. Its votes may come from another
+    // region, and an early election would begin the next term before they arrive.
+    const bool takes_over = core_->role() == Role::kCandidate && standbys_.has_standbys();
+    if (lacks_leader && !takes_over) ScheduleElection(EarlyElections::Cause::kNoLeaderYet);
   }
 
   // The core refuses to campaign while a committed configuration is not applied yet.
