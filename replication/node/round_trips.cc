@@ -45,7 +45,10 @@ void RoundTrips::OnReceived(const raft::Message& message) {
 
 void RoundTrips::Tick() {
   for (Follower& follower : followers_) {
-    if (follower.state == State::kRests && executor_->MonotonicMicros() >= follower.sent_micros) {
+    if (follower.state == State::kWantsSample) continue;
+    // An append that stays unanswered must not take the place of the next term's first sample.
+    const int64_t patience = follower.state == State::kWaits ? kRoundTripMicrosMax : 0;
+    if (executor_->MonotonicMicros() >= follower.sent_micros + patience) {
       follower.state = State::kWantsSample;
     }
   }
