@@ -75,6 +75,11 @@ namespace holdfast {
 namespace {
 
 constexpr int64_t kLookAtDiskMicros = 500'000;
+// Its nodes dial this one every second or so.
+constexpr int64_t kFormerClusterSilentMicros = 30'000'000;
+constexpr char kFormerClusterRunsWarning[] =
+    "the cluster from which this node has taken over is running and is not fenced, so both may "
+    "hand out the same jobs. Stop its nodes, and remove their addresses from your clients";
 
 // Of the queues of a new cluster that have none of their own: 25 attempts take 13 to 16
 // hours.
@@ -235,6 +240,11 @@ std::vector<std::string> NodeWarnings(const ServedNode& node) {
   if (std::string rebuilt = RebuildWarning(node); !rebuilt.empty()) warnings.push_back(rebuilt);
   if (std::string lent = node.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
   if (std::string why = RefusalWarning(*node.data); !why.empty()) warnings.push_back(why);
+  const int64_t heard = node.former_cluster_heard_micros;
+  if (heard != 0 &&
+      node.cluster->executor()->MonotonicMicros() - heard < kFormerClusterSilentMicros) {
+    warnings.emplace_back(kFormerClusterRunsWarning);
+  }
   return warnings;
 }
 
@@ -276,6 +286,16 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
   if (node->is_new_alone) {
     options.transport.on_other_cluster = [reasons, node](const peer::v1::Hello& hello) {
       if (!node->has_others()) reasons->Fail(ExpectedElsewhere(hello, node->data->path()));
+    };
+  }
+  if (node->data->identity().former_cluster_id != node->data->identity().fenced_cluster_id) {
+    options.transport.on_other_cluster = [node](const peer::v1::Hello& hello) {
+      if (hello.identity().cluster_id() != node->data->identity().former_cluster_id) return;
+      const int64_t now = node->cluster->executor()->MonotonicMicros();
+      const int64_t before = node->former_cluster_heard_micros.exchange(now);
+      if (before == 0 || now - before >= kFormerClusterSilentMicros) {
+        spdlog::error("{}", kFormerClusterRunsWarning);
+      }
     };
   }
   options.hooks.on_peer_change = [node](size_t loop, const PeerChange& change) {

@@ -129,6 +129,9 @@ struct ServedPorts {
 
 struct ServedNode : ServedProcess, ServedData, ServedMember, ServedServices, ServedPorts {
   bool has_others() const { return membership->Get()->members.size() > 1; }
+
+  // When a node of Identity::former_cluster_id last dialed this one; monotonic. 0: never.
+  std::atomic<int64_t> former_cluster_heard_micros = 0;
 };
 
 }  // namespace holdfast

@@ -200,9 +200,11 @@ class NoFence(StandbyCase):
         new_cluster = self.status(regions[10].start().wait_ready())["cluster_id"]
         regions[3].start()
         for node in regions.nodes_in("east"):
-            node.wait_until(lambda node=node: any(new_cluster in member.get("problem", "")
-                                                  for member in self.status(node)["members"]),
-                            "the recovered node's refusal")
+            node.wait_until(lambda node=node: any(
+                f"taken over as cluster {new_cluster}" in member.get("problem", "")
+                for member in self.status(node)["members"]), "the old cluster's warning")
+        regions[10].wait_until(lambda: "is not fenced" in str(self.status(regions[10])["members"]),
+                               "the new cluster's warning")
         for node in regions.nodes_in("east"):
             Caller([node]).add("q")
             self.assertFalse((node.data / "fenced").exists())

@@ -61,6 +61,9 @@ RecoverySurvey SurveyMembersOnce(const Identity& self, const MembersView& member
     const peer::v1::NodeReport& report = call.report;
     if (!call.status.ok()) {
       survey.silent[id] = call.status.error_message();
+    } else if (report.cluster_id() != self.cluster.cluster_id &&
+               DiskId(report.disk_id()) == members.members.at(id).disk) {
+      survey.silent[id] = "it has already been recovered, and serves as another cluster";
     } else if (report.cluster_id() != self.cluster.cluster_id || report.node_id() != id.value()) {
       survey.silent[id] = "its address leads to another node";
     } else {

@@ -164,6 +164,16 @@ ClusterMonitor::Heard ClusterMonitor::Judge(Call* call) {
     return heard;
   }
   const peer::v1::NodeReport& report = call->report;
+  const Membership::View members = membership_->Get();
+  const ClusterMember* const member = members->Find(call->node);
+  if (report.cluster_id() != options_.cluster_id && member != nullptr && member->is_standby &&
+      member->disk == DiskId(report.disk_id())) {
+    heard.status = absl::AlreadyExistsError(absl::StrCat(
+        "it has taken over as cluster ", report.cluster_id(),
+        ", so two clusters hand out the same jobs. Unless that was a mistake, stop all nodes of "
+        "this one"));
+    return heard;
+  }
   if (report.cluster_id() != options_.cluster_id || report.node_id() != call->node.value()) {
     heard.status = absl::FailedPreconditionError(
         absl::StrCat("its address leads to node ", report.node_id(), " of cluster ",

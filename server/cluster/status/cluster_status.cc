@@ -32,7 +32,10 @@ std::string Seconds(int64_t micros) {
 
 void FillMember(const ClusterMonitor::Heard& heard, v1::Member* member) {
   if (!heard.status.ok()) {
-    if (member->problem().empty()) member->set_problem(std::string(heard.status.message()));
+    // For a standby that has taken over, the transport's advice would be to empty its disk.
+    if (member->problem().empty() || absl::IsAlreadyExists(heard.status)) {
+      member->set_problem(std::string(heard.status.message()));
+    }
     return;
   }
   *member->mutable_status() = heard.report.status();

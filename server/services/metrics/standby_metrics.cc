@@ -44,7 +44,7 @@ std::string FaultOfStandby(const StandbyMetrics::Round& round, NodeId node) {
   if (round.standbys.at(node) == DiskId()) return "it has not joined yet. Start it with --join";
   // In an idle cluster it lacks nothing, but it could not take over.
   if (round.silent.contains(node)) {
-    return "it cannot be reached. Start it, or check the network between the regions";
+    return "it cannot be reached. For the cause, run holdfast cluster status";
   }
   return "";
 }
