@@ -165,9 +165,10 @@ LogPosition Group::applied() const {
   return position;
 }
 
-bool Group::is_changing() const {
-  return installing_ || changed_at() > applied_ ||
-         (core_ != nullptr && core_->GetStatus().has_pending_change);
+std::optional<LogIndex> Group::settled_at() const {
+  const bool is_changing = installing_ || configuration_.changed_at() > applied_ ||
+                           (core_ != nullptr && core_->GetStatus().has_pending_change);
+  return is_changing ? std::nullopt : std::optional(configuration_.changed_at());
 }
 
 bool Group::lacks_room() const {
@@ -360,8 +361,9 @@ void Group::ReportView() {
                     .leading = leading(),
                     .has_others = drop_ != DropStep::kNone,
                     .vacant = is_vacant()};
-  view.is_member = !view.vacant &&
-                   (changed_at() <= applied_ ? configuration_.HasSelf() : reported_view_.is_member);
+  view.is_member =
+      !view.vacant && (configuration_.changed_at() <= applied_ ? configuration_.HasSelf()
+                                                               : reported_view_.is_member);
   if (core_ != nullptr) {
     view.term = core_->term();
     view.leader = core_->leader();

@@ -179,11 +179,9 @@ class Group final : public ReplicatedLog {
   LogIndex last_index() const { return log_.Last(); }
   // The last entry that the state machine has applied.
   LogPosition applied() const;
-  // Whether GetStatus()'s configuration is not applied yet. On a leader, also whether a later one
-  // is logged.
-  bool is_changing() const;
-  // An entry no earlier than the last change of the configuration. Applied unless is_changing().
-  LogIndex changed_at() const { return configuration_.changed_at(); }
+  // An applied entry no earlier than the last change of the configuration. nullopt: GetStatus()'s
+  // configuration is not applied yet, or this replica leads and has logged a later one.
+  std::optional<LogIndex> settled_at() const;
   // Whether this replica leads, and had to cut entries that a follower needed after its snapshot
   // (Options::catch_up_bytes). It ends when the follower has caught up or is removed.
   bool is_stalled() const { return core_ != nullptr && peers_.HasStalled(core_->GetStatus()); }

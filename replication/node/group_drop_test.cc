@@ -42,8 +42,8 @@ class DropTest : public ::testing::Test {
   }
   void Change(const std::vector<raft::ConfigStep>& steps) {
     Propose(steps);
-    EXPECT_TRUE(leader_->group().is_changing());
-    EXPECT_TRUE(cluster_.Await([&] { return !leader_->group().is_changing(); }));
+    EXPECT_FALSE(leader_->group().settled_at().has_value());
+    EXPECT_TRUE(cluster_.Await([&] { return leader_->group().settled_at().has_value(); }));
   }
   static void Flush(TestReplica* replica) {
     replica->OnLoop([&] { replica->machine().Flush(); });
@@ -292,7 +292,7 @@ TEST_F(ShortLogDropTest, AReplicaMovesAwayAndBackByJointChangesAndSnapshots) {
       leader_->group().GetStatus().value_or(raft::Status()).configuration;
   EXPECT_EQ(moved.voters.size(), 3u);
   EXPECT_TRUE(moved.voters_outgoing.empty());
-  EXPECT_EQ(leader_->group().changed_at(), leader_->group().last_index());
+  EXPECT_EQ(leader_->group().settled_at(), leader_->group().last_index());
   BeginDrop();
   Commit("b");
   Flush(leader_);

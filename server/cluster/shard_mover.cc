@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace holdfast {
@@ -25,12 +26,13 @@ void ShardMover::Observe(const PlacementTable& table, const ClusterFacts& facts)
 
 bool ShardMover::Move(ShardId shard, Group* group, const raft::Status& status,
                       const PlacementRow& row, const MembersView& members, int64_t now_micros) {
-  if (group->is_changing()) return true;
+  const std::optional<LogIndex> settled_at = group->settled_at();
+  if (!settled_at.has_value()) return true;
   const MoveStep step = NextMoveStep({.status = status,
                                       .row = row,
                                       .members = members,
                                       .versions = versions_,
-                                      .changed_at = group->changed_at(),
+                                      .changed_at = *settled_at,
                                       .recent = group->standbys()->CommittedASecondAgo()});
   if (!step.change.has_value() && step.hand_over_to == ReplicaId()) {
     // Another leader would have to begin the copy again.

@@ -92,7 +92,7 @@ std::optional<ReplicaFacts> LocalReplica::Describe(const MembersView& members) c
                         .learners = NodesOfReplicas(configuration.learners, members),
                         .is_joint = raft::IsJoint(configuration)};
   if (!facts.leading) return facts;
-  facts.is_changing = parts_.group->is_changing();
+  facts.is_changing = !parts_.group->settled_at().has_value();
   facts.is_stalled = parts_.group->is_stalled();
   const std::optional<LogIndex> recent = parts_.group->standbys()->CommittedASecondAgo();
   facts.caught_up = NodesOfReplicas(CaughtUpReplicas(*status, recent), members);
