@@ -27,6 +27,7 @@ from tests.harness.wait import PATIENCE_S, Failed, WaitTimeout, wait_until
 Options = argparse.Namespace
 QUEUES = 8  # of each kind: those that get the load, and those that get its follow-ups
 STANDBY = 10
+_BALANCING_S = 10
 _SAMPLE_PAUSE_S = 0.02
 _ARRIVAL_S_MAX = 15  # for follow-ups that were on their way
 
@@ -100,10 +101,13 @@ def _load(options: Options, node: Node,
 
 def lag(options: Options) -> bool:
     samples = []
-    with _cluster(options) as regions, _load(options, regions[1], options.seconds) as load:
-        while not load.done():
-            samples.append(_standby_status(regions[1]))
-            time.sleep(_SAMPLE_PAUSE_S)
+    with _cluster(options) as regions:
+        # A new cluster balances its leaders, and each election makes the lag unknown for a moment.
+        time.sleep(_BALANCING_S)
+        with _load(options, regions[1], options.seconds) as load:
+            while not load.done():
+                samples.append(_standby_status(regions[1]))
+                time.sleep(_SAMPLE_PAUSE_S)
     lags = sorted(lag_s for lag_s, _ in samples)
     p99 = lags[math.ceil(0.99 * len(lags)) - 1]
     _say(str(load.result()))
