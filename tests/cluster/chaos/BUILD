@@ -57,6 +57,8 @@ cc_binary(
         ":library",
         "//base",
         "//base:pure",
+        "//proto/holdfast/v1",
+        "//queue",
         "//tests/cluster",
         "//tests/support",
         "@absl",

@@ -177,6 +177,7 @@ class Cluster {
   uint64_t writes_cut() const { return writes_cut_; }
   // How many states were compared with another replica's.
   uint64_t states_compared() const { return states_compared_; }
+  absl::StatusOr<v1::ClusterView> AskMembers(int node);
 
  private:
   struct Node {
@@ -199,7 +200,6 @@ class Cluster {
   // The addresses of all others that are not retired, with commas.
   std::string OthersOf(int node) const;
   std::vector<std::string> ArgumentsOf(int node) const;
-  absl::StatusOr<v1::ClusterView> AskMembers(int node);
   // For people: how each node sees the members and `shards`, and the last lines of its log.
   std::string Explain(const std::set<uint32_t>& shards);
   // What the node's process is started with.

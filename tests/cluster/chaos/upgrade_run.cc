@@ -1,5 +1,6 @@
 #include "tests/cluster/chaos/upgrade_run.h"
 
+#include <cstdint>
 #include <functional>
 #include <iostream>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "base/prng.h"
 #include "base/status_macros.h"
+#include "queue/model/feature_level.h"
 #include "tests/cluster/chaos/clock_steps.h"
 #include "tests/cluster/chaos/cluster.h"
 #include "tests/cluster/chaos/duration_probes.h"
@@ -83,7 +85,7 @@ class UpgradeRun {
     RETURN_IF_ERROR(Step("rolling downgrade", roll_to(older)));
     RETURN_IF_ERROR(Step("old build again", load));
     RETURN_IF_ERROR(Step("rolling upgrade again", roll_to(newer)));
-    if (CanPlace()) RequirePlacementRefused();
+    if (CanPlace()) RETURN_IF_ERROR(RequireEarlyPlacementRefused());
     RETURN_IF_ERROR(Step("holdfast cluster upgrade", [this] { return RaiseLevel(); }));
     DurationProbes probes(cluster_->Addresses());
     RETURN_IF_ERROR(Step("new build, new level", load));
@@ -123,11 +125,19 @@ class UpgradeRun {
                            [this] { return cluster_->RunCommand({"upgrade"}); });
   }
 
-  void RequirePlacementRefused() {
+  absl::Status RequireEarlyPlacementRefused() {
+    uint32_t level = 0;
+    RETURN_IF_ERROR(cluster_->Retry("the level is not known", kEndsWithin, [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const v1::ClusterView view, cluster_->AskMembers(0));
+      level = view.feature_level();
+      return absl::OkStatus();
+    }));
+    if (level >= kLevelOfPlacement.value()) return absl::OkStatus();
     const absl::Status status = cluster_->SetReplicas(kReplicas);
-    if (absl::StrContains(status.message(), "cluster upgrade")) return;
+    if (absl::StrContains(status.message(), "cluster upgrade")) return absl::OkStatus();
     verdict_.violations.push_back(
         {"the old level refuses a number of replicas, and says what to do", status.ToString()});
+    return absl::OkStatus();
   }
 
   absl::Status RequireNoPlacement() {
