@@ -43,7 +43,7 @@ class Reader(contextlib.ExitStack):
         self.addresses: dict[int, str] = defaultdict(reserve_address)
         self._assignments: list[str] = []
         self._blocks: list[tuple[str, str]] = []
-        for name in ("bin", "etc/holdfast", "var/backups/holdfast", "var/tmp", "var/lib"):
+        for name in ("bin", "etc/holdfast", "var/backups/holdfast", "var/lib"):
             (folder / name).mkdir(parents=True)
         (folder / "bin/holdfast").symlink_to(holdfast)
         # The machines would share the default ports. Nobody listens at this endpoint.
