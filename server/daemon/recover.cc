@@ -40,6 +40,11 @@ constexpr char kNotFencedWarning[] =
     "the old cluster is not fenced, which is right for a drill. Start a drill's copy on an "
     "isolated network, with another --listen and with --push-allow none. For a real failover, run "
     "this command again with --fence";
+constexpr char kFenceRefusal[] =
+    "the old cluster still has a majority for every shard, and --fence would stop it. To move it "
+    "without a loss, start this standby again, and use holdfast cluster switchover. To fail over "
+    "anyway, stop the old nodes first. If you cannot, run this command without --fence, and then "
+    "again with it";
 
 absl::StatusOr<std::unique_ptr<NodeTls>> OpenRecoveryTls(const TlsConfig& tls, NodeId node) {
   ServeConfig settings;
@@ -239,7 +244,13 @@ absl::Status RecoverCommand::RunForNode() {
   // After an interruption, this node may already be its own majority.
   const bool has_majority = !living.empty() && !survey_.responding.empty();
   report_.Set("has_majority", has_majority);
-  if (has_majority) {
+  const bool is_old_cluster_whole = has_majority && living.size() == report_.shards().size();
+  if (config_.fence && is_old_cluster_whole && !node_.identity().recovery.has_value()) {
+    if (!is_dry_run()) {
+      return absl::FailedPreconditionError(absl::StrCat("nothing was changed: ", kFenceRefusal));
+    }
+    report_.Warn(absl::StrCat("--unsafe would be refused: ", kFenceRefusal));
+  } else if (has_majority) {
     std::ranges::sort(living);
     report_.Warn(absl::StrCat(
         "the old cluster still has a majority for ", ShardsInWords(living),

@@ -216,6 +216,19 @@ class NoFence(StandbyCase):
         for node in regions.nodes_in("east"):
             wait_until((node.data / "fenced").exists)
 
+    def test_a_standby_refuses_to_fence_a_healthy_cluster(self):
+        regions = self.start()
+        regions.wait_copied(10)
+        regions[10].stop()
+        before = identity_of(regions[10])
+        dry_run = regions.recover(10, "--dry-run", "--fence")
+        self.assertIn("--unsafe would be refused", dry_run.stderr)
+        refused = regions.recover(10, "--unsafe", "--fence", codes=[1])
+        self.assertIn("nothing was changed: the old cluster still has a majority", refused.stderr)
+        self.assertEqual(identity_of(regions[10]), before)
+        regions[10].start()
+        regions.wait_protected(10)
+
 
 class Variants(StandbyCase):
     def test_an_unprotected_standby_of_a_placed_cluster_names_its_lost_transfers(self):
@@ -265,7 +278,7 @@ class Variants(StandbyCase):
         regions = self.start(tls=True)
         regions[1].cli("enqueue", "q", "kept")
         regions.wait_copied(10)
-        new = regions.fail_over(10)
+        new = regions.fail_over(10, from_living=True)
         for node in regions.nodes_in("east"):
             self.check_is_fenced(node)
         self.assertIn("kept", new.cli("reserve", "q").stdout)
@@ -273,7 +286,7 @@ class Variants(StandbyCase):
     def test_fenced_nodes_with_rejoin_keep_their_data_and_found_no_cluster(self):
         regions = self.start(rejoin="yes")
         old_cluster = identity_of(regions[1])["cluster_id"]
-        new = regions.fail_over(10)
+        new = regions.fail_over(10, from_living=True)
         for node in regions.nodes_in("east"):
             self.check_is_fenced(node)
         new.stop()

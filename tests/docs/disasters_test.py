@@ -201,6 +201,7 @@ class Undo(PageTest):
         self.on(1, "enqueue mail second")
         recover = "holdfast cluster recover --data-dir /var/lib/holdfast"
         wait_until(lambda: "still has a majority" in reader.run(f"{recover} --dry-run", 10))
+        reader.run(f"{recover} --unsafe", 10)
         reader.run(f"{recover} --unsafe --fence", 10)
         self.nodes[10].start()
         self.await_fence(*EAST)

@@ -191,9 +191,14 @@ class Regions:
         """Runs recover_line() for a stopped node. `options` are those of process.run()."""
         return run(*self.recover_line(node, *flags), **options)
 
-    def fail_over(self, standby: int = 10) -> Any:
-        """Stops a standby, recovers it with a fence, and returns it when it serves."""
+    def fail_over(self, standby: int = 10, *, from_living: bool = False) -> Any:
+        """Stops a standby, recovers it with a fence, and returns it when it serves.
+
+        With `from_living`, the old cluster may be healthy, which takes one more command.
+        """
         self[standby].stop()
+        if from_living:
+            self.recover(standby, "--unsafe")
         self.recover(standby, "--unsafe", "--fence")
         return self[standby].start().wait_ready()
 
