@@ -197,13 +197,7 @@ int RunCli(int argc, const char* const* argv, AddCommands add_more) {
   try {
     app.parse(WordsToParse(CutCommand(argc, argv, &context), argv));
   } catch (const CLI::ParseError& error) {
-    // The error would print the key.
-    if (std::string_view(error.what()).find("hfbk1:") != std::string_view::npos) {
-      std::fputs(
-          "an argument is a backup key. Put it into a file, and pass --backup-key-file FILE\n",
-          stderr);
-      return kExitUsage;
-    }
+    if (RefuseKeyAsArgument(error)) return kExitUsage;
     if (app.exit(error) == 0) return kExitOk;
     if (IsUnexpectedFlag(error, "--zone")) {
       std::fputs("--zone is a setting of each node: start the node with holdfast serve --zone\n",

@@ -111,6 +111,12 @@ void CliContext::FailItem(const std::string& what, const google::rpc::Status& er
   SetExit(kExitRefused);
 }
 
+void CliContext::Say(const std::string& line) const {
+  if (json()) return;
+  std::puts(line.c_str());
+  std::fflush(stdout);
+}
+
 void CliContext::PrintJson(const nlohmann::json& json) const {
   const std::string text = json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace);
   std::printf("%s\n", PrintableJson(text).c_str());

@@ -72,6 +72,8 @@ class CliContext {
     return std::nullopt;
   }
   void PrintJson(const nlohmann::json& json) const;
+  // Prints a line at once, unless the format is JSON.
+  void Say(const std::string& line) const;
 
  private:
   std::string endpoint_ = "127.0.0.1:7400";

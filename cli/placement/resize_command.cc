@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,10 +45,11 @@ class Resizer {
       context_->PrintJson(
           {{"added", missing_}, {"removed", surplus_}, {"dry_run", arguments_.dry_run}});
     } else if (arguments_.dry_run) {
-      Say("nothing was changed");
+      context_->Say("nothing was changed");
     } else {
-      Say(absl::StrCat("the members are the nodes 1 to ", arguments_.nodes));
-      if (!standbys_.empty()) Say(absl::StrCat("left alone: ", NumberedText("standby", standbys_)));
+      context_->Say(absl::StrCat("the members are the nodes 1 to ", arguments_.nodes));
+      if (!standbys_.empty())
+        context_->Say(absl::StrCat("left alone: ", NumberedText("standby", standbys_)));
     }
   }
 
@@ -99,7 +99,7 @@ class Resizer {
       v1::AddMemberRequest request;
       request.set_node_id(id);
       request.set_address(absl::StrReplaceAll(arguments_.address, {{"{}", absl::StrCat(id)}}));
-      Say(absl::StrCat("add node ", id, " at ", request.address()));
+      context_->Say(absl::StrCat("add node ", id, " at ", request.address()));
       return arguments_.dry_run ||
              context_->Call(&v1::Cluster::Stub::AddMember, request).has_value();
     });
@@ -186,7 +186,8 @@ class Resizer {
 
   enum class DrainStep : uint8_t { kBegin, kUndo };
   bool SetDrain(uint64_t id, DrainStep step) {
-    Say(absl::StrCat(step == DrainStep::kUndo ? "undo the drain of node " : "drain node ", id));
+    context_->Say(
+        absl::StrCat(step == DrainStep::kUndo ? "undo the drain of node " : "drain node ", id));
     plv1::DrainNodeRequest request;
     request.set_node_id(id);
     request.set_undo(step == DrainStep::kUndo);
@@ -198,7 +199,7 @@ class Resizer {
 
   bool Remove(const std::vector<uint64_t>& ids) {
     for (const uint64_t id : ids) {
-      Say(absl::StrCat("remove node ", id));
+      context_->Say(absl::StrCat("remove node ", id));
       if (arguments_.dry_run) continue;
       v1::RemoveMemberRequest request;
       request.set_node_id(id);
@@ -242,12 +243,6 @@ class Resizer {
                                 (MonotonicTime::Now() - start_);
     return AwaitPlacement(context_, {.waits = true, .timeout = left}, is_reached).has_value() &&
            context_->exit_code() == kExitOk;
-  }
-
-  void Say(const std::string& line) const {
-    if (context_->json()) return;
-    std::puts(line.c_str());
-    std::fflush(stdout);
   }
 
   CliContext* const context_;

@@ -91,11 +91,12 @@ class Switchover {
       if (!arguments_.dry_run) json["endpoints"] = endpoints;
       context_->PrintJson(json);
     } else if (arguments_.dry_run) {
-      Say("nothing was changed");
+      context_->Say("nothing was changed");
     } else {
-      Say(absl::StrCat("the cluster now runs on ", TargetsText()));
+      context_->Say(absl::StrCat("the cluster now runs on ", TargetsText()));
       // A node that has always been alone has no address.
-      if (!endpoints.empty()) Say(absl::StrCat("connect the clients to ", Printable(endpoints)));
+      if (!endpoints.empty())
+        context_->Say(absl::StrCat("connect the clients to ", Printable(endpoints)));
     }
   }
 
@@ -223,7 +224,7 @@ class Switchover {
 
   void Record(Change change, uint64_t id) {
     if (!(change == Change::kPromote ? promoted_ : demoted_).insert(id).second) return;
-    Say(absl::StrCat(change == Change::kPromote ? "promote node " : "demote node ", id));
+    context_->Say(absl::StrCat(change == Change::kPromote ? "promote node " : "demote node ", id));
   }
 
   bool Refuse(const absl::Status& status) {
@@ -237,12 +238,6 @@ class Switchover {
     }
     shown_ = awaited;
     absl::Notification().WaitForNotificationWithTimeout(kSwitchoverPause);
-  }
-
-  void Say(const std::string& line) const {
-    if (context_->json()) return;
-    std::puts(line.c_str());
-    std::fflush(stdout);
   }
 
   CliContext* const context_;

@@ -2,9 +2,9 @@
 
 #include <CLI/CLI.hpp>
 #include <iostream>
-#include <string_view>
 
 #include "base/quantity.h"
+#include "server/config/unexpected_flag.h"
 
 namespace holdfast {
 namespace {
@@ -95,13 +95,8 @@ ParsedRecover ParseRecover(int argc, const char* const* argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    // The error would print the key.
-    if (std::string_view(error.what()).find("hfbk1:") != std::string_view::npos) {
-      std::cerr
-          << "an argument is a backup key. Put it into a file, and pass --backup-key-file FILE\n";
-      return {.config = std::nullopt, .exit_code = 2};
-    }
-    return {.config = std::nullopt, .exit_code = app.exit(error) == 0 ? 0 : 2};
+    const bool is_misuse = RefuseKeyAsArgument(error) || app.exit(error) != 0;
+    return {.config = std::nullopt, .exit_code = is_misuse ? 2 : 0};
   }
   if (!unsafe && !dry_run) {
     std::cerr << "acknowledged jobs may be lost: run this with --dry-run on each surviving node, "

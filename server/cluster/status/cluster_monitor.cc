@@ -168,7 +168,8 @@ ClusterMonitor::Heard ClusterMonitor::Judge(Call* call) {
   const ClusterMember* const member = members->Find(call->node);
   if (report.cluster_id() != options_.cluster_id && member != nullptr && member->is_standby &&
       member->disk == DiskId(report.disk_id())) {
-    heard.status = absl::AlreadyExistsError(absl::StrCat(
+    heard.has_taken_over = true;
+    heard.status = absl::FailedPreconditionError(absl::StrCat(
         "it has taken over as cluster ", report.cluster_id(),
         ", so two clusters hand out the same jobs. Unless that was a mistake, stop all nodes of "
         "this one"));

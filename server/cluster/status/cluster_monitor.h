@@ -48,7 +48,8 @@ class ClusterMonitor {
  public:
   // What came of asking one node.
   struct Heard {
-    absl::Status status;  // not OK: nothing else is set
+    absl::Status status;          // not OK: there is no report and no clock
+    bool has_taken_over = false;  // it was a standby, and now belongs to a new cluster
     peer::v1::NodeReport report;
     ClockOffset clock;
   };

@@ -33,7 +33,7 @@ std::string Seconds(int64_t micros) {
 void FillMember(const ClusterMonitor::Heard& heard, v1::Member* member) {
   if (!heard.status.ok()) {
     // For a standby that has taken over, the transport's advice would be to empty its disk.
-    if (member->problem().empty() || absl::IsAlreadyExists(heard.status)) {
+    if (member->problem().empty() || heard.has_taken_over) {
       member->set_problem(std::string(heard.status.message()));
     }
     return;

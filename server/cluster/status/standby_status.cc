@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -15,27 +14,19 @@ namespace {
 using google::protobuf::util::TimeUtil;
 
 v1::StandbyStatus WorstOfLeaders(const v1::ClusterView& view, uint64_t node) {
-  std::map<uint32_t, uint64_t> terms;  // by shard, the latest that any node reports
+  std::vector<LeaderReport> leaders(view.shards_size());
   for (const v1::Member& member : view.members()) {
-    for (const v1::ReplicaStatus& replica : member.status().replicas()) {
-      terms[replica.shard()] = std::max(terms[replica.shard()], replica.term());
-    }
+    AddLeaderReports(NodeId(member.node_id()), member.status(), &leaders);
   }
   int protecting = 0;
   int measured = 0;
   int64_t lag_micros = 0;
-  for (const v1::Member& member : view.members()) {
-    for (const v1::ReplicaStatus& replica : member.status().replicas()) {
-      const auto shard = static_cast<int>(replica.shard());
-      if (shard < 0 || shard >= view.shards_size()) continue;
-      if (view.shards(shard).leader() != member.node_id()) continue;
-      if (replica.term() < terms[replica.shard()]) continue;  // it has been deposed
-      const auto found = std::ranges::find(replica.standbys(), node, &v1::StandbyStatus::node_id);
-      if (found == replica.standbys().end()) continue;
-      protecting += found->is_protected() ? 1 : 0;
-      measured += found->has_lag() ? 1 : 0;
-      lag_micros = std::max<int64_t>(lag_micros, TimeUtil::DurationToMicroseconds(found->lag()));
-    }
+  for (const LeaderReport& leader : leaders) {
+    const v1::StandbyStatus* const found = leader.Of(NodeId(node));
+    if (found == nullptr) continue;
+    protecting += found->is_protected() ? 1 : 0;
+    measured += found->has_lag() ? 1 : 0;
+    lag_micros = std::max<int64_t>(lag_micros, TimeUtil::DurationToMicroseconds(found->lag()));
   }
   v1::StandbyStatus worst;
   worst.set_node_id(node);
@@ -65,6 +56,25 @@ std::string WhyUnprotected(const v1::ClusterView& view, const v1::Member& member
 }
 
 }  // namespace
+
+const v1::StandbyStatus* LeaderReport::Of(NodeId standby) const {
+  if (replica == nullptr) return nullptr;
+  const auto& all = replica->standbys();
+  const auto found = std::ranges::find(all, standby.value(), &v1::StandbyStatus::node_id);
+  return found == all.end() ? nullptr : &*found;
+}
+
+void AddLeaderReports(NodeId node, const v1::NodeStatus& status,
+                      std::vector<LeaderReport>* leaders) {
+  for (const v1::ReplicaStatus& replica : status.replicas()) {
+    if (replica.shard() >= leaders->size()) continue;
+    LeaderReport& known = (*leaders)[replica.shard()];
+    if (replica.term() > known.term) known = {.term = replica.term()};
+    if (replica.term() < known.term || !replica.leading()) continue;
+    known.leader = node;
+    known.replica = &replica;
+  }
+}
 
 void FillStandbys(v1::ClusterView* view) {
   for (v1::Member& member : *view->mutable_members()) {

@@ -5,9 +5,27 @@
 #ifndef HOLDFAST_SERVER_CLUSTER_STATUS_STANDBY_STATUS_H_
 #define HOLDFAST_SERVER_CLUSTER_STATUS_STANDBY_STATUS_H_
 
+#include <cstdint>
+#include <vector>
+
+#include "base/types.h"
 #include "proto/holdfast/v1/admin.pb.h"
 
 namespace holdfast {
+
+struct LeaderReport {
+  uint64_t term = 0;
+  NodeId leader = {};
+  const v1::ReplicaStatus* replica = nullptr;  // nullptr: no leader has responded
+
+  // nullptr if there is no leader, or it does not name this standby.
+  const v1::StandbyStatus* Of(NodeId standby) const;
+};
+
+// Updates `leaders`, which are by shard and then point into `status`. A leader does not count if
+// any replica is in a later term, because its successor may have committed more.
+void AddLeaderReports(NodeId node, const v1::NodeStatus& status,
+                      std::vector<LeaderReport>* leaders);
 
 // Fills in Member.standby, and adds a warning for each standby that is not protected. A shard whose
 // leader is missing, or does not name the standby, leaves it unprotected and its lag unknown.

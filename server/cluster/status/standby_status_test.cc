@@ -20,6 +20,7 @@ v1::ClusterView ViewWithStandby() {
     view.add_shards()->set_leader(node);
     v1::ReplicaStatus* const replica = member->mutable_status()->add_replicas();
     replica->set_shard(node - 1);
+    replica->set_leading(true);
     v1::StandbyStatus* const standby = replica->add_standbys();
     standby->set_node_id(3);
     standby->set_is_protected(true);
@@ -47,6 +48,7 @@ TEST(StandbyStatus, ReportOfADeposedLeaderDoesNotCount) {
 TEST(StandbyStatus, ShardWithoutALeaderSuggestsAFailover) {
   v1::ClusterView view = ViewWithStandby();
   view.mutable_shards(1)->set_leader(0);
+  view.mutable_members(1)->clear_status();
   FillStandbys(&view);
   EXPECT_FALSE(view.members(2).standby().is_protected());
   EXPECT_FALSE(view.members(2).standby().has_lag());

@@ -9,35 +9,13 @@
 #include "base/logging.h"
 #include "replication/node/standby_watch.h"
 #include "server/cluster/placement/placement_words.h"
+#include "server/cluster/status/standby_status.h"
 
 namespace holdfast {
 namespace {
 
 // From this lag on, a leader may let jobs move without the standby.
 constexpr absl::Duration kProtectionEndsAtLag = absl::Microseconds(StandbyWatch::kSkipAfterMicros);
-
-struct ShardLeaderReport {
-  uint64_t term = 0;
-  const v1::ReplicaStatus* replica = nullptr;  // nullptr: no leader has responded
-  MonotonicTime asked = {};
-};
-
-// By shard. A leader does not count if any replica is in a later term, because its successor may
-// have committed more.
-std::vector<ShardLeaderReport> LeaderReportsOf(const StandbyMetrics::Round& round) {
-  std::vector<ShardLeaderReport> leaders(round.shards);
-  for (const auto& [node, report] : round.reports) {
-    for (const v1::ReplicaStatus& replica : report.status.replicas()) {
-      if (replica.shard() >= leaders.size()) continue;
-      ShardLeaderReport& leader = leaders[replica.shard()];
-      if (replica.term() > leader.term) leader = {.term = replica.term()};
-      if (replica.term() < leader.term || !replica.leading()) continue;
-      leader.replica = &replica;
-      leader.asked = report.asked;
-    }
-  }
-  return leaders;
-}
 
 // Empty if nothing is known to be wrong with the standby's own node.
 std::string FaultOfStandby(const StandbyMetrics::Round& round, NodeId node) {
@@ -71,23 +49,24 @@ std::string UnprotectedText(NodeId node, const std::string& cause) {
 std::string StandbyMetrics::Judge(const Round& round, NodeId node, MonotonicTime now,
                                   Standby* standby) {
   standby->complete_until.resize(round.shards, MonotonicTime::InfinitePast());
-  const std::vector<ShardLeaderReport> leaders = LeaderReportsOf(round);
+  std::vector<LeaderReport> leaders(round.shards);
+  for (const auto& [from, report] : round.reports) AddLeaderReports(from, report.status, &leaders);
   std::vector<ShardId> leaderless;
   bool is_protected = true;
   absl::Duration lag;
   for (uint32_t shard = 0; shard < round.shards; ++shard) {
     if (round.watched.has_value() && !round.watched->contains(shard)) continue;
-    const ShardLeaderReport& leader = leaders[shard];
+    const LeaderReport& leader = leaders[shard];
     if (leader.replica == nullptr) {
       leaderless.emplace_back(shard);
       continue;
     }
-    const auto& all = leader.replica->standbys();
-    const auto found = std::ranges::find(all, node.value(), &v1::StandbyStatus::node_id);
-    is_protected &= found != all.end() && found->is_protected();
+    const v1::StandbyStatus* const found = leader.Of(node);
+    is_protected &= found != nullptr && found->is_protected();
     // A leader may still report on a disk that has been replaced.
-    if (found != all.end() && found->has_lag() && standby->disk != DiskId()) {
-      standby->complete_until[shard] = leader.asked - absl::Seconds(found->lag().seconds()) -
+    if (found != nullptr && found->has_lag() && standby->disk != DiskId()) {
+      standby->complete_until[shard] = round.reports.at(leader.leader).asked -
+                                       absl::Seconds(found->lag().seconds()) -
                                        absl::Nanoseconds(found->lag().nanos());
     }
     lag = std::max(lag, now - standby->complete_until[shard]);
