@@ -41,10 +41,10 @@ constexpr char kNotFencedWarning[] =
     "isolated network, with another --listen and with --push-allow none. For a real failover, run "
     "this command again with --fence";
 constexpr char kFenceRefusal[] =
-    "the old cluster still has a majority for every shard, and --fence would stop it. To move it "
-    "without a loss, start this standby again, and use holdfast cluster switchover. To fail over "
-    "anyway, stop the old nodes first. If you cannot, run this command without --fence, and then "
-    "again with it";
+    "the old cluster still has a majority for every shard, and --fence would stop it. If it still "
+    "serves, start this standby again, and use holdfast cluster switchover, which loses nothing. "
+    "To fail over anyway, stop the old nodes first. If you cannot, run this command without "
+    "--fence, and then again with it";
 
 absl::StatusOr<std::unique_ptr<NodeTls>> OpenRecoveryTls(const TlsConfig& tls, NodeId node) {
   ServeConfig settings;
