@@ -76,8 +76,11 @@ bool HasBrokenLinkInRegion(const v1::ClusterView& view, const v1::Member& member
 std::string TroubledStandbysText(const v1::ClusterView& view) {
   std::vector<std::string> troubles;
   for (const v1::Member& member : view.members()) {
-    if (!member.has_standby() || member.standby().is_protected()) continue;
-    troubles.push_back(absl::StrCat("standby ", member.node_id(), " is not protected"));
+    // The leaders may reach a standby to which the responding node has no link.
+    const bool is_protected = member.standby().is_protected();
+    if (!member.has_standby() || (is_protected && member.connected())) continue;
+    troubles.push_back(absl::StrCat("standby ", member.node_id(),
+                                    is_protected ? " is missing" : " is not protected"));
   }
   return absl::StrJoin(troubles, ", and ");
 }

@@ -142,6 +142,8 @@ TEST(ClusterHealth, NamesAnUnprotectedStandbyWithoutFailing) {
                "the cluster serves, but node 2 is missing, and standby 10 is not protected");
   standby->mutable_standby()->set_is_protected(true);
   ExpectHealth(view, 6, "the cluster serves, but node 2 is missing");
+  standby->set_connected(false);
+  ExpectHealth(view, 6, "the cluster serves, but node 2 is missing, and standby 10 is missing");
 }
 
 TEST(ClusterHealth, ADemotionIsRiskyIfOneFailureWouldThenStopTheCluster) {
