@@ -162,7 +162,7 @@ class StateStore {
   // caller keeps the bytes behind PutReference alive until it returns. Snapshots made after it
   // returns see it; older ones do not. Costs several fsyncs and new files whatever the size, so
   // batches should be large (64 MiB is right, a few KiB is wasteful). An empty batch writes
-  // nothing, unless Reclaim has found replaced rows that only a flush can delete.
+  // nothing, unless Reclaim needs a flush to free the space of replaced or deleted rows.
   //
   // Errors: kResourceExhausted (no space left), kUnavailable (read-only file system),
   // kInternal (the device failed), kDataLoss. After an error nothing of the batch is visible, and

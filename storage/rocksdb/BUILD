@@ -15,6 +15,7 @@ holdfast_package(
         "database.h",
         "dead_payloads.h",
         "dead_rows.h",
+        "file_survey.h",
         "idle_cache.h",
         "reclaimer.h",
         "rocksdb_snapshot.h",

@@ -3,8 +3,9 @@
 // Elsewhere, the number of deletions tells when a compaction pays. But a few dozen deletions can
 // empty a file of large payloads, and they may come over many flushes. So their keys are kept.
 //
-// Bounds: kKeysMax keys, in memory only. Rows beyond that, and those deleted before a restart, wait
-// for RocksDB's ordinary compaction. Thread-safety: thread-compatible; of the flushing thread.
+// Bounds: kKeysMax keys, in memory only. FileSurvey finds the rows that were deleted before a
+// restart. So rows beyond the bound may stay until then.
+// Thread-safety: used only by the flushing thread.
 // Ownership: the database outlives it.
 
 #ifndef HOLDFAST_STORAGE_ROCKSDB_DEAD_PAYLOADS_H_

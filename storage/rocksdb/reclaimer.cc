@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "rocksdb/experimental.h"
-#include "rocksdb/metadata.h"
 
 namespace holdfast {
 namespace {
@@ -25,12 +24,14 @@ Reclaimer::Reclaimer(std::shared_ptr<Database> database,
                      std::shared_ptr<const RocksDbSnapshot> current)
     : database_(std::move(database)),
       in_use_({current}),
-      pin_(std::make_unique<RocksDbSnapshot>(database_, nullptr)) {}
+      pin_(std::make_unique<RocksDbSnapshot>(database_, nullptr)),
+      last_flush_(current->sequence()) {}
 
 void Reclaimer::Flushed(const TableFiles& files,
                         const std::shared_ptr<const RocksDbSnapshot>& current) {
   in_use_.push_back(current);
   last_flush_ = current->sequence();
+  needs_flush_ = false;
   for (const Table table : kAllTables) {
     for (const BatchFile& file : files[static_cast<size_t>(table)]) {
       payloads_.Deleted(file.deleted_payloads);
@@ -62,32 +63,13 @@ uint64_t Reclaimer::OldestInUse() {
   }
 }
 
-Reclaimer::Files Reclaimer::FilesNow() const {
-  Files files;
-  for (const Table table : kAllTables) {
-    rocksdb::ColumnFamilyMetaData metadata;
-    database_->db()->GetColumnFamilyMetaData(database_->family(table), &metadata);
-    for (rocksdb::LevelMetaData& level : metadata.levels) {
-      for (const rocksdb::SstFileMetaData& file : level.files) {
-        files[static_cast<size_t>(table)].push_back(
-            {.first = file.smallestkey,
-             .last = file.largestkey,
-             .bytes = file.size,
-             .pinned = file.smallest_seqno <= pin_->sequence()});
-      }
-    }
-  }
-  return files;
-}
-
 // Compacts the ranges that no reader sees any more, or has them wait for another pin.
 void Reclaimer::TakeReady(const Files& files) {
   const uint64_t oldest = OldestInUse();
   for (; !waiting_.empty() && waiting_.front().visible_from <= oldest; waiting_.pop_front()) {
     Range& range = waiting_.front();
-    const std::vector<File>& there = files[static_cast<size_t>(range.table)];
-    if (std::any_of(there.begin(), there.end(), [&](const File& file) {
-          return file.pinned && range.first <= file.last && file.first <= range.last;
+    if (std::ranges::any_of(files[static_cast<size_t>(range.table)], [&](const SurveyedFile& file) {
+          return IsPinned(file) && range.Overlaps(file);
         })) {
       pinned_.push_back(std::move(range));
     } else {
@@ -101,18 +83,19 @@ bool Reclaimer::PinIsInTheWay(const Files& files) const {
   uint64_t newer = 0;
   uint64_t kept = 0;
   for (const Table table : kAllTables) {
-    for (const File& file : files[static_cast<size_t>(table)]) {
-      if (!file.pinned) {
-        newer += file.bytes;
-      } else if (std::any_of(pinned_.begin(), pinned_.end(), [&](const Range& range) {
-                   return range.table == table && range.first <= file.last &&
-                          file.first <= range.last;
-                 })) {
+    for (const SurveyedFile& file : files[static_cast<size_t>(table)]) {
+      const auto has_rows = [&](const Range& range) {
+        return range.table == table && range.Overlaps(file);
+      };
+      if ((file.KeepsDeletedRows() && file.newest_sequence >= pin_->sequence()) ||
+          (IsPinned(file) && std::ranges::any_of(pinned_, has_rows))) {
         kept += file.bytes;
+      } else if (!IsPinned(file)) {
+        newer += file.bytes;
       }
     }
   }
-  return kept >= newer / kNewerPerPinned;
+  return (kept > 0 || !pinned_.empty()) && kept >= newer / kNewerPerPinned;
 }
 
 // True if so many of the rows in the range have been deleted that it pays to rewrite the rest
@@ -159,19 +142,31 @@ void Reclaimer::Compact(const Range& range) const {
 
 void Reclaimer::Run() {
   for (DeadPayloads::Span& span : payloads_.TakeWorthCompacting()) {
-    waiting_.push_back({.table = Table::kPayload,
-                        .first = std::move(span.first),
-                        .last = std::move(span.last),
-                        .visible_from = last_flush_,
-                        .is_mostly_dead = true});
+    Emptied(
+        {.table = Table::kPayload, .first = std::move(span.first), .last = std::move(span.last)});
   }
-  if (waiting_.empty() && pinned_.empty()) return;
-  const Files files = FilesNow();
+  const std::pair now(last_flush_, database_->background().compacted_bytes());
+  if (waiting_.empty() && pinned_.empty() && settled_at_ == now) return;
+  const Files files = survey_.Look();
+  for (const DeadRows::Span& span : survey_.TakeMostlyDeleted(files)) Emptied(span);
+  std::optional<uint64_t> newest_kept;  // of the files that keep deleted rows
+  for (const std::vector<SurveyedFile>& of_table : files) {
+    for (const SurveyedFile& file : of_table) {
+      if (!file.KeepsDeletedRows()) continue;
+      newest_kept = std::max(newest_kept.value_or(0), file.newest_sequence);
+    }
+  }
+  if (survey_.is_complete() && !newest_kept.has_value()) settled_at_ = now;
   TakeReady(files);
-  if (pinned_.empty() || !PinIsInTheWay(files)) return;
-  pin_ = std::make_unique<RocksDbSnapshot>(database_, nullptr);
-  for (const Range& range : pinned_) Compact(range);
-  pinned_.clear();
+  if (PinIsInTheWay(files)) {
+    pin_ = std::make_unique<RocksDbSnapshot>(database_, nullptr);
+    needs_flush_ = newest_kept >= last_flush_;
+    for (const Range& range : pinned_) Compact(range);
+    pinned_.clear();
+  } else if (newest_kept.has_value()) {
+    // RocksDB looks for files to rewrite only when a snapshot is released.
+    const RocksDbSnapshot released(database_, nullptr);
+  }
 }
 
 }  // namespace holdfast

@@ -10,26 +10,31 @@
 // can not. So it is taken anew when the files in which it keeps deleted rows are large beside
 // the files that are then rewritten.
 //
-// Bounds: remembers at most kWaitingMax ranges; of more, the oldest keep their space until
-// something else is deleted beside them. The pin is taken anew before more than kPinnedMax of them
-// wait for that.
-// Thread-safety: thread-compatible; of the flushing thread.
+// If RocksDB compacts while a snapshot still sees deleted rows, it writes both the rows and their
+// deletions to the last level, where hints have no effect. It rewrites such a file once all
+// snapshots are newer than the file. That needs a new pin, and perhaps one more flush before it.
+//
+// Bounds: remembers at most kWaitingMax ranges, and forgets the oldest. The pin is replaced before
+// more than kPinnedMax of them wait for it.
+// Thread-safety: used only by the flushing thread.
 
 #ifndef HOLDFAST_STORAGE_ROCKSDB_RECLAIMER_H_
 #define HOLDFAST_STORAGE_ROCKSDB_RECLAIMER_H_
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "storage/rocksdb/batch_files.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/dead_payloads.h"
 #include "storage/rocksdb/dead_rows.h"
+#include "storage/rocksdb/file_survey.h"
 #include "storage/rocksdb/rocksdb_snapshot.h"
 
 namespace holdfast {
@@ -45,7 +50,7 @@ class Reclaimer {
   // `files` have been added, and `current`, which shows them, is what readers get from now on.
   void Flushed(const TableFiles& files, const std::shared_ptr<const RocksDbSnapshot>& current);
 
-  // The last flush has deleted all rows of this range, however few they were.
+  // Requests a compaction of a mostly deleted range, whatever its size.
   void Emptied(const DeadRows::Span& span);
 
   // The sequence number of the oldest snapshot that a reader has or can get.
@@ -54,6 +59,9 @@ class Reclaimer {
   // Starts the removal of what nobody can see any more; RocksDB's threads do the work. Cheap if
   // there is nothing.
   void Run();
+
+  // True if a flush must advance the sequence number. An empty one is enough.
+  bool needs_flush() const { return needs_flush_; }
 
  private:
   // A range in which many rows were deleted or replaced.
@@ -64,20 +72,17 @@ class Reclaimer {
     uint64_t puts = 0;
     uint64_t deletes = 0;
     uint64_t visible_from = 0;    // The first sequence number that shows it.
-    bool is_mostly_dead = false;  // From DeadPayloads or DeadRows; the counts are not set.
+    bool is_mostly_dead = false;  // Its counts are not set.
+
+    bool Overlaps(const SurveyedFile& file) const {
+      return first <= file.last && file.first <= last;
+    }
   };
 
-  // A table file.
-  struct File {
-    std::string first;
-    std::string last;  // Included.
-    uint64_t bytes = 0;
-    bool pinned = false;  // The pin shows rows of it.
-  };
-  using Files = std::array<std::vector<File>, kTableCount>;
+  using Files = FileSurvey::Files;
 
   void TakeReady(const Files& files);
-  Files FilesNow() const;
+  bool IsPinned(const SurveyedFile& file) const { return file.oldest_sequence <= pin_->sequence(); }
   bool PinIsInTheWay(const Files& files) const;
   bool IsDense(const Range& range) const;
   void Compact(const Range& range) const;
@@ -88,7 +93,11 @@ class Reclaimer {
   std::deque<Range> waiting_;  // For snapshots to go; rising by visible_from.
   std::vector<Range> pinned_;  // For another pin.
   DeadPayloads payloads_{database_.get()};
-  uint64_t last_flush_ = 0;  // The first sequence number that shows it.
+  uint64_t last_flush_;  // The first sequence number that shows it.
+  FileSurvey survey_{database_.get(), last_flush_};
+  // The last flush and the compacted bytes at the last survey that left nothing to wait for.
+  std::optional<std::pair<uint64_t, uint64_t>> settled_at_;
+  bool needs_flush_ = false;
 };
 
 }  // namespace holdfast

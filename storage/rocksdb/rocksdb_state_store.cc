@@ -142,7 +142,7 @@ absl::Status RocksDbStateStore::Health() const {
 }
 
 absl::Status RocksDbStateStore::FlushInParallel(const StateBatch& batch, ParallelFor parallel) {
-  if (batch.empty() && !dead_rows_.has_left_over()) return Health();
+  if (batch.empty() && !dead_rows_.has_left_over() && !reclaimer_.needs_flush()) return Health();
   return FlushOnto(nullptr, batch, parallel);
 }
 

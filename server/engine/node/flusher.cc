@@ -212,6 +212,8 @@ absl::Status Flusher::FlushWhenThereIsRoom(std::vector<Shard::Frozen> frozen) {
     const size_t shards = frozen.size();
     RunDrops(&frozen);
     if (frozen.size() != shards) batch.reset();
+    // An empty flush may fit, and let the store free deleted rows. The next round reports errors.
+    store_->Flush(StateBatch()).IgnoreError();
     if (store_->Stats().flushes != told_flushes_) TellShards(Shard::Stored::kOnlyDrops);
     store_->Reclaim();
     absl::MutexLock lock(&mutex_);

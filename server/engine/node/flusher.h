@@ -95,7 +95,7 @@ class Flusher {
   void RunTasks();
   // Takes the shards that were dropped out of `frozen`.
   void RunDrops(std::vector<Shard::Frozen>* frozen);
-  // Lets the store give back the space of replaced rows, although no shard has anything to flush.
+  // Lets the store free replaced and deleted rows, although no shard has anything to flush.
   absl::Status Tidy();
   bool LogIsLong();
   void WaitForStore();
