@@ -3,7 +3,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 # Data directories of every released feature level (tools/record-data), opened by this build.
 holdfast_python_test(
     name = "recorded_test",
-    size = "medium",
+    size = "large",
     srcs = [
         "beanstalk.py",
         "json_node.py",

@@ -248,7 +248,6 @@ class Features(Case):
 
         self.for_each_level("backup", check)
 
-    @unittest.skipUnless(FROM_LEVEL_7, "level 7 is not recorded")
     def test_encrypted_backup_restores_everything(self):
         def check(folder, known):
             self.check_restore(folder, known, known["encrypted_summary"], folder / "encrypted",
@@ -327,7 +326,6 @@ class Features(Case):
         self.for_each_level("features", check)
 
 
-@unittest.skipUnless(FROM_LEVEL_7, "level 7 is not recorded")
 class Standbys(Case):
     def start_member(self, data, number, known):
         (data / "clock.json").unlink(missing_ok=True)
