@@ -22,7 +22,8 @@ class Terminal:
 
     def __init__(self, folder: pathlib.Path, environment: dict[str, str]) -> None:
         self._shell = subprocess.Popen(
-            ["/bin/bash"],
+            # A test that runs in the background ignores Ctrl-C, and a JVM would inherit that.
+            ["/usr/bin/env", "--default-signal=INT", "/bin/bash"],
             cwd=folder,
             env=environment,
             stdin=subprocess.PIPE,
