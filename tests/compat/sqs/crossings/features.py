@@ -219,7 +219,8 @@ class Features(Case):
         self.node.cli("release", lease, "--hold-group=1h")
         self.assertEqual(bodies(self.receive(url)), ["b1"])
         self.node.cli("resume", name_of(url))
-        self.assertEqual(bodies(self.receive(url)), ["a1", "a2"])
+        # The shard reviews the held groups after the call has returned.
+        self.assertEqual(bodies(self.receive(url, WaitTimeSeconds=20)), ["a1", "a2"])
 
     def test_a_hold_stops_receives_but_not_handles(self) -> None:
         url = self.create()
