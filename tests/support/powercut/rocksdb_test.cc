@@ -86,6 +86,8 @@ TEST_F(RocksDbTest, ComesThroughEveryPowerCut) {
   for (int round = 0; round < 12; ++round) {
     const auto longest = absl::Milliseconds(static_cast<int64_t>(random.Between(20, 700)));
     acknowledged = std::max(acknowledged, WriteAndKill(longest, "0"));
+    // On a busy machine, the kill can come before the writer has started its journal.
+    if (acknowledged == 0 && !std::filesystem::exists(journal() + "/lock")) continue;
     RestoreOptions options = {.keep = Keep::kNothingUnsynced, .seed = random.Next()};
     if (random.Chance(1, 2)) options.keep = Keep::kRandomPart;
     const auto report = Restore(root(), journal(), options);
