@@ -46,8 +46,10 @@ class RocksDbTest : public ::testing::Test {
     return last;
   }
 
-  // Writes until a kill at some moment within `longest`; tells what was acknowledged.
-  uint64_t WriteAndKill(absl::Duration longest, const std::string& ignore_sync) {
+  enum class After { kStart, kFirstWrite };
+
+  // Runs the writer, kills it `delay` after the given event, and returns what it acknowledged.
+  uint64_t WriteAndKill(absl::Duration delay, After event, const std::string& ignore_sync) {
     auto process = Process::Start(
         {.command = {Writer(), "write", root() + "/db"},
          .environment = {{"LD_PRELOAD", BuiltFile("tests/support/powercut/libpowercut.so")},
@@ -56,7 +58,12 @@ class RocksDbTest : public ::testing::Test {
                          {"HOLDFAST_POWERCUT_IGNORE_SYNC", ignore_sync}},
          .log_path = directory_.path() + "/log"});
     EXPECT_TRUE(process.ok()) << process.status();
-    const auto ended = (*process)->Wait(longest);
+    const absl::Time deadline = absl::Now() + absl::Seconds(60);
+    while (event == After::kFirstWrite && (*process)->Log().empty() && (*process)->Running() &&
+           absl::Now() < deadline) {
+      absl::SleepFor(absl::Milliseconds(5));
+    }
+    const auto ended = (*process)->Wait(delay);
     EXPECT_FALSE(ended.ok()) << ended->ToString() << ": " << (*process)->Log();
     (*process)->Kill();
     return LastNumber((*process)->Log());
@@ -84,26 +91,24 @@ TEST_F(RocksDbTest, ComesThroughEveryPowerCut) {
   uint64_t acknowledged = 0;
   uint64_t undone = 0;
   for (int round = 0; round < 12; ++round) {
-    const auto longest = absl::Milliseconds(static_cast<int64_t>(random.Between(20, 700)));
-    acknowledged = std::max(acknowledged, WriteAndKill(longest, "0"));
-    // On a busy machine, the kill can come before the writer has started its journal.
-    if (acknowledged == 0 && !std::filesystem::exists(journal() + "/lock")) continue;
+    const auto delay = absl::Milliseconds(static_cast<int64_t>(random.Between(20, 700)));
+    // Even rounds write however slow the machine is. Odd rounds can also cut a recovery short.
+    const After event = round % 2 == 0 ? After::kFirstWrite : After::kStart;
+    acknowledged = std::max(acknowledged, WriteAndKill(delay, event, "0"));
+    ASSERT_GT(acknowledged, 0u);
     RestoreOptions options = {.keep = Keep::kNothingUnsynced, .seed = random.Next()};
     if (random.Chance(1, 2)) options.keep = Keep::kRandomPart;
     const auto report = Restore(root(), journal(), options);
     ASSERT_TRUE(report.ok()) << report.status();
     std::cout << acknowledged << " " << report->ToString() << std::endl;
     undone += report->writes_undone + report->names_undone;
-    if (acknowledged > 0) {
-      EXPECT_GE(Read(), acknowledged);
-    }
+    EXPECT_GE(Read(), acknowledged);
   }
-  EXPECT_GT(acknowledged, 0u);
   EXPECT_GT(undone, 0u) << "the cuts took nothing away and prove nothing";
 }
 
 TEST_F(RocksDbTest, LosesAllWhenItsSyncsAreIgnored) {
-  EXPECT_GT(WriteAndKill(absl::Seconds(2), "1"), 0u);
+  EXPECT_GT(WriteAndKill(absl::Seconds(1), After::kFirstWrite, "1"), 0u);
   ASSERT_TRUE(Restore(root(), journal(), {}).ok());
   EXPECT_EQ(Read(), 0u);
 }
