@@ -59,9 +59,8 @@ class RocksDbTest : public ::testing::Test {
          .log_path = directory_.path() + "/log"});
     EXPECT_TRUE(process.ok()) << process.status();
     const absl::Time deadline = absl::Now() + absl::Seconds(60);
-    while (event == After::kFirstWrite && (*process)->Log().empty() && (*process)->Running() &&
-           absl::Now() < deadline) {
-      absl::SleepFor(absl::Milliseconds(5));
+    while (event == After::kFirstWrite && (*process)->Log().empty() && absl::Now() < deadline) {
+      if ((*process)->Wait(absl::Milliseconds(5)).ok()) break;
     }
     const auto ended = (*process)->Wait(delay);
     EXPECT_FALSE(ended.ok()) << ended->ToString() << ": " << (*process)->Log();
