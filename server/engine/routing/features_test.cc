@@ -83,6 +83,18 @@ TEST(NewLevel, CommandFollowsARaiseThatIsNotCommittedYet) {
   EXPECT_EQ(node.shard().machine().level(), kNewestLevel);
 }
 
+TEST(NewLevel, PauseKeepsItsReasonBehindARaiseThatIsNotCommittedYet) {
+  TestNode node({.commits = ScriptedLog::Commits::kByHand});
+  node.Start();
+  node.OnLoop([&] { node.shard().RaiseTo(kNewestLevel); });
+  const auto pause =
+      node.Execute(PauseQueueCommand{"q", LogDuration::Max(), Existence::kCreate, "deploy"});
+  node.events().RunUntilIdle();
+  node.Commit();
+  ASSERT_TRUE(node.Await(pause).status.ok()) << pause->status;
+  EXPECT_EQ(node.shard().machine().FindQueue("q")->pause_reason, "deploy");
+}
+
 TEST_F(Features, WaitingReservesGetJobsAtTheRate) {
   RaiseTo(kNewestLevel);
   LimitTo({130, 1, LogDuration::Seconds(1)});
