@@ -18,7 +18,8 @@ SHARDS = 24
 
 def shards_that_vote(node, node_id):
     """In how many shards the node has a vote, as it says itself."""
-    view = node.ask("cluster", "status", codes=(0, 6))  # 6: a member is behind
+    # 5: a shard is between two leaders; 6: a member is behind.
+    view = node.ask("cluster", "status", codes=(0, 5, 6))
     for member in view["members"]:
         if int(member["node_id"]) == node_id:
             replicas = member.get("status", {}).get("replicas", [])
