@@ -56,7 +56,8 @@ void LeaderClient::Submit(Submission submission) {
   // A leader of an older version might not decode it. That of a placed shard fits it itself,
   // except for ResultView::only_for_parent.
   if (!role_.is_placed || (level() < kLevelOfWorkflows && MayHaveResults(submission.command))) {
-    FitToLevel(std::max(level(), parts_.shard->ComingLevel()), &submission.command);
+    // A raise that is not applied yet counts, such as the first one of a new shard.
+    FitToLevel(std::max(level(), parts_.shard->proposer().level()), &submission.command);
   }
   submission.ticket = ++calls_made_;
   if (parts_.shard->leading() && calls_.empty()) return parts_.shard->Submit(std::move(submission));

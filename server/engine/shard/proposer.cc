@@ -36,7 +36,7 @@ void Proposer::SubmitInternal(const Command& command) {
 }
 
 void Proposer::Submit(Submission&& submission) {
-  submission.predates_slots = !knows_request_slots_;
+  submission.predates_slots = !knows_request_slots();
   if (submission.predates_slots) ++predating_slots_;
   if (bulk_.Offer(&submission, pending_ever_)) return;
   ++pending_ever_;

@@ -107,8 +107,9 @@ class Proposer {
   // kLevelOfRequestSlots, and then until all that was submitted below it has been proposed: an
   // older node's copy of a request has no slot, and must not follow a copy with it in the log.
   // What waits or is given back keeps its slot.
-  void SetLevel(FeatureLevel level) { knows_request_slots_ = level >= kLevelOfRequestSlots; }
-  bool knows_request_slots() const { return knows_request_slots_; }
+  void SetLevel(FeatureLevel level) { level_ = level; }
+  FeatureLevel level() const { return level_; }
+  bool knows_request_slots() const { return level_ >= kLevelOfRequestSlots; }
   void SetBulkTerms(const BulkTerms& terms) { terms_ = terms; }
   const BulkTerms& bulk_terms() const { return terms_; }
   // The size of the last bulk entry or split command that was proposed.
@@ -162,7 +163,7 @@ class Proposer {
   void FillWithSmall();
   // False if the scheduler gave only small commands.
   bool FillFromScheduler();
-  bool LogsRequestSlots() const { return knows_request_slots_ && predating_slots_ == 0; }
+  bool LogsRequestSlots() const { return knows_request_slots() && predating_slots_ == 0; }
   // The command without its RequestSlot. Empty if the command is logged as it is.
   std::string SlotlessCopyOf(const std::string& command) const;
   void Add(Submission&& submission);
@@ -186,7 +187,7 @@ class Proposer {
   uint64_t pending_ever_ = 0;  // how many commands have entered pending_
   bool bulk_was_passed_ = false;
   size_t last_bulk_bytes_ = 0;
-  bool knows_request_slots_ = false;
+  FeatureLevel level_ = kFirstLevel;
   size_t predating_slots_ = 0;  // the submissions here that have `predates_slots`
   std::string slotless_split_;  // SlotlessCopyOf the command whose parts are being proposed
 

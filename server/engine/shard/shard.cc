@@ -155,7 +155,7 @@ absl::StatusOr<AppliedState> Shard::Restore() {
 void Shard::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
   if (!leading()) return GiveBack(source_, std::move(submission), leadership_.obstacle());
-  FitToLevel(ComingLevel(), &submission.command);
+  FitToLevel(leader_commands_.ComingLevel(), &submission.command);
   if (machine_->level() < kLevelOfReserveBytes) LimitReserve(*machine_, &submission.command);
   if (const absl::Status level = leader_commands_.CheckLevel(submission.command); !level.ok()) {
     if (submission.done) std::move(submission.done)(FailedResult(level));
@@ -234,7 +234,7 @@ void Shard::ExpireDeadNodes(absl::FunctionRef<bool(NodeId)> is_lost) {
 void Shard::RaiseTo(FeatureLevel level) {
   CHECK(parts_.executor->IsCurrent());
   leader_commands_.RaiseTo(level);
-  proposer_.SetLevel(ComingLevel());
+  proposer_.SetLevel(leader_commands_.ComingLevel());
   SchedulePump();
 }
 
@@ -252,7 +252,7 @@ void Shard::SchedulePump() {
 void Shard::Pump() {
   if (!leading()) return;
   const int64_t now_micros = parts_.executor->MonotonicMicros();
-  proposer_.SetLevel(ComingLevel());
+  proposer_.SetLevel(leader_commands_.ComingLevel());
   for (;;) {
     proposer_.SetBulkTerms(throttle_.TermsAt(now_micros));
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
@@ -412,7 +412,7 @@ void Shard::OnLeaderStart(Term) {
   if (leadership_.stopped()) return;
   leadership_.Begin();
   leader_commands_.BeginTerm();
-  proposer_.SetLevel(ComingLevel());
+  proposer_.SetLevel(leader_commands_.ComingLevel());
   // What this node held before it started belongs to nobody.
   if (options_.incarnation > 1) {
     leader_commands_.ExpireNode({options_.node, parts_.holders->lost()});

@@ -140,8 +140,6 @@ class Shard final : public StateMachine {
   // The shard's feature level is to be at least this, as soon as it leads. Commands that need a
   // higher level than it has are refused UNIMPLEMENTED.
   void RaiseTo(FeatureLevel level);
-  // Counts a raise that is not applied yet, such as the first one of a new shard.
-  FeatureLevel ComingLevel() const { return leader_commands_.ComingLevel(); }
 
   // Runs work while this replica leads. The pointer may be read from any thread.
   LeaderWorkHost* works() { return &works_; }
