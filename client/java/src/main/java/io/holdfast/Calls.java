@@ -158,7 +158,11 @@ final class Calls {
     private void retry(Node node, HoldfastException error) {
       LOG.debug("{} failed at {}", method.getBareMethodName(), node.address, error);
       maybeDone |= !error.outcomeKnown();
-      last = nodes.isAbsentGuess(node, error) ? last : new Failure(node, error);
+      // A guess that has timed out may be absent too, so it must not hide an earlier failure.
+      boolean silentGuess = nodes.isGuess(node) && error.code() == Status.Code.DEADLINE_EXCEEDED;
+      if (!nodes.isAbsentGuess(node, error) && !(silentGuess && last != null)) {
+        last = new Failure(node, error);
+      }
       lastRefusal = error.isNodesRefusal() ? last : lastRefusal;
       // Other nodes would only forward the call to the busy one. A full disk may be local, though.
       boolean busy =

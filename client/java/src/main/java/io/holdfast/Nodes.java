@@ -36,9 +36,13 @@ final class Nodes {
     return !all.contains(node);
   }
 
+  boolean isGuess(Node node) {
+    return guesses.contains(node.address);
+  }
+
   /** Returns whether the error only says that a guess was wrong, which is of no interest. */
   boolean isAbsentGuess(Node node, HoldfastException error) {
-    return error.isUnreachable() && guesses.contains(node.address);
+    return error.isUnreachable() && isGuess(node);
   }
 
   boolean canLeave(Node node) {

@@ -16,7 +16,9 @@ import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.EnqueueResponse;
 import io.holdfast.v1.HoldfastGrpc;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -57,6 +59,19 @@ class OutagesTest extends WithNode {
     }
     try (var client = Client.builder(named).guessing(List.of(node.endpoint())).build()) {
       assertFalse(client.enqueue(queue, 1).duplicate());
+    }
+  }
+
+  @Test
+  void timeoutAtGuessDoesNotHideTheNamedNode() throws IOException {
+    String named = deadAddress();
+    try (var silent = new ServerSocket(0, 0, InetAddress.getByName("127.0.0.1"));
+        var client = Client.builder(named)
+            .guessing(List.of("127.0.0.1:" + silent.getLocalPort())).timeout(SHORT).build()) {
+      for (int round = 0; round < 3; round++) { // Each call begins where the last one ended.
+        String message = failure(() -> client.enqueue(queue, 1));
+        assertTrue(message.contains(named), message);
+      }
     }
   }
 
