@@ -17,6 +17,7 @@ holdfast_package(
         "dead_rows.h",
         "file_survey.h",
         "idle_cache.h",
+        "index_cuts.h",
         "reclaimer.h",
         "rocksdb_snapshot.h",
         "staged_files.h",

@@ -8,6 +8,7 @@
 #include "rocksdb/flush_block_policy.h"
 #include "rocksdb/table.h"
 #include "rocksdb/utilities/table_properties_collectors.h"
+#include "storage/rocksdb/index_cuts.h"
 
 namespace holdfast {
 namespace {
@@ -127,6 +128,7 @@ rocksdb::ColumnFamilyOptions TableOptions(Table table, std::shared_ptr<rocksdb::
   o.write_buffer_size = kMiB;
   o.arena_block_size = 4 * kKiB;
   o.target_file_size_base = 32 * kMiB;
+  if (table == Table::kIndex) o.sst_partitioner_factory = NewIndexCuts();
   // Few levels of fixed size: runs of new rows land in the last, runs of deletions in the one
   // above it, where each is merged down alone; the first two are for everything mixed. (With
   // dynamic levels deletions land in level 0, which is merged as a whole by one thread: 328 files
