@@ -12,7 +12,6 @@ namespace {
 // A connection that says nothing for this long is asked for a sign of life. The server allows one
 // question every 5 s.
 constexpr int kKeepaliveMillis = 6'000;
-constexpr int kKeepaliveTimeoutMillis = 4'000;
 constexpr int kReconnectMillisMin = 50;
 constexpr int kReconnectMillisMax = 1'000;
 constexpr int kConnectMillisMax = 2'000;
@@ -65,9 +64,10 @@ std::shared_ptr<grpc::Channel> OpenChannel(const std::string& target,
   arguments.SetMaxSendMessageSize(options.message_bytes_max);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMillis);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMillis);
+  const auto ping_millis = static_cast<int>(absl::ToInt64Milliseconds(options.ping_timeout));
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, ping_millis);
   // Newer versions of gRPC ignore the keepalive timeout and wait for this one, a minute by default.
-  arguments.SetInt("grpc.http2.ping_timeout_ms", kKeepaliveTimeoutMillis);
+  arguments.SetInt("grpc.http2.ping_timeout_ms", ping_millis);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // A node that starts is found at once.

@@ -1,7 +1,7 @@
 // A channel as every client of ours opens it.
 //
 // A node that falls silent (its machine is gone, its process is stopped, a router has forgotten the
-// connection) is noticed within 10 s, also while nothing is being asked. No proxy of the
+// connection) is noticed within 10 s by default, also while nothing is being asked. No proxy of the
 // environment is used.
 //
 // Thread-safety: functions without state.
@@ -25,6 +25,8 @@ struct ChannelOptions {
   enum class Connection : uint8_t { kShared, kOwn } connection = Connection::kShared;
   // Every call on the channel carries the token. If CheckCredentials fails, so does every call.
   ClientCredentials credentials = {};
+  // The connection is closed if a ping gets no answer within this time.
+  absl::Duration ping_timeout = absl::Seconds(4);
 };
 
 // `target`: see GrpcTarget in endpoint_list.h. Connects when it is first used.

@@ -10,6 +10,14 @@
 #include "client/endpoint_list.h"
 
 namespace holdfast {
+namespace {
+
+// Twice the default lease, so that a job that another worker has abandoned comes back in time.
+constexpr double kStallSeconds = 120;
+// With thousands of streams, the benchmark itself may read the answer to a ping many seconds late.
+constexpr absl::Duration kPingTimeout = absl::Seconds(30);
+
+}  // namespace
 
 BenchRun::BenchRun(const BenchOptions& options)
     : options_(options), body_(options.body_bytes, 'x') {}
@@ -28,7 +36,8 @@ void BenchRun::Connect(uint32_t connections) {
   for (uint32_t i = 0; i < connections; ++i) {
     channels_.push_back(OpenChannel(target, {.message_bytes_max = -1,
                                              .connection = ChannelOptions::Connection::kOwn,
-                                             .credentials = options_.credentials}));
+                                             .credentials = options_.credentials,
+                                             .ping_timeout = kPingTimeout}));
     stubs_.push_back(holdfast::v1::Holdfast::NewStub(channels_.back()));
   }
 }
@@ -42,7 +51,11 @@ void BenchRun::Begin() {
 void BenchRun::AtStart(const Ticket& ticket, grpc::Alarm* alarm, std::function<void()> task) {
   const auto ahead = ticket.start - BenchClock::now();
   if (ahead <= BenchClock::duration::zero()) return task();
-  alarm->Set(GrpcDeadline(absl::FromChrono(ahead)), [task = std::move(task)](bool) { task(); });
+  alarm->Set(GrpcDeadline(absl::FromChrono(ahead)), [task = std::move(task)](bool) mutable {
+    // The task may cause the alarm to be set again, which destroys this closure.
+    const std::function<void()> running = std::move(task);
+    running();
+  });
 }
 
 holdfast::v1::Subscribe BenchRun::Subscription(uint32_t credits) const {
@@ -56,6 +69,7 @@ holdfast::v1::Subscribe BenchRun::Subscription(uint32_t credits) const {
 }
 
 bool BenchRun::TimeIsUp() const {
+  if (is_stopped_.load()) return true;
   return options_.seconds > 0 &&
          BenchClock::now() - begin_ >= std::chrono::duration<double>(options_.seconds);
 }
@@ -116,7 +130,16 @@ void BenchRun::Wait() {
 void BenchRun::WaitUntil(const std::function<bool()>& done) {
   absl::MutexLock lock(&mutex_);
   const auto none = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return sources_ == 0; };
-  while (!done() && !mutex_.AwaitWithTimeout(absl::Condition(&none), absl::Milliseconds(5))) {
+  const std::chrono::duration<double> patience(kStallSeconds +
+                                               (options_.rate > 0 ? 1 / options_.rate : 0));
+  while (!done() && !is_stopped_.load() &&
+         !mutex_.AwaitWithTimeout(absl::Condition(&none), absl::Milliseconds(5))) {
+    if (BenchClock::now() - last_ < patience) continue;
+    if (report_.failures++ == 0) {
+      report_.first_failure =
+          "no job has finished for 2 minutes; is the queue paused, or used by another worker?";
+    }
+    Stop();
   }
 }
 

@@ -73,6 +73,9 @@ class BenchRun {
   // Calls `task` when the ticket is meant to start: within the call, if that is now or past.
   static void AtStart(const Ticket& ticket, grpc::Alarm* alarm, std::function<void()> task);
   bool TimeIsUp() const;
+  // Ends the run early, as if its time were up. A broken stream must call it if other streams wait
+  // for the deletions that it would have reported.
+  void Stop() { is_stopped_.store(true); }
 
   void Succeeded(uint64_t jobs, BenchClock::time_point start);
   void Failed(const grpc::Status& status);
@@ -84,7 +87,8 @@ class BenchRun {
   // Starts the clock of the run. Before the first Take.
   void Begin();
   void Wait();
-  // Returns when `done()` is true or no source runs any more; asks every few milliseconds.
+  // Returns when `done()` is true, no source runs any more, or the run is stopped. Asks every few
+  // milliseconds. Stops the run with a failure if no job has finished for 2 minutes.
   void WaitUntil(const std::function<bool()>& done);
 
   struct Report {
@@ -103,6 +107,7 @@ class BenchRun {
   std::vector<std::unique_ptr<holdfast::v1::Holdfast::Stub>> stubs_;
   std::atomic<uint64_t> taken_operations_{0};
   std::atomic<uint64_t> taken_jobs_{0};
+  std::atomic<bool> is_stopped_{false};
   BenchClock::time_point begin_;
 
   absl::Mutex mutex_;

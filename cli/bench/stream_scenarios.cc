@@ -28,8 +28,11 @@ class Producer final
   }
 
   void OnReadDone(bool ok) override {
-    if (!ok) return;
     absl::MutexLock lock(&mutex_);
+    if (!ok) {
+      closed_ = true;
+      return;
+    }
     for (const v1::EnqueueAcknowledgement& acknowledgement : response_.acknowledgements()) {
       Acknowledged(acknowledgement);
     }
@@ -89,7 +92,11 @@ class Producer final
     }
     sent_.push_back(ticket);
     writing_ = true;
-    BenchRun::AtStart(ticket, &alarm_, [this] { StartWrite(&request_); });
+    AddHold();  // The stream may break before the alarm rings.
+    BenchRun::AtStart(ticket, &alarm_, [this] {
+      StartWrite(&request_);
+      RemoveHold();
+    });
   }
 
   BenchRun* const run_;
@@ -132,9 +139,12 @@ class Consumer final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::WorkR
   }
 
   void OnReadDone(bool ok) override {
-    if (!ok) return;
     {
       absl::MutexLock lock(&mutex_);
+      if (!ok) {
+        closed_ = true;
+        return run_->Stop();
+      }
       for (const v1::Job& job : response_.jobs()) leases_.push_back(job.lease());
       for (const v1::SettlementResult& result : response_.results()) Settled(result);
       if (run_->TimeIsUp()) ended_ = true;

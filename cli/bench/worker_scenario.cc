@@ -51,12 +51,13 @@ class OneWriteAtATime : public grpc::ClientBidiReactor<Request, Response> {
   template <class Edit>
   void Write(Edit edit) {
     absl::MutexLock lock(&mutex_);
+    if (ending_) return;
     if (!waits_) next_.Clear();
     edit(&next_);
     waits_ = true;
     StartNext();
   }
-  // Nothing more will be written.
+  // Later writes are dropped.
   void End() {
     {
       absl::MutexLock lock(&mutex_);
@@ -71,9 +72,10 @@ class OneWriteAtATime : public grpc::ClientBidiReactor<Request, Response> {
     this->StartRead(&response_);
   }
   void OnWriteDone(bool ok) final {
+    if (!ok) return;
     absl::MutexLock lock(&mutex_);
     writing_ = false;
-    if (ok) StartNext();
+    StartNext();
   }
 
  protected:
@@ -147,7 +149,7 @@ class BenchWorker {
         worker_->OnEnqueued(one);
       }
     }
-    void OnBroken() override { worker_->Stop(); }
+    void OnBroken() override { worker_->run_->Stop(); }
     void OnDone(const grpc::Status& status) override { worker_->OnStreamDone(status); }
 
    private:
@@ -177,7 +179,7 @@ class BenchWorker {
       }
       for (const v1::SettlementResult& result : response.results()) worker_->OnSettled(result);
     }
-    void OnBroken() override { worker_->Stop(); }
+    void OnBroken() override { worker_->run_->Stop(); }
     void OnDone(const grpc::Status& status) override { worker_->OnStreamDone(status); }
 
    private:
@@ -186,9 +188,13 @@ class BenchWorker {
 
   void Next() {
     const std::optional<BenchRun::Ticket> ticket = run_->Take(1);
-    if (!ticket.has_value()) return Stop();
+    if (!ticket.has_value()) return board_->WorkerEnded();
     ticket_ = *ticket;
-    BenchRun::AtStart(ticket_, &alarm_, [this] { Enqueue(); });
+    run_->SourceStarted();  // The worker must outlive its alarm, also if its streams end first.
+    BenchRun::AtStart(ticket_, &alarm_, [this] {
+      Enqueue();
+      run_->SourceEnded();
+    });
   }
 
   void Enqueue() {
@@ -220,14 +226,9 @@ class BenchWorker {
     run_->SourceEnded();
   }
 
-  void Stop() {
-    if (!stopped_.exchange(true)) board_->WorkerEnded();
-  }
-
   BenchRun* const run_;
   JobBoard* const board_;
   BenchRun::Ticket ticket_;
-  std::atomic<bool> stopped_{false};
   grpc::Alarm alarm_;
   Producer producer_;
   Consumer consumer_;

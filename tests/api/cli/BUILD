@@ -44,6 +44,19 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 ]]
 
 holdfast_python_test(
+    name = "bench_test",
+    size = "medium",
+    srcs = [
+        "//tests/api/http:node",
+        "//tests/api/proxy:cutting_proxy.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "bench_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "children_test",
     size = "medium",
     srcs = [

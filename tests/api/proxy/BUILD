@@ -1,5 +1,7 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
+exports_files(["cutting_proxy.py"])
+
 holdfast_python_test(
     name = "resets_test",
     size = "medium",
