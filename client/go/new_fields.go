@@ -14,6 +14,7 @@ import (
 
 var firstVersions = map[int32][]int{
 	7: {0, 3, 0},
+	8: {0, 4, 0},
 }
 
 func newFieldIn(request proto.Message, known int32) (name string, level int32) {

@@ -31,7 +31,7 @@ using FeatureLevel = StrongInt<struct FeatureLevelTag, uint32_t>;
 
 inline constexpr FeatureLevel kFirstLevel(1);
 // What this build understands. At most 255: a command has one byte for it.
-inline constexpr FeatureLevel kNewestLevel(7);
+inline constexpr FeatureLevel kNewestLevel(8);
 
 // Replicas compare their states at marked entries (MarkStateCommand).
 inline constexpr FeatureLevel kLevelOfStateMarks(2);
@@ -141,6 +141,10 @@ inline constexpr FeatureLevel kLevelOfPushFilters(7);
 inline constexpr FeatureLevel kLevelOfWorkflows(7);
 // A member can be a standby (server/cluster/members/membership.h).
 inline constexpr FeatureLevel kLevelOfStandbys(7);
+// Outcomes have warnings, and a command can reject them (command_warning.h).
+inline constexpr FeatureLevel kLevelOfWarnings(8);
+// A dedup key without a scope names its job until that has finished.
+inline constexpr FeatureLevel kLevelOfNamingKeys(8);
 
 }  // namespace holdfast
 

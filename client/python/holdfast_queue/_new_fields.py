@@ -6,6 +6,7 @@ from typing import Any, Callable
 
 FIRST_VERSIONS = {
     7: (0, 3, 0),
+    8: (0, 4, 0),
 }
 
 

@@ -26,7 +26,8 @@ import java.util.Map;
 
 final class NewFields {
   static final Map<Integer, int[]> FIRST_VERSIONS = Map.of(
-      7, new int[] {0, 3, 0});
+      7, new int[] {0, 3, 0},
+      8, new int[] {0, 4, 0});
 
   private NewFields() {}
 
