@@ -51,10 +51,13 @@ void BenchRun::Begin() {
 void BenchRun::AtStart(const Ticket& ticket, grpc::Alarm* alarm, std::function<void()> task) {
   const auto ahead = ticket.start - BenchClock::now();
   if (ahead <= BenchClock::duration::zero()) return task();
-  alarm->Set(GrpcDeadline(absl::FromChrono(ahead)), [task = std::move(task)](bool) mutable {
+  SourceStarted();
+  alarm->Set(GrpcDeadline(absl::FromChrono(ahead)), [this, task = std::move(task)](bool) mutable {
     // The task may cause the alarm to be set again, which destroys this closure.
+    BenchRun* const run = this;
     const std::function<void()> running = std::move(task);
     running();
+    run->SourceEnded();
   });
 }
 
@@ -128,19 +131,18 @@ void BenchRun::Wait() {
 }
 
 void BenchRun::WaitUntil(const std::function<bool()>& done) {
-  absl::MutexLock lock(&mutex_);
-  const auto none = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return sources_ == 0; };
   const std::chrono::duration<double> patience(kStallSeconds +
                                                (options_.rate > 0 ? 1 / options_.rate : 0));
-  while (!done() && !is_stopped_.load() &&
-         !mutex_.AwaitWithTimeout(absl::Condition(&none), absl::Milliseconds(5))) {
-    if (BenchClock::now() - last_ < patience) continue;
-    if (report_.failures++ == 0) {
-      report_.first_failure =
-          "no job has finished for 2 minutes; is the queue paused, or used by another worker?";
-    }
-    Stop();
+  {
+    absl::MutexLock lock(&mutex_);
+    const auto none = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return sources_ == 0; };
+    do {
+      if (done() || is_stopped_.load()) return;
+      if (mutex_.AwaitWithTimeout(absl::Condition(&none), absl::Milliseconds(5))) return;
+    } while (BenchClock::now() - last_ < patience);
   }
+  Failed("no job has finished for 2 minutes; is the queue paused, or used by another worker?");
+  Stop();
 }
 
 BenchRun::Report BenchRun::Finish() {

@@ -71,7 +71,8 @@ class BenchRun {
   };
   std::optional<Ticket> Take(uint32_t jobs);
   // Calls `task` when the ticket is meant to start: within the call, if that is now or past.
-  static void AtStart(const Ticket& ticket, grpc::Alarm* alarm, std::function<void()> task);
+  // Otherwise the alarm counts as a source until the task has run, so its owner outlives it.
+  void AtStart(const Ticket& ticket, grpc::Alarm* alarm, std::function<void()> task);
   bool TimeIsUp() const;
   // Ends the run early, as if its time were up. A broken stream must call it if other streams wait
   // for the deletions that it would have reported.

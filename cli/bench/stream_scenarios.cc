@@ -93,7 +93,7 @@ class Producer final
     sent_.push_back(ticket);
     writing_ = true;
     AddHold();  // The stream may break before the alarm rings.
-    BenchRun::AtStart(ticket, &alarm_, [this] {
+    run_->AtStart(ticket, &alarm_, [this] {
       StartWrite(&request_);
       RemoveHold();
     });

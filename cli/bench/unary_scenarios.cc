@@ -24,7 +24,7 @@ class Slot {
     const std::optional<BenchRun::Ticket> ticket = run_->Take(1);
     if (!ticket.has_value()) return run_->SourceEnded();
     ticket_ = *ticket;
-    BenchRun::AtStart(ticket_, &alarm_, [this] { Begin(); });
+    run_->AtStart(ticket_, &alarm_, [this] { Begin(); });
   }
 
  private:

@@ -190,11 +190,7 @@ class BenchWorker {
     const std::optional<BenchRun::Ticket> ticket = run_->Take(1);
     if (!ticket.has_value()) return board_->WorkerEnded();
     ticket_ = *ticket;
-    run_->SourceStarted();  // The worker must outlive its alarm, also if its streams end first.
-    BenchRun::AtStart(ticket_, &alarm_, [this] {
-      Enqueue();
-      run_->SourceEnded();
-    });
+    run_->AtStart(ticket_, &alarm_, [this] { Enqueue(); });
   }
 
   void Enqueue() {
