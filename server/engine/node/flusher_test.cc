@@ -25,6 +25,9 @@ namespace {
 class WatchedStore final : public StateStore {
  public:
   absl::Status Flush(const StateBatch& batch) override {
+    // A late request can find nothing to flush. That changes no row, so every snapshot stays
+    // current.
+    if (batch.empty()) return store_.Flush(batch);
     absl::Notification* hold = nullptr;
     {
       absl::MutexLock lock(&mutex_);
