@@ -56,7 +56,7 @@ AFTER_PACKAGING = (
           (*(f"tools/upgrade-test {commit}" for commit in RELEASED),
            f"tests/outbox/run {{amd64}} --upgrade {_PREVIOUS}")),
     Check("tuned", "the end-to-end tests on a profile-guided build", ("tools/test --tuned",)),
-    Check("long", "the long tests, and the previous release's programs", ("tools/test --long",)),
+    Check("long", "the long tests, and the released programs", ("tools/test --long",)),
     Check("sanitizers", "asan, ubsan and tsan", ("tools/test --sanitizers",)),
     Check("gcc", "each source compiled alone by gcc", ("tools/test --gcc",)),
     Check("toolchains", "Debian 13, Bazel 7 and lintian",

@@ -30,7 +30,7 @@ def run(*command: object, env: Mapping[str, str] | None = None, **options: Any) 
 def _copy(checkout: pathlib.Path, library: str, folder: pathlib.Path) -> pathlib.Path:
     for part in ("proto", library):
         shutil.copytree(checkout / part, folder / "library" / part,
-                        ignore=shutil.ignore_patterns(*_BUILT))
+                        ignore=shutil.ignore_patterns(*_BUILT), dirs_exist_ok=True)
     return folder / "library" / library
 
 
@@ -57,7 +57,7 @@ def go(*arguments: object, cwd: pathlib.Path, **env: str) -> str:
     return run(ROOT / "tools/go", *arguments, cwd=cwd, env={"CGO_ENABLED": "0", **env})
 
 
-def java(checkout: pathlib.Path, folder: pathlib.Path, *projects: str) -> pathlib.Path:
+def java(checkout: pathlib.Path, folder: pathlib.Path, *projects: str, **env: str) -> pathlib.Path:
     """Builds the library, and `projects` in `folder` with it. Returns the library's `target`.
 
     Each `target` gets a file `classpath`. Nothing is installed into the local Maven repository.
@@ -69,7 +69,16 @@ def java(checkout: pathlib.Path, folder: pathlib.Path, *projects: str) -> pathli
         "<project><modelVersion>4.0.0</modelVersion><groupId>released</groupId>"
         "<artifactId>all</artifactId><version>1</version><packaging>pom</packaging>"
         f"<modules>{modules}</modules></project>")
-    run("mvn", "-B", "-ntp", "package",
+    run("mvn", "-B", "-ntp", "-Dmaven.javadoc.skip", "package",
         "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath",
-        "-Dmdep.outputFile=target/classpath", cwd=folder, env={"MAVEN_OPTS": QUICK_JVM})
+        "-Dmdep.outputFile=target/classpath", cwd=folder, env={"MAVEN_OPTS": QUICK_JVM, **env})
     return library / "target"
+
+
+def spring(checkout: pathlib.Path, folder: pathlib.Path, *projects: str,
+           **env: str) -> pathlib.Path:
+    """Like java(), with the Spring Boot starter. Returns the starter's `target`."""
+    _copy(checkout, "client/go/outbox", folder)
+    starter = _copy(checkout, "client/spring", folder)
+    java(checkout, folder, str(starter.relative_to(folder)), *projects, **env)
+    return starter / "target"

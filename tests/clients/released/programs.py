@@ -1,13 +1,17 @@
-"""Runs a release's programs with this checkout's library: programs.py HOLDFAST LANGUAGE
+"""Runs a release's programs with this checkout's library: programs.py HOLDFAST PART
 
 `run` starts it in a copy of the release, so `tests` and all relative paths are the release's.
 """
 
+import contextlib
 import os
 import pathlib
+import re
+import runpy
 import shlex
 import shutil
 import signal
+import site
 import sys
 import tempfile
 from collections.abc import Iterable, Sequence
@@ -23,13 +27,15 @@ from tests.harness.process import Process
 
 RELEASE = pathlib.Path.cwd()
 STARTERS = RELEASE / "cli/init/starters"
+# The other parts of the suite repeat the same calls under faults.
+SUITE = [part for part in library.PARTS if part in ("features", "abilities", "handler_endings")]
 Command = Sequence[object]
 
 CPP_BUILD = """\
 [cc_binary(
     name = name,
     testonly = True,
-    srcs = glob([name + "*.cc"]) + ["client/examples/cpp/conformance_features.h"],
+    srcs = glob([name + "*.cc", "client/examples/cpp/*.h"]),
     copts = ["-Wno-error"],
     deps = [
         "//client",
@@ -73,7 +79,7 @@ def check_starter(holdfast: str, name: str, producer: Command, worker: Command,
 
 def check_suite(holdfast: str, language: str, command: Command) -> None:
     library.check(holdfast, language, [str(word) for word in command],
-                  parts=("features", "endings"))
+                  parts=[*SUITE, "endings"])
 
 
 def python(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
@@ -94,10 +100,12 @@ def django(holdfast: str, folder: pathlib.Path) -> None:
     manage = [interpreter, STARTERS / "django/manage.py"]
     steps = (STARTERS / "django/NEXT_STEPS").read_text(encoding="utf-8").splitlines()
     check_starter(holdfast, "django", *([*manage, *shlex.split(step)[2:]] for step in steps[-2:]))
-    # This assertion back-dates an internal row, which now stays while its job has a record.
+    # This assertion of 0.2.0 back-dates an internal row, which now stays while its job has a record.
     test = RELEASE / "tests/clients/django_project/outbox_test.py"
     test.write_text(test.read_text().replace("Receipt.objects.get().token, failed.id",
                                              "Receipt.objects.get(pk=failed.id).token, failed.id"))
+    # This test would build and install the release's own library.
+    test.with_name("wheels_test.py").unlink(missing_ok=True)
     run(interpreter, "tests/clients/django_project/main.py", holdfast)
     passed("django: the project")
 
@@ -130,8 +138,9 @@ def go(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     for program in ("internal/conformance", "internal/examples/secure", "cmd/holdfast-relay"):
         shutil.copytree(source / program, project / pathlib.Path(program).name)
     (project / "guide").mkdir()
-    for name in ("guide_test.go", "fixture_test.go"):
-        shutil.copy(source / name, project / "guide")
+    for name in ("guide_test.go", "fixture_test.go", "pools_test.go"):
+        if (source / name).exists():
+            shutil.copy(source / name, project / "guide")
     shutil.copy(ROOT / "client/go/go.sum", project)
     builds.go("mod", "edit", "-replace", f"{module}={ROOT}/client/go", cwd=project)
     builds.go("build", "-mod=mod", "-o", "bin/", "./...", cwd=project)
@@ -157,12 +166,42 @@ def java(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     tests = RELEASE / "client/java/src/test"
     path = ":".join([f"{folder}/classes", f"{tests}/resources", f"{target}/classes",
                      (target / "classpath").read_text()])
-    run("javac", "-proc:none", "-cp", path, "-d", folder / "classes", *(
-        tests / f"java/io/holdfast/{name}.java"
-        for name in ("Conformance", "ConformanceDriver", "ManualTest", "WithNode")))
+    run("javac", "-proc:none", "-cp", path, "-d", folder / "classes",
+        "-sourcepath", tests / "java",
+        *(tests / f"java/io/holdfast/{name}.java" for name in ("Conformance", "ManualTest")))
     passed("java: compiling the examples")
     check_suite(holdfast, "java", [*jvm, path, "io.holdfast.Conformance"])
     return signatures.read_java(target)
+
+
+def spring(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
+    """Only the starter's version changes in the example. Maven runs its test."""
+    version = ElementTree.parse(ROOT / "client/spring/pom.xml").findtext("{*}version")
+    example = shutil.copytree(RELEASE / "tests/clients/spring_example", folder / "example")
+    pom = example / "pom.xml"
+    text, count = re.subn(r"(holdfast-spring-boot-starter</artifactId>\s*<version>)[^<]+",
+                          rf"\g<1>{version}", pom.read_text())
+    assert count == 1, pom
+    pom.write_text(text)
+
+    driver = runpy.run_path("tests/clients/spring")
+    run(sys.executable, "-m", "venv", folder / "venv")
+    run(folder / "venv/bin/pip", "install", "--no-compile", driver["PSYCOPG"])
+    site.addsitedir(str(next(folder.glob("venv/lib/*/site-packages"))))
+    from tests.outbox.postgres import Postgres
+    with contextlib.closing(Postgres()) as postgres:
+        target = builds.spring(ROOT, folder, example.name, HOLDFAST_BIN=holdfast,
+                               **driver["database_variables"](postgres.create_database()))
+        assert list(example.glob("target/surefire-reports/TEST-*.xml")), "no test has run"
+        driver["check_tokens"](holdfast, example, driver["add_programs"](example),
+                               postgres.create_database())
+    passed("spring: the example")
+    return signatures.read_spring(target)
+
+
+def mixed(holdfast: str, folder: pathlib.Path) -> None:
+    runpy.run_path("tests/clients/mixed/run")["check"](
+        holdfast, builds.python(ROOT, folder / "python"), builds.node(ROOT, folder / "node"))
 
 
 def cpp(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
@@ -170,9 +209,10 @@ def cpp(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     examples = RELEASE / "client/examples/cpp"
     with tempfile.TemporaryDirectory(prefix="cpp-", dir=signatures.HERE) as name:
         package = pathlib.Path(name)
-        # An #include looks beside its file first, so the programs get the release's header.
+        # An #include looks beside its file first, so the programs get the release's headers.
         (package / "client/examples/cpp").mkdir(parents=True)
-        shutil.copy(examples / "conformance_features.h", package / "client/examples/cpp")
+        for header in examples.glob("*.h"):
+            shutil.copy(header, package / "client/examples/cpp")
         for source in examples.glob("*.cc"):
             shutil.copy(source, package)
         (package / "BUILD").write_text(CPP_BUILD)
@@ -186,12 +226,13 @@ def cpp(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     passed("cpp: the example")
     command = [str(folder / "conformance")]
     endings.check(holdfast, {"cpp": command})
-    library.check(holdfast, "cpp", command, parts=("features",))
+    library.check(holdfast, "cpp", command, parts=SUITE)
     return signatures.read_cpp(ROOT)
 
 
 def main(holdfast: str, language: str) -> None:
-    part = {one.__name__: one for one in (python, django, node, go, java, cpp)}[language]
+    parts = (python, django, node, go, java, cpp, spring, mixed)
+    part = {one.__name__: one for one in parts}[language]
     with tempfile.TemporaryDirectory(prefix=f"holdfast-released-{language}-") as folder:
         current = part(os.path.abspath(holdfast), pathlib.Path(folder))
         sys.exit(current is not None and not signatures.compare(language, current))

@@ -7,6 +7,7 @@ proto/testdata has its contract.
 
 import argparse
 import collections
+import json
 import pathlib
 import re
 import sys
@@ -19,11 +20,13 @@ sys.path.insert(0, str(HERE))
 import builds  # noqa: E402
 from readers import cpp  # noqa: E402
 
-LANGUAGES = ("python", "node", "go", "java", "cpp")
+LANGUAGES = ("python", "node", "go", "java", "spring", "cpp")
 # The other headers are installed only because these include them.
 CPP_HEADERS = ("channel", "client", "credentials", "duration", "endpoint_list", "enqueue_options",
                "failure_reason", "job_handle", "job_result", "status", "verdict", "worker",
                "tracing/open_telemetry")
+# By header: the structs in those other headers that a Worker returns.
+CPP_STRUCTS = {"settlements": "SettlementCounts", "blocked_queue": "BlockedQueue"}
 _OPTIONAL = re.compile(r"\w+(=|\?:)|.* = ")
 _STAR = re.compile(r"\*$|\*\*?\w+:")
 
@@ -46,10 +49,10 @@ def read_go(checkout: pathlib.Path, folder: pathlib.Path) -> list[str]:
                      cwd=module).splitlines()
 
 
-def read_java(target: pathlib.Path) -> Iterator[str]:
-    files = sorted((target / "classes/io/holdfast").glob("*.class"))
+def read_java(target: pathlib.Path, package: str = "io/holdfast") -> Iterator[str]:
+    files = sorted((target / "classes" / package).glob("*.class"))
     text = builds.run("javap", "-protected", "-constants", *files)
-    text = re.sub(r"\b(java\.lang|java\.util|java\.time|io\.holdfast)\.(?=[A-Z])", "", text)
+    text = re.sub(r"\b(java\.(lang|util|time)|io\.holdfast(\.spring)?)\.(?=[A-Z])", "", text)
     classes = {name: (head, body) for head, name, body in re.findall(
         r"(?m)^(public [a-z ]*(?:class|interface) ([\w$]+).*) \{\n((?:  .*\n)*)\}", text)}
     for name, (head, body) in classes.items():
@@ -64,15 +67,24 @@ def read_java(target: pathlib.Path) -> Iterator[str]:
             yield f"{name}: abstract methods: {sum('abstract ' in one for one in members)}"
 
 
+def read_spring(target: pathlib.Path) -> Iterator[str]:
+    yield from read_java(target, "io/holdfast/spring")
+    metadata = target / "classes/META-INF/spring-configuration-metadata.json"
+    for setting in json.loads(metadata.read_text(encoding="utf-8"))["properties"]:
+        yield f"setting {setting['name']}: {setting['type']}"
+
+
 def read_cpp(checkout: pathlib.Path) -> Iterator[str]:
     for name in CPP_HEADERS:
         header = checkout / f"client/{name}.h"
         if header.exists():
             yield f"#include client/{name}.h"
             yield from cpp.declarations(header.read_text(encoding="utf-8"))
-    # Worker::Counts is another name for this struct.
-    settlements = cpp.declarations((checkout / "client/settlements.h").read_text(encoding="utf-8"))
-    yield from (line for line in settlements if line.startswith("holdfast::SettlementCounts:"))
+    for name, struct in CPP_STRUCTS.items():
+        header = checkout / f"client/{name}.h"
+        if header.exists():
+            lines = cpp.declarations(header.read_text(encoding="utf-8"))
+            yield from (line for line in lines if line.startswith(f"holdfast::{struct}:"))
 
 
 def read(language: str, checkout: pathlib.Path, folder: pathlib.Path) -> Iterable[str]:
@@ -81,6 +93,7 @@ def read(language: str, checkout: pathlib.Path, folder: pathlib.Path) -> Iterabl
         "node": lambda: read_node(builds.node(checkout, folder)),
         "go": lambda: read_go(checkout, folder),
         "java": lambda: read_java(builds.java(checkout, folder)),
+        "spring": lambda: read_spring(builds.spring(checkout, folder)),
         "cpp": lambda: read_cpp(checkout),
     }
     return list(readers[language]())
