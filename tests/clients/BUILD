@@ -5,6 +5,7 @@ filegroup(
     srcs = [
         "abilities.py",
         "ability_table.py",
+        "call_warnings.py",
         "cluster.py",
         "conformance.py",
         "direct.py",

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from tests.clients import (
     abilities,
+    call_warnings,
     conformance,
     direct,
     endings,
@@ -17,7 +18,7 @@ from tests.clients import (
 )
 
 PARTS = ("features", "abilities", "handler_endings", "endings", "direct", "request_ids",
-         "conformance")
+         "warnings", "conformance")
 
 
 def check(holdfast: str, language: str, command: Sequence[str], long: bool = False,
@@ -39,6 +40,7 @@ def check(holdfast: str, language: str, command: Sequence[str], long: bool = Fal
         "endings": lambda: endings.check_library(holdfast, language, command, failures),
         "direct": lambda: direct.check(holdfast, command),
         "request_ids": lambda: request_ids.check(holdfast, command),
+        "warnings": lambda: call_warnings.check(holdfast, language, command),
         "conformance": lambda: conformance.check(holdfast, {language: command}, short=not long),
     }
     for part in parts:
