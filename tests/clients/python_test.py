@@ -21,6 +21,7 @@ import zipfile
 
 from tests.clients import handler_endings, library, pages, starters
 from tests.clients.cluster import Cluster
+from tests.harness.no_warnings import STRICT
 
 ROOT = pathlib.Path.cwd()
 PACKAGE = pathlib.Path("client", "python")
@@ -30,7 +31,7 @@ WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots")
 WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "survival",
              "values", "refusals", "commands", "groups", "workflows", "history", "push", "tracing",
              "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
-             "topics", "durable", "slots", "tasks", "environment")
+             "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3
@@ -95,7 +96,7 @@ def check_first_program(holdfast, python, folder):
         (folder / "mail.py").write_text(code.replace("127.0.0.1:7400", cluster.endpoints))
         environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
         with subprocess.Popen(["timeout", str(pages.PATIENCE_S), python, "mail.py"], cwd=folder,
-                              env=environment, stdout=subprocess.PIPE) as worker:
+                              env=environment | STRICT, stdout=subprocess.PIPE) as worker:
             line = worker.stdout.readline()
             worker.terminate()
         assert b"to anna" in line, line

@@ -17,6 +17,7 @@ from ._checks import Group
 from ._client import Client
 from ._durations import Duration
 from ._follow_ups import FollowUp
+from ._handler_watch import note_wait
 from ._job_fields import JobOptions
 from ._job_names import name_job
 from ._progress import Progress
@@ -117,8 +118,9 @@ class AsyncClient(AsyncCalls):
     def __init__(
         self, endpoints: str | Iterable[str] | Client = "127.0.0.1:7400", **options: Any
     ) -> None:
-        if isinstance(endpoints, Client) and "codec" in options:
-            raise TypeError("codec: pass it to the Client that this AsyncClient uses")
+        for name in ("codec", "warnings", "silence_warnings"):
+            if isinstance(endpoints, Client) and name in options:
+                raise TypeError(f"{name}: pass it to the Client that this AsyncClient uses")
         sync = endpoints if isinstance(endpoints, Client) else Client(endpoints, **options)
         super().__init__(sync)
 
@@ -230,6 +232,7 @@ class AsyncClient(AsyncCalls):
 
     async def _add_and_wait(self, wait: Wait, queue: str, spec: Any, limit: float) -> Any:
         job_id = await self._id(queue, spec, limit)
+        note_wait(queue)
         return await _steps.run_async(wait.for_result({"job_id": job_id}, enqueued=True))
 
     async def _id(self, queue: str, spec: Any, limit: float) -> int:

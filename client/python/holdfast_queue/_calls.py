@@ -22,6 +22,7 @@ from ._old_servers import new_field_in, probe_for, rejection_of
 from ._protocol import METHODS
 from ._request_slots import RequestSlot, new_request_id
 from ._routes import ROUTED, key_of, read_hint
+from ._warnings import Warnings
 
 _PAUSE_MIN_S = 0.05
 _PAUSE_MAX_S = 0.4
@@ -75,8 +76,11 @@ def _final(error: HoldfastError, maybe_done: bool) -> HoldfastError:
 class Calls:
     """Thread-safe."""
 
-    def __init__(self, nodes: Nodes, on_retry: Callable[[Node, HoldfastError], None]) -> None:
+    def __init__(
+        self, nodes: Nodes, warnings: Warnings, on_retry: Callable[[Node, HoldfastError], None]
+    ) -> None:
         self.nodes = nodes
+        self.warnings = warnings
         self._on_retry = on_retry
         self._closed = threading.Event()
 
@@ -236,4 +240,8 @@ class Calls:
         node.answered()
         if method.name == "Enqueue":
             node.shortcut.answered(request.queue)
+        if method.has_warnings and answer.warnings:
+            self.warnings.receive(answer.warnings)
+            if not answer.DESCRIPTOR.name.endswith("Response"):
+                answer.ClearField("warnings")  # Programs compare a Queue, or send it back.
         return answer

@@ -22,6 +22,7 @@ from types import CodeType
 from typing import Any, Callable, NoReturn
 
 from . import _dropped, _steps
+from ._handler_watch import HandlerWatch
 from ._interruptions import Interruptions
 from ._job import Job
 from ._loop import Loop, OnResult, Task, outlast
@@ -66,6 +67,7 @@ class Chain:
         job: Job,
         find_loop: Callable[[], Loop] | None = None,
         on_thread: Callable[[Callable[[], None]], None] | None = None,
+        watch: HandlerWatch | None = None,
     ) -> None:
         """Without find_loop and on_thread, it stays on the caller's thread wherever it can."""
         self._steps = steps
@@ -73,6 +75,8 @@ class Chain:
         self._argument: Any = job  # what the steps get
         self._find_loop = find_loop
         self._on_thread = on_thread
+        self._watch = watch
+        self._raised = ""  # the type of the last exception, unless a step has begun since
         self._pid = os.getpid()
         self._loop_thread: int | None = None
         self._tasks: list[tuple[int, Task]] = []  # with their steps, the outermost first
@@ -103,7 +107,7 @@ class Chain:
             if flow is None or (final := _steps.run(flow.raised(error))) is error:
                 raise
             raise final from None
-        self._keep_result()
+        self._succeed()
 
     def start(self, on_result: OnResult) -> None:
         """The same in the background, for a chain whose first step is async."""
@@ -119,7 +123,7 @@ class Chain:
             if flow is None or (final := await _steps.run_async(flow.raised(error))) is error:
                 raise
             raise final from None
-        self._keep_result()
+        self._succeed()
 
     def cancel(self) -> None:
         """Cancels the coroutines. A step on a thread has to watch job.cancelled."""
@@ -145,6 +149,11 @@ class Chain:
                 "write `await run()`"
             )
 
+    def _succeed(self) -> None:
+        self._keep_result()
+        if self._watch is not None:
+            self._watch.job_done(skipped=self._skipped, swallowed=self._raised)
+
     def _keep_result(self) -> None:
         if self._job._needs_result:
             self._job._result = encode_result(self._job._codec, self._result)
@@ -159,6 +168,8 @@ class Chain:
     def _invoke(self, index: int) -> Any:
         step, is_handler = self._steps[index], self._is_handler(index)
         _dropped.watch(step.hidden, self._argument if is_handler else None, self._dropped)
+        if is_handler and self._watch is not None:
+            self._watch.begin(step.function)
         run = () if is_handler else (self._inner(index + 1),)
         try:
             result = step.function(self._argument, *run)
@@ -197,7 +208,7 @@ class Chain:
     def _begin(self, index: int) -> int:
         """Returns the number of follow-ups that were named before the step."""
         self._interruptions.begin(index)
-        self._skipped = False
+        self._skipped, self._raised = False, ""
         if self._job._flow is not None:
             self._names_before[index] = self._job._flow.used
         return len(self._job._follow_ups)
@@ -205,6 +216,8 @@ class Chain:
     def _returned(self, index: int, work: ReturnedWork) -> Any:
         """Judges the final result of a step."""
         self._end_if_forked(None)
+        if self._watch is not None:
+            self._watch.end()
         if (flow := self._job._flow) is not None:
             flow.check_signal()
         result = work.value.result if isinstance(work.value, Ended) else work.value
@@ -240,7 +253,10 @@ class Chain:
     def _raise(self, index: int, error: BaseException, follow_ups_before: int) -> NoReturn:
         """A middleware may forgive an exception, but not an outcome or an unfinished handler."""
         self._end_if_forked(error)
+        if self._watch is not None:
+            self._watch.end()
         error = decisive([error])
+        self._raised = type(error).__name__
         if (flow := self._job._flow) is not None:
             error = error if flow.signal is None else flow.signal()
             flow.keep_first(self._names_before.get(index, 0))

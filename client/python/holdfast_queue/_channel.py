@@ -73,6 +73,7 @@ class ChannelOptions:
 
     ca: set if `tls` only trusts these certificates, and has none of its own.
     server_name: the name in the node's certificate; "": the endpoint's host.
+    headers: sent with all calls but Work.
     """
 
     tls: bool | grpc.ChannelCredentials = False
@@ -80,6 +81,7 @@ class ChannelOptions:
     extra: tuple[tuple[str, Any], ...] = ()
     ca: bytes | None = field(default=None, repr=False)
     server_name: str = ""
+    headers: tuple[tuple[str, str], ...] = ()
 
     def __post_init__(self) -> None:
         if callable(self.token):
@@ -93,6 +95,10 @@ class ChannelOptions:
 
     @property
     def metadata(self) -> tuple[tuple[str, str], ...]:
+        return self.authorization + self.headers
+
+    @property
+    def authorization(self) -> tuple[tuple[str, str], ...]:
         try:
             return bearer(self.token() if callable(self.token) else self.token)
         except Exception as error:  # Any other exception would end a thread of the worker.

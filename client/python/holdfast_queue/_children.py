@@ -5,8 +5,8 @@
 The nursery has one Python thread, so no child inherits a lock that a thread of the worker holds.
 gRPC is stopped for the first fork. If it hangs in a later one, the worker replaces the nursery.
 Each child has two connections to the worker. `jobs` carries jobs one way, and a greeting and
-then progress, log lines, steps and outcomes the other. Its messages name a job by its place in the
-call. The worker stores each step, and responds with a tuple that holds the error or None.
+then progress, log lines, warnings, steps and outcomes the other. Its messages name a job by its
+place in the call. The worker stores each step, and responds with a tuple of the error or None.
 `life` ends in the nursery: a message on it kills the child, and the answer is the exit code.
 """
 
@@ -40,6 +40,7 @@ from ._outcomes import Bury, Retry, Return, Skip
 from ._progress import Pacer, Reported
 from ._protocol import messages
 from ._runner import Runner
+from ._warnings import Warnings
 
 CANCEL = "cancel"
 # The arguments of a Job, whether it needs a result, follows another or is cancelled, and its rows.
@@ -209,6 +210,10 @@ class _Notes:
         self.send("progress", job, progress, job._extended_until)
         return True
 
+    def send_warning(self, code: str, queue: str, message: str) -> bool:
+        """The worker logs it, so it appears once for all children."""
+        return any(self.send("warning", job, code, queue, message) for job in list(self.places))
+
     def store(self, job: Job, row: Any) -> HoldfastError | None:
         with self._storing:
             if self.send("step", job, row.SerializeToString()):
@@ -216,12 +221,13 @@ class _Notes:
         return LeaseLost(f"this process no longer runs {job!r}", reason="LEASE_INVALID")
 
 
-def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
+def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec, warnings: Warnings) -> None:
     """Runs one call at a time on the main thread, until the worker closes the connection."""
     jobs = Connection(descriptor)
-    runner = Runner(handlers, None, None)
+    runner = Runner(handlers, warnings, None, None)
     waiting: queue.SimpleQueue[tuple[Job, Chain] | None] = queue.SimpleQueue()
     notes = _Notes(jobs)
+    warnings.forward = notes.send_warning
     sending, places = notes.sending, notes.places
     pacer = Pacer(notes.send_progress, _PROGRESS_S)
 

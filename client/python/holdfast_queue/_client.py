@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from concurrent.futures import Future
 from concurrent.futures import TimeoutError as FutureTimeout
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Callable, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar
 
 from . import _checks, _green, _specs, _steps
 from ._batch_commands import BatchCommands
@@ -26,6 +26,7 @@ from ._environment import with_environment
 from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
 from ._giving_up import MAY_BE_ADDED
+from ._handler_watch import note_wait
 from ._history_commands import KEEP_S
 from ._job import Job
 from ._job_fields import JobOptions
@@ -39,6 +40,7 @@ from ._specs import EnqueueResult
 from ._task_commands import TaskCommands
 from ._tracing import trace_attributes
 from ._wait import OnProgress, Wait, Watcher
+from ._warnings import Warnings
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -68,6 +70,9 @@ class Client(BatchCommands, TaskCommands):
     codec: an object with encode(value) and decode(body), such as TypedJson(); default: plain JSON.
     follow_leaders: whether to call the leader of a queue directly if the nodes name it. A client
     with a token and without TLS never does.
+    warnings: "warn" logs each warning once for each queue. With "error", a call that would get one
+    fails with the reason WARNING_REJECTED. Default: HOLDFAST_WARNINGS, or else "warn".
+    silence_warnings: codes to neither log nor reject; default: HOLDFAST_SILENCE_WARNINGS.
 
     With a token and without TLS, it logs a warning unless all endpoints are on loopback. With a
     token, an empty string or empty bytes as `tls` are an error.
@@ -89,6 +94,8 @@ class Client(BatchCommands, TaskCommands):
         codec: Codec | None = None,
         follow_leaders: bool = True,
         server_name: str = "",
+        warnings: Literal["warn", "error"] | None = None,
+        silence_warnings: str | Iterable[str] | None = None,
     ) -> None:
         _checks.plain_function(on_event, "on_event")
         self.codec = check_codec(codec)
@@ -99,11 +106,13 @@ class Client(BatchCommands, TaskCommands):
                 "tls is empty, so the token would travel in plain text; pass True, "
                 "{'ca': ...} or False"
             )
+        self._warnings = Warnings(warnings, silence_warnings)
         self._options = ChannelOptions(
             tls=tls_credentials(tls),
             token=token or "",
             ca=only_ca(tls),
             server_name=parse_server_name(_checks.optional_text(server_name, "server_name")),
+            headers=self._warnings.headers,
         )
         if self._options.server_name and not self._options.tls:
             raise ValueError("server_name needs TLS; pass tls=True, or tls={'ca': ...}")
@@ -146,7 +155,7 @@ class Client(BatchCommands, TaskCommands):
         self._holders = 0
         self._workers: set[Any] = set()  # those that have started and not closed
         self._nodes = Nodes(self.endpoints, self._options, self._follow_leaders)
-        self._calls = Calls(self._nodes, self._tell_retry)
+        self._calls = Calls(self._nodes, self._warnings, self._tell_retry)
         self._producer = Producer(self._calls)
         self._pacer = Pacer(functools.partial(touch_with_progress, self._calls))
         self._watcher: Watcher = Polls(self._nodes, self.timeout, callable(self._options.token))
@@ -255,6 +264,7 @@ class Client(BatchCommands, TaskCommands):
         _checks.plain_function(on_progress, "on_progress")
         wait = self._wait(timeout, on_progress)
         added = self._add(queue, *self._awaited_spec(wait, data, options))
+        note_wait(queue)
         return _steps.run(wait.for_result({"job_id": added.id}, enqueued=True))
 
     def _wait(self, timeout: Duration | None, on_progress: OnProgress | None = None) -> Wait:

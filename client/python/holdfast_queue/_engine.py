@@ -32,6 +32,7 @@ from ._options import OUTCOMES, Options, WorkerStatus
 from ._outcomes import Bury, HandlerCancelled, JobTimeout, Outcome, Return, Verdict, verdict_of
 from ._processes import Processes
 from ._protocol import COMPLETE_SUSPEND, DISCONNECT_RELEASE
+from ._results import warn_if_lost
 from ._runner import Runner
 from ._runs import Runs
 from ._settler import Settler
@@ -79,6 +80,7 @@ class Engine:
         self._owner = owner
         self._runner = owner.runner
         self._codec = client.codec
+        self._warnings = client._warnings
         self._report_progress = client._report_progress
         self._handlers = handlers
         self._options = options
@@ -98,12 +100,18 @@ class Engine:
         self._store_step = self._steps.add
         # Unsettled jobs beyond this cost credits, so that a slow server is not swamped.
         self._slack = 100 + 4 * options.concurrency
-        subscribe: dict[str, Any] = {"queues": handlers.queues, "worker": identity(options.name)}
+        self.feed = self._open_feed(client)
+
+    def _subscription(self, queues: list[str]) -> dict[str, Any]:
+        options = self._options
+        subscribe: dict[str, Any] = {"queues": queues, "worker": identity(options.name)}
+        if options.backoff.chosen_attempts:
+            subscribe["max_attempts"] = dict.fromkeys(queues, options.backoff.chosen_attempts)
         if options.lease:
             subscribe["lease"] = to_proto(options.lease)
         if options.release_on_disconnect:
             subscribe["on_disconnect"] = DISCONNECT_RELEASE
-        self.feed = self._open_feed(client, subscribe)
+        return subscribe
 
     def _add_settler(self, client: Client) -> Settler:
         settler = Settler(
@@ -117,11 +125,16 @@ class Engine:
         self._settlers.append(settler)
         return settler
 
-    def _open_feed(self, client: Client, subscribe: dict[str, Any]) -> Feed | Feeds:
-        return Feed(client._nodes, self, subscribe, not self._options.release_on_disconnect)
+    def _open_feed(self, client: Client) -> Feed | Feeds:
+        subscribe = self._subscription(self._handlers.queues)
+        return Feed(client._calls, self, subscribe, not self._options.release_on_disconnect)
 
     def hurry(self) -> None:
         """From now on, no job waits long for others to join its call."""
+
+    def call_later(self, delay: float, function: Callable[[], None]) -> None:
+        """Calls a function that does not block, unless the engine has finished by then."""
+        self._leases.call_later(delay, function)
 
     def status(self) -> WorkerStatus:
         """Only `counts`, `abandoned` and `blocked`. The owner knows the rest."""
@@ -235,6 +248,7 @@ class Engine:
         if self._settler.policies.decide(run.job.queue):
             self._resume(run)
         else:
+            self._settler.policies.note_limit(run.job.queue)
             self._on_end(run.job, Bury(f"its {run.job.failures} attempts did not end"))
 
     def _resume(self, run: Run) -> None:
@@ -335,6 +349,9 @@ class Engine:
         self._interrupt(run, "cancel")
 
     def _on_end(self, job: Job, error: BaseException | None) -> None:
+        run = self._running.get(job.key) if isinstance(error, Return) else None
+        if run is not None and run.why == "timeout":
+            self._warnings.warn("snooze_after_timeout", job.queue)
         with self._changed:
             run = self._running.pop(job.key, None)
             self._abandoned.pop(job.key, None)
@@ -386,6 +403,8 @@ class Engine:
         kind = verdict.kind if error is None else "lease_lost"
         if job._cancel_requested:  # The server has ended it, and responds with JOB_NOT_FOUND.
             kind, error = "cancelled", None
+        if kind == "done" and job._keeps_record:
+            warn_if_lost(self._warnings, job.queue, job._follow_ups.result_beside(job._result))
         self._count(kind, job, error or verdict.error)
         self._continue_run(job, deleted=kind == "done")
 

@@ -22,6 +22,7 @@ from ._list_engine import ListEngine
 from ._options import OUTCOMES, Options, WorkerStatus
 from ._processes import Processes
 from ._runner import Runner
+from ._worker_checks import check_rate, check_sigterm
 
 log = logging.getLogger("holdfast_queue")
 
@@ -35,12 +36,14 @@ class Engines:
         shares = handlers.by_slots(options.concurrency)
         self._release_client = client._hold()
         self.runner: Runner | Processes = (
-            Processes(handlers, client.codec)
+            Processes(handlers, client.codec, client._warnings)
             if options.processes
-            else Runner(handlers, self.tell, loop)
+            else Runner(handlers, client._warnings, self.tell, loop)
         )
         self.failure: HoldfastError | None = None
         self._options = options
+        self._calls = client._calls
+        self._unchecked = handlers.queues if options.prefetch else []  # for their rate limits
         self._lock = threading.RLock()  # A signal's handler may call close().
         self._is_closing = False
         self._closed = threading.Event()  # set when close() returns
@@ -55,6 +58,22 @@ class Engines:
 
     def start(self) -> None:
         self._feeds.start()
+
+    def check_sigterm_after(self, delay: float) -> None:
+        """Warns if the worker still runs then, and SIGTERM would kill the process."""
+
+        def check() -> None:
+            if not (self._is_closing or self.is_over):
+                check_sigterm(self._calls.warnings)
+
+        self.all[0].call_later(delay, check)
+
+    def _check_rates(self) -> None:
+        with self._lock:
+            queues, self._unchecked = self._unchecked, []
+        for queue in queues:
+            if not self._is_closing:
+                check_rate(self._calls, queue, self._options.prefetch)
 
     def hurry(self) -> None:
         """From now on, no job waits long for others to join its call."""
@@ -92,6 +111,8 @@ class Engines:
 
     def tell(self, event: Event) -> None:
         log.log(logging.WARNING if event.kind in _WARNINGS else logging.INFO, event.message)
+        if self._unchecked and event.kind == "connected":
+            threading.Thread(target=self._check_rates, name="holdfast-rates", daemon=True).start()
         tell(self._options.on_event, event)
 
     def fail(self, error: HoldfastError) -> None:

@@ -24,12 +24,13 @@ from ._job import Job, from_message
 from ._job_info import JobInfo
 from ._loop import in_own_task
 from ._outcomes import HandlerCancelled, Outcome, apply_backoff, verdict_of
+from ._policies import Policies
 from ._producer import Submitted
 from ._progress import Reported, touch_with_progress
 from ._protocol import messages
 from ._queue_commands import state_number
 from ._retry_policy import NEW_CLUSTER_POLICY, RetryPolicy, policy_from_proto
-from ._settler import Policies, settlement
+from ._settler import settlement
 from ._workflow_info import BatchInfo
 
 _ATTEMPTS_MAX = 100_000

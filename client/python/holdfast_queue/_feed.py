@@ -19,13 +19,15 @@ from typing import Any, Protocol
 
 import grpc
 
+from ._calls import Calls
 from ._errors import LASTING_CODES, HoldfastError, from_grpc
 from ._events import Event
 from ._grpc_use import using_grpc
 from ._link import Link
-from ._nodes import Node, Nodes
+from ._nodes import Node
 from ._protocol import METHODS
 from ._routes import Routes, ask, asking_for_hint
+from ._warnings import REJECTED
 
 _PAUSE_MIN_S = 0.05
 _PAUSE_MAX_S = 1.0
@@ -64,14 +66,16 @@ class Feed:
 
     def __init__(
         self,
-        nodes: Nodes,
+        calls: Calls,
         receiver: Receiver,
         subscribe: dict[str, Any],
         close_on_drain: bool,
         lock: threading.RLock | None = None,
     ) -> None:
         """lock: for feeds that share one."""
-        self._nodes = nodes
+        self._nodes = nodes = calls.nodes
+        self._warnings = calls.warnings
+        self._headers = calls.warnings.headers  # until the first subscription has succeeded
         self._receiver = receiver
         self._subscribe = subscribe
         self._close_on_drain = close_on_drain
@@ -149,7 +153,7 @@ class Feed:
     def _run(self) -> None:
         while not self._stopping.is_set():
             leader = self._routes.find(self._queue) if self._routes else None
-            link = Link(leader or self._nodes.current, asking_for_hint(self._queue))
+            link = Link(leader or self._nodes.current, asking_for_hint(self._queue) + self._headers)
             with self._lock:
                 if self._stopping.is_set():
                     return
@@ -175,7 +179,7 @@ class Feed:
                 continue
             # The server ends a stream when its token expires. The next one may have a fresh token.
             expired = link.answered and error.code == "UNAUTHENTICATED"
-            if error.code in LASTING_CODES and not expired:
+            if (error.code in LASTING_CODES and not expired) or error.reason == REJECTED:
                 self._receiver.fail(error)
                 return
             self._after(link, error)
@@ -196,7 +200,10 @@ class Feed:
             self._stopping.wait(max(pause * random.uniform(0.75, 1.25), error.retry_after))
 
     def _on_response(self, link: Link, response: Any) -> None:
+        if response.warnings:
+            self._warnings.receive(response.warnings)
         if response.HasField("window"):
+            self._headers = ()
             link.answered, link.can_skip = True, response.window.skips_queues
             message = f"{link.node.endpoint} sends jobs"
             self._receiver.tell(Event("connected", message, node=link.node.endpoint))

@@ -12,6 +12,7 @@ from ._durations import time_of
 from ._errors import HoldfastError, too_old
 from ._option_kinds import Rate, RateLimit
 from ._queue_commands import QueueCommands
+from ._unlimited import UNLIMITED, check_zero
 
 # By the number in the API.
 WAITS = (None, "buried", "retry", "hold", "limit", "run", "rate", "paused")
@@ -49,7 +50,7 @@ class GroupInfo:
 
 def _to_info(group: Any) -> GroupInfo:
     own = group.overrides
-    rate = Rate().from_field(own.max_rate) or RateLimit(0)
+    rate = Rate().from_field(own.max_rate) or RateLimit(UNLIMITED)
     return GroupInfo(
         name=group.name,
         ready=group.ready,
@@ -61,7 +62,7 @@ def _to_info(group: Any) -> GroupInfo:
         wait=dict(enumerate(WAITS)).get(group.wait, "unknown"),
         holding_job_id=group.holding_job_id or None,
         wait_ends_at=time_of(group, "wait_end_time"),
-        max_reserved=own.max_reserved if own.HasField("max_reserved") else None,
+        max_reserved=(own.max_reserved or UNLIMITED) if own.HasField("max_reserved") else None,
         max_rate=rate if own.HasField("max_rate") else None,
         paused=own.paused,
         paused_at=time_of(group, "pause_time"),
@@ -73,8 +74,10 @@ def _override(value: object, name: str) -> Any:
     if isinstance(value, str):
         if value == "inherit":
             return None
+        if value == "unlimited":
+            return _override(UNLIMITED, name)
         limit = "a RateLimit such as RateLimit(50)" if name == "max_rate" else "a whole number"
-        raise ValueError(f'{name} must be {limit}, 0 for no limit, or "inherit", not {value!r}')
+        raise ValueError(f'{name} must be {limit}, "unlimited" or "inherit", not {value!r}')
     if name == "max_reserved":
         return whole(value, name, 0, _RESERVED_MAX)
     is_zero = value == 0 and not isinstance(value, bool)
@@ -117,14 +120,14 @@ class GroupCommands(QueueCommands):
         queue: str,
         group: Group,
         *,
-        max_reserved: int | Literal["inherit"] | None = None,
-        max_rate: RateLimit | Literal[0, "inherit"] | None = None,
+        max_reserved: int | Literal["inherit", "unlimited"] | None = None,
+        max_rate: RateLimit | Literal[0, "inherit", "unlimited"] | None = None,
     ) -> GroupInfo:
         """Gives one group its own limits, in place of group_max_reserved and group_max_rate.
 
             hf.update_group("mail", "tenant-42", max_reserved=20, max_rate=RateLimit(50))
 
-        For each limit, 0 means no limit, "inherit" means that the queue's option applies again, and
+        For each limit, "unlimited" removes it, "inherit" applies the queue's option again, and
         None leaves it as it is. The group need not have jobs, and a missing queue is created.
 
         100,000 groups of a queue can have limits or a pause. Beyond that, the call fails with the
@@ -134,9 +137,12 @@ class GroupCommands(QueueCommands):
         given = {name: _override(one, name) for name, one in limits.items() if one is not None}
         if not given:
             raise ValueError(
-                'pass max_reserved or max_rate: a limit, 0 for no limit, or "inherit" to follow '
+                'pass max_reserved or max_rate: a limit, "unlimited", or "inherit" to follow '
                 "the queue's option again"
             )
+        for name, limit in limits.items():
+            number = limit.jobs if isinstance(limit, RateLimit) else limit
+            check_zero(self._warnings, text(queue, "queue"), f"The group's {name}", number)
         return self._update_group(queue, group, **given)
 
     def pause_group(self, queue: str, group: Group) -> GroupInfo:

@@ -154,6 +154,11 @@ class Handlers:
         shares = [(others, shared), *(([queue], slots) for queue, slots in self._slots.items())]
         return [(self._only(queues), slots) for queues, slots in shares if queues]
 
+    def share_slots(self, own: str, other: str) -> bool:
+        """Whether the jobs of the queue `other` need the same slots as those of `own`."""
+        are_shared = own not in self._slots and other not in self._slots
+        return other == own or (are_shared and other in self._by_queue)
+
     def _only(self, queues: list[str]) -> Handlers:
         share = copy.copy(self)
         share._by_queue = {queue: self._by_queue[queue] for queue in queues}

@@ -46,9 +46,9 @@ class HistoryCommands(GroupCommands):
     ) -> JobInfo:
         """A finished job is not found, unless you ask for its record with with_finished.
 
-        queue, dedup_key: name the job in place of its id, for as long as the queue remembers the
-        key. With dedup_scope="done", that is until the job has finished or is buried. Version 0.2
-        fails with the reason SERVER_TOO_OLD.
+        queue, dedup_key: name the job in place of its id. Without a dedup_scope, a key names its
+        newest unfinished job. With one, it names the job while that scope lasts. Version 0.2 fails
+        with the reason SERVER_TOO_OLD.
         queue, parent, step: name a child in a workflow, for as long as it is in that queue.
         """
         name = name_job(id, queue, dedup_key, parent, step, least=0)

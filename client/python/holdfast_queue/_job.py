@@ -64,6 +64,7 @@ class Job:
     _log: LogTail | None = None
     _forward_log: Callable[[Job, bytes], object] | None = None  # from a child process
     _progress: Reported | None = None
+    _keeps_record = False
     _in_list = False
     _follows = False  # In its list, an earlier job belongs to its run.
     _failure: BaseException | None = None
@@ -352,7 +353,8 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
     job._step_count = message.step_count
     if job._step_count:
         job._rows = list(message.steps)
-    job._needs_result = bool(message.keeps_record or message.dedup_key)
+    job._keeps_record = message.keeps_record
+    job._needs_result = bool(job._keeps_record or message.dedup_key)
     job._lease = from_proto(message.lease_duration)
     job._report = report
     return job

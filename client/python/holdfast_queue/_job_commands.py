@@ -19,7 +19,7 @@ from ._job import Job, from_message
 from ._progress import Reported
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN
 from ._request_slots import RequestSlot
-from ._results import encode_result
+from ._results import encode_result, warn_if_lost
 
 _MODES = ("delete", "fail", "bury")
 _KICKED_PER_CALL = 1000
@@ -118,6 +118,8 @@ class JobCommands(HistoryCommands):
         else:
             results = [] if result is None else [encode_result(self.codec, result)]
             self._settle("Delete", job, results=results, worker=_name_for(job, result))
+            if results:
+                warn_if_lost(self._warnings, getattr(job, "queue", ""), results[0])
 
     def complete(
         self,
@@ -146,6 +148,7 @@ class JobCommands(HistoryCommands):
         jobs = FollowUps(noted.messages if noted and mode == "delete" else ())
         for one in several(follow_ups, "follow_ups"):
             jobs.append(to_message(one, "each of the follow_ups", self.codec))
+        encoded = jobs.result_beside(encode_result(self.codec, result))
         answer = self.call(
             "Complete",
             lease=_lease(job)[0],
@@ -153,12 +156,13 @@ class JobCommands(HistoryCommands):
             follow_ups=jobs.messages,
             failure=to_report(error, job=job),
             delay=None if delay is None else span(delay, "delay"),
-            result=jobs.result_beside(encode_result(self.codec, result)),
+            result=encoded,
             worker=_name_for(job, result),
         )
         (refusal,) = _errors(answer.results)
         if refusal is not None:
             raise refusal
+        warn_if_lost(self._warnings, getattr(job, "queue", ""), encoded)
 
     def release(
         self,

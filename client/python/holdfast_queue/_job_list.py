@@ -138,6 +138,11 @@ class ListChain(Chain):
                 for job, count in zip(self._list.jobs, self._follow_ups_before[index]):
                     job._follow_ups.keep_first(count)
 
+    def _succeed(self) -> None:
+        if self._raised and all(job._failure is not None for job in self._list.jobs):
+            self._raised = ""  # Middleware has passed the error on with job.fail.
+        super()._succeed()
+
     def _keep_result(self) -> None:
         value, self._result = self._result, None
         if self._skipped and len(self._list.jobs) > 1:

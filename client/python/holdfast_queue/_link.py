@@ -63,7 +63,7 @@ class Link:
                     return HoldfastError("cancelled", code="CANCELLED", retryable=True)
                 self._call = self.node.method(METHODS["Work"], stream=True)(
                     self._requests_to_send(messages.WorkRequest(subscribe=first)),
-                    metadata=self.node.metadata + self._metadata,
+                    metadata=self.node.authorization + self._metadata,
                 )
             impatience.start()
             for response in self._call:

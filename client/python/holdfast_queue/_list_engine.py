@@ -71,19 +71,19 @@ class _Receiver:
 class ListEngine(Engine):
     """An Engine whose running jobs include a JobList for each call."""
 
-    def _open_feed(self, client: Client, subscribe: dict[str, Any]) -> Feeds:
+    def _open_feed(self, client: Client) -> Feeds:
         self._lanes: dict[str, _Lane] = {}
         self._hurries = False
         lock, feeds = threading.RLock(), []  # One feed's thread may top up all of them.
         feed = functools.partial(
-            Feed, client._nodes, close_on_drain=not self._options.release_on_disconnect, lock=lock
+            Feed, client._calls, close_on_drain=not self._options.release_on_disconnect, lock=lock
         )
         for queue, rules in self._handlers.collected.items():
             runs = Runs(client._calls, self._changed, lambda _: None, self._after_question)
             lane = self._lanes[queue] = _Lane(Collector(rules, runs), self._add_settler(client))
-            feeds.append(feed(_Receiver(self, lane), {**subscribe, "queues": [queue]}))
-        if others := [queue for queue in subscribe["queues"] if queue not in self._lanes]:
-            feeds.append(feed(self, {**subscribe, "queues": others}))
+            feeds.append(feed(_Receiver(self, lane), self._subscription([queue])))
+        if others := [queue for queue in self._handlers.queues if queue not in self._lanes]:
+            feeds.append(feed(self, self._subscription(others)))
         self._turns: deque[_Lane | None] = deque([None, *self._lanes.values()])
         return Feeds(feeds)
 

@@ -11,6 +11,7 @@ from collections.abc import Collection, Coroutine
 from typing import Any, Callable, Optional
 
 from ._events import Event
+from ._handler_watch import unwatch_tasks, watch_tasks
 
 log = logging.getLogger("holdfast_queue")
 
@@ -49,9 +50,11 @@ class Loop:
 
     def close(self) -> None:
         """Ends a loop that it has created, once its tasks have ended."""
-        if self.is_own:
-            with contextlib.suppress(RuntimeError):  # It has ended already.
+        with contextlib.suppress(RuntimeError):  # It has ended already.
+            if self.is_own:
                 self._loop.call_soon_threadsafe(self._close)
+            else:
+                self._loop.call_soon_threadsafe(unwatch_tasks, self._loop)
 
     def _close(self) -> None:
         self._closing = True
@@ -76,6 +79,7 @@ class Loop:
                 self._close()
             on_result(*outcome_of(task))
 
+        watch_tasks(self._loop)
         handle.task = start_task(work)
         handle.task.add_done_callback(ended)
         self._tasks[handle.task] = job_id

@@ -71,6 +71,10 @@ class Node:
     def metadata(self) -> tuple[tuple[str, str], ...]:
         return self._options.metadata
 
+    @property
+    def authorization(self) -> tuple[tuple[str, str], ...]:
+        return self._options.authorization
+
     def answered(self) -> None:
         self._failures = 0
 

@@ -97,13 +97,14 @@ class Snooze(Return):
 class Bury(Outcome):
     """The job is set aside until someone kicks or deletes it."""
 
+    _limit = ""  # If a limit of attempts is the cause: a sentence that names it.
+
 
 class Skip(Outcome):
     """The job needs no work and is deleted. A middleware that does not call run() must say so.
 
-    It applies to the whole job, so do not raise it in one branch of gather(): the job would be done
-    while the others still run. A TaskGroup or a nursery cancels its other tasks, so a Skip from
-    inside one fails the job.
+    It applies to the whole job, also from one branch of gather(). A TaskGroup or a nursery cancels
+    its other tasks, so a Skip from inside one fails the job.
     """
 
 
@@ -215,12 +216,15 @@ class Backoff:
     Friday can be fixed in time.
 
     chosen: the program asked for it. Otherwise the cluster's default policy comes first.
+    chosen_attempts: the limit that the program has set, or 0. chosen_wait: it has set `first`.
     """
 
     max_attempts: int = 25
     first: float | Callable[[int], Duration] = 2.0
     longest: float = 86400.0
     chosen: bool = True
+    chosen_attempts: int = 0
+    chosen_wait: bool = False
 
     def delay(self, failures: int, spread: float) -> float:
         """failures: with this one, so at least 1."""

@@ -24,6 +24,8 @@ from ._job_list import is_cancelled_alone, jobs_of
 from ._protocol import messages
 from ._runner import OnEnd
 from ._threads import Threads
+from ._warnings import Warnings
+from ._worker_checks import check_connections
 
 log = logging.getLogger("holdfast_queue")
 
@@ -90,9 +92,10 @@ def _apply(jobs: list[Job], raised: Any, ends: list[Any]) -> BaseException | Non
 class _Child:
     """One thread at a time uses it, except for request_kill."""
 
-    def __init__(self, jobs: Connection, life: Connection) -> None:
+    def __init__(self, jobs: Connection, life: Connection, warnings: Warnings) -> None:
         self._jobs = jobs
         self._life = life
+        self._warnings = warnings
 
     @property
     def alive(self) -> bool:
@@ -138,6 +141,8 @@ class _Child:
     def _take_note(self, kind: str, job: Job, *parts: Any) -> None:
         if kind == "log":
             job._keep_line(parts[0])
+        elif kind == "warning":
+            self._warnings.show(*parts)
         elif kind == "ending":
             job._ending = messages.CompleteRequest.FromString(parts[0])
         elif kind == "step":
@@ -165,9 +170,13 @@ class _Child:
 class Processes:
     """Has the methods of a Runner. Thread-safe. Reuses children, and creates them on demand."""
 
-    def __init__(self, handlers: Handlers, codec: Codec) -> None:
+    def __init__(self, handlers: Handlers, codec: Codec, warnings: Warnings) -> None:
         """Forks, so call it before the worker's threads start."""
-        self._serve = functools.partial(serve_jobs, handlers=handlers, codec=codec)
+        check_connections(warnings)
+        self._warnings = warnings
+        self._serve = functools.partial(
+            serve_jobs, handlers=handlers, codec=codec, warnings=warnings
+        )
         self._lock = threading.Lock()
         self._threads = Threads()
         self._idle: list[_Child] = []
@@ -237,7 +246,7 @@ class Processes:
         # If the nursery has just crashed, the child looks like one that ended at its start.
         with its_jobs, its_life, contextlib.suppress(ConnectionError):
             socket.send_fds(self._requests, [b"+"], [its_jobs.fileno(), its_life.fileno()])
-        return _Child(jobs, life)
+        return _Child(jobs, life, self._warnings)
 
     def _start_nursery(self) -> None:
         self._requests, theirs = socket.socketpair()

@@ -202,6 +202,8 @@ class Producer:
         elif len(answer.results) == 1:
             trial.request = None
             slot.free()
+            if answer.warnings:
+                self._calls.warnings.receive(answer.warnings)
             result = answer.results[0]
             if result.HasField("error"):
                 raise from_status(result.error)

@@ -102,6 +102,9 @@ class Method:
         fields = descriptor.input_type.fields_by_name
         self.takes_request_id = "request_id" in fields
         self.takes_slot = "request_id_in_slot" in fields
+        warnings = descriptor.output_type.fields_by_name.get("warnings")
+        # The cluster's status has `warnings` too, but of strings.
+        self.has_warnings = warnings is not None and warnings.message_type is not None
         # Changes of the cluster's members have no request ids: an operator looks before repeating.
         self.repeatable = self.path in READ_ONLY or self.service != "Cluster"
 

@@ -20,6 +20,8 @@ from ._retry_policy import (
     policy_from_proto,
     policy_to_proto,
 )
+from ._unlimited import check_zero
+from ._warnings import Warnings
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -62,6 +64,8 @@ def _with_order(options: QueueOptions, ordered: bool) -> QueueOptions:
 class QueueCommands(abc.ABC):
     """A part of Client."""
 
+    _warnings: Warnings
+
     @abc.abstractmethod
     def call(self, method: str, /, *, timeout: Duration | None = None, **fields: Any) -> Any:
         """Makes a call of the server."""
@@ -75,6 +79,7 @@ class QueueCommands(abc.ABC):
         *,
         group_ordered: bool | None = None,
         expected_revision: int | None = None,
+        retroactive_ttl: bool = False,
         **options: Unpack[QueueOptions],
     ) -> QueueInfo:
         """Sets the given options and leaves the others. Creates the queue if necessary.
@@ -83,12 +88,15 @@ class QueueCommands(abc.ABC):
         "stop" keeps it. False resets both.
         labels: replaces them as a whole.
         expected_revision: fails with QUEUE_CHANGED unless the queue has this QueueInfo.revision.
+        retroactive_ttl: also applies the queue's ttl to the jobs that it already has, unless they
+        have their own. It counts from their enqueue, so a shorter ttl can expire them at once.
 
         To change one label, edit the labels from get_queue, and pass its revision as
         expected_revision. To keep "stop", group_ordered needs the permission inspect.
         """
         name = text(name, "name")
-        known(options, [*OPTIONS, "group_ordered", "expected_revision"], "queue option")
+        others = ("group_ordered", "expected_revision", "retroactive_ttl")
+        known(options, [*OPTIONS, *others], "queue option")
         if group_ordered is not None:
             ordered, named = flag(group_ordered, "group_ordered"), "group_failure" in options
             options = _with_order(options, ordered)
@@ -96,10 +104,17 @@ class QueueCommands(abc.ABC):
                 del options["group_failure"]
         queue = {key: OPTIONS[key].to_field(value, key) for key, value in options.items()}
         policy = options.get("retry_policy")
+        if policy is not None:
+            check_zero(self._warnings, name, "The policy's max_attempts", policy.max_attempts)
         if policy is not None and 0 < len(given_parts(policy)) < len(vars(policy)):
-            queue["retry_policy"] = policy_to_proto(complete(policy, self._followed_policy(name)))
+            full = complete(policy, self._followed_policy(name))
+            queue["retry_policy"] = policy_to_proto(full)
+            if not full.backoff_min and "backoff_min" not in given_parts(policy):
+                del queue["retry_policy"]["backoff_min"]  # The server takes a 0 as a choice.
         mask = {"paths": list(options)}
         request: dict[str, Any] = {"queue": {"name": name, **queue}, "update_mask": mask}
+        if flag(retroactive_ttl, "retroactive_ttl"):
+            request["retroactive_ttl"] = True
         if (revision := expected_revision) is not None:
             request["expected_revision"] = whole(revision, "expected_revision", 1, UINT64_MAX)
         return _to_info(self.call("UpdateQueue", **request))

@@ -8,6 +8,7 @@ from typing import Any, TypedDict
 from ._codecs import PLAIN_JSON, WARNS_OF_KEYS, Codec, PlainJson, TypedJson, encode, encode_text
 from ._failures import message_of
 from ._limits import RESULT_BYTES_MAX
+from ._warnings import Warnings
 
 BYTES, TEXT, JSON, LOST, NONE = 1, 2, 3, 4, 5
 _REASON_LENGTH_MAX = 300
@@ -25,6 +26,12 @@ NO_RESULT = Result(format=NONE, value=b"")
 
 def lost_result(why: str) -> Result:
     return Result(format=LOST, value=why[:_REASON_LENGTH_MAX].encode(errors="backslashreplace"))
+
+
+def warn_if_lost(warnings: Warnings, queue: str, result: Result | None) -> None:
+    if result is not None and result["format"] == LOST:
+        why = result["value"].decode().rstrip(".")
+        warnings.warn("result_lost", queue, f"{why[:1].upper()}{why[1:]}.")
 
 
 def _writes_json(codec: Codec) -> bool:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, fields, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from . import _checks
 from ._durations import Duration, from_proto, seconds, span
+from ._unlimited import UNLIMITED, MeantZero
 
 
-class _UnsetInt(int):
+class _UnsetInt(MeantZero):
     """A default that can be told from the same value as an argument."""
 
 
@@ -25,8 +26,9 @@ _ZERO, _DOUBLE = _UnsetInt(0), _UnsetFloat(2.0)
 class RetryPolicy:
     """What happens when a job of a queue fails.
 
-    max_attempts: failures after which it is buried; 0: no limit. backoff_min: the wait after the
-    first failure; it is multiplied by `multiplier` after each further one, up to backoff_max.
+    max_attempts: failures after which it is buried, or "unlimited", which reads back as 0.
+    backoff_min: the wait after the first failure; it is multiplied by `multiplier` after each
+    further one, up to backoff_max.
 
     update_queue takes the parts that you leave out from the policy that the queue follows: its own,
     or else the cluster's default. The empty RetryPolicy() retries at once, without a limit.
@@ -36,6 +38,20 @@ class RetryPolicy:
     backoff_min: Duration = _ZERO
     backoff_max: Duration = _ZERO
     multiplier: float = _DOUBLE
+
+    if TYPE_CHECKING:  # The argument can be a word, but the attribute is always a number.
+
+        def __init__(
+            self,
+            max_attempts: int | Literal["unlimited"] = ...,
+            backoff_min: Duration = ...,
+            backoff_max: Duration = ...,
+            multiplier: float = ...,
+        ) -> None: ...
+
+    def __post_init__(self) -> None:
+        if str(self.max_attempts) == "unlimited":
+            object.__setattr__(self, "max_attempts", UNLIMITED)
 
 
 NEW_CLUSTER_POLICY = RetryPolicy(25, 1.0, 3600.0, 2.0)
@@ -79,7 +95,7 @@ def policy_to_proto(policy: object, name: str = "retry_policy") -> dict[str, Any
 
 def policy_from_proto(policy: Any) -> RetryPolicy:
     return RetryPolicy(
-        policy.max_attempts,
+        policy.max_attempts or UNLIMITED,
         from_proto(policy.backoff_min),
         from_proto(policy.backoff_max),
         (policy.multiplier_percent or 200) / 100,

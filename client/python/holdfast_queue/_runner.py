@@ -9,11 +9,13 @@ from typing import Callable, Optional
 
 from ._chain import Chain
 from ._events import Event
+from ._handler_watch import HandlerWatch
 from ._handlers import Handlers
 from ._job import Job
 from ._job_list import JobList, ListChain
 from ._loop import Loop
 from ._threads import Threads
+from ._warnings import Warnings
 
 OnEnd = Callable[[Job, Optional[BaseException]], None]
 
@@ -24,11 +26,13 @@ class Runner:
     def __init__(
         self,
         handlers: Handlers,
+        warnings: Warnings,
         tell: Callable[[Event], None] | None,
         loop: asyncio.AbstractEventLoop | None,
     ) -> None:
         """loop: for `async def` handlers; None: they get a loop and a thread of their own."""
         self._handlers = handlers
+        self._warnings = warnings
         self._tell = tell
         self._lock = threading.Lock()
         self._threads = Threads()
@@ -37,9 +41,10 @@ class Runner:
 
     def chain(self, job: Job) -> Chain:
         steps = self._handlers.of(job).steps
+        watch = HandlerWatch(self._warnings, job.queue, self._handlers.share_slots)
         if isinstance(job, JobList):
-            return ListChain(steps, job, self._find_loop, self._threads.start)
-        return Chain(steps, job, self._find_loop, self._threads.start)
+            return ListChain(steps, job, self._find_loop, self._threads.start, watch)
+        return Chain(steps, job, self._find_loop, self._threads.start, watch)
 
     def start(self, job: Job, on_end: OnEnd) -> None:
         def ended(error: BaseException | None) -> None:

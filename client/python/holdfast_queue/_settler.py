@@ -14,14 +14,15 @@ from typing import Any, Callable, Optional
 from ._blocked import Blocked
 from ._calls import Calls, identify
 from ._completer import Completer, complete_request
-from ._durations import from_proto, to_proto
+from ._durations import to_proto
 from ._errors import HoldfastError, QueueFull, from_status, lacks_room
 from ._failures import log_failure, recorded_name, to_report
 from ._job import Job
 from ._leases import Leases
 from ._limits import ITEMS_MAX
 from ._options import Options
-from ._outcomes import Backoff, JobTimeout, Retry, Verdict, apply_backoff
+from ._outcomes import Bury, JobTimeout, Retry, Verdict, apply_backoff
+from ._policies import Policies
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
 
 _RESULT_BYTES_MAX = 800 << 10  # of a request; proxies commonly allow 1 MiB
@@ -29,7 +30,6 @@ _STACK_BYTES_MAX = 256 << 10  # The server keeps no more for all jobs of a reque
 _SENDERS_MAX = 4
 _CALL_S = 15.0
 _IDLE_S = 10.0
-_POLICY_S = 60.0  # for how long a queue's policy is kept in mind
 _PATIENCE_S = 60.0  # at least; longer leases may hold for longer
 
 # With the error, if the outcome did not reach the server.
@@ -40,52 +40,6 @@ OnSettled = Callable[[Job, Verdict, Optional[HoldfastError]], None]
 class _Finished:
     job: Job
     verdict: Verdict
-
-
-class Policies:
-    """Whether the server decides about a queue's failed jobs, or the worker. Thread-safe."""
-
-    def __init__(self, calls: Calls, backoff: Backoff) -> None:
-        """backoff: the worker's."""
-        self._calls = calls
-        self._gives_way = not backoff.chosen
-        self._backoff = backoff
-        self._known: dict[str, tuple[float, bool]] = {}
-
-    def decide(self, queue: str) -> bool:
-        known = self._known.get(queue)
-        now = time.monotonic()
-        if known is not None and known[0] > now:
-            return known[1]
-        try:
-            answer = self._calls.call("GetQueue", messages.GetQueueRequest(name=queue), 5.0)
-            policy = answer.retry_policy  # all zeros without one: retried at once, without end
-            waits = from_proto(policy.backoff_min) or from_proto(policy.backoff_max)
-            is_own = not answer.retry_policy_is_default
-            found = bool(policy.max_attempts or waits) and (is_own or self._gives_way)
-        except HoldfastError as error:
-            if error.reason != "NOT_PERMITTED":
-                return False  # Our delay does no harm: a policy's max_attempts still counts.
-            # A token without `inspect` cannot see the policy. Our defaults must not override it.
-            found = self._gives_way
-        self._known[queue] = (now + _POLICY_S, found)
-        return found
-
-    def first_wait(self, queue: str) -> float | None:
-        """Seconds from a job's first failure to its retry. None: that failure may be its last.
-
-        Always asks, because a change counts.
-        """
-        if self._backoff.max_attempts == 1:
-            return None
-        try:
-            answer = self._calls.call("GetQueue", messages.GetQueueRequest(name=queue), 2.0)
-        except HoldfastError:
-            return None
-        policy = answer.retry_policy
-        if policy.max_attempts == 1:
-            return None
-        return from_proto(policy.backoff_min) if self.decide(queue) else self._backoff.delay(1, 0)
 
 
 class Settler:
@@ -111,7 +65,7 @@ class Settler:
         self.completer = Completer(
             self._complete, leases.call_later, self._completed, on_progress, blocked
         )
-        self.policies = Policies(calls, options.backoff)
+        self.policies = Policies(calls, options.backoff, calls.warnings)
         self._changed = threading.Condition()
         self._waiting: dict[tuple[str, float | None], list[_Finished]] = {}
         self._sending: set[Any] = set()  # keys with a call on its way
@@ -168,6 +122,8 @@ class Settler:
                 batch = list(map(self._after_failure, batch, [None, *batch]))
             for alike in _by_request(batch):
                 self._send(alike)
+            if key[0] == "buried":
+                self._after_burials(batch)
             with self._changed:
                 self._sending.discard(key)
                 self._open -= len(batch)
@@ -202,7 +158,20 @@ class Settler:
             log_failure(one.job, verdict.error, with_stack=not (is_shared or is_plain))
         if not self.policies.decide(one.job.queue):
             verdict = apply_backoff(verdict, one.job.failures, self._backoff)
+            if verdict.kind == "buried":
+                self.policies.note_limit(one.job.queue)
         return _Finished(one.job, verdict)
+
+    def _after_burials(self, batch: list[_Finished]) -> None:
+        """Django's backend counts attempts itself, and raises Bury at its limit."""
+        limits = {
+            one.job.queue: error._limit
+            for one in batch
+            if isinstance(error := one.verdict.error, Bury) and error._limit
+        }
+        for queue, limit in limits.items():
+            self.policies.decide(queue)
+            self.policies.note_limit(queue, limit)
 
     def _send(self, batch: list[_Finished]) -> None:
         kind = batch[0].verdict.kind

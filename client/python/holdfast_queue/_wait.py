@@ -9,6 +9,7 @@ from ._checks import wrong_type
 from ._codecs import Codec
 from ._durations import Duration, seconds
 from ._errors import HoldfastError, add_history_hint, too_old
+from ._handler_watch import note_wait
 from ._job_info import JobInfo, to_info
 from ._job_names import check_knows_keys
 from ._progress import Progress
@@ -122,6 +123,8 @@ class Wait:
                     yield _tell(self._on_progress, job.progress)
                 if self._watcher.now() >= self.deadline:
                     raise wait_timeout(self.subject, self.timeout)
+                if job.state != "reserved":  # A running job has its slot.
+                    note_wait(job.queue)
         except HoldfastError as error:
             error.job_id = self.job_id or None
             raise

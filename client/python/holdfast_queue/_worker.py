@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from types import TracebackType
-from typing import Any, Callable, TypeVar
+from typing import Any, Callable, Literal, TypeVar
 
 from . import _checks, _green, _signals
 from ._aio import AsyncClient
@@ -30,28 +30,33 @@ from ._handlers import (
 from ._limits import ITEMS_MAX
 from ._options import Options, WorkerStatus
 from ._outcomes import Backoff
+from ._unlimited import check_zero
 
 # A signal handler can safely do no more than set a flag, so run() looks at it this often.
 _CHECK_S = 0.1
+# A program has this long to handle SIGTERM. Scripts and tests use `with`, and end by themselves.
+_SIGTERM_S = 5.0
+_SIGTERM_IN_BLOCK_S = 60.0
 F = TypeVar("F", bound=Function)
 L = TypeVar("L", bound=ListFunction)
 
 
 def _backoff(
-    max_attempts: int | None, first: Duration | Callable[[int], Duration] | None
+    max_attempts: int | str | None, first: Duration | Callable[[int], Duration] | None
 ) -> Backoff:
-    chosen = max_attempts is not None or first is not None
-    if max_attempts is None:
-        max_attempts = Backoff.max_attempts
-    if first is None:
-        first = Backoff.first
     if callable(first):
         _checks.plain_function(first, "backoff")
-    else:
+    elif first is not None:
         first = seconds(first, "backoff")
-    if max_attempts == float("inf"):
-        max_attempts = 0
-    return Backoff(_checks.whole(max_attempts, "max_attempts"), first, chosen=chosen)
+    has_limit = max_attempts not in (None, "unlimited", float("inf"))
+    attempts = _checks.whole(max_attempts, "max_attempts") if has_limit else 0
+    return Backoff(
+        Backoff.max_attempts if max_attempts is None else attempts,
+        Backoff.first if first is None else first,
+        chosen=max_attempts is not None or first is not None,
+        chosen_attempts=attempts,
+        chosen_wait=first is not None,
+    )
 
 
 def _check_platform(processes: bool) -> None:
@@ -91,7 +96,7 @@ class Worker:
       first failure, which doubles up to a day, 25 % more or less. It can also be a function of the
       number of failures. With neither, the cluster's default policy applies; if it has none, they
       are 25 and 2 s. The cluster's limit of attempts, 25 by default, always applies too, so
-      max_attempts=0 removes only the worker's own limit.
+      max_attempts="unlimited" removes only the worker's own limit.
     - `stop_timeout`: how long close() waits for handlers before it sets job.cancelled.
     - `on_disconnect`: "expire", or "release" to hand jobs out again as soon as the connection
       breaks, although their handlers may still run.
@@ -114,7 +119,8 @@ class Worker:
 
     - Returning None keeps the handler's result. Any other value replaces it.
     - Catching the handler's exception makes the job succeed, unless it was an outcome such as
-      Retry, or the handler had been cancelled. The follow-ups of the failed run are dropped.
+      Retry, or the handler had been cancelled. The follow-ups of the failed run are dropped. It
+      causes the warning error_swallowed, unless the middleware runs the handler again or skips.
     - When a workflow is suspended, run() raises Suspended. Catching it changes nothing.
     - Returning before run() has ended fails the job. So does not calling run(), unless the
       middleware returns or raises Skip.
@@ -155,7 +161,7 @@ class Worker:
         prefetch: int = 0,
         lease: Duration | None = None,
         timeout: Duration = "1h",
-        max_attempts: int | None = None,
+        max_attempts: int | Literal["unlimited"] | None = None,
         backoff: Duration | Callable[[int], Duration] | None = None,
         stop_timeout: Duration = 25,
         on_disconnect: str = "expire",
@@ -184,9 +190,12 @@ class Worker:
         )
         self.handlers = Handlers(seconds(timeout, "timeout"), middleware, queue_concurrency)
         self._client = client.sync if isinstance(client, AsyncClient) else client
+        if max_attempts == 0:
+            check_zero(self._client._warnings, "", "The worker's max_attempts", max_attempts)
         if isinstance(self._client, FakeHoldfast):
             self._client._watcher.workers.insert(0, self)
         self._engines: Engines | None = None
+        self._sigterm_s = _SIGTERM_S
         self._pid = os.getpid()
 
     def job(
@@ -307,8 +316,8 @@ class Worker:
             raise RuntimeError("add handlers before the worker starts")
 
     def start(self) -> None:
-        """Starts working on background threads, until close()."""
-        self._start(None)
+        """Starts working on background threads, until close(). Call that on SIGTERM."""
+        self._start(None).check_sigterm_after(self._sigterm_s)
 
     def _start(self, loop: Any) -> Engines:
         if isinstance(self._client, FakeHoldfast):
@@ -346,6 +355,7 @@ class Worker:
         """
         with _signals.Watch((signal.SIGTERM, signal.SIGINT)) as signals:
             engines = self._start(None)
+            engines.check_sigterm_after(self._sigterm_s)  # Only the main thread gets signals.
             try:
                 while not (signals.received or engines.is_over or engines.lacks_slots):
                     time.sleep(_CHECK_S)
@@ -373,6 +383,7 @@ class Worker:
         numbers = [signal.SIGTERM] if _signals.is_unclaimed(signal.SIGTERM) else []
         with _signals.Watch(numbers) as signals:
             engines = self._start(loop)
+            engines.check_sigterm_after(self._sigterm_s)
             try:
                 while not (signals.received or engines.is_over):
                     await asyncio.sleep(_CHECK_S)
@@ -389,6 +400,7 @@ class Worker:
         return WorkerStatus() if self._engines is None else self._engines.status()
 
     def __enter__(self) -> Worker:
+        self._sigterm_s = _SIGTERM_IN_BLOCK_S
         self.start()
         return self
 

@@ -17,6 +17,7 @@ from typing import Any
 
 from conformance_endings import act_out
 from conformance_features import drive, pair, plain, say, serve
+from conformance_warnings import warn
 
 from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Skip, Unavailable, Worker
 
@@ -121,7 +122,8 @@ def connect(endpoints: str) -> Client:
 
 def main() -> None:
     role, endpoints, queue = sys.argv[1:]
-    logging.basicConfig(format=f"%(asctime)s {role}: %(message)s", level=logging.INFO)
+    if role != "warn":  # Warnings must be visible with default logging.
+        logging.basicConfig(format=f"%(asctime)s {role}: %(message)s", level=logging.INFO)
     with connect(endpoints) as client:
         if role == "fake":
             simulate(FakeHoldfast(), queue)
@@ -133,6 +135,8 @@ def main() -> None:
             WORKERS[role](client, queue)
         elif role == "drive":
             drive(client, queue, sys.stdin)
+        elif role == "warn":
+            warn(client, sys.stdin)
         elif role == "unique":
             added = client.enqueue_with_result(queue, b"", dedup_key="key")
             print(json.dumps({"id": added.id, "duplicate": added.duplicate}))

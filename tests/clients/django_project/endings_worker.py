@@ -9,7 +9,7 @@ from django.core.management import call_command
 
 if __name__ == "__main__":
     _, _, endpoints, queue = sys.argv
-    options = {"ENDPOINTS": endpoints, "MAX_ATTEMPTS": 0, "MODULES": ["endings_tasks"]}
+    options = {"ENDPOINTS": endpoints, "MAX_ATTEMPTS": "unlimited", "MODULES": ["endings_tasks"]}
     backend = {"BACKEND": "holdfast_queue.django.HoldfastBackend", "QUEUES": [], "OPTIONS": options}
     settings.configure(INSTALLED_APPS=["holdfast_queue.django"], TASKS={"default": backend},
                        LANGUAGE_CODE="en", TIME_ZONE="UTC")

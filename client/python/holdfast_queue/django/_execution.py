@@ -124,6 +124,8 @@ def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
         result.errors.append(base.TaskError(exception_class_path=path, traceback=report["stack"]))
         _finish(backend, result, job, Status.FAILED)  # Receivers read sys.exc_info().
         burial = Bury(report["message"])
+        if not (is_done or isinstance(error, Bury)):
+            burial._limit = 'In Django, MAX_ATTEMPTS is the limit, unless it is "unlimited".'
         attach_report(burial, report)
         raise burial from error
     update(result, _return_value=value)

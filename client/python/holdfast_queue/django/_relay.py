@@ -118,6 +118,7 @@ def environment(settings: Settings, connection: Any, token_file: str) -> dict[st
         **_tls_variables(settings.tls),
         "DATABASE_URL": connection_string(connection),
         "HOLDFAST_ENDPOINT": ",".join(settings.client.endpoints),
+        "HOLDFAST_SILENCE_WARNINGS": ",".join(sorted(settings.client._warnings.silenced)),
         "HOLDFAST_TOKEN": "" if token_file else settings.token or "",
         "HOLDFAST_TOKEN_FILE": token_file,
     }

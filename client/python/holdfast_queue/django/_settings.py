@@ -14,6 +14,7 @@ from .. import _checks
 from .._client import CALL_TIMEOUT_S, Client
 from .._durations import seconds
 from .._limits import KEEP_MAX_S
+from .._unlimited import UNLIMITED
 from ..outbox import Outbox
 
 _DEFAULTS: dict[str, Any] = {
@@ -21,6 +22,8 @@ _DEFAULTS: dict[str, Any] = {
     "TOKEN": "",
     "TLS": False,
     "TIMEOUT": CALL_TIMEOUT_S,
+    "WARNINGS": None,
+    "SILENCE_WARNINGS": None,
     "QUEUE_PREFIX": "",
     "KEEP_RESULTS": "1d",
     "MAX_ATTEMPTS": 1,
@@ -47,7 +50,10 @@ class Settings:
         self.keep_s = seconds(self._number("KEEP_RESULTS"), "KEEP_RESULTS")
         if self.keep_s > KEEP_MAX_S:
             raise ValueError("KEEP_RESULTS must be at most 90 days")
-        self.max_attempts = _checks.whole(self._number("MAX_ATTEMPTS"), "MAX_ATTEMPTS")
+        attempts = self._number("MAX_ATTEMPTS")
+        self.max_attempts = (
+            UNLIMITED if attempts == "unlimited" else _checks.whole(attempts, "MAX_ATTEMPTS")
+        )
         self.modules = self._paths("MODULES")
         self.middleware = self._paths("MIDDLEWARE")
         self.database = self._text("OUTBOX_DATABASE")
@@ -59,6 +65,8 @@ class Settings:
             token=self.token,
             tls=self.tls,
             timeout=self._number("TIMEOUT"),
+            warnings=self._value("WARNINGS"),
+            silence_warnings=self._value("SILENCE_WARNINGS"),
         )
 
     def queue(self, name: str) -> str:

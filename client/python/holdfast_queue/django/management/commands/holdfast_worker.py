@@ -15,6 +15,7 @@ from django.db import connections
 from django.utils.module_loading import autodiscover_modules, import_string
 
 from holdfast_queue import HoldfastError, Worker
+from holdfast_queue._unlimited import check_zero
 from holdfast_queue.django._backend import HoldfastBackend, backend_of_command
 from holdfast_queue.django._execution import run_job
 from holdfast_queue.django._isolation import around_middleware
@@ -96,7 +97,7 @@ class Command(BaseCommand):
             importlib.import_module(module)
         try:
             worker = self._create_worker(backend, options)
-        except (ImportError, ImproperlyConfigured, TypeError, ValueError) as error:
+        except (HoldfastError, ImportError, ImproperlyConfigured, TypeError, ValueError) as error:
             raise CommandError(error) from error
         if options["verbosity"] > 0:
             self.stdout.write(f"Running the tasks of {', '.join(worker.handlers.queues)}")
@@ -109,6 +110,7 @@ class Command(BaseCommand):
             raise CommandError(error) from error
 
     def _create_worker(self, backend: HoldfastBackend, options: dict[str, Any]) -> Worker:
+        check_zero(backend.client._warnings, "", "MAX_ATTEMPTS", backend.settings.max_attempts)
         middleware = [import_string(path) for path in backend.settings.middleware]
         queues = _queues(backend, options["queue"] or [])
         worker = Worker(

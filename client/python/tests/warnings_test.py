@@ -1,0 +1,156 @@
+"""The client's settings for warnings, and the warnings of its calls."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import os
+import unittest
+from unittest import mock
+
+from node_case import freeze_streams, main, open_stream, wait_until
+from warnings_case import Logged, WarningsTest
+
+from holdfast_queue import (
+    AsyncClient,
+    Client,
+    FakeHoldfast,
+    HoldfastError,
+    Item,
+    RateLimit,
+    RetryPolicy,
+    Worker,
+)
+from holdfast_queue._warnings import CODES_MAX, Warnings
+
+TOO_LATE = {"delay": "2h", "ttl": "1h"}
+
+
+class SettingsTest(unittest.TestCase):
+    def test_a_wrong_setting_is_named(self) -> None:
+        for mode in ("ignore", True):
+            self.assertRaisesRegex(ValueError, '"warn" or "error"', Client, warnings=mode)
+        for codes in (True, [1]):
+            self.assertRaisesRegex(TypeError, "silence_warnings", Client, silence_warnings=codes)
+        self.assertRaisesRegex(TypeError, "warnings", AsyncClient, Client(), warnings="error")
+        with mock.patch.dict(os.environ, HOLDFAST_WARNINGS="1"):
+            self.assertRaisesRegex(ValueError, "HOLDFAST_WARNINGS", Client)
+
+    @mock.patch.dict(
+        os.environ, HOLDFAST_WARNINGS="error", HOLDFAST_SILENCE_WARNINGS="zero_is_unlimited"
+    )
+    def test_arguments_override_the_variables(self) -> None:
+        logged = Logged(self)
+        Worker(Client(), max_attempts=0)
+        self.assertRaises(HoldfastError, Worker, Client(silence_warnings=[]), max_attempts=0)
+        self.assertEqual(logged.codes, [])
+        Worker(Client(warnings="warn", silence_warnings=""), max_attempts=0)
+        self.assertEqual(logged.codes, ["zero_is_unlimited"])
+
+    def test_unknown_codes_are_logged_within_a_bound(self) -> None:
+        logged, warnings = Logged(self), Warnings("error", ())
+        for number in range(CODES_MAX + 5):
+            warnings.show(f"code_{number}", "", "Two\nlines.")
+        self.assertEqual(logged.lines[0], "warning: Two lines. [code_0]")
+        (last,) = logged.lines[CODES_MAX:]
+        self.assertIn("not shown", last)
+
+    def test_the_fake_models_no_warning_of_the_server(self) -> None:
+        fake = FakeHoldfast(warnings="error")
+        fake.enqueue("mail", 1, **TOO_LATE)
+        self.assertEqual(len(fake.jobs("mail")), 1)
+
+
+class CallsTest(WarningsTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.strict = self.node.client(warnings="error")
+
+    def test_a_stream_logs_and_rejects(self) -> None:
+        freeze_streams(self)
+        streams = [open_stream(hf, self.queue) for hf in (self.hf, self.strict)]
+        before = [stream._sequence for stream in streams]
+        self.hf.enqueue(self.queue, 1, **TOO_LATE)
+        with self.assertRaisesRegex(HoldfastError, "delay_beyond_ttl"):
+            self.strict.enqueue(self.queue, 1, **TOO_LATE)
+        self.assertEqual([stream._sequence - 1 for stream in streams], before)
+        self.assertEqual(self.hf.get_queue(self.queue).counts.delayed, 1)
+        self.expect_codes("delay_beyond_ttl")
+
+    def test_a_rejection_spares_the_other_jobs_of_its_request(self) -> None:
+        with self.strict._producer._changed:  # All three wait for one request.
+            futures = [self.strict.submit(self.queue, one) for one in (1, Item(2, **TOO_LATE), 3)]
+        first, error, last = (future.exception() for future in futures)
+        self.assertEqual((first, error.reason, last), (None, "WARNING_REJECTED", None))
+        self.assertEqual((error.outcome_known, error.retryable), (True, False))
+        self.assertEqual(self.hf.get_queue(self.queue).counts.total_enqueued, 2)
+
+    def test_an_async_client_has_the_settings(self) -> None:
+        async def enqueue() -> None:
+            async with AsyncClient(self.node.endpoint, warnings="error") as hf:
+                await hf.enqueue(self.queue, 1, **TOO_LATE)
+
+        self.assertRaisesRegex(HoldfastError, "delay_beyond_ttl", asyncio.run, enqueue())
+
+    def test_a_returned_queue_has_no_warnings(self) -> None:
+        queue = {"name": self.queue, "retry_policy": {"max_attempts": 3}}
+        changed = self.hf.call("UpdateQueue", queue=queue, update_mask={"paths": ["retry_policy"]})
+        self.expect_codes("retry_without_backoff")
+        self.assertFalse(changed.warnings)
+
+    def test_only_a_backoff_that_nobody_chose_is_missed(self) -> None:
+        kept = self.hf.update_queue(self.queue, retry_policy=RetryPolicy(3))
+        self.assertGreater(kept.retry_policy.backoff_min, 0)
+        self.hf.update_queue(self.queue, retry_policy=RetryPolicy(3, 0, 0))
+        self.hf.update_queue(self.queue, retry_policy=RetryPolicy())
+        self.expect_codes()
+        self.hf.update_queue(self.queue, retry_policy=RetryPolicy(3))
+        self.expect_codes("retry_without_backoff")
+
+    def test_a_retroactive_ttl_reaches_waiting_jobs(self) -> None:
+        self.hf.update_queue(self.queue, ttl="1h")
+        job_id = self.hf.enqueue(self.queue, 1)
+
+        def expiry() -> int:
+            return self.hf.call("Peek", job_id=job_id).job.expire_time.seconds
+
+        before = expiry()
+        with self.assertRaisesRegex(HoldfastError, "ttl_not_retroactive"):
+            self.strict.update_queue(self.queue, ttl="3h")
+        self.strict.update_queue(self.queue, ttl="3h", retroactive_ttl=True)
+        wait_until(lambda: expiry() > before + 3600, "a later expiry")
+
+    def test_a_plain_zero_warns(self) -> None:
+        calls = (
+            lambda hf: hf.update_group(self.queue, "a", max_reserved=0),
+            lambda hf: hf.update_group(self.queue, "a", max_rate=0),
+            lambda hf: hf.update_group(self.queue, "a", max_rate=RateLimit(0)),
+            lambda hf: hf.update_queue(self.queue, retry_policy=RetryPolicy(max_attempts=0)),
+        )
+        for call in calls:
+            pattern = r"\[zero_is_unlimited\] \(WARNING_REJECTED\)"
+            self.assertRaisesRegex(HoldfastError, pattern, call, self.strict)
+        self.assertRaisesRegex(HoldfastError, "NOT_FOUND", self.hf.get_queue, self.queue)
+        for call in calls:
+            call(self.node.client())
+        self.expect_codes(*["zero_is_unlimited"] * len(calls))
+
+    def test_unlimited_is_quiet_and_can_be_sent_back(self) -> None:
+        hf, queue = self.strict, self.queue
+        group = hf.update_group(queue, "a", max_reserved="unlimited", max_rate="unlimited")
+        self.assertEqual((group.max_reserved, group.max_rate), (0, RateLimit(0)))
+        hf.update_group(queue, "b", max_reserved=group.max_reserved, max_rate=group.max_rate)
+        policy = hf.update_queue(queue, retry_policy=RetryPolicy("unlimited")).retry_policy
+        self.assertEqual(policy.max_attempts, 0)
+        hf.update_queue(queue, retry_policy=dataclasses.replace(policy, backoff_min=2))
+        self.assertEqual(Worker(hf, max_attempts="unlimited").options.backoff.max_attempts, 0)
+
+    def test_a_delete_warns_of_a_lost_result(self) -> None:
+        for result, codes in ((1, ()), ({1}, ("result_lost",))):
+            self.hf.enqueue(self.queue, 1)
+            self.strict.delete(self.strict.reserve(self.queue)[0], result=result)
+            self.expect_codes(*codes)
+
+
+if __name__ == "__main__":
+    main()
