@@ -1,11 +1,18 @@
 """Reads code and commands from the documentation, and runs its first programs."""
 
+import contextlib
+import os
 import pathlib
 import re
 import subprocess
+import sys
+import tempfile
 import textwrap
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import IO
+
+from tests.harness.no_warnings import STRICT, check_no_warnings
 
 PATIENCE_S = 60
 
@@ -56,13 +63,27 @@ def check_quotes(blocks: Sequence[str], *files: pathlib.Path) -> None:
         assert any("".join(block.split()) in code for code in sources), f"not in {files}:\n{block}"
 
 
+@contextlib.contextmanager
+def quiet_log() -> Iterator[IO[bytes]]:
+    """A file for a program's standard error. At the end it is printed, and must have no warning."""
+    with tempfile.TemporaryFile() as log:
+        try:
+            yield log
+        finally:
+            log.seek(0)
+            sys.stderr.write(printed := log.read().decode(errors="replace"))
+    check_no_warnings(printed)
+
+
 def expect_mail(
     command: Sequence[str | pathlib.Path],
     environment: Mapping[str, str] | None = None,
     folder: pathlib.Path | None = None,
 ) -> int:
     """Runs a worker until it has handled the example's job. Returns its exit code after SIGTERM."""
-    with subprocess.Popen(command, env=environment, cwd=folder, stdout=subprocess.PIPE) as worker:
+    strict = {**(environment or os.environ), **STRICT}
+    with quiet_log() as log, subprocess.Popen(command, env=strict, cwd=folder,
+                                              stdout=subprocess.PIPE, stderr=log) as worker:
         watchdog = threading.Timer(PATIENCE_S, worker.kill)
         watchdog.start()
         assert worker.stdout is not None

@@ -7,6 +7,7 @@ import subprocess
 
 from tests.clients.cluster import Cluster
 from tests.clients.pages import PATIENCE_S, expect_mail
+from tests.harness.no_warnings import STRICT
 
 
 def check_starter(holdfast: str, language: str, interpreter: str, folder: pathlib.Path) -> None:
@@ -16,7 +17,7 @@ def check_starter(holdfast: str, language: str, interpreter: str, folder: pathli
     assert re.search(r"(?s)RELEASE/holdfast\w*-\d.*CLONE/.*holdfast serve", printed), printed
     producer, worker = sorted(folder.iterdir())
     with Cluster(holdfast, nodes=1) as cluster:
-        environment = {**os.environ, "HOLDFAST_ENDPOINT": cluster.endpoints}
+        environment = {**os.environ, **STRICT, "HOLDFAST_ENDPOINT": cluster.endpoints}
         subprocess.run([interpreter, producer], env=environment, check=True, timeout=PATIENCE_S)
         assert expect_mail([interpreter, worker], environment) == 0
         assert cluster.ask("queue", "get", "mail")["counts"]["total_deleted"] == 1

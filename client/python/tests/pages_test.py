@@ -20,6 +20,7 @@ from typing import Callable
 from node_case import wait_until
 from tests.clients import pages
 from tests.clients.cluster import Cluster
+from tests.harness.no_warnings import STRICT
 
 from holdfast_queue import Client, TemporaryNode
 
@@ -54,8 +55,8 @@ class ExamplesTest(unittest.TestCase):
         then: a condition to wait for first. With it, the result has the rest of the output too.
         """
         code = (EXAMPLES / name).read_text(encoding="utf-8").replace("127.0.0.1:7400", endpoint)
-        with subprocess.Popen(
-            [sys.executable, "-uc", code], stdout=subprocess.PIPE, text=True
+        with pages.quiet_log() as log, subprocess.Popen(
+            [sys.executable, "-uc", code], stdout=subprocess.PIPE, stderr=log, text=True
         ) as process:
             impatience = threading.Timer(PATIENCE_S, process.kill)
             impatience.start()
@@ -129,4 +130,5 @@ class ExamplesTest(unittest.TestCase):
 
 if __name__ == "__main__":
     HOLDFAST = os.path.abspath(sys.argv.pop(1))
+    os.environ.update(STRICT)
     unittest.main()
