@@ -38,6 +38,7 @@ LEVELS = {
     "RotateSubscriberSecretRequest.queue": "kLevelOfPushOptions",  # The whole call is new.
     "Subscriber.match": "kLevelOfPushFilters",
     "ListGroupsRequest.only_overridden": "kLevelOfGroupOverrides",
+    "UpdateQueueRequest.retroactive_ttl": "kLevelOfWarnings",
 }
 # The paths of UpdatePushRequest.update_mask that are new.
 PUSH_PATHS = dict.fromkeys(("send_attributes", "no_retry_statuses", "secret_per_subscriber",
