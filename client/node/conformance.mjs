@@ -9,6 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Client, FakeHoldfast, Worker } from 'holdfast';
 import { endings } from './conformance_endings.mjs';
 import { drive, pair, plain, say, serve } from './conformance_features.mjs';
+import { warn } from './conformance_warnings.mjs';
 
 const SLOW_MS = 3_000; // longer than the suite's lease
 const EVENTS = { done: 'done', failed: 'failed', buried: 'failed', lease_lost: 'lost' };
@@ -92,7 +93,7 @@ async function simulate(fake, queue) {
 }
 
 const [role, endpoints, queue] = process.argv.slice(2);
-const options = { timeout: '60s', onEvent: report };
+const options = { timeout: '60s', onEvent: role === 'warn' ? undefined : report };
 const client =
   endpoints === 'environment' ? Client.fromEnvironment(options) : new Client(endpoints, options);
 if (role === 'fake') {
@@ -103,6 +104,8 @@ if (role === 'fake') {
   await cycle(client);
 } else if (role === 'drive') {
   await drive(client, queue, createInterface({ input: process.stdin }));
+} else if (role === 'warn') {
+  await warn(client, createInterface({ input: process.stdin }));
 } else if (role === 'unique') {
   const { id, duplicate } = await client.enqueueWithResult(queue, '', { dedupKey: 'key' });
   console.log(JSON.stringify({ id, duplicate }));

@@ -41,8 +41,8 @@ export default ts.config(
     },
   },
   {
-    // The comments of Client's methods are the library's reference, so they do not count.
-    files: ['src/client.ts'],
+    // The comments of Client and Job are the library's reference, so they do not count.
+    files: ['src/client.ts', 'src/job.ts'],
     rules: { 'max-lines': ['error', { max: 300, skipComments: true }] },
   },
 );

@@ -9,6 +9,6 @@ new Worker(hf, 'orders', (job) => {
 });
 new Worker(hf, 'shipping', (job) => {
   console.log('shipped', job.data.order);
-  job.followUp('surveys', job.data, { delay: '7d' });
+  job.followUp('surveys', job.data, { group: job.group, delay: '7d' });
 });
 process.once('SIGTERM', () => hf.close());

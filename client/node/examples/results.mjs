@@ -6,6 +6,7 @@ new Worker(hf, 'sums', (job) => {
   job.progress(0.4, 'row 200 of 500');
   return { total: job.data.reduce((a, b) => a + b) };
 });
+process.once('SIGTERM', () => hf.close());
 
 try {
   const { total } = await hf.enqueueAndWait('sums', [1, 2, 3], { timeout: '1m' });

@@ -12,6 +12,7 @@ new Worker(hf, 'video', async (job) => {
   const files = await job.map('transcode', parts);
   return await job.call('publish', files);
 });
+process.once('SIGTERM', () => hf.close());
 
 console.log(await hf.enqueueAndWait('video', 'cat.mp4'));
 await hf.close();

@@ -1,8 +1,9 @@
 // When a failed job is tried again, where its queue has no retry policy: the server would try it
 // again at once, without end.
 
-import { type Span, fromDuration, toMs, toWaitMs } from './duration';
+import { type Span, describe, fromDuration, toMs, toWaitMs } from './duration';
 import type { HoldfastError } from './errors';
+import type { RetryPolicy } from './generated/holdfast/v1/queue';
 import type { Job } from './job';
 import type { Service } from './nodes';
 import type { Verdict } from './verdicts';
@@ -10,18 +11,22 @@ import type { Verdict } from './verdicts';
 /** The wait after the first failure, or a function of how often the job has failed. */
 export type Backoff = Span | ((failures: number) => Span);
 
-/** @internal */
+/**
+ * Only what the program has set.
+ * @internal
+ */
 export interface BackoffOptions {
-  maxAttempts: number;
-  backoff: Backoff;
-  /** The program asked for them. Otherwise they give way to the cluster's default policy. */
-  chosen: boolean;
+  maxAttempts: number | undefined;
+  backoff: Backoff | undefined;
 }
 
-/** @internal */
-export const DEFAULT_BACKOFF = '2s';
-/** @internal */
-export const DEFAULT_MAX_ATTEMPTS = 25;
+interface Policy {
+  serverDecides: boolean;
+  deadLetterQueue?: string | undefined;
+}
+
+const DEFAULT_BACKOFF = '2s';
+const DEFAULT_MAX_ATTEMPTS = 25;
 const WAIT_MS_MAX = 86_400_000;
 const JITTER = 0.25;
 const POLICY_KNOWN_MS = 60_000;
@@ -39,7 +44,7 @@ export function waitMs(backoff: Backoff, failures: number, random: () => number)
 /** @internal */
 export class RetryRules {
   /** By queue, whether the server decides, and since when that is known. */
-  private readonly policies = new Map<string, { known: number; decides: Promise<boolean> }>();
+  private readonly policies = new Map<string, { known: number; policy: Promise<Policy> }>();
 
   constructor(
     private readonly service: Service,
@@ -47,13 +52,24 @@ export class RetryRules {
     private readonly random: () => number = Math.random,
   ) {}
 
+  /** For a subscription: the limit that the program has set, by queue. */
+  limitsOf(queues: readonly string[]): Record<string, number> {
+    const { maxAttempts } = this.options;
+    return maxAttempts ? Object.fromEntries(queues.map((queue) => [queue, maxAttempts])) : {};
+  }
+
   /** Completes a failure: with the wait, or as a burial after the last attempt. */
   async apply(job: Job, verdict: Verdict): Promise<Verdict> {
     if (verdict.kind !== 'fail') return verdict;
-    if (await this.serverDecides(job.queue)) return verdict;
+    const { serverDecides, deadLetterQueue } = await this.policyOf(job);
+    if (serverDecides) return verdict;
     const failures = job.failures + 1;
-    const { maxAttempts, backoff } = this.options;
-    if (maxAttempts > 0 && failures >= maxAttempts) return { kind: 'bury', error: verdict.error };
+    const { maxAttempts = DEFAULT_MAX_ATTEMPTS, backoff = DEFAULT_BACKOFF } = this.options;
+    if (maxAttempts > 0 && failures >= maxAttempts) {
+      const detail = `The worker's maxAttempts is ${maxAttempts}.`;
+      if (deadLetterQueue) job.logWarning('worker_skips_dead_letters', detail);
+      return { kind: 'bury', error: verdict.error };
+    }
     if (verdict.delayMs !== undefined) return verdict;
     try {
       return { ...verdict, delayMs: waitMs(backoff, failures, this.random) };
@@ -80,26 +96,42 @@ export class RetryRules {
     );
   }
 
-  private serverDecides(queue: string): Promise<boolean> {
+  private policyOf(job: Job): Promise<Policy> {
+    const { queue: name } = job;
     const now = performance.now();
-    const known = this.policies.get(queue);
-    if (known !== undefined && now - known.known < POLICY_KNOWN_MS) return known.decides;
-    const decides = this.service.call('getQueue', { name: queue }).then(
-      ({ retryPolicy, retryPolicyIsDefault }) => {
+    const known = this.policies.get(name);
+    if (known !== undefined && now - known.known < POLICY_KNOWN_MS) return known.policy;
+    // The worker's defaults give way to the cluster's default policy.
+    const chosen = this.options.maxAttempts !== undefined || this.options.backoff !== undefined;
+    const policy = this.service.call('getQueue', { name }).then(
+      ({ retryPolicy = {}, retryPolicyIsDefault, deadLetterQueue }): Policy => {
         // A policy of defaults is none: retry at once, without end.
-        const waits = fromDuration(retryPolicy?.backoffMin) + fromDuration(retryPolicy?.backoffMax);
-        if (!retryPolicy?.maxAttempts && waits === 0) return false;
-        return !retryPolicyIsDefault || !this.options.chosen;
+        const waits = fromDuration(retryPolicy.backoffMin) + fromDuration(retryPolicy.backoffMax);
+        const isEmpty = !retryPolicy.maxAttempts && waits === 0;
+        const serverDecides = !isEmpty && (!retryPolicyIsDefault || !chosen);
+        if (serverDecides) this.warnIfIgnored(job, retryPolicy);
+        return { serverDecides, deadLetterQueue };
       },
-      (error: unknown) => {
+      (error: unknown): Policy => {
         // A token without `inspect` cannot see the policy. Our defaults must not override it.
-        if ((error as HoldfastError).reason === 'NOT_PERMITTED') return !this.options.chosen;
+        if ((error as HoldfastError).reason === 'NOT_PERMITTED') return { serverDecides: !chosen };
         // Unknown. With a wait, the policy of the queue still limits the attempts.
-        this.policies.delete(queue);
-        return false;
+        this.policies.delete(name);
+        return { serverDecides: false };
       },
     );
-    this.policies.set(queue, { known: now, decides });
-    return decides;
+    this.policies.set(name, { known: now, policy });
+    return policy;
+  }
+
+  private warnIfIgnored(job: Job, { maxAttempts: limit = 0, backoffMin }: RetryPolicy): void {
+    const firstMs = fromDuration(backoffMin);
+    const { maxAttempts = limit, backoff = firstMs } = this.options;
+    if (maxAttempts !== limit) {
+      const detail = `The queue's maxAttempts is ${limit || 'unlimited'}`;
+      job.logWarning('worker_retries_ignored', `${detail}, not ${maxAttempts || 'unlimited'}.`);
+    } else if (typeof backoff === 'function' || toMs(backoff, 'backoff') !== firstMs) {
+      job.logWarning('worker_retries_ignored', `The queue's backoffMin is ${describe(firstMs)}.`);
+    }
   }
 }

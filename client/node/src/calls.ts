@@ -68,7 +68,7 @@ export function toCallSetup(parent: Job, options: CallOptions | undefined): Call
 
 /** @internal */
 export function toChildSpec(parent: Job, queue: string, item: unknown, setup: CallSetup): JobSpec {
-  const { spec } = encodeItem(item, setup.shared, parent.encoder);
+  const { spec } = encodeItem(queue, item, setup.shared, parent.encoder);
   if (spec.dedupKey) throw new TypeError(`dedupKey: ${NO_DEDUP}`);
   checkNewJob(queue, spec);
   return spec;

@@ -19,7 +19,9 @@ import type { Step, WorkResult } from './generated/holdfast/v1/job';
 import type { Job } from './job';
 import { checkNewJob } from './job_rules';
 import { toAttributes } from './job_spec';
+import { hasGuardedNumbers } from './json_numbers';
 import { type Suspension, Unfinished } from './verdicts';
+import type { Warn } from './warning_log';
 
 /** A child has so long to stop after its job's signal. */
 const KILL_AFTER_MS = 1_000;
@@ -49,7 +51,10 @@ function inheritedFlags(): string[] {
 function decode(job: Job): (ToChild & { holdfast: 'job' })['decoded'] {
   if (job.isUnreadJson) return undefined;
   try {
-    return { data: job.data };
+    const { data, encoder } = job;
+    // A structured clone would read the large numbers.
+    const needsBody = hasGuardedNumbers(data) && kindOf(encoder.codec) !== 'other';
+    return needsBody ? { body: toBody(data, encoder.codec) } : { data };
   } catch (error) {
     return { error: packError(error) };
   }
@@ -103,6 +108,8 @@ export class Child {
   private followUps: FollowUps | undefined;
   private suspension: Suspension | undefined;
   private job: Job | undefined;
+  /** Outlives the job, because work that a handler left behind can still cause a warning. */
+  private warn: Warn | undefined;
   private encoded: WorkResult | undefined;
   private crash: Error | undefined;
   private killer: NodeJS.Timeout | undefined;
@@ -136,6 +143,7 @@ export class Child {
   async run(job: Job): Promise<unknown> {
     const { signal } = job;
     this.job = job;
+    this.warn = job.encoder.giveWarning;
     job.encoded = undefined;
     const cancel = (): void => {
       this.send({ holdfast: 'cancel', reason: packError(signal.reason) });
@@ -195,6 +203,7 @@ export class Child {
     else if (message?.holdfast === 'followUps') this.followUps = message;
     else if (message?.holdfast === 'suspended') this.suspension = message.suspension;
     else if (message?.holdfast === 'step') this.store(message.id, message.step);
+    else if (message?.holdfast === 'warning') this.warn?.(...message.warning);
     else if (message?.holdfast === 'report') this.job?.note(message.relayed);
     else if (message?.holdfast === 'returned') this.take()?.resolve(message.result);
     else if (message?.holdfast === 'threw') this.take()?.reject(unpackError(message.error));

@@ -18,10 +18,13 @@ import { type Report, logEvent } from './events';
 import { serializeExactly } from './exact_copy';
 import type { WorkResult } from './generated/holdfast/v1/job';
 import { type Handler, callHandler, inNewContext, toHandler } from './handler';
+import { checkEnd } from './handler_end';
+import { watchStart } from './handler_start';
 import { Job } from './job';
 import { Relay } from './progress';
 import { encodeResult, unencodable } from './results';
 import { verdictIn } from './verdicts';
+import type { Warn } from './warning_log';
 
 interface HandlerModule {
   default?: unknown;
@@ -44,6 +47,7 @@ function standInCodec({ decoded, codec }: ToChild & { holdfast: 'job' }): Codec 
   if (decoded === undefined) return PLAIN_JSON;
   const decode = (): unknown => {
     if ('data' in decoded) return decoded.data;
+    if ('body' in decoded) return (codec === 'typed' ? TypedJson : PLAIN_JSON).decode(decoded.body);
     throw Object.assign(new Error(), decoded.error.fields);
   };
   if (codec === 'plain') return { ...PLAIN_JSON, decode };
@@ -106,6 +110,7 @@ async function run(handler: Handler, job: Job): Promise<void> {
     send({ holdfast: 'threw', error: packError(result) });
     return;
   }
+  if (!job.suspended) checkEnd(job, { kind: 'done' });
   const encoded = encode(job, result);
   try {
     send({ holdfast: 'returned', result, encoded });
@@ -120,6 +125,8 @@ const report: Report = (event) => {
   if (event.job?.ended) logEvent(event);
 };
 
+const log: Warn = (...warning) => send({ holdfast: 'warning', warning });
+
 function serve(handler: Handler, codec: Codec | undefined): void {
   let cancellation = new Cancellation();
   process.on('message', (message: ToChild) => {
@@ -129,6 +136,7 @@ function serve(handler: Handler, codec: Codec | undefined): void {
       const job = new Job(message.job, cancellation, {
         codec: codec ?? standInCodec(message),
         report,
+        warningLog: { log },
       });
       job.reporter = new Relay((relayed) => {
         if (!job.ended) send({ holdfast: 'report', relayed });
@@ -161,6 +169,6 @@ export async function main(url: string, load: (url: string) => Promise<unknown>)
   if (typeof exported.default !== 'function') {
     throw new TypeError(`the default export of ${url} is not a function`);
   }
-  serve(toHandler(exported.default as Handler), exported.codec);
+  serve(watchStart(toHandler(exported.default as Handler), []), exported.codec);
   send({ holdfast: 'ready' });
 }

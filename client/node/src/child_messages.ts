@@ -16,6 +16,7 @@ import {
   leavesWork,
   verdictIn,
 } from './verdicts';
+import type { Warn } from './warning_log';
 
 /** A pipe that carries nothing. Its end tells a child that the worker is gone. */
 export const LIFELINE_FD = 4;
@@ -45,8 +46,8 @@ export type ToChild =
       facts: Pick<Job, 'origin' | 'endedBatch' | 'needsResult'>;
       /** The codec of the worker's client. A child has the first two, and cannot get another. */
       codec: 'plain' | 'typed' | 'other';
-      /** Undefined: the body is plain JSON that nobody has read. */
-      decoded: { data: unknown } | { error: PackedError } | undefined;
+      /** Undefined: the body is plain JSON that nobody has read. `body`: the data, encoded again. */
+      decoded: { data: unknown } | { body: Buffer } | { error: PackedError } | undefined;
       /** A text: why workflows cannot run. */
       steps: readonly Step[] | string;
     }
@@ -66,6 +67,7 @@ export type FromChild =
   /** The worker responds with `stored`. */
   | { holdfast: 'step'; id: number; step: Step }
   | { holdfast: 'suspended'; suspension: Suspension }
+  | { holdfast: 'warning'; warning: Parameters<Warn> }
   | { holdfast: 'report'; relayed: Relayed }
   | {
       holdfast: 'returned';

@@ -12,6 +12,7 @@ import { type HoldfastError, closedError } from './errors';
 import { type Report, guarded } from './events';
 import type { Duration } from './generated/google/protobuf/duration';
 import type { JobSpec } from './generated/holdfast/v1/job';
+import { checkWait } from './handler_start';
 import { KEEP_MS } from './history_commands';
 import { encodeItem, encodeItems } from './item';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, refuseJobName } from './job_spec';
@@ -21,7 +22,7 @@ import type { LoopSetup } from './loop_setup';
 import { type RequestOf, type ResponseOf, type UnaryMethod, checkCall } from './methods';
 import { Nodes, type Service } from './nodes';
 import { LATE_MS, Polls } from './polls';
-import { type EnqueueResult, Producer, type ProducerLimits } from './producer';
+import { type BulkCall, type EnqueueResult, Producer, type ProducerLimits } from './producer';
 import { TaskCommands } from './task_commands';
 import { type Tracing, toTracing } from './tracing';
 import { optional, tagOf, toFlag, toFunction, toText, wholeNumber } from './values';
@@ -32,6 +33,8 @@ import {
   type Watch,
   resultOf,
 } from './waits';
+import type { Warn } from './warning_log';
+import { Warnings } from './warnings';
 import { WorkLoop } from './work_loop';
 import type { Worker } from './worker';
 
@@ -68,6 +71,10 @@ export class Client extends TaskCommands {
   /** @internal */
   readonly tracing: Tracing;
   /** @internal */
+  readonly warningLog: Warnings;
+  /** @internal */
+  readonly giveWarning: Warn;
+  /** @internal */
   protected readonly waits: Waits;
   private readonly endpoints: Endpoint[];
   private readonly credentials: Credentials;
@@ -101,6 +108,8 @@ export class Client extends TaskCommands {
       bytesMax: wholeNumber(maxBufferedBytes, 'maxBufferedBytes', 1, 2 ** 40),
     };
     this.report = guarded(optional(toFunction, options.onEvent, 'onEvent'));
+    this.warningLog = new Warnings(options);
+    this.giveWarning = this.warningLog.check;
     this.waits = new Waits(() => this.watch(), this.codec);
   }
 
@@ -173,7 +182,8 @@ export class Client extends TaskCommands {
     ...more: never[]
   ): Promise<EnqueueResult> {
     refuseJobName(data, options, more);
-    return this.send(toText(queue, 'queue'), this.prepare(data, ENQUEUE_OPTIONS.read(options)));
+    const name = toText(queue, 'queue');
+    return this.send(name, this.prepare(name, data, ENQUEUE_OPTIONS.read(options)));
   }
 
   /**
@@ -190,7 +200,8 @@ export class Client extends TaskCommands {
     const { signal, onProgress, ...set } = ENQUEUE_AND_WAIT_OPTIONS.read(options);
     refuseJobName(data, options && { ...options, signal: undefined, onProgress: undefined }, []);
     const name = toText(queue, 'queue');
-    const { spec, timeout } = encodeItem(data, set, this);
+    const { spec, timeout } = encodeItem(name, data, set, this);
+    checkWait(name, this.warningLog.log);
     const waitMs = optional(toMs, timeout, 'timeout');
     const keepMs = Math.max(KEEP_MS, Math.min(waitMs ?? 0, KEEP_MS_MAX));
     spec.keepFinished = toDuration(Math.max(keepMs, fromDuration(spec.keepFinished)));
@@ -242,7 +253,8 @@ export class Client extends TaskCommands {
       return {
         one: async (data, options) => {
           refuseJobName(data, options, []);
-          return this.send(target, this.prepare(data, ENQUEUE_OPTIONS.read(options)), producer);
+          const job = this.prepare(target, data, ENQUEUE_OPTIONS.read(options));
+          return this.send(target, job, producer);
         },
         many: (items, options) => this.sendMany(target, items, options, producer),
       };
@@ -299,6 +311,7 @@ export class Client extends TaskCommands {
     const { followLeaders } = this;
     return new Nodes(this.endpoints, this.credentials, this.timeoutMs, this.report, {
       followLeaders,
+      warnings: this.warningLog,
     });
   }
 
@@ -308,8 +321,8 @@ export class Client extends TaskCommands {
     return (this.polls ??= new Polls(this.service, this.timeoutMs)).watch();
   }
 
-  private prepare(item: unknown, shared: EnqueueOptions): Prepared {
-    const { spec, timeout } = encodeItem(item, shared, this);
+  private prepare(queue: string, item: unknown, shared: EnqueueOptions): Prepared {
+    const { spec, timeout } = encodeItem(queue, item, shared, this);
     return { spec, timeoutMs: optional(toMs, timeout, 'timeout') ?? this.timeoutMs };
   }
 
@@ -320,8 +333,11 @@ export class Client extends TaskCommands {
     producer?: Producer,
   ): Promise<EnqueueResult[]> {
     const shared = ENQUEUE_OPTIONS.read(options);
-    const jobs = encodeItems(items, shared, (item) => this.prepare(item, shared));
-    const settled = await Promise.allSettled(jobs.map((job) => this.send(name, job, producer)));
+    const jobs = encodeItems(items, shared, (item) => this.prepare(name, item, shared));
+    const bulk = this.warningLog.rejected === '' ? undefined : {};
+    const settled = await Promise.allSettled(
+      jobs.map((job) => this.send(name, job, producer, bulk)),
+    );
     const added = settled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
     if (added.length === jobs.length) return added;
     const results = settled.map((one) =>
@@ -337,6 +353,7 @@ export class Client extends TaskCommands {
     queue: string,
     { spec, timeoutMs }: Prepared,
     producer?: Producer,
+    bulk?: BulkCall,
   ): Promise<EnqueueResult> {
     // While workers close, their handlers may still add jobs.
     if (this.over) return Promise.reject(closedError('the client'));
@@ -344,7 +361,7 @@ export class Client extends TaskCommands {
       (request, options) => this.service.call('enqueue', request, options),
       this.limits,
     );
-    return (producer ?? this.producer).add(queue, spec, timeoutMs);
+    return (producer ?? this.producer).add(queue, spec, timeoutMs, bulk);
   }
 
   private async end(): Promise<void> {

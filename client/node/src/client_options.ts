@@ -35,6 +35,14 @@ export interface ClientOptions {
   openTelemetry?: OpenTelemetryApi | undefined;
   /** By default problems are written to standard error. */
   onEvent?: (event: HoldfastEvent) => void;
+  /**
+   * `warn` writes each warning to standard error, once for each queue. With `error`, meant for tests
+   * and scripts, such a call rejects with `WARNING_REJECTED` before it changes anything. By default
+   * HOLDFAST_WARNINGS, or else `warn`.
+   */
+  warnings?: 'warn' | 'error' | undefined;
+  /** The codes that are neither logged nor rejected. By default HOLDFAST_SILENCE_WARNINGS. */
+  silenceWarnings?: readonly string[] | undefined;
 }
 
 /** Other libraries' ways to ask for TLS, and the parts of `tls` outside their object. */
@@ -84,6 +92,8 @@ export const CLIENT_OPTIONS = new OptionNames<ClientOptions>(
     'inject',
     'openTelemetry',
     'onEvent',
+    'warnings',
+    'silenceWarnings',
   ],
   CLIENT_HINTS,
 );

@@ -1,7 +1,7 @@
 // How the data of a job becomes its body, and back.
 
 import { types } from 'node:util';
-import { guardWholeNumbers } from './json_numbers';
+import { parseGuarded } from './json_numbers';
 import { type Extension, toJsonText } from './json_text';
 import { show } from './values';
 
@@ -39,10 +39,7 @@ function toBuffer(bytes: Uint8Array): Buffer {
  */
 export const PLAIN_JSON: Codec = {
   encode: (value) => copyOfBytes(value) ?? Buffer.from(toJsonText(value)),
-  decode(bytes) {
-    const text = bytes.toString('utf8');
-    return guardWholeNumbers(JSON.parse(text), text);
-  },
+  decode: (bytes) => parseGuarded(bytes.toString('utf8'), JSON.parse),
 };
 
 /** @internal */
@@ -122,8 +119,7 @@ export class TypedJson implements Codec {
   }
 
   static decode(bytes: Uint8Array): unknown {
-    const text = toBuffer(bytes).toString('utf8');
-    return guardWholeNumbers(revive(JSON.parse(text)), text);
+    return parseGuarded(toBuffer(bytes).toString('utf8'), (text) => revive(JSON.parse(text)));
   }
 
   encode(value: unknown): Buffer {

@@ -45,6 +45,8 @@ export class Connection implements StreamOwner {
   private failures = 0;
   private ticks = 0;
   private told = false;
+  /** A warning never rejects a reconnection. */
+  private hasSubscribed = false;
   private timer: NodeJS.Timeout | undefined;
   private flushDue = false;
   private closed = false;
@@ -69,7 +71,7 @@ export class Connection implements StreamOwner {
     this.inUse = stream;
     this.ticks = 0;
     stream
-      .open(this.follower?.queue)
+      .open(this.follower?.queue, this.hasSubscribed ? '' : this.nodes.warnings.rejected)
       .catch((error: unknown) => this.ended(stream, error as HoldfastError));
   }
 
@@ -118,6 +120,8 @@ export class Connection implements StreamOwner {
   }
 
   received(stream: WorkStream, response: WorkResponse): void {
+    this.hasSubscribed = true;
+    this.nodes.warnings.received('work', response);
     // The window comes first, and once.
     if (stream === this.inUse && response.window !== undefined) {
       this.failures = 0;
@@ -139,8 +143,9 @@ export class Connection implements StreamOwner {
       this.nodes.moveFrom(stream.node);
       // The server ends a stream when its token expires. The next stream may have a fresh one.
       const expired = stream.answered && error?.code === 'UNAUTHENTICATED';
+      if (error?.reason === 'WARNING_REJECTED') this.conversation.refused(error);
       // After an error at a named leader, the configured endpoints decide whether it counts.
-      if (stream.node.isHinted) this.connect();
+      else if (stream.node.isHinted) this.connect();
       else if (error && FINAL_CODES.has(error.code) && !expired) this.conversation.refused(error);
       else if (!this.closed) this.connectAgain(stream, error);
     }

@@ -9,7 +9,7 @@ import { connect as connectSecurely } from 'node:tls';
 import { tlsLikeChannel } from './channel';
 import type { Credentials } from './credentials';
 import { type Endpoint, toText } from './endpoints';
-import type { Rpc } from './rpc';
+import { REJECT_WARNINGS, type Rpc } from './rpc';
 
 export interface Target {
   endpoint: Endpoint;
@@ -18,6 +18,8 @@ export interface Target {
   path: string;
   /** Only the server watches it. */
   deadlineMs: number;
+  /** The codes of the warnings that fail a message. */
+  rejected?: string;
 }
 
 export interface Receiver {
@@ -76,6 +78,7 @@ export class Duplex implements Rpc {
       te: 'trailers',
       'grpc-timeout': `${target.deadlineMs}m`,
       ...(authorization === undefined ? {} : { authorization }),
+      ...(target.rejected ? { [REJECT_WARNINGS]: target.rejected } : {}),
     });
     for (const part of [this.socket, this.session, this.stream]) {
       part.on('error', (error: Error) => this.end(error.message));

@@ -41,9 +41,10 @@ export function encodeFollowUp(
 ): FollowUpMessage {
   const { joinBatch, ...shared } = OPTIONS.read(options);
   refuseJobName(data, { ...options, joinBatch: undefined }, []);
+  const name = toText(queue, 'queue');
   return {
-    queue: toText(queue, 'queue'),
-    job: encodeItem(data, shared, encoder).spec,
+    queue: name,
+    job: encodeItem(name, data, shared, encoder).spec,
     joinBatch: optional(toFlag, joinBatch, 'joinBatch'),
   };
 }

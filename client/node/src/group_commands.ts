@@ -35,7 +35,7 @@ export interface GroupInfo {
 
 /** `'unlimited'` lifts the queue's limit for this group. With `'inherit'`, it applies again. */
 export interface UpdateGroupOptions {
-  /** Replaces the queue's `groupMaxReserved`. As there, 0 also means no limit. */
+  /** Replaces the queue's `groupMaxReserved`. */
   maxReserved?: number | 'unlimited' | 'inherit' | undefined;
   /** Replaces the queue's `groupMaxRate`. */
   maxRate?: RateLimit | 'unlimited' | 'inherit' | undefined;
@@ -144,6 +144,11 @@ export abstract class GroupCommands extends QueueCommands {
       maxReserved: toOverride(set.maxReserved, 'maxReserved', toUint64, 0n),
       maxRate: toOverride(set.maxRate, 'maxRate', toRate, {}),
     };
+    const isZero = overrides.maxReserved === 0n && Number(set.maxReserved) === 0;
+    if (isZero || overrides.maxRate?.jobs === 0) {
+      const detail = `The group ${show(group)} gets a ${isZero ? 'maxReserved' : 'maxRate'} of 0.`;
+      this.giveWarning('zero_is_unlimited', toText(queue, 'queue'), detail);
+    }
     const mask = Object.keys(set).map((name) => (name === 'maxRate' ? 'max_rate' : 'max_reserved'));
     return this.overrideGroup(queue, group, overrides, mask);
   }

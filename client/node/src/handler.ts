@@ -3,6 +3,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { types } from 'node:util';
 import { describeError } from './error_text';
+import { checkEnd } from './handler_end';
 import type { Job } from './job';
 import { awaitWork } from './returned_work';
 import { toFunction } from './values';
@@ -105,7 +106,7 @@ export async function callHandler(handler: Handler, job: Job): Promise<unknown> 
     try {
       result = await new Promise((resolve, reject) => {
         job.unwind = resolve;
-        awaitWork(handler(job)).then(resolve, reject);
+        awaitWork(handler(job), job).then(resolve, reject);
       });
       unlessCancelled(result, job);
     } catch (error) {
@@ -154,6 +155,9 @@ export async function runHandler(handler: Handler, job: Job): Promise<Verdict> {
     verdict = verdictAfter(error, job);
   }
   if (job.suspension !== undefined) return job.suspension;
-  if (verdict !== undefined && verdict.kind !== 'done') return verdict;
-  return { kind: 'done', result: job.toResult(verdict === undefined ? value : undefined) };
+  if (verdict === undefined || verdict.kind === 'done') {
+    verdict = { kind: 'done', result: job.toResult(verdict === undefined ? value : undefined) };
+  }
+  // The verdict of an abandoned handler has no effect.
+  return job.ended ? verdict : checkEnd(job, verdict);
 }

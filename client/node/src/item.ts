@@ -1,12 +1,14 @@
 // The items of a bulk enqueue, and their own options.
 
 import type { Codec } from './codec';
-import { describeError } from './error_text';
+import { checkSpans } from './doubtful_values';
+import { describeError, isError } from './error_text';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, toAttributes, toJobSpec } from './job_spec';
 import { warnOnce } from './options';
 import { fromTypedMessages, toTypedMessages } from './typed_attributes';
 import { show } from './values';
+import type { Warn } from './warning_log';
 
 /** Found on the items of every copy of this package. */
 const ITEM = Symbol.for('holdfast.item');
@@ -61,10 +63,13 @@ export type Inject = (attributes: Record<string, string>) => void;
 export interface Encoder {
   readonly codec: Codec;
   readonly inject?: Inject | undefined;
+  /** May throw, to reject the job. */
+  readonly giveWarning: Warn;
 }
 
 /** @internal */
 export function encodeItem(
+  queue: string,
   item: unknown,
   shared: EnqueueOptions,
   encoder: Encoder,
@@ -74,6 +79,7 @@ export function encodeItem(
   encoder.inject?.(attributes);
   // Not a spread: see `withId` in nodes.ts.
   const spec = toJobSpec(data, Object.assign({}, options, { attributes }), encoder.codec);
+  checkSpans(options, queue, encoder.giveWarning);
   return { spec, timeout: options.timeout };
 }
 
@@ -91,7 +97,7 @@ export function encodeItems<T>(
   const drops = (shared.dedupKey ?? '') !== '' && shared.onRepeat !== 'replace';
   const encoded: T[] = [];
   let [count, sharingKey] = [0, 0];
-  let error: TypeError | undefined;
+  let error: Error | undefined;
   for (const item of toItems(items)) {
     if (drops && sharesKey(item) && ++sharingKey > 1) {
       throw new TypeError(
@@ -109,7 +115,8 @@ export function encodeItems<T>(
       if (error === undefined) encoded.push(encode(item));
     } catch (cause) {
       const message = `item ${count}: ${describeError(cause).message}; no item was added`;
-      error = new TypeError(message, { cause });
+      const isWarning = isError(cause) && 'reason' in cause && cause.reason === 'WARNING_REJECTED';
+      error = isWarning ? cause : new TypeError(message, { cause });
     }
     count += 1;
   }

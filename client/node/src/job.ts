@@ -11,6 +11,7 @@ import { type FollowUpOptions, append, encodeFollowUp } from './follow_ups';
 import type { FollowUp, Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
 import type { Encoder } from './item';
 import { checkNewJob } from './job_rules';
+import { setOrigin } from './json_numbers';
 import { type Relayed, type Reporter, deliver, toReported } from './progress';
 import { encodeResult } from './results';
 import {
@@ -20,13 +21,18 @@ import {
   fromTypedMessages,
   toTypedMessages,
 } from './typed_attributes';
+import type { Warn } from './warning_log';
+import type { WarningCode } from './warning_table';
 import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from './workflow_info';
 
 /**
  * What a job needs of its client or worker.
  * @internal
  */
-export type JobHost = Encoder & { readonly report?: Report };
+export interface JobHost extends Omit<Encoder, 'giveWarning'> {
+  readonly report?: Report;
+  readonly warningLog: { readonly log: Warn };
+}
 
 export class Job<T = unknown> extends DurableJob {
   /** Below 2^53. */
@@ -74,6 +80,12 @@ export class Job<T = unknown> extends DurableJob {
    * @internal
    */
   ended = false;
+  /** @internal */
+  hasSucceeded = false;
+  /** @internal Set if its handler has started work in this turn of the event loop. */
+  hasWorkLeft: (() => boolean) | undefined;
+  /** @internal Its record or its parent gets the result. */
+  readonly keepsResult: boolean;
   /**
    * It keeps a record, or a later enqueue with its dedup key may ask for one.
    * @internal
@@ -103,7 +115,7 @@ export class Job<T = unknown> extends DurableJob {
   private parsed: { data: T } | undefined;
 
   /** @internal */
-  constructor(message: JobMessage, cancellation: Cancellation, { codec, inject, report }: JobHost) {
+  constructor(message: JobMessage, cancellation: Cancellation, host: JobHost) {
     super();
     this.id = Number(message.id);
     this.queue = message.queue ?? '';
@@ -124,9 +136,11 @@ export class Job<T = unknown> extends DurableJob {
     this.createdAt = fromTimestamp(message.createTime) ?? new Date(0);
     this.leaseMs = fromDuration(message.leaseDuration);
     this.needsResult = Boolean(message.keepsRecord || message.dedupKey);
+    this.keepsResult = Boolean(message.keepsRecord || message.parentId);
     this.cancellation = cancellation;
-    this.encoder = { codec, inject };
-    this.report = report;
+    // A warning never fails a job.
+    this.encoder = { codec: host.codec, inject: host.inject, giveWarning: host.warningLog.log };
+    this.report = host.report;
   }
 
   /**
@@ -142,7 +156,7 @@ export class Job<T = unknown> extends DurableJob {
    * The body, decoded when first read. Without a codec, throws a SyntaxError unless it is JSON.
    *
    * Reading a field with an integer that JavaScript would round throws a RangeError. To accept the
-   * rounding, call `JSON.parse(job.body)`.
+   * rounding, call `JSON.parse(job.body)`. Logging or enqueueing the data keeps the exact digits.
    */
   get data(): T {
     return this.decode();
@@ -175,6 +189,7 @@ export class Job<T = unknown> extends DurableJob {
    * longer one that `touch` has set.
    */
   progress(fraction: number | null | undefined, text?: string): void {
+    this.warnIfDone('progress');
     this.note({ progress: toReported(fraction, text) });
   }
 
@@ -221,7 +236,9 @@ export class Job<T = unknown> extends DurableJob {
 
   /** @internal */
   decode(): T {
-    this.parsed ??= { data: this.encoder.codec.decode(this.body) as T };
+    if (this.parsed !== undefined) return this.parsed.data;
+    this.parsed = { data: this.encoder.codec.decode(this.body) as T };
+    setOrigin(this.parsed.data, this.queue, this.encoder.giveWarning);
     return this.parsed.data;
   }
 
@@ -283,8 +300,19 @@ export class Job<T = unknown> extends DurableJob {
     return `job ${this.id} of ${this.queue}`;
   }
 
+  /** @internal */
+  logWarning(code: WarningCode, detail: string): void {
+    this.encoder.giveWarning(code, this.queue, detail);
+  }
+
+  private warnIfDone(what: string): void {
+    if (!this.hasSucceeded) return;
+    this.logWarning('work_left_running', `Job ${this.id} reported ${what} after its end.`);
+  }
+
   private refuseIfEnded(what: string): void {
     if (!this.ended) return;
+    this.warnIfDone(what);
     throw new Error(`the handler of ${this.describe()} has ended: it is too late for ${what}`);
   }
 }

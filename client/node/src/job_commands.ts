@@ -13,9 +13,10 @@ import { type Lease, failureOf, leasesOf, nameFor } from './lease_argument';
 import { LEASE_MS_MAX } from './limits';
 import { OptionNames } from './options';
 import { Pacer, type Reporter } from './progress';
-import { encodeResult } from './results';
+import { checkResult, encodeResult } from './results';
 import { StepCommands } from './step_commands';
 import { numeric, oneOf, optional, toFlag, toList, toText, toUint32, toUint64 } from './values';
+import type { WarningLog } from './warning_log';
 
 export interface ReserveOptions {
   /** 1 to 1000; by default 1. */
@@ -98,6 +99,8 @@ const KICKED_PER_CALL = 1_000;
 export abstract class JobCommands extends StepCommands {
   /** @internal */
   abstract readonly inject: Inject | undefined;
+  /** @internal */
+  abstract readonly warningLog: WarningLog;
 
   /** Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. */
   async kick(queue: string, maxJobs: number): Promise<number> {
@@ -168,6 +171,7 @@ export abstract class JobCommands extends StepCommands {
     const leases = leasesOf(lease);
     if ((lease as Partial<Job>).followUps?.length) return this.complete(lease, [], { result });
     const results = result === undefined ? [] : [encodeResult(result, this.codec)];
+    checkResult(results[0], (lease as Partial<Job>).queue ?? '', this.warningLog.log);
     const request = { ...leases, results, worker: nameFor(lease, result) };
     throwFirst((await this.service.call('delete', request)).results);
   }
@@ -189,7 +193,9 @@ export abstract class JobCommands extends StepCommands {
       throw new TypeError("result: only a job that is done has one, so the mode must be 'delete'");
     }
     const all = ending === 'delete' ? [...((lease as Partial<Job>).followUps ?? [])] : [];
-    toList(followUps, 'followUps', (one, name) => append(all, toFollowUp(one, name, this)));
+    // A warning never rejects a completion.
+    const encoder = { codec: this.codec, inject: this.inject, giveWarning: this.warningLog.log };
+    toList(followUps, 'followUps', (one, name) => append(all, toFollowUp(one, name, encoder)));
     const failure = failureOf(lease, error);
     const request = {
       lease: held,
@@ -200,6 +206,7 @@ export abstract class JobCommands extends StepCommands {
       result: resultBeside(all, encodeResult(result, this.codec)),
       worker: nameFor(lease, result),
     };
+    checkResult(request.result, (lease as Partial<Job>).queue ?? '', this.warningLog.log);
     throwFirst((await this.service.call('complete', request)).results);
   }
 

@@ -6,8 +6,8 @@ import { OptionNames } from './options';
 import { toText, toUint64 } from './values';
 
 /**
- * Names a job for as long as its queue remembers the key. With `dedupScope: 'done'`, that is until
- * the job is finished or buried.
+ * Names the key's newest unfinished job. With a `dedupScope`, the key names its job only within that
+ * scope.
  */
 export interface JobKey {
   queue: string;

@@ -1,7 +1,9 @@
 // Writes JSON, and refuses the values that JSON.stringify would change or drop without a word.
 
+import { randomUUID } from 'node:crypto';
 import { types } from 'node:util';
 import { hasOnlyNamedItems, hidesContents, isGoogleProtobuf, isInvalid } from './hidden_contents';
+import { withDigits, writesDigits } from './json_numbers';
 import { show, tagOf } from './values';
 
 /**
@@ -51,6 +53,8 @@ function adviceFor(value: unknown): string {
 }
 
 class Converter {
+  /** Begins each string that stands for a large number. Undefined: there is none. */
+  mark: string | undefined;
   private readonly path: (string | number)[] = [];
   private readonly ancestors: object[] = [];
 
@@ -64,7 +68,10 @@ class Converter {
     if (special !== undefined) return special;
     const toJson = (Object(given) as { toJSON?: unknown }).toJSON;
     let value: unknown = given;
-    if (typeof toJson === 'function') value = toJson.call(given, String(this.path.at(-1) ?? ''));
+    const isGuarded = toJson !== undefined && writesDigits(toJson);
+    if (typeof toJson === 'function' && !isGuarded) {
+      value = toJson.call(given, String(this.path.at(-1) ?? ''));
+    }
     if (value === null && isInvalid(given)) {
       const what = `an invalid date of type ${typeOf(given)}`;
       throw new TypeError(`${this.where()}: JSON cannot represent ${what}`);
@@ -76,9 +83,14 @@ class Converter {
     if (typeof value !== 'object' || value === null) throw this.refusal(value);
     if (this.ancestors.includes(value)) throw new TypeError(`${this.where()} contains itself`);
     this.ancestors.push(value);
-    const copy = Array.isArray(value) ? this.items(value) : this.fields(value);
+    const marked = isGuarded ? this.markNumbers(value) : value;
+    const copy = Array.isArray(marked) ? this.items(marked) : this.fields(marked);
     this.ancestors.pop();
     return copy;
+  }
+
+  private markNumbers(value: object): object {
+    return withDigits(value, (digits) => (this.mark ??= randomUUID()) + digits);
   }
 
   private items(value: unknown[]): unknown[] {
@@ -126,5 +138,8 @@ class Converter {
  * @internal
  */
 export function toJsonText(data: unknown, extension?: Extension): string {
-  return JSON.stringify(new Converter(extension).convert(data ?? null));
+  const converter = new Converter(extension);
+  const text = JSON.stringify(converter.convert(data ?? null));
+  const { mark } = converter;
+  return mark === undefined ? text : text.replace(new RegExp(`"${mark}(-?\\d+)"`, 'g'), '$1');
 }

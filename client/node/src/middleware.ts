@@ -8,6 +8,7 @@
 //   throws                                 fails, and a handler that still runs gets its signal
 
 import { setImmediate } from 'node:timers';
+import { describeError } from './error_text';
 import { type Handler, callHandler } from './handler';
 import type { Job } from './job';
 import { awaitWork } from './returned_work';
@@ -20,8 +21,8 @@ import { Unfinished, leavesWork, verdictIn } from './verdicts';
  *   value replaces it.
  * - If the job is being suspended, `next` resolves with undefined, and `job.suspended` is true.
  * - If the handler returns after its signal, `next` rejects with the signal's reason.
- * - Catching the handler's error makes the job succeed, unless it was an outcome such as Retry, the
- *   signal had fired, or the handler's process had died.
+ * - Catching the handler's error makes the job succeed with a warning, unless it was an outcome
+ *   such as Retry, the signal had fired, or the handler's process had died.
  * - If the middleware returns without waiting for `next`, the job ends as the handler does.
  * - If it never calls `next`, the job fails. To delete the job on purpose, return Skip.
  * - If it throws, the job fails, and a handler that is still running gets its signal.
@@ -130,6 +131,8 @@ async function runAround(around: Middleware, inner: Step, job: Job): Promise<unk
     // Middleware may forgive an exception, but not a handler that was cut short or asks for more.
     const cutShort = leavesWork(error) || job.cancellation.reason !== undefined;
     if (!seen || cutShort || verdictIn(error) !== undefined) throw error;
+    const type = describeError(error).type.slice(0, 100) || 'a value';
+    job.logWarning('error_swallowed', `The handler of job ${job.id} threw ${type}.`);
     return result;
   }
 }

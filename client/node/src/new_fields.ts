@@ -163,6 +163,9 @@ function inUpdateQueueRequest(m: UpdateQueueRequest, known: number): Found {
   if (known < 6 && m.expectedRevision) {
     return { name: 'expectedRevision', level: 6, field: 'expected_revision' };
   }
+  if (known < 8 && m.retroactiveTtl) {
+    return { name: 'retroactiveTtl', level: 8, field: 'retroactive_ttl' };
+  }
   return undefined;
 }
 

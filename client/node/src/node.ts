@@ -40,6 +40,8 @@ interface NodeOptions {
   routes?: Routes | undefined;
   /** Another node has named it as a leader. */
   isHinted?: boolean;
+  /** The codes of the warnings that fail a call. */
+  rejected?: string;
 }
 
 export class Node {
@@ -47,6 +49,7 @@ export class Node {
   readonly isHinted: boolean;
   readonly hints: NodeHints;
   private readonly failuresMax: number;
+  private readonly rejected: string;
   private channel: Channel | undefined;
   private failures = 0;
   private readonly pollConnections: Node[] = [];
@@ -60,11 +63,12 @@ export class Node {
   constructor(
     readonly endpoint: Endpoint,
     private readonly credentials: Credentials,
-    { failuresMax = FAILURES_MAX, routes, isHinted = false }: NodeOptions,
+    { failuresMax = FAILURES_MAX, routes, isHinted = false, rejected = '' }: NodeOptions,
   ) {
     this.failuresMax = failuresMax;
     this.hints = new NodeHints(routes, credentials, () => this.open().getChannel());
     this.isHinted = isHinted;
+    this.rejected = rejected;
     this.name = toText(endpoint);
   }
 
@@ -156,9 +160,9 @@ export class Node {
   }
 
   /** Opens a Work stream, without a deadline. `queue`: whose leader it follows. */
-  async work(queue?: string): Promise<WorkCall> {
+  async work(queue?: string, rejected?: string): Promise<WorkCall> {
     const { requestType, responseType } = HoldfastDefinition.methods.work;
-    const metadata = toMetadata(await this.credentials.authorization(), queue);
+    const metadata = toMetadata(await this.credentials.authorization(), queue, rejected);
     const call = this.open().makeBidiStreamRequest(
       pathOf('work'),
       (request: WorkRequest) => toBytes(requestType, request),
@@ -236,7 +240,7 @@ export class Node {
     const rpc = startRpc(
       channel.getChannel(),
       pathOf(method),
-      toMetadata(authorization),
+      toMetadata(authorization, '', this.rejected),
       codec,
       listener,
     );
@@ -255,6 +259,7 @@ export class Node {
       credentials,
       path: pathOf('enqueueStream'),
       deadlineMs: DEADLINE_MS,
+      rejected: this.rejected,
     };
     try {
       this.enqueues = new EnqueueStream((stream) => new Duplex(target, stream));

@@ -21,6 +21,7 @@ import { takesRequestId, takesSlot } from './methods';
 import { Node, type RequestOf, type ResponseOf, type UnaryMethod } from './node';
 import { RequestSlot } from './request_slot';
 import { Routes } from './routes';
+import type { Warnings } from './warnings';
 
 /** A wait for an answer. It can span calls, as when jobs wait behind an earlier enqueue. */
 export interface Delay {
@@ -117,6 +118,7 @@ export class Nodes implements Service {
   readonly size: number;
   /** The leaders that nodes have named. Undefined: this client does not follow them. */
   readonly routes: Routes | undefined;
+  readonly warnings: Warnings;
   private readonly nodes: Node[];
   private at = 0;
   private closed = false;
@@ -126,10 +128,12 @@ export class Nodes implements Service {
     credentials: Credentials,
     private readonly timeoutMs: number,
     private readonly report: Report,
-    { followLeaders }: { followLeaders: boolean },
+    { followLeaders, warnings }: { followLeaders: boolean; warnings: Warnings },
   ) {
+    this.warnings = warnings;
+    const { rejected } = warnings;
     const connect = (endpoint: Endpoint, isHinted: boolean): Node =>
-      new Node(endpoint, credentials, { routes: this.routes, isHinted });
+      new Node(endpoint, credentials, { routes: this.routes, isHinted, rejected });
     credentials.warnIfExposed(endpoints);
     // A token in plaintext goes only where the user has sent it.
     if (followLeaders && !credentials.exposesToken) {
@@ -166,7 +170,9 @@ export class Nodes implements Service {
     const slot = needsSlot ? RequestSlot.take() : undefined;
     const chosen = slot && Object.assign({}, options, { requestId: slot.nextId(), inSlot: true });
     try {
-      return await this.repeat(method, request, chosen ?? options);
+      const response = await this.repeat(method, request, chosen ?? options);
+      this.warnings.received(method, response);
+      return response;
     } finally {
       slot?.free();
     }

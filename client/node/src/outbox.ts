@@ -11,10 +11,14 @@ import { type EnqueueOptions, refuseJobName, sizeOf } from './job_spec';
 import { OptionNames } from './options';
 import { toTracing } from './tracing';
 import { optional, show, toText } from './values';
+import { Warnings } from './warnings';
 
 export interface OutboxOptions extends Pick<ClientOptions, 'codec' | 'inject' | 'openTelemetry'> {
   /** `name` or `schema.name`, in lower case. By default `holdfast_outbox`. */
   table?: string;
+  /** As for a Client. They apply to the warnings that need no server. */
+  warnings?: ClientOptions['warnings'];
+  silenceWarnings?: ClientOptions['silenceWarnings'];
 }
 
 export type OutboxJobOptions = Omit<EnqueueOptions, 'timeout' | 'typedAttributes'>;
@@ -29,6 +33,8 @@ const OPTIONS = new OptionNames<OutboxOptions>('Outbox', [
   'codec',
   'inject',
   'openTelemetry',
+  'warnings',
+  'silenceWarnings',
 ]);
 const JOB_OPTIONS = new OptionNames<EnqueueOptions>('enqueue', JOB_OPTION_NAMES, JOB_HINTS);
 const BYTES_MAX = 128 << 20;
@@ -115,6 +121,7 @@ export class Outbox {
     this.encoder = {
       codec: optional(toCodec, options.codec, 'codec') ?? PLAIN_JSON,
       inject: toTracing(options).inject,
+      giveWarning: new Warnings(options).check,
     };
   }
 
@@ -131,8 +138,8 @@ export class Outbox {
   ): Promise<void> {
     checkClient(client);
     refuseJobName(data, options, more);
-    const { spec } = encodeItem(data, JOB_OPTIONS.read(options), this.encoder);
     const name = toText(queue, 'queue');
+    const { spec } = encodeItem(name, data, JOB_OPTIONS.read(options), this.encoder);
     checkNewJob(name, spec);
     await this.write(client, name, [spec]);
   }
@@ -149,7 +156,7 @@ export class Outbox {
     const name = toText(queue, 'queue');
     checkNewJob(name, {});
     const specs = encodeItems(items, shared, (item) => {
-      const { spec } = encodeItem(item, shared, this.encoder);
+      const { spec } = encodeItem(name, item, shared, this.encoder);
       checkNewJob(name, spec);
       return spec;
     });

@@ -38,7 +38,16 @@ export type EnqueueCall = (
   options: CallOptions,
 ) => Promise<EnqueueResponse>;
 
+/**
+ * Shared by the jobs of one call, which a warning rejects together.
+ * @internal
+ */
+export interface BulkCall {
+  rejection?: HoldfastError;
+}
+
 interface Pending {
+  bulk: BulkCall | undefined;
   queue: string;
   spec: JobSpec;
   bytes: number;
@@ -52,6 +61,15 @@ interface Pending {
 
 /** Proxies commonly allow 1 MiB. */
 const BYTES_PER_MESSAGE = 900 << 10;
+
+function byCall(batch: Pending[]): Pending[][] {
+  const calls: Pending[][] = [];
+  for (const [i, job] of batch.entries()) {
+    if (job.bulk !== undefined && job.bulk === batch[i - 1]?.bulk) calls.at(-1)?.push(job);
+    else calls.push([job]);
+  }
+  return calls;
+}
 
 /** @internal */
 export class Producer {
@@ -75,12 +93,13 @@ export class Producer {
   ) {}
 
   /** Resolves when the job is on disk on a majority of the nodes. */
-  add(queue: string, spec: JobSpec, timeoutMs: number): Promise<EnqueueResult> {
+  add(queue: string, spec: JobSpec, timeoutMs: number, bulk?: BulkCall): Promise<EnqueueResult> {
     if (this.closed) return Promise.reject(closedError('the client'));
     return new Promise((resolve, reject) => {
       const deadline = performance.now() + timeoutMs;
       const bytes = sizeOf(spec);
       const job: Pending = {
+        bulk,
         queue,
         spec,
         bytes,
@@ -140,6 +159,7 @@ export class Producer {
     for (;;) {
       const batch = this.takeBatch(queue);
       if (batch.length === 0) break;
+      for (const job of batch) if (job.bulk?.rejection) this.refuse(job, job.bulk.rejection);
       const open = batch.filter((job) => !job.settled);
       if (open.length > 0) await this.sendBatch(queue, open, delay);
       for (const job of batch) this.bytes -= job.bytes;
@@ -158,6 +178,9 @@ export class Producer {
       if (count > 0 && (count === ITEMS_MAX || bytes > BYTES_PER_MESSAGE)) break;
       count += 1;
     }
+    // A call that may be rejected starts the next message, rather than lose only its second half.
+    const cut = buffer[count]?.bulk;
+    if (cut !== undefined) count = buffer.findIndex((job) => job.bulk === cut) || count;
     const rest = buffer.slice(count);
     if (rest.length > 0) this.buffers.set(queue, rest);
     else this.buffers.delete(queue);
@@ -175,8 +198,31 @@ export class Producer {
       delay.cause = undefined;
       batch.forEach((job, i) => this.answer(job, results[i]));
     } catch (error) {
+      if (error instanceof HoldfastError && error.reason === 'WARNING_REJECTED') {
+        return this.afterRejection(queue, batch, error, delay);
+      }
       const others = this.withoutInvalid(batch, error);
       if (others.length > 0) return this.sendBatch(queue, others, delay);
+    }
+  }
+
+  /** A warning rejects a whole message. Sends each call again alone, so that only its own fails. */
+  private async afterRejection(
+    queue: string,
+    batch: Pending[],
+    error: HoldfastError,
+    delay: Delay,
+  ): Promise<void> {
+    const calls = byCall(batch);
+    if (calls.length === 1) {
+      if (batch[0]?.bulk) batch[0].bulk.rejection = error;
+      for (const job of batch) this.refuse(job, error);
+      return;
+    }
+    for (const job of batch) job.sent = false;
+    for (const call of calls) {
+      const open = call.filter((job) => !job.settled);
+      if (open.length > 0) await this.sendBatch(queue, open, delay);
     }
   }
 

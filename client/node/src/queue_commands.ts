@@ -1,5 +1,6 @@
 // The calls for queues: their options, counts and pauses.
 
+import { checkSpans } from './doubtful_values';
 import { type Span, fromTimestamp, optionalDuration } from './duration';
 import { QUEUE_HINTS } from './foreign_options';
 import type { Queue, QueueCounts as CountsMessage } from './generated/holdfast/v1/queue';
@@ -8,8 +9,9 @@ import type { Service } from './nodes';
 import { fromField, toField } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';
 import { OptionNames } from './options';
-import { completePolicy, queueBeforeUpdate } from './retry_policy';
+import { checkPolicy, completePolicy, queueBeforeUpdate } from './retry_policy';
 import { oneOf, optional, toFlag, toList, toText, wholeNumber } from './values';
+import type { Warn } from './warning_log';
 
 export type { RateLimit } from './option_kinds';
 export type { QueueOptions } from './option_table';
@@ -55,6 +57,11 @@ export interface UpdateQueueOptions extends QueueOptions {
    * edit the `labels` from `getQueue` and pass its `revision`. If that fails, read the queue again.
    */
   expectedRevision?: number;
+  /**
+   * Also applies the queue's `ttl` to the jobs that it already has, counted from their enqueue,
+   * unless they have their own. A shorter ttl can expire them at once.
+   */
+  retroactiveTtl?: boolean;
 }
 
 export interface PurgeOptions {
@@ -89,7 +96,7 @@ const STATES: Readonly<Record<JobState | 'finished', StateMessage>> = {
 const NAMES = Object.keys(OPTION_TABLE) as (keyof QueueOptions)[];
 const OPTIONS = new OptionNames<UpdateQueueOptions>(
   'updateQueue',
-  [...NAMES, 'groupOrdered', 'expectedRevision'],
+  [...NAMES, 'groupOrdered', 'expectedRevision', 'retroactiveTtl'],
   QUEUE_HINTS,
 );
 const PURGE_OPTIONS = new OptionNames<PurgeOptions>('purgeQueue', ['forgetDedupKeys']);
@@ -164,6 +171,8 @@ function maskOf(options: QueueOptions): string[] {
 export abstract class QueueCommands {
   /** @internal */
   abstract get service(): Service;
+  /** @internal */
+  abstract readonly giveWarning: Warn;
 
   async getQueue(name: string): Promise<QueueInfo> {
     return toInfo(await this.service.call('getQueue', { name: toText(name, 'queue') }));
@@ -171,7 +180,7 @@ export abstract class QueueCommands {
 
   /** Sets the given options and leaves the others. Creates the queue if necessary. */
   async updateQueue(name: string, options: UpdateQueueOptions): Promise<QueueInfo> {
-    const { expectedRevision, ...given } = OPTIONS.readStrictly(options);
+    const { expectedRevision, retroactiveTtl, ...given } = OPTIONS.readStrictly(options);
     const revision = optional(wholeNumber, expectedRevision, 'expectedRevision', 1, 2 ** 53 - 1);
     const set = withOrder(given);
     if (set.groupFailure === 'wait' && given.groupFailure === undefined) {
@@ -179,8 +188,15 @@ export abstract class QueueCommands {
       if (before !== undefined && toInfo(before).groupFailure === 'stop') delete set.groupFailure;
     }
     const queue = toMessage(toText(name, 'queue'), set);
+    checkSpans(set, queue.name ?? '', this.giveWarning);
+    if (set.retryPolicy) checkPolicy(set.retryPolicy, queue.name ?? '', this.giveWarning);
     queue.retryPolicy &&= await completePolicy(this.service, queue.name ?? '', queue.retryPolicy);
-    const request = { queue, updateMask: maskOf(set), expectedRevision: BigInt(revision ?? 0) };
+    const request = {
+      queue,
+      updateMask: maskOf(set),
+      expectedRevision: BigInt(revision ?? 0),
+      retroactiveTtl: optional(toFlag, retroactiveTtl, 'retroactiveTtl'),
+    };
     return toInfo(await this.service.call('updateQueue', request));
   }
 

@@ -6,6 +6,7 @@ import { describeError } from './error_text';
 import { ResultFormat, type WorkResult } from './generated/holdfast/v1/job';
 import { RESULT_BYTES_MAX } from './limits';
 import { toText } from './values';
+import type { Warn } from './warning_log';
 /** @internal */
 export const NO_RESULT: WorkResult = { format: ResultFormat.NONE };
 const REASON_LENGTH_MAX = 300;
@@ -19,6 +20,15 @@ export function lostResult(why: string): WorkResult {
 export function unencodable(error: unknown): WorkResult {
   const why = describeError(error).message.replace(/^data\b/, 'result');
   return lostResult(`the result could not be encoded: ${why}`);
+}
+
+/**
+ * Warns if the result is lost.
+ * @internal
+ */
+export function checkResult(result: WorkResult | undefined, queue: string, warn: Warn): void {
+  if (result?.format !== ResultFormat.LOST) return;
+  warn('result_lost', queue, `${String(result.value).replace(/^the /, 'The ')}.`);
 }
 
 function encode(value: unknown, codec: Codec): WorkResult {

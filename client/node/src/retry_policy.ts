@@ -1,6 +1,7 @@
 // Retry policies of queues. The server sets a policy as a whole, so the parts that a program leaves
 // out are filled in here, as the command line does it.
 
+import { checkMaxAttempts, toMaxAttempts } from './doubtful_values';
 import { type Span, fromDuration, optionalDuration, toDuration } from './duration';
 import { HoldfastError } from './errors';
 import { POLICY_HINTS } from './foreign_options';
@@ -8,11 +9,12 @@ import type { RetryPolicy as PolicyMessage } from './generated/holdfast/v1/queue
 import type { Queue } from './generated/holdfast/v1/queue';
 import type { Service } from './nodes';
 import { OptionNames } from './options';
-import { numeric, optional, show, toObject, toUint32 } from './values';
+import { numeric, optional, show, toObject } from './values';
+import type { Warn } from './warning_log';
 
 /** Parts that are not set come from the policy that the queue follows now. */
 export interface RetryPolicy {
-  /** Failures after which a job is buried. 0: no limit. */
+  /** Failures after which a job is buried. Infinity: no limit, which `getQueue` shows as 0. */
   maxAttempts?: number;
   /** The wait after the first failure. 0: none. */
   backoffMin?: Span;
@@ -52,7 +54,7 @@ export function toPolicy(policy: RetryPolicy): PolicyMessage {
   // Only `{}` is the empty policy. `{ maxAttempts: undefined }` must not remove the backoff.
   if (Object.keys({ ...policy, ...set }).length === 0) return {};
   return {
-    maxAttempts: optional(toUint32, set.maxAttempts, 'maxAttempts'),
+    maxAttempts: optional(toMaxAttempts, set.maxAttempts, 'maxAttempts'),
     backoffMin: optionalDuration(set.backoffMin, 'backoffMin'),
     backoffMax: optionalDuration(set.backoffMax, 'backoffMax'),
     multiplierPercent: optional(toPercent, set.multiplier, 'multiplier'),
@@ -67,6 +69,13 @@ export function fromPolicy(policy: PolicyMessage): RetryPolicy {
     backoffMax: fromDuration(policy.backoffMax),
     multiplier: (policy.multiplierPercent ?? 0) / 100,
   };
+}
+
+/** @internal */
+export function checkPolicy(policy: RetryPolicy, queue: string, warn: Warn): void {
+  // `getQueue` gives all parts, with 0 for no limit, and a program may send them back.
+  if (OPTIONS.known.every((name) => policy[name] !== undefined)) return;
+  checkMaxAttempts(policy.maxAttempts, queue, warn);
 }
 
 /** Turns these failures of a call into undefined. */

@@ -2,6 +2,8 @@
 
 import { isContainer, isObject, objectsIn, withValues } from './containers';
 import { isError } from './error_text';
+import { checkSkip } from './handler_end';
+import type { Job } from './job';
 import { checkFunction, endOf, hasMethod, ifLazyIterator, ifLazyStream } from './other_work';
 import { tagOf } from './values';
 import { leavesWork, verdictIn } from './verdicts';
@@ -111,11 +113,17 @@ function together(errors: unknown[]): unknown {
 /**
  * Awaits `returned` and every promise inside it, also after one has rejected. Resolves with a value
  * that has their results in their places. Rejects if one of them does, or if there is lazy work or
- * a verdict inside, and with an AggregateError for several.
+ * a verdict inside, and with an AggregateError for several. `job`: that of the handler.
  * @internal
  */
-export async function awaitWork(returned: unknown): Promise<unknown> {
-  const root: unknown = await returned;
+export async function awaitWork(returned: unknown, job?: Job): Promise<unknown> {
+  let root: unknown;
+  try {
+    root = await returned;
+  } catch (error) {
+    if (job !== undefined) checkSkip(job, error);
+    throw error;
+  }
   if (verdictIn(root) !== undefined) return root;
   if (typeof root === 'function') checkFunction(root);
   if (!isObject(root)) return root;

@@ -84,10 +84,16 @@ export function startRpc<T>(
   };
 }
 
-/** `authorization`: the value of that header. `queue`: asks for its hint in the response. */
-export function toMetadata(authorization: string | undefined, queue = ''): Metadata {
+export const REJECT_WARNINGS = 'holdfast-reject-warnings';
+
+/**
+ * `authorization`: the value of that header. `queue`: asks for its hint in the response.
+ * `rejected`: the codes of the warnings that fail the call.
+ */
+export function toMetadata(authorization: string | undefined, queue = '', rejected = ''): Metadata {
   const metadata = new Metadata();
   if (authorization !== undefined) metadata.set('authorization', authorization);
   if (/^[!-~]{1,200}$/.test(queue)) metadata.set('holdfast-queue', queue);
+  if (rejected !== '') metadata.set(REJECT_WARNINGS, rejected);
   return metadata;
 }

@@ -1,5 +1,6 @@
 // The calls for recurring jobs.
 
+import { checkSpans } from './doubtful_values';
 import {
   type Span,
   fromDuration,
@@ -120,6 +121,7 @@ export abstract class ScheduleCommands extends JobCommands {
     const set = OPTIONS.read(options);
     if (set.runAt !== undefined)
       throw new TypeError("putSchedule has no option 'runAt': use 'start'");
+    checkSpans(set, toText(queue, 'queue'), this.giveWarning);
     const { schedule } = await this.service.call('putSchedule', {
       ...keyOf(queue, name),
       timing: toTiming(set),

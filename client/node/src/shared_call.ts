@@ -4,6 +4,7 @@ import { types } from 'node:util';
 import { Cancellation, type CancelledBy } from './cancellation';
 import type { WorkResult } from './generated/holdfast/v1/job';
 import { inNewContext, verdictAfter } from './handler';
+import { checkEnd } from './handler_end';
 import type { HeldJob } from './held_job';
 import type { Job } from './job';
 import type { ManyJobs } from './loop_setup';
@@ -91,7 +92,7 @@ export class SharedCall implements Running {
       return { kind: 'done', result: this.resultOf(job, ending.value, places.get(job)) };
     };
     for (const held of this.jobs) held.decide();
-    return new Map(this.jobs.map((held) => [held, verdictOf(held.job)]));
+    return new Map(this.jobs.map((held) => [held, checkEnd(held.job, verdictOf(held.job))]));
   }
 
   /** The handler has stopped because a job was cancelled or lost, as with `throwIfAborted`. */

@@ -5,6 +5,7 @@ import { describeError } from './error_text';
 import { isNoChild, runHandler } from './handler';
 import type { HeldJob } from './held_job';
 import type { OneJob } from './loop_setup';
+import type { PrefetchCheck } from './prefetch_check';
 import { RunningJobs } from './running_jobs';
 import type { Loop, Slots } from './slots';
 import type { Verdict } from './verdicts';
@@ -22,6 +23,7 @@ export class SingleSlots implements Slots {
   constructor(
     private readonly loop: Loop,
     private readonly calls: OneJob,
+    private readonly prefetched: PrefetchCheck,
   ) {
     this.running = new RunningJobs(loop.options, loop.options.report);
   }
@@ -67,6 +69,8 @@ export class SingleSlots implements Slots {
   }
 
   tick(blockedMs: number): void {
+    if (this.loop.options.prefetch > 0 && this.waiting[0])
+      this.prefetched.waits(this.waiting[0].job);
     for (const held of this.running.tick(blockedMs)) {
       const { suspension, signal } = held.job;
       void this.loop.conclude(held, suspension ?? { kind: 'fail', error: signal.reason });

@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Span, describe, toMs } from './duration';
 import { OptionNames } from './options';
 import { HOW_TO_GET_A_SERVER, serverProgram } from './server_program';
+import { noteTest } from './signal_check';
 import { type DrainResult, type NodeDrainOptions, TestClock } from './test_clock';
 import { optional, toFlag, toList, toText } from './values';
 import type { Worker } from './worker';
@@ -122,6 +123,7 @@ export async function startTemporaryNode(options?: TemporaryNodeOptions): Promis
   const timeoutMs = toMs(set.timeout ?? '60s', 'timeout');
   const keptDir = optional(toText, set.dataDir, 'dataDir');
   const hasClock = toFlag(set.testClock ?? false, 'testClock');
+  noteTest();
 
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-node-'));
   const dataDir = keptDir ?? join(folder, 'data');

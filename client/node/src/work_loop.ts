@@ -13,6 +13,7 @@ import { HeldJob, type Holder, notify } from './held_job';
 import type { Leases } from './leases';
 import type { LoopSetup } from './loop_setup';
 import type { Nodes } from './nodes';
+import { PrefetchCheck } from './prefetch_check';
 import { ABANDONED_MAX, type RunningJobs } from './running_jobs';
 import { Runs } from './runs';
 import { Settlements, settleAlone } from './settlements';
@@ -66,7 +67,9 @@ export class WorkLoop implements Conversation, Loop {
       (held) => this.giveBack(held),
       () => this.slots.pump(),
     );
-    this.slots = isSingle ? new SingleSlots(this, calls) : new SharedSlots(this, calls);
+    this.slots = isSingle
+      ? new SingleSlots(this, calls, new PrefetchCheck(nodes))
+      : new SharedSlots(this, calls);
     this.running = this.slots.running;
     const mayWait = (): boolean => !this.over && !this.isStopOverdue;
     this.completions = new Completions(nodes, options, mayWait, () => this.connection.flush());
@@ -142,7 +145,8 @@ export class WorkLoop implements Conversation, Loop {
     const health = healthNews(stream, this.running);
     if (!stream.subscribed) {
       stream.subscribed = true;
-      return { subscribe: subscribeMessage(this.options, credits), health };
+      const maxAttempts = this.options.rules.limitsOf(this.options.queues);
+      return { subscribe: { ...subscribeMessage(this.options, credits), maxAttempts }, health };
     }
     const settlements = this.settlements.take(stream);
     const stopPushing = (stopping || stream.follows) && !stream.askedToStop;

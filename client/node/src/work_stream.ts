@@ -42,9 +42,9 @@ export class WorkStream {
     private readonly owner: StreamOwner,
   ) {}
 
-  /** `queue`: whose leader it follows. */
-  async open(queue?: string): Promise<void> {
-    const call = await this.node.work(queue);
+  /** `queue`: whose leader it follows. `rejected`: the warnings that fail the subscription. */
+  async open(queue: string | undefined, rejected: string): Promise<void> {
+    const call = await this.node.work(queue, rejected);
     if (this.over) {
       call.on('error', () => undefined);
       call.cancel();

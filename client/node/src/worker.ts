@@ -7,6 +7,7 @@ import type { Handler } from './handler';
 import { ForManyJobs, type JobsHandler, type JobsWorkerOptions } from './jobs_handler';
 import type { Lane } from './loop_setup';
 import { OptionNames } from './options';
+import { AFTER_RUN_MS, AFTER_START_MS, checkSignalsLater } from './signal_check';
 import { watchSignals } from './signals';
 import { tagOf, toFlag } from './values';
 import type { WorkLoop } from './work_loop';
@@ -86,6 +87,7 @@ export class Worker<T = unknown> {
       };
     });
     this.start(client);
+    this.checkSignals(AFTER_START_MS);
   }
 
   /**
@@ -118,6 +120,7 @@ export class Worker<T = unknown> {
     const set = RUN_OPTIONS.read(tagOf(options) === 'Object' ? options : undefined);
     const handles = toFlag(set.handleSignals ?? false, 'handleSignals');
     const unwatch = handles ? watchSignals(() => void this.close()) : undefined;
+    this.checkSignals(AFTER_RUN_MS);
     for (const loop of this.loops) loop.watchForBlocks('kill');
     await this.over;
     unwatch?.();
@@ -186,6 +189,11 @@ export class Worker<T = unknown> {
       void this.close();
       throw error;
     }
+  }
+
+  private checkSignals(delayMs: number): void {
+    if (this.loops.length === 0) return;
+    checkSignalsLater(delayMs, () => this.state === 'open', this.lanes[0].host.warningLog.log);
   }
 
   /** One lane that cannot continue stops all. */

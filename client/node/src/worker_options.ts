@@ -1,12 +1,14 @@
 // The options of a Worker, and their checks.
 
-import { type Backoff, DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, RetryRules } from './backoff';
+import { type Backoff, RetryRules } from './backoff';
 import { ChildPool } from './child_pool';
 import type { Client } from './client';
+import { checkMaxAttempts, toMaxAttempts } from './doubtful_values';
 import { type Span, toMs } from './duration';
 import { type HoldfastEvent, guarded } from './events';
 import { WORKER_HINTS } from './foreign_options';
 import { type Handler, toHandler } from './handler';
+import { watchStart } from './handler_start';
 import { defaultName } from './identity';
 import { toQueues } from './job_commands';
 import { ForManyJobs, type JobsWorkerOptions } from './jobs_handler';
@@ -71,7 +73,7 @@ export interface WorkerOptions {
    * For queues without a retry policy: failures after which a job is buried. Without this and
    * `backoff`, the cluster's default policy applies. If it has none, they are 25 and 2 s.
    *
-   * The cluster's limit, 25 by default, always applies too, so 0 removes only the worker's own.
+   * The cluster's limit, 25 by default, always applies too, so Infinity removes only the worker's.
    */
   maxAttempts?: number;
   /**
@@ -123,19 +125,17 @@ const JOBS_OPTIONS = new OptionNames<WorkerOptions & JobsWorkerOptions>(
 
 function toRules(client: Client, { maxAttempts, backoff }: WorkerOptions): RetryRules {
   if (typeof backoff !== 'function') optional(toMs, backoff, 'backoff');
-  return new RetryRules(client.service, {
-    maxAttempts: wholeNumber(maxAttempts ?? DEFAULT_MAX_ATTEMPTS, 'maxAttempts', 0, 2 ** 32 - 1),
-    backoff: backoff ?? DEFAULT_BACKOFF,
-    chosen: maxAttempts !== undefined || backoff !== undefined,
-  });
+  const limit = optional(toMaxAttempts, maxAttempts, 'maxAttempts');
+  checkMaxAttempts(maxAttempts, '', client.giveWarning);
+  return new RetryRules(client.service, { maxAttempts: limit, backoff });
 }
 
-function toInnermost(handler: unknown, pool: ChildPool | undefined): Handler {
+function toInnermost(handler: unknown, pool: ChildPool | undefined, queues: string[]): Handler {
   if (pool !== undefined) return (job) => pool.run(job);
   if (typeof handler === 'string' || handler instanceof URL) {
     throw new TypeError(`handler: ${show(String(handler))} is a module, so set processes: true`);
   }
-  return toHandler(handler as Handler);
+  return watchStart(toHandler(handler as Handler), queues);
 }
 
 function forOneJob(client: Client, innermost: Handler, options: WorkerOptions): OneJob {
@@ -182,7 +182,7 @@ export function toLanes(
   const onEvent = optional(toFunction, options.onEvent, 'onEvent');
   const report = onEvent === undefined ? client.report : guarded(onEvent);
   const common = {
-    host: { codec: client.codec, inject: client.inject, report },
+    host: { codec: client.codec, inject: client.inject, report, warningLog: client.warningLog },
     rules: toRules(client, options),
     report,
     name: optional(toText, options.name, 'name') || defaultName(),
@@ -197,7 +197,8 @@ export function toLanes(
     const pool = inChildren ? new ChildPool(handler, share.concurrency) : undefined;
     const calls = isMany
       ? handler.toCalls(options, share.concurrency, client.tracing)
-      : forOneJob(client, toInnermost(handler, pool), options);
+      : forOneJob(client, toInnermost(handler, pool, share.queues), options);
+    if (calls.maxJobs !== undefined) calls.handler = watchStart(calls.handler, share.queues);
     return { ...common, ...share, pool, calls };
   }) as [Lane, ...Lane[]];
 }

@@ -58,7 +58,7 @@ test('a whole number that would lose digits fails the decoding', async () => {
   const read = async (text) => (await arriving(Buffer.from(text))).data;
   const lossy = ['9007199254740993', '{"id": -9223372036854775807}', '["\\\\",9007199254740993]'];
   for (const text of [...lossy, '9'.repeat(400)]) {
-    const readAll = async () => JSON.stringify(await read(text));
+    const readAll = async () => Object.values(await read(text));
     await assert.rejects(readAll, /^RangeError: the number 9.*TypedJson/);
   }
   const partly = await read('{"to": "anna", "id": 9007199254740993}');

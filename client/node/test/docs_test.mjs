@@ -43,14 +43,17 @@ async function run(name, enough, flags = []) {
   const lines = [];
   try {
     // Unset, or a test inside of this one would report to it in a format of its own.
-    const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
-    const stdio = ['ignore', 'pipe', 'inherit'];
+    const env = { ...process.env, NODE_TEST_CONTEXT: undefined, HOLDFAST_WARNINGS: 'error' };
+    const stdio = ['ignore', 'pipe', 'pipe'];
     const program = spawn(process.execPath, [...flags, file], { env, stdio });
+    let errors = '';
+    program.stderr.on('data', (chunk) => (errors += chunk));
     const ended = new Promise((resolve) => program.once('close', resolve));
     createInterface({ input: program.stdout }).on('line', (line) => lines.push(line));
     await until(() => program.exitCode !== null || enough(lines));
     program.kill('SIGTERM');
-    assert.equal(await ended, 0);
+    assert.equal(await ended, 0, errors);
+    assert.doesNotMatch(errors, /holdfast: warning: /);
   } finally {
     rmSync(file);
   }

@@ -13,10 +13,12 @@ const { Producer } = load('../dist/producer.js');
 const { HoldfastError, fromServiceError } = load('../dist/errors.js');
 const { Credentials } = load('../dist/credentials.js');
 const { Nodes } = load('../dist/nodes.js');
+const { Warnings } = load('../dist/warnings.js');
 
 test('a failed leader is also left as an endpoint', () => {
   const endpoints = parseEndpoints('127.0.0.1:1,127.0.0.1:2');
-  const nodes = new Nodes(endpoints, new Credentials(), 1_000, () => {}, { followLeaders: false });
+  const options = { followLeaders: false, warnings: new Warnings({}) };
+  const nodes = new Nodes(endpoints, new Credentials(), 1_000, () => {}, options);
   const first = nodes.current;
   const leader = { isHinted: true, name: first.name };
   const second = nodes.moveFrom(leader);

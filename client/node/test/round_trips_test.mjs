@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { FakeHoldfast, Outbox, TypedJson, Worker } from '../dist/index.mjs';
 import { dice, randomContainer } from './random_values.mjs';
 
+const silenceWarnings = ['result_lost'];
 const SEED = Number(process.env.SEED ?? 1);
 const VALUES = Number(process.env.VALUES ?? 500);
 
@@ -47,7 +48,7 @@ for (const codec of [undefined, TypedJson]) {
       const outcomes = new Set();
       for (let n = 0; n < VALUES; ++n) {
         const { value, arrives, rejected } = randomContainer(roll, codec !== undefined);
-        const sent = send(new FakeHoldfast({ codec }), value, codec);
+        const sent = send(new FakeHoldfast({ codec, silenceWarnings }), value, codec);
         outcomes.add(rejected ? 'rejected' : 'arrived');
         if (rejected) {
           const naming = new RegExp(`JSON cannot represent .*\\b${rejected[0]}\\b`, 's');
@@ -64,7 +65,7 @@ for (const codec of [undefined, TypedJson]) {
 test('a promise is rejected in data, and awaited in a result', async () => {
   const value = { total: Promise.resolve(1) };
   for (const [path, send] of Object.entries(PATHS)) {
-    const sent = send(new FakeHoldfast(), value);
+    const sent = send(new FakeHoldfast({ silenceWarnings }), value);
     if (path === 'result') assert.deepEqual(await sent, { total: 1 });
     else await assert.rejects(sent, /data\.total: JSON cannot represent Promise/);
   }

@@ -1,0 +1,172 @@
+// Warnings with a real node: those of the server, and those of a running worker.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { after, before, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Client, Item, Snooze, Worker } from '../dist/index.mjs';
+import { all, startCluster, until } from './cluster.mjs';
+import { collectWarnings, rejection } from './logged_warnings.mjs';
+import { startProgram } from './program.mjs';
+
+const DOOMED = { delay: '2h', ttl: '1h' };
+const noop = () => {};
+let cluster;
+
+before(async () => (cluster = await startCluster()));
+after(() => cluster.stop());
+
+function connect(t, warnings = 'error', options = {}) {
+  const hf = new Client(cluster.endpoints, { warnings, onEvent: noop, ...options });
+  t.after(() => hf.close());
+  return hf;
+}
+
+test('a warning is logged once for each queue, unless it is silenced', async (t) => {
+  const [hf, logged] = [connect(t, 'warn'), collectWarnings(t)];
+  for (const queue of ['a', 'a', 'b']) await hf.enqueue(queue, 1, DOOMED);
+  await hf.enqueue('c', 1, { delay: '1h', ttl: '2h' });
+  await connect(t, 'error', { silenceWarnings: ['delay_beyond_ttl'] }).enqueue('d', 1, DOOMED);
+  assert.deepEqual(logged(), ['a delay_beyond_ttl', 'b delay_beyond_ttl']);
+});
+
+test('the enqueue stream logs and rejects as a call does', async (t) => {
+  const logged = collectWarnings(t);
+  for (const mode of ['warn', 'error']) {
+    const hf = connect(t, mode, { followLeaders: false });
+    await until(async () => (await hf.enqueue('fast')) && hf.service.current.enqueues?.hasWindow);
+    const { mock } = t.mock.method(hf.service.current.enqueues, 'send');
+    const adding = hf.enqueue('fast', 1, DOOMED);
+    await (mode === 'warn' ? adding : assert.rejects(adding, rejection('delay_beyond_ttl')));
+    assert.equal(mock.callCount(), 1);
+  }
+  assert.deepEqual(logged(), ['fast delay_beyond_ttl']);
+});
+
+test('a rejection takes all jobs of its call, and none of other calls', async (t) => {
+  const hf = connect(t);
+  const [doomed, rejected] = [new Item(0, DOOMED), rejection('delay_beyond_ttl')];
+  await Promise.all([
+    hf.enqueue('merged', 1),
+    assert.rejects(hf.enqueue('merged', 0, DOOMED), rejected),
+    hf.enqueueMany('merged', [2, 3]),
+    assert.rejects(hf.enqueueMany('merged', [...Array(999).fill(0), doomed]), rejected),
+    assert.rejects(hf.enqueueMany('merged', [doomed, ...Array(1_100).fill(0)]), rejected),
+    hf.enqueue('merged', 4),
+  ]);
+  const jobs = await hf.reserve('merged', { maxJobs: 10 });
+  assert.deepEqual(
+    jobs.map((job) => job.data),
+    [1, 2, 3, 4],
+  );
+});
+
+test('a first subscription is rejected, but a reconnection only warns', async (t) => {
+  const [hf, logged] = [connect(t), collectWarnings(t)];
+  const start = () => new Worker(hf, 'limited', noop, { maxAttempts: 1 });
+  const worker = start();
+  await until(() => worker.status().state === 'working');
+  await hf.updateQueue('limited', { retryPolicy: { backoffMin: '5s' } });
+  await assert.rejects(start().run(), rejection('worker_retries_ignored'));
+  assert.deepEqual(logged(), []);
+  worker.loops[0].connection.stream.cancel();
+  await hf.enqueueAndWait('limited', 1, { timeout: '1m' });
+  assert.deepEqual(logged(), ['limited worker_retries_ignored']);
+});
+
+test('a longer ttl saves the waiting jobs with retroactiveTtl', async (t) => {
+  const hf = connect(t);
+  await hf.updateQueue('backlog', { ttl: '1h' });
+  const jobId = BigInt(await hf.enqueue('backlog'));
+  await assert.rejects(hf.updateQueue('backlog', { ttl: '1d' }), rejection('ttl_not_retroactive'));
+  await hf.updateQueue('backlog', { ttl: '1d', retroactiveTtl: true });
+  await until(async () => {
+    const { job } = await hf.call('peek', { jobId });
+    return job.expireTime.seconds - job.createTime.seconds > 80_000n;
+  });
+});
+
+test('updateQueue keeps the backoff, and a raw call warns outside its response', async (t) => {
+  const [hf, logged] = [connect(t, 'warn'), collectWarnings(t)];
+  const retryPolicy = { maxAttempts: 3 };
+  assert.equal((await hf.updateQueue('kept', { retryPolicy })).retryPolicy.backoffMin, 1_000);
+  const request = { queue: { name: 'raw', retryPolicy }, updateMask: ['retry_policy'] };
+  assert.deepEqual((await hf.call('updateQueue', request)).warnings, []);
+  assert.deepEqual(logged(), ['raw retry_without_backoff']);
+});
+
+test("a group's limit of 0 is rejected, and 'unlimited' is not", async (t) => {
+  const hf = connect(t);
+  await hf.updateGroup('tenants', 'anna', { maxReserved: 'unlimited', maxRate: 'unlimited' });
+  for (const zero of [{ maxReserved: 0 }, { maxRate: { jobs: 0 } }]) {
+    await assert.rejects(hf.updateGroup('tenants', 'ben', zero), rejection('zero_is_unlimited'));
+  }
+  assert.equal((await all(hf.listGroups('tenants'))).length, 1);
+});
+
+test('a snooze warns only after the timeout', async (t) => {
+  const [hf, logged] = [connect(t), collectWarnings(t)];
+  const handler = async ({ queue, signal }) => {
+    if (queue === 'late') await once(signal, 'abort');
+    throw new Snooze('1h');
+  };
+  const worker = new Worker(hf, ['early', 'late'], handler, { timeout: '10ms' });
+  for (const queue of ['early', 'late']) await hf.enqueue(queue);
+  await until(() => worker.status().counts.returned === 2);
+  assert.deepEqual(logged(), ['late snooze_after_timeout']);
+});
+
+test("a handler's wait warns only if its job needs the same slots", async (t) => {
+  const [hf, logged] = [connect(t), collectWarnings(t)];
+  const handler = ({ data }) => data && hf.enqueueAndWait(data);
+  new Worker(hf, ['outer', 'shared', 'own'], handler, { queueConcurrency: { own: 1 } });
+  for (const inner of ['own', 'shared']) await hf.enqueueAndWait('outer', inner);
+  assert.deepEqual(logged(), ['shared wait_for_own_worker']);
+});
+
+test('work that a handler of many jobs leaves warns, but progress is no such work', async (t) => {
+  const [hf, logged] = [connect(t), collectWarnings(t)];
+  Worker.jobs(hf, 'rows', (jobs) => jobs.forEach(() => pause(1)), { maxJobs: 1 });
+  new Worker(
+    hf,
+    'steps',
+    (job) => Array.from({ length: 99 }, (_, i) => job.progress(i / 99)).length,
+  );
+  for (const queue of ['steps', 'rows']) await hf.enqueueAndWait(queue);
+  assert.deepEqual(logged(), ['rows work_left_running']);
+});
+
+test('prefetched jobs warn only in a queue with a rate', async (t) => {
+  const [hf, logged] = [connect(t), collectWarnings(t)];
+  await hf.updateQueue('paced', { maxRate: { jobs: 100 } });
+  const { mock } = t.mock.method(hf.service, 'call');
+  for (const queue of ['free', 'paced']) {
+    const question = () => mock.calls.find((call) => call.arguments[1].name === queue)?.result;
+    await hf.enqueueMany(queue, [1, 2]);
+    const worker = new Worker(hf, queue, () => until(question), { concurrency: 1, prefetch: 1 });
+    await until(() => worker.status().counts.done === 2);
+  }
+  assert.deepEqual(logged(), ['paced prefetch_with_rate']);
+});
+
+test('a worker warns if nothing handles SIGTERM, but not in a test', async (t) => {
+  const programs = [
+    ['', 1],
+    ['worker.run();', 1],
+    ['worker.run({ handleSignals: true });', 0],
+    ["setTimeout(() => process.once('SIGTERM', () => worker.close()), 0);", 0],
+    ["process.env.NODE_ENV = 'test';", 0],
+    ['worker.close();', 0],
+  ];
+  const run = async ([rest, count]) => {
+    // Timers of the same length fire in order, so the program ends after the library's check.
+    const source = `process.env.NODE_TEST_CONTEXT = process.env.NODE_ENV = '';
+      const worker = new Worker(new Client(endpoints), 'idle', () => {});
+      ${rest}
+      setTimeout(() => process.exit(0), 2_000);`;
+    const program = startProgram(t, source, cluster.endpoints);
+    assert.equal(await program.ended, 0, program.output);
+    assert.equal(program.output.split('[no_signal_handler]').length - 1, count, rest);
+  };
+  await Promise.all(programs.map(run));
+});
