@@ -1,7 +1,8 @@
 """Follows one guide as a reader of one language would.
 
 Four adjacent blocks, one for each language, are one program. Its first line names its file, and the
-`text` block after it is its output. `console` blocks are commands with their output.
+`text` block after it is its output. `console` blocks are commands with their output. They all
+run with warnings=error, and fail at a warning whose code is not in that output.
 """
 
 import dataclasses
@@ -17,6 +18,7 @@ from tests.api.readme.page import Example, Page
 from tests.api.readme.terminal import Terminal
 from tests.clients.pages import PATIENCE_S
 from tests.docs.languages import LANGUAGES, Language
+from tests.harness.no_warnings import STRICT, check_no_warnings
 from tests.harness.node import Node
 from tests.harness.ports import reserve_port
 
@@ -46,7 +48,8 @@ def _run(command: list[str | pathlib.Path], output: str, folder: pathlib.Path,
          environment: Mapping[str, str]) -> None:
     """Runs a program until it ends or has printed `output`. A worker then gets SIGTERM."""
     expected, printed = Example("", output or "..."), ""
-    with (subprocess.Popen(command, cwd=folder, env=environment, text=True, stdout=subprocess.PIPE,
+    with (subprocess.Popen(command, cwd=folder, env={**environment, **STRICT}, text=True,
+                           stdout=subprocess.PIPE,
                            stderr=(log := (folder / "stderr").open("w"))) as program, log):
         watchdog = threading.Timer(PATIENCE_S, program.kill)
         watchdog.start()
@@ -64,6 +67,7 @@ def _run(command: list[str | pathlib.Path], output: str, folder: pathlib.Path,
     assert program.returncode in (0, 143, -15) and expected.fits(printed), (
         f"exit code {program.returncode}. Expected:\n{output}\nPrinted:\n{printed}\n"
         + (folder / "stderr").read_text()[-3000:])
+    check_no_warnings(printed + (folder / "stderr").read_text(), output)
 
 
 def _wait_for_dead_letters(node: Node, command: str) -> None:
@@ -94,7 +98,8 @@ def follow(path: pathlib.Path, language: Language, holdfast: str) -> int:
                     _wait_for_dead_letters(node, step.command)
                     # A command may exit with 1 only if the page shows text to compare.
                     shows_text = step.output.replace("...", "").strip()
-                    printed = terminal.run(local(step.command), (0, 1) if shows_text else (0,))
+                    printed = terminal.run(local(step.command), (0, 1) if shows_text else (0,),
+                                           step.output)
                     assert Example("", local(step.output)).fits(printed), (
                         f"$ {step.command}\nExpected:\n{step.output}\nPrinted:\n{printed}")
                     continue

@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from tests.api.readme.page import Example
+from tests.harness.no_warnings import STRICT, check_no_warnings
 from tests.harness.ports import reserve_address
 from tests.harness.process import Process, run
 from tests.harness.wait import wait_until
@@ -49,7 +50,7 @@ class Reader(contextlib.ExitStack):
         # The machines would share the default ports. Nobody listens at this endpoint.
         self.env = {"PATH": f"{folder / 'bin'}:{os.environ['PATH']}",
                     "HOLDFAST_ENDPOINT": reserve_address(), "HOLDFAST_LOOPS": "2",
-                    "HOLDFAST_LISTEN_BEANSTALK": "none", "HOLDFAST_LISTEN_HTTP": "none"}
+                    "HOLDFAST_LISTEN_BEANSTALK": "none", "HOLDFAST_LISTEN_HTTP": "none", **STRICT}
 
     @contextlib.contextmanager
     def section(self, path: str, heading: str) -> Iterator[None]:
@@ -113,5 +114,6 @@ class Reader(contextlib.ExitStack):
                        example.output, pause_s=0.5)
             return ""
         printed = self.run(example.command, machine)
+        check_no_warnings(printed, example.output)
         assert expected.fits(printed), f"$ {example.command}\nExpected:\n{example.output}"
         return printed

@@ -11,20 +11,25 @@ import { PATIENCE_MS } from '../harness/harness.mjs';
 const { SITE, WITH_LIBRARIES } = process.env;
 const url = (path) => pathToFileURL(join(SITE, path)).href;
 
-// The pages that 0.1.0 and 0.2.0 name in messages, comments, alerts and charts, and what a reader
+// The pages that 0.1.0 to 0.3.0 name in messages, comments, alerts and charts, and what a reader
 // who follows them looks for. Never remove a line.
 const NAMED_BY_RELEASES = {
   apply: 'holdfast export',
   autoscaling: 'demand',
+  backup: 'restore',
   cli: 'exit code',
   clients: 'typed JSON',
   concepts: 'lease',
+  disasters: 'standby',
   django: 'OPTIONS',
   'errors-and-limits': 'JOB_NOT_FOUND',
+  'follow-ups': 'batch',
   go: 'Worker',
   groups: 'turns',
   history: 'progress',
   http: '/v1/',
+  'identity-providers': 'JWT',
+  install: 'package',
   'internals/adding': 'command',
   'internals/frontend': 'gRPC',
   'internals/raft_scripts': 'script',
@@ -37,12 +42,17 @@ const NAMED_BY_RELEASES = {
   operations: 'members',
   push: 'secret',
   'queue-options': 'max_jobs',
+  'reference/alerts': 'alert',
+  'reference/clients': 'typed JSON',
+  'reference/connections': 'endpoint',
   scaling: 'shard',
   schedules: 'cron',
   security: 'token',
+  settings: 'listen',
   sqs: 'SQS',
   tls: 'plaintext',
   transactions: 'relay',
+  troubleshooting: 'disk',
   workflows: 'batch',
 };
 

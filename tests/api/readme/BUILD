@@ -8,6 +8,7 @@ holdfast_python_test(
     srcs = [
         "page.py",
         "terminal.py",
+        "//tests/harness:python",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = [

@@ -10,6 +10,8 @@ import threading
 from types import TracebackType
 from typing import Self
 
+from tests.harness.no_warnings import STRICT, check_no_warnings
+
 COMMAND_S = 60
 _END = "=== end of the command, exit code "
 
@@ -17,7 +19,8 @@ _END = "=== end of the command, exit code "
 class Terminal:
     """Variables and the current folder last from one command to the next.
 
-    Everything that the commands start ends with the terminal.
+    Everything that the commands start ends with the terminal. A warning fails its command, unless
+    the page's output, `shown`, has its code.
     """
 
     def __init__(self, folder: pathlib.Path, environment: dict[str, str]) -> None:
@@ -25,7 +28,7 @@ class Terminal:
             # A test that runs in the background ignores Ctrl-C, and a JVM would inherit that.
             ["/usr/bin/env", "--default-signal=INT", "/bin/bash"],
             cwd=folder,
-            env=environment,
+            env=environment | STRICT,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -53,7 +56,7 @@ class Terminal:
         self._shell.stdin.write(f'{{ {command}\n}} </dev/null\necho "{_END}$?"\n')
         self._shell.stdin.flush()
 
-    def read_until(self, pattern: str) -> re.Match[str]:
+    def read_until(self, pattern: str, shown: str = "") -> re.Match[str]:
         """Reads lines up to one that has the pattern. Everything read is in `string`."""
         assert self._shell.stdout is not None
         watchdog = threading.Timer(COMMAND_S, self._signal, [signal.SIGKILL])
@@ -62,6 +65,7 @@ class Terminal:
         try:
             for line in self._shell.stdout:
                 print(line, end="", flush=True)
+                check_no_warnings(line, shown)
                 text += line
                 if match := re.search(pattern, text):
                     return match
@@ -69,10 +73,10 @@ class Terminal:
             watchdog.cancel()
         raise RuntimeError(f"the shell ended, or {COMMAND_S} s passed, without '{pattern}'")
 
-    def run(self, command: str, exit_codes: tuple[int, ...] = (0,)) -> str:
+    def run(self, command: str, exit_codes: tuple[int, ...] = (0,), shown: str = "") -> str:
         """Runs a command to its end and returns what it printed."""
         self.start(command)
-        end = self.read_until(re.escape(_END) + r"(\d+)")
+        end = self.read_until(re.escape(_END) + r"(\d+)", shown)
         if int(end[1]) not in exit_codes:
             raise RuntimeError(f"exit code {end[1]}")
         return end.string[: end.start()]
