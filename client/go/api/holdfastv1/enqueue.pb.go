@@ -167,7 +167,9 @@ type EnqueueResponse struct {
 	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	// With a batch: its state after the call. UNSPECIFIED then means that this server is too old to
 	// know batches, and has enqueued the jobs without one.
-	BatchState    BatchState `protobuf:"varint,3,opt,name=batch_state,json=batchState,proto3,enum=holdfast.v1.BatchState" json:"batch_state,omitempty"`
+	BatchState BatchState `protobuf:"varint,3,opt,name=batch_state,json=batchState,proto3,enum=holdfast.v1.BatchState" json:"batch_state,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -221,6 +223,13 @@ func (x *EnqueueResponse) GetBatchState() BatchState {
 		return x.BatchState
 	}
 	return BatchState_BATCH_STATE_UNSPECIFIED
+}
+
+func (x *EnqueueResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // The result of an enqueue for one job.
@@ -554,7 +563,9 @@ type EnqueueAcknowledgement struct {
 	Replayed bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	// With a batch: its state after the call. UNSPECIFIED then means that this server is too old to
 	// know batches, and has enqueued the jobs without one.
-	BatchState    BatchState `protobuf:"varint,5,opt,name=batch_state,json=batchState,proto3,enum=holdfast.v1.BatchState" json:"batch_state,omitempty"`
+	BatchState BatchState `protobuf:"varint,5,opt,name=batch_state,json=batchState,proto3,enum=holdfast.v1.BatchState" json:"batch_state,omitempty"`
+	// Warnings about the message. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -622,6 +633,13 @@ func (x *EnqueueAcknowledgement) GetBatchState() BatchState {
 		return x.BatchState
 	}
 	return BatchState_BATCH_STATE_UNSPECIFIED
+}
+
+func (x *EnqueueAcknowledgement) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For WaitForJob.
@@ -830,7 +848,9 @@ type RerunJobResponse struct {
 	// Its queue.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,3,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,3,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -886,6 +906,13 @@ func (x *RerunJobResponse) GetReplayed() bool {
 	return false
 }
 
+func (x *RerunJobResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 var File_holdfast_v1_enqueue_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_enqueue_proto_rawDesc = "" +
@@ -902,12 +929,13 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\n" +
 	"must_exist\x18\a \x01(\bR\tmustExist\x12+\n" +
 	"\x11expected_revision\x18\b \x01(\x04R\x10expectedRevision\x12+\n" +
-	"\x12request_id_in_slot\x18\t \x01(\bR\x0frequestIdInSlot\"\x9d\x01\n" +
+	"\x12request_id_in_slot\x18\t \x01(\bR\x0frequestIdInSlot\"\xd3\x01\n" +
 	"\x0fEnqueueResponse\x124\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.holdfast.v1.EnqueueResultR\aresults\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x128\n" +
 	"\vbatch_state\x18\x03 \x01(\x0e2\x17.holdfast.v1.BatchStateR\n" +
-	"batchState\"\xce\x01\n" +
+	"batchState\x124\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xce\x01\n" +
 	"\rEnqueueResult\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\"\n" +
 	"\fdeduplicated\x18\x02 \x01(\bR\fdeduplicated\x12(\n" +
@@ -931,14 +959,15 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\x10acknowledgements\x18\x02 \x03(\v2#.holdfast.v1.EnqueueAcknowledgementR\x10acknowledgements\"O\n" +
 	"\rEnqueueWindow\x12!\n" +
 	"\fmessages_max\x18\x01 \x01(\rR\vmessagesMax\x12\x1b\n" +
-	"\tbytes_max\x18\x02 \x01(\x04R\bbytesMax\"\xea\x01\n" +
+	"\tbytes_max\x18\x02 \x01(\x04R\bbytesMax\"\xa0\x02\n" +
 	"\x16EnqueueAcknowledgement\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x124\n" +
 	"\aresults\x18\x02 \x03(\v2\x1a.holdfast.v1.EnqueueResultR\aresults\x12(\n" +
 	"\x05error\x18\x03 \x01(\v2\x12.google.rpc.StatusR\x05error\x12\x1a\n" +
 	"\breplayed\x18\x04 \x01(\bR\breplayed\x128\n" +
 	"\vbatch_state\x18\x05 \x01(\x0e2\x17.holdfast.v1.BatchStateR\n" +
-	"batchState\"\xce\x01\n" +
+	"batchState\x124\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xce\x01\n" +
 	"\x11WaitForJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12-\n" +
 	"\x04wait\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12%\n" +
@@ -951,11 +980,12 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"[\n" +
+	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\x91\x01\n" +
 	"\x10RerunJobResponse\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
-	"\breplayed\x18\x03 \x01(\bR\breplayedBL\n" +
+	"\breplayed\x18\x03 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarningsBL\n" +
 	"\x0eio.holdfast.v1B\fEnqueueProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
 var (
@@ -987,10 +1017,11 @@ var file_holdfast_v1_enqueue_proto_goTypes = []any{
 	(*durationpb.Duration)(nil),    // 12: google.protobuf.Duration
 	(*BatchSpec)(nil),              // 13: holdfast.v1.BatchSpec
 	(BatchState)(0),                // 14: holdfast.v1.BatchState
-	(*status.Status)(nil),          // 15: google.rpc.Status
-	(JobState)(0),                  // 16: holdfast.v1.JobState
-	(*JobKey)(nil),                 // 17: holdfast.v1.JobKey
-	(*Job)(nil),                    // 18: holdfast.v1.Job
+	(*CallWarning)(nil),            // 15: holdfast.v1.CallWarning
+	(*status.Status)(nil),          // 16: google.rpc.Status
+	(JobState)(0),                  // 17: holdfast.v1.JobState
+	(*JobKey)(nil),                 // 18: holdfast.v1.JobKey
+	(*Job)(nil),                    // 19: holdfast.v1.Job
 }
 var file_holdfast_v1_enqueue_proto_depIdxs = []int32{
 	11, // 0: holdfast.v1.EnqueueRequest.jobs:type_name -> holdfast.v1.JobSpec
@@ -998,25 +1029,28 @@ var file_holdfast_v1_enqueue_proto_depIdxs = []int32{
 	13, // 2: holdfast.v1.EnqueueRequest.batch:type_name -> holdfast.v1.BatchSpec
 	2,  // 3: holdfast.v1.EnqueueResponse.results:type_name -> holdfast.v1.EnqueueResult
 	14, // 4: holdfast.v1.EnqueueResponse.batch_state:type_name -> holdfast.v1.BatchState
-	15, // 5: holdfast.v1.EnqueueResult.error:type_name -> google.rpc.Status
-	16, // 6: holdfast.v1.EnqueueResult.existing_state:type_name -> holdfast.v1.JobState
-	11, // 7: holdfast.v1.EnqueueStreamRequest.jobs:type_name -> holdfast.v1.JobSpec
-	12, // 8: holdfast.v1.EnqueueStreamRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	13, // 9: holdfast.v1.EnqueueStreamRequest.batch:type_name -> holdfast.v1.BatchSpec
-	5,  // 10: holdfast.v1.EnqueueStreamResponse.window:type_name -> holdfast.v1.EnqueueWindow
-	6,  // 11: holdfast.v1.EnqueueStreamResponse.acknowledgements:type_name -> holdfast.v1.EnqueueAcknowledgement
-	2,  // 12: holdfast.v1.EnqueueAcknowledgement.results:type_name -> holdfast.v1.EnqueueResult
-	15, // 13: holdfast.v1.EnqueueAcknowledgement.error:type_name -> google.rpc.Status
-	14, // 14: holdfast.v1.EnqueueAcknowledgement.batch_state:type_name -> holdfast.v1.BatchState
-	12, // 15: holdfast.v1.WaitForJobRequest.wait:type_name -> google.protobuf.Duration
-	17, // 16: holdfast.v1.WaitForJobRequest.key:type_name -> holdfast.v1.JobKey
-	18, // 17: holdfast.v1.WaitForJobResponse.job:type_name -> holdfast.v1.Job
-	12, // 18: holdfast.v1.RerunJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	15, // 5: holdfast.v1.EnqueueResponse.warnings:type_name -> holdfast.v1.CallWarning
+	16, // 6: holdfast.v1.EnqueueResult.error:type_name -> google.rpc.Status
+	17, // 7: holdfast.v1.EnqueueResult.existing_state:type_name -> holdfast.v1.JobState
+	11, // 8: holdfast.v1.EnqueueStreamRequest.jobs:type_name -> holdfast.v1.JobSpec
+	12, // 9: holdfast.v1.EnqueueStreamRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	13, // 10: holdfast.v1.EnqueueStreamRequest.batch:type_name -> holdfast.v1.BatchSpec
+	5,  // 11: holdfast.v1.EnqueueStreamResponse.window:type_name -> holdfast.v1.EnqueueWindow
+	6,  // 12: holdfast.v1.EnqueueStreamResponse.acknowledgements:type_name -> holdfast.v1.EnqueueAcknowledgement
+	2,  // 13: holdfast.v1.EnqueueAcknowledgement.results:type_name -> holdfast.v1.EnqueueResult
+	16, // 14: holdfast.v1.EnqueueAcknowledgement.error:type_name -> google.rpc.Status
+	14, // 15: holdfast.v1.EnqueueAcknowledgement.batch_state:type_name -> holdfast.v1.BatchState
+	15, // 16: holdfast.v1.EnqueueAcknowledgement.warnings:type_name -> holdfast.v1.CallWarning
+	12, // 17: holdfast.v1.WaitForJobRequest.wait:type_name -> google.protobuf.Duration
+	18, // 18: holdfast.v1.WaitForJobRequest.key:type_name -> holdfast.v1.JobKey
+	19, // 19: holdfast.v1.WaitForJobResponse.job:type_name -> holdfast.v1.Job
+	12, // 20: holdfast.v1.RerunJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	15, // 21: holdfast.v1.RerunJobResponse.warnings:type_name -> holdfast.v1.CallWarning
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_enqueue_proto_init() }

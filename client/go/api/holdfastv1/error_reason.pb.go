@@ -185,6 +185,9 @@ const (
 	// FAILED_PRECONDITION. A child would wait behind its own parent, in the same ordered queue and
 	// group. Nothing was added, and the job is buried. Give the child another queue or group.
 	ErrorReason_CHILD_WOULD_DEADLOCK ErrorReason = 47
+	// FAILED_PRECONDITION. The call would get a warning that its client rejects. Nothing was done.
+	// ErrorInfo.metadata has the code under "warning". Follow the message, or silence that code.
+	ErrorReason_WARNING_REJECTED ErrorReason = 48
 )
 
 // Enum value maps for ErrorReason.
@@ -238,6 +241,7 @@ var (
 		45: "TOO_MANY_OVERRIDES",
 		46: "TOO_MANY_STEPS",
 		47: "CHILD_WOULD_DEADLOCK",
+		48: "WARNING_REJECTED",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED": 0,
@@ -288,6 +292,7 @@ var (
 		"TOO_MANY_OVERRIDES":       45,
 		"TOO_MANY_STEPS":           46,
 		"CHILD_WOULD_DEADLOCK":     47,
+		"WARNING_REJECTED":         48,
 	}
 )
 
@@ -322,7 +327,7 @@ var File_holdfast_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\x84\b\n" +
+	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\x9a\b\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rINVALID_FIELD\x10\x01\x12\x11\n" +
@@ -373,7 +378,8 @@ const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\x12JOB_IN_OTHER_BATCH\x10,\x12\x16\n" +
 	"\x12TOO_MANY_OVERRIDES\x10-\x12\x12\n" +
 	"\x0eTOO_MANY_STEPS\x10.\x12\x18\n" +
-	"\x14CHILD_WOULD_DEADLOCK\x10/BP\n" +
+	"\x14CHILD_WOULD_DEADLOCK\x10/\x12\x14\n" +
+	"\x10WARNING_REJECTED\x100BP\n" +
 	"\x0eio.holdfast.v1B\x10ErrorReasonProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
 var (

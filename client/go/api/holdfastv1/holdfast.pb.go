@@ -52,6 +52,15 @@
 // least 30 seconds, and at least twice the time for which you repeat a call: a call may be executed
 // after you have given up. Or release your ids; see EnqueueRequest.request_id_in_slot.
 //
+// WARNINGS
+//
+// Some responses have `warnings`, at most 16. A response with `replayed` may lack them. The request
+// header "holdfast-reject-warnings" lists codes, separated by commas. A call that would get one of
+// them fails with WARNING_REJECTED instead, and changes nothing. Unknown codes are ignored.
+//
+// On an EnqueueStream, the header applies to each message. On a Work stream, it applies only to the
+// subscription, so leave it out when you reconnect. The server never rejects a settlement.
+//
 // CONNECTIONS
 //
 // A client may send an HTTP/2 keepalive ping once every 5 seconds. The server may close the
@@ -509,7 +518,9 @@ type KickResponse struct {
 	// How many jobs became ready. 0: there was none to kick.
 	KickedJobs uint64 `protobuf:"varint,1,opt,name=kicked_jobs,json=kickedJobs,proto3" json:"kicked_jobs,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -556,6 +567,13 @@ func (x *KickResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *KickResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For KickJobs.
@@ -628,7 +646,9 @@ type KickJobsResponse struct {
 	// One for each id, in the order of the request.
 	Results []*JobResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -675,6 +695,13 @@ func (x *KickJobsResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *KickJobsResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // The result of a KickJobs or DeleteJobs for one job.
@@ -1308,7 +1335,9 @@ type DeleteJobsResponse struct {
 	// One for each id, in the order of the request.
 	Results []*JobResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1355,6 +1384,13 @@ func (x *DeleteJobsResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *DeleteJobsResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For PurgeQueue. The queue still remembers the purged jobs' dedup_keys, see JobSpec.dedup_key.
@@ -1653,7 +1689,9 @@ func (x *ResumeQueueRequest) GetQueue() string {
 
 // From ResumeQueue.
 type ResumeQueueResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,1,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1686,6 +1724,13 @@ func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ResumeQueueResponse.ProtoReflect.Descriptor instead.
 func (*ResumeQueueResponse) Descriptor() ([]byte, []int) {
 	return file_holdfast_v1_holdfast_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ResumeQueueResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For GetQueue.
@@ -1757,8 +1802,12 @@ type UpdateQueueRequest struct {
 	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. A repeat of an
 	// update that succeeded fails, too. 0: no condition. Requires feature level 6.
 	ExpectedRevision uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// True: the queue's ttl after this call also applies to the jobs that it already has, counted
+	// from their enqueue, unless they have their own. A shorter ttl can expire them at once. Default:
+	// false. Requires feature level 7, and nodes of 0.4.0.
+	RetroactiveTtl bool `protobuf:"varint,4,opt,name=retroactive_ttl,json=retroactiveTtl,proto3" json:"retroactive_ttl,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UpdateQueueRequest) Reset() {
@@ -1810,6 +1859,13 @@ func (x *UpdateQueueRequest) GetExpectedRevision() uint64 {
 		return x.ExpectedRevision
 	}
 	return 0
+}
+
+func (x *UpdateQueueRequest) GetRetroactiveTtl() bool {
+	if x != nil {
+		return x.RetroactiveTtl
+	}
+	return false
 }
 
 // For GetQueueDefaults.
@@ -2173,7 +2229,9 @@ type DeleteQueueResponse struct {
 	// How many jobs were deleted with it.
 	DeletedJobs uint64 `protobuf:"varint,1,opt,name=deleted_jobs,json=deletedJobs,proto3" json:"deleted_jobs,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2220,6 +2278,13 @@ func (x *DeleteQueueResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *DeleteQueueResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For GetBatch.
@@ -2529,19 +2594,21 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x04from\x18\x03 \x01(\x0e2\x15.holdfast.v1.KickFromR\x04from\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"K\n" +
+	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\x81\x01\n" +
 	"\fKickResponse\x12\x1f\n" +
 	"\vkicked_jobs\x18\x01 \x01(\x04R\n" +
 	"kickedJobs\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\x94\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\x94\x01\n" +
 	"\x0fKickJobsRequest\x12\x17\n" +
 	"\ajob_ids\x18\x01 \x03(\x04R\x06jobIds\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"`\n" +
+	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\x96\x01\n" +
 	"\x10KickJobsResponse\x120\n" +
 	"\aresults\x18\x01 \x03(\v2\x16.holdfast.v1.JobResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"u\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"u\n" +
 	"\tJobResult\x12(\n" +
 	"\x05error\x18\x01 \x01(\v2\x12.google.rpc.StatusR\x05error\x12'\n" +
 	"\x0flease_continues\x18\x02 \x01(\bR\x0eleaseContinues\x12\x15\n" +
@@ -2590,10 +2657,11 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12>\n" +
 	"\rkeep_finished\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\fkeepFinished\x12%\n" +
-	"\x03key\x18\x06 \x01(\v2\x13.holdfast.v1.JobKeyR\x03key\"b\n" +
+	"\x03key\x18\x06 \x01(\v2\x13.holdfast.v1.JobKeyR\x03key\"\x98\x01\n" +
 	"\x12DeleteJobsResponse\x120\n" +
 	"\aresults\x18\x01 \x03(\v2\x16.holdfast.v1.JobResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xee\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xee\x01\n" +
 	"\x11PurgeQueueRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12-\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x15.holdfast.v1.JobStateR\x06states\x12\x1d\n" +
@@ -2611,16 +2679,18 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x14\n" +
 	"\x12PauseQueueResponse\"*\n" +
 	"\x12ResumeQueueRequest\x12\x14\n" +
-	"\x05queue\x18\x01 \x01(\tR\x05queue\"\x15\n" +
-	"\x13ResumeQueueResponse\";\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\"K\n" +
+	"\x13ResumeQueueResponse\x124\n" +
+	"\bwarnings\x18\x01 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\";\n" +
 	"\x0fGetQueueRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xa8\x01\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xd1\x01\n" +
 	"\x12UpdateQueueRequest\x12(\n" +
 	"\x05queue\x18\x01 \x01(\v2\x12.holdfast.v1.QueueR\x05queue\x12;\n" +
 	"\vupdate_mask\x18\x02 \x01(\v2\x1a.google.protobuf.FieldMaskR\n" +
 	"updateMask\x12+\n" +
-	"\x11expected_revision\x18\x03 \x01(\x04R\x10expectedRevision\"/\n" +
+	"\x11expected_revision\x18\x03 \x01(\x04R\x10expectedRevision\x12'\n" +
+	"\x0fretroactive_ttl\x18\x04 \x01(\bR\x0eretroactiveTtl\"/\n" +
 	"\x17GetQueueDefaultsRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\"Y\n" +
 	"\x1aUpdateQueueDefaultsRequest\x12;\n" +
@@ -2645,10 +2715,11 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"T\n" +
+	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\x8a\x01\n" +
 	"\x13DeleteQueueResponse\x12!\n" +
 	"\fdeleted_jobs\x18\x01 \x01(\x04R\vdeletedJobs\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"Q\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"Q\n" +
 	"\x0fGetBatchRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2777,46 +2848,47 @@ var file_holdfast_v1_holdfast_proto_goTypes = []any{
 	(*durationpb.Duration)(nil),        // 34: google.protobuf.Duration
 	(*WorkerIdentity)(nil),             // 35: holdfast.v1.WorkerIdentity
 	(*Job)(nil),                        // 36: holdfast.v1.Job
-	(*status.Status)(nil),              // 37: google.rpc.Status
-	(*JobKey)(nil),                     // 38: holdfast.v1.JobKey
-	(JobView)(0),                       // 39: holdfast.v1.JobView
-	(JobState)(0),                      // 40: holdfast.v1.JobState
-	(*JobFilter)(nil),                  // 41: holdfast.v1.JobFilter
-	(*Queue)(nil),                      // 42: holdfast.v1.Queue
-	(*fieldmaskpb.FieldMask)(nil),      // 43: google.protobuf.FieldMask
-	(*RetryPolicy)(nil),                // 44: holdfast.v1.RetryPolicy
-	(*Batch)(nil),                      // 45: holdfast.v1.Batch
-	(*EnqueueRequest)(nil),             // 46: holdfast.v1.EnqueueRequest
-	(*DeleteRequest)(nil),              // 47: holdfast.v1.DeleteRequest
-	(*ReleaseRequest)(nil),             // 48: holdfast.v1.ReleaseRequest
-	(*TouchRequest)(nil),               // 49: holdfast.v1.TouchRequest
-	(*BuryRequest)(nil),                // 50: holdfast.v1.BuryRequest
-	(*CompleteRequest)(nil),            // 51: holdfast.v1.CompleteRequest
-	(*AddStepsRequest)(nil),            // 52: holdfast.v1.AddStepsRequest
-	(*ListStepsRequest)(nil),           // 53: holdfast.v1.ListStepsRequest
-	(*FinishJobRequest)(nil),           // 54: holdfast.v1.FinishJobRequest
-	(*WaitForJobRequest)(nil),          // 55: holdfast.v1.WaitForJobRequest
-	(*RerunJobRequest)(nil),            // 56: holdfast.v1.RerunJobRequest
-	(*ListGroupsRequest)(nil),          // 57: holdfast.v1.ListGroupsRequest
-	(*UpdateGroupRequest)(nil),         // 58: holdfast.v1.UpdateGroupRequest
-	(*EnqueueStreamRequest)(nil),       // 59: holdfast.v1.EnqueueStreamRequest
-	(*WorkRequest)(nil),                // 60: holdfast.v1.WorkRequest
-	(*EnqueueResponse)(nil),            // 61: holdfast.v1.EnqueueResponse
-	(*DeleteResponse)(nil),             // 62: holdfast.v1.DeleteResponse
-	(*ReleaseResponse)(nil),            // 63: holdfast.v1.ReleaseResponse
-	(*TouchResponse)(nil),              // 64: holdfast.v1.TouchResponse
-	(*BuryResponse)(nil),               // 65: holdfast.v1.BuryResponse
-	(*CompleteResponse)(nil),           // 66: holdfast.v1.CompleteResponse
-	(*AddStepsResponse)(nil),           // 67: holdfast.v1.AddStepsResponse
-	(*ListStepsResponse)(nil),          // 68: holdfast.v1.ListStepsResponse
-	(*FinishJobResponse)(nil),          // 69: holdfast.v1.FinishJobResponse
-	(*WaitForJobResponse)(nil),         // 70: holdfast.v1.WaitForJobResponse
-	(*RerunJobResponse)(nil),           // 71: holdfast.v1.RerunJobResponse
-	(*ListGroupsResponse)(nil),         // 72: holdfast.v1.ListGroupsResponse
-	(*JobGroup)(nil),                   // 73: holdfast.v1.JobGroup
-	(*QueueDefaults)(nil),              // 74: holdfast.v1.QueueDefaults
-	(*EnqueueStreamResponse)(nil),      // 75: holdfast.v1.EnqueueStreamResponse
-	(*WorkResponse)(nil),               // 76: holdfast.v1.WorkResponse
+	(*CallWarning)(nil),                // 37: holdfast.v1.CallWarning
+	(*status.Status)(nil),              // 38: google.rpc.Status
+	(*JobKey)(nil),                     // 39: holdfast.v1.JobKey
+	(JobView)(0),                       // 40: holdfast.v1.JobView
+	(JobState)(0),                      // 41: holdfast.v1.JobState
+	(*JobFilter)(nil),                  // 42: holdfast.v1.JobFilter
+	(*Queue)(nil),                      // 43: holdfast.v1.Queue
+	(*fieldmaskpb.FieldMask)(nil),      // 44: google.protobuf.FieldMask
+	(*RetryPolicy)(nil),                // 45: holdfast.v1.RetryPolicy
+	(*Batch)(nil),                      // 46: holdfast.v1.Batch
+	(*EnqueueRequest)(nil),             // 47: holdfast.v1.EnqueueRequest
+	(*DeleteRequest)(nil),              // 48: holdfast.v1.DeleteRequest
+	(*ReleaseRequest)(nil),             // 49: holdfast.v1.ReleaseRequest
+	(*TouchRequest)(nil),               // 50: holdfast.v1.TouchRequest
+	(*BuryRequest)(nil),                // 51: holdfast.v1.BuryRequest
+	(*CompleteRequest)(nil),            // 52: holdfast.v1.CompleteRequest
+	(*AddStepsRequest)(nil),            // 53: holdfast.v1.AddStepsRequest
+	(*ListStepsRequest)(nil),           // 54: holdfast.v1.ListStepsRequest
+	(*FinishJobRequest)(nil),           // 55: holdfast.v1.FinishJobRequest
+	(*WaitForJobRequest)(nil),          // 56: holdfast.v1.WaitForJobRequest
+	(*RerunJobRequest)(nil),            // 57: holdfast.v1.RerunJobRequest
+	(*ListGroupsRequest)(nil),          // 58: holdfast.v1.ListGroupsRequest
+	(*UpdateGroupRequest)(nil),         // 59: holdfast.v1.UpdateGroupRequest
+	(*EnqueueStreamRequest)(nil),       // 60: holdfast.v1.EnqueueStreamRequest
+	(*WorkRequest)(nil),                // 61: holdfast.v1.WorkRequest
+	(*EnqueueResponse)(nil),            // 62: holdfast.v1.EnqueueResponse
+	(*DeleteResponse)(nil),             // 63: holdfast.v1.DeleteResponse
+	(*ReleaseResponse)(nil),            // 64: holdfast.v1.ReleaseResponse
+	(*TouchResponse)(nil),              // 65: holdfast.v1.TouchResponse
+	(*BuryResponse)(nil),               // 66: holdfast.v1.BuryResponse
+	(*CompleteResponse)(nil),           // 67: holdfast.v1.CompleteResponse
+	(*AddStepsResponse)(nil),           // 68: holdfast.v1.AddStepsResponse
+	(*ListStepsResponse)(nil),          // 69: holdfast.v1.ListStepsResponse
+	(*FinishJobResponse)(nil),          // 70: holdfast.v1.FinishJobResponse
+	(*WaitForJobResponse)(nil),         // 71: holdfast.v1.WaitForJobResponse
+	(*RerunJobResponse)(nil),           // 72: holdfast.v1.RerunJobResponse
+	(*ListGroupsResponse)(nil),         // 73: holdfast.v1.ListGroupsResponse
+	(*JobGroup)(nil),                   // 74: holdfast.v1.JobGroup
+	(*QueueDefaults)(nil),              // 75: holdfast.v1.QueueDefaults
+	(*EnqueueStreamResponse)(nil),      // 76: holdfast.v1.EnqueueStreamResponse
+	(*WorkResponse)(nil),               // 77: holdfast.v1.WorkResponse
 }
 var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	34, // 0: holdfast.v1.ReserveRequest.wait:type_name -> google.protobuf.Duration
@@ -2826,103 +2898,108 @@ var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	36, // 4: holdfast.v1.ReserveResponse.jobs:type_name -> holdfast.v1.Job
 	0,  // 5: holdfast.v1.KickRequest.from:type_name -> holdfast.v1.KickFrom
 	34, // 6: holdfast.v1.KickRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	34, // 7: holdfast.v1.KickJobsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	8,  // 8: holdfast.v1.KickJobsResponse.results:type_name -> holdfast.v1.JobResult
-	37, // 9: holdfast.v1.JobResult.error:type_name -> google.rpc.Status
-	10, // 10: holdfast.v1.PeekRequest.next:type_name -> holdfast.v1.NextJob
-	38, // 11: holdfast.v1.PeekRequest.key:type_name -> holdfast.v1.JobKey
-	39, // 12: holdfast.v1.PeekRequest.view:type_name -> holdfast.v1.JobView
-	40, // 13: holdfast.v1.NextJob.state:type_name -> holdfast.v1.JobState
-	36, // 14: holdfast.v1.PeekResponse.job:type_name -> holdfast.v1.Job
-	40, // 15: holdfast.v1.ListJobsRequest.state:type_name -> holdfast.v1.JobState
-	39, // 16: holdfast.v1.ListJobsRequest.view:type_name -> holdfast.v1.JobView
-	41, // 17: holdfast.v1.ListJobsRequest.filter:type_name -> holdfast.v1.JobFilter
-	36, // 18: holdfast.v1.ListJobsResponse.jobs:type_name -> holdfast.v1.Job
-	34, // 19: holdfast.v1.DeleteJobsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	34, // 20: holdfast.v1.DeleteJobsRequest.keep_finished:type_name -> google.protobuf.Duration
-	38, // 21: holdfast.v1.DeleteJobsRequest.key:type_name -> holdfast.v1.JobKey
-	8,  // 22: holdfast.v1.DeleteJobsResponse.results:type_name -> holdfast.v1.JobResult
-	40, // 23: holdfast.v1.PurgeQueueRequest.states:type_name -> holdfast.v1.JobState
-	34, // 24: holdfast.v1.PurgeQueueRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	34, // 25: holdfast.v1.PauseQueueRequest.duration:type_name -> google.protobuf.Duration
-	42, // 26: holdfast.v1.UpdateQueueRequest.queue:type_name -> holdfast.v1.Queue
-	43, // 27: holdfast.v1.UpdateQueueRequest.update_mask:type_name -> google.protobuf.FieldMask
-	44, // 28: holdfast.v1.UpdateQueueDefaultsRequest.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	1,  // 29: holdfast.v1.ListQueuesRequest.order:type_name -> holdfast.v1.QueueOrder
-	42, // 30: holdfast.v1.ListQueuesResponse.queues:type_name -> holdfast.v1.Queue
-	34, // 31: holdfast.v1.DeleteQueueRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	45, // 32: holdfast.v1.ListBatchesResponse.batches:type_name -> holdfast.v1.Batch
-	46, // 33: holdfast.v1.Holdfast.Enqueue:input_type -> holdfast.v1.EnqueueRequest
-	2,  // 34: holdfast.v1.Holdfast.Reserve:input_type -> holdfast.v1.ReserveRequest
-	47, // 35: holdfast.v1.Holdfast.Delete:input_type -> holdfast.v1.DeleteRequest
-	48, // 36: holdfast.v1.Holdfast.Release:input_type -> holdfast.v1.ReleaseRequest
-	49, // 37: holdfast.v1.Holdfast.Touch:input_type -> holdfast.v1.TouchRequest
-	50, // 38: holdfast.v1.Holdfast.Bury:input_type -> holdfast.v1.BuryRequest
-	51, // 39: holdfast.v1.Holdfast.Complete:input_type -> holdfast.v1.CompleteRequest
-	52, // 40: holdfast.v1.Holdfast.AddSteps:input_type -> holdfast.v1.AddStepsRequest
-	53, // 41: holdfast.v1.Holdfast.ListSteps:input_type -> holdfast.v1.ListStepsRequest
-	54, // 42: holdfast.v1.Holdfast.FinishJob:input_type -> holdfast.v1.FinishJobRequest
-	4,  // 43: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
-	6,  // 44: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
-	9,  // 45: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
-	12, // 46: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
-	55, // 47: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
-	56, // 48: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
-	14, // 49: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
-	16, // 50: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
-	18, // 51: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
-	20, // 52: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
-	22, // 53: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
-	23, // 54: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
-	26, // 55: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
-	57, // 56: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
-	58, // 57: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
-	30, // 58: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
-	31, // 59: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
-	33, // 60: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
-	28, // 61: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
-	24, // 62: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
-	25, // 63: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
-	59, // 64: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
-	60, // 65: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
-	61, // 66: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
-	3,  // 67: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
-	62, // 68: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
-	63, // 69: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
-	64, // 70: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
-	65, // 71: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
-	66, // 72: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
-	67, // 73: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
-	68, // 74: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
-	69, // 75: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
-	5,  // 76: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
-	7,  // 77: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
-	11, // 78: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
-	13, // 79: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
-	70, // 80: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
-	71, // 81: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
-	15, // 82: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
-	17, // 83: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
-	19, // 84: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
-	21, // 85: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
-	42, // 86: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
-	42, // 87: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
-	27, // 88: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
-	72, // 89: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
-	73, // 90: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
-	45, // 91: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
-	32, // 92: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
-	45, // 93: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
-	29, // 94: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
-	74, // 95: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	74, // 96: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	75, // 97: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
-	76, // 98: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
-	66, // [66:99] is the sub-list for method output_type
-	33, // [33:66] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	37, // 7: holdfast.v1.KickResponse.warnings:type_name -> holdfast.v1.CallWarning
+	34, // 8: holdfast.v1.KickJobsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	8,  // 9: holdfast.v1.KickJobsResponse.results:type_name -> holdfast.v1.JobResult
+	37, // 10: holdfast.v1.KickJobsResponse.warnings:type_name -> holdfast.v1.CallWarning
+	38, // 11: holdfast.v1.JobResult.error:type_name -> google.rpc.Status
+	10, // 12: holdfast.v1.PeekRequest.next:type_name -> holdfast.v1.NextJob
+	39, // 13: holdfast.v1.PeekRequest.key:type_name -> holdfast.v1.JobKey
+	40, // 14: holdfast.v1.PeekRequest.view:type_name -> holdfast.v1.JobView
+	41, // 15: holdfast.v1.NextJob.state:type_name -> holdfast.v1.JobState
+	36, // 16: holdfast.v1.PeekResponse.job:type_name -> holdfast.v1.Job
+	41, // 17: holdfast.v1.ListJobsRequest.state:type_name -> holdfast.v1.JobState
+	40, // 18: holdfast.v1.ListJobsRequest.view:type_name -> holdfast.v1.JobView
+	42, // 19: holdfast.v1.ListJobsRequest.filter:type_name -> holdfast.v1.JobFilter
+	36, // 20: holdfast.v1.ListJobsResponse.jobs:type_name -> holdfast.v1.Job
+	34, // 21: holdfast.v1.DeleteJobsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	34, // 22: holdfast.v1.DeleteJobsRequest.keep_finished:type_name -> google.protobuf.Duration
+	39, // 23: holdfast.v1.DeleteJobsRequest.key:type_name -> holdfast.v1.JobKey
+	8,  // 24: holdfast.v1.DeleteJobsResponse.results:type_name -> holdfast.v1.JobResult
+	37, // 25: holdfast.v1.DeleteJobsResponse.warnings:type_name -> holdfast.v1.CallWarning
+	41, // 26: holdfast.v1.PurgeQueueRequest.states:type_name -> holdfast.v1.JobState
+	34, // 27: holdfast.v1.PurgeQueueRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	34, // 28: holdfast.v1.PauseQueueRequest.duration:type_name -> google.protobuf.Duration
+	37, // 29: holdfast.v1.ResumeQueueResponse.warnings:type_name -> holdfast.v1.CallWarning
+	43, // 30: holdfast.v1.UpdateQueueRequest.queue:type_name -> holdfast.v1.Queue
+	44, // 31: holdfast.v1.UpdateQueueRequest.update_mask:type_name -> google.protobuf.FieldMask
+	45, // 32: holdfast.v1.UpdateQueueDefaultsRequest.retry_policy:type_name -> holdfast.v1.RetryPolicy
+	1,  // 33: holdfast.v1.ListQueuesRequest.order:type_name -> holdfast.v1.QueueOrder
+	43, // 34: holdfast.v1.ListQueuesResponse.queues:type_name -> holdfast.v1.Queue
+	34, // 35: holdfast.v1.DeleteQueueRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	37, // 36: holdfast.v1.DeleteQueueResponse.warnings:type_name -> holdfast.v1.CallWarning
+	46, // 37: holdfast.v1.ListBatchesResponse.batches:type_name -> holdfast.v1.Batch
+	47, // 38: holdfast.v1.Holdfast.Enqueue:input_type -> holdfast.v1.EnqueueRequest
+	2,  // 39: holdfast.v1.Holdfast.Reserve:input_type -> holdfast.v1.ReserveRequest
+	48, // 40: holdfast.v1.Holdfast.Delete:input_type -> holdfast.v1.DeleteRequest
+	49, // 41: holdfast.v1.Holdfast.Release:input_type -> holdfast.v1.ReleaseRequest
+	50, // 42: holdfast.v1.Holdfast.Touch:input_type -> holdfast.v1.TouchRequest
+	51, // 43: holdfast.v1.Holdfast.Bury:input_type -> holdfast.v1.BuryRequest
+	52, // 44: holdfast.v1.Holdfast.Complete:input_type -> holdfast.v1.CompleteRequest
+	53, // 45: holdfast.v1.Holdfast.AddSteps:input_type -> holdfast.v1.AddStepsRequest
+	54, // 46: holdfast.v1.Holdfast.ListSteps:input_type -> holdfast.v1.ListStepsRequest
+	55, // 47: holdfast.v1.Holdfast.FinishJob:input_type -> holdfast.v1.FinishJobRequest
+	4,  // 48: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
+	6,  // 49: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
+	9,  // 50: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
+	12, // 51: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
+	56, // 52: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
+	57, // 53: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
+	14, // 54: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
+	16, // 55: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
+	18, // 56: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
+	20, // 57: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
+	22, // 58: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
+	23, // 59: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
+	26, // 60: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
+	58, // 61: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
+	59, // 62: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
+	30, // 63: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
+	31, // 64: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
+	33, // 65: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
+	28, // 66: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
+	24, // 67: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
+	25, // 68: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
+	60, // 69: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
+	61, // 70: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
+	62, // 71: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
+	3,  // 72: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
+	63, // 73: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
+	64, // 74: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
+	65, // 75: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
+	66, // 76: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
+	67, // 77: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
+	68, // 78: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
+	69, // 79: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
+	70, // 80: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
+	5,  // 81: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
+	7,  // 82: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
+	11, // 83: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
+	13, // 84: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
+	71, // 85: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
+	72, // 86: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
+	15, // 87: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
+	17, // 88: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
+	19, // 89: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
+	21, // 90: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
+	43, // 91: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
+	43, // 92: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
+	27, // 93: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
+	73, // 94: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
+	74, // 95: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
+	46, // 96: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
+	32, // 97: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
+	46, // 98: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
+	29, // 99: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
+	75, // 100: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	75, // 101: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	76, // 102: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
+	77, // 103: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
+	71, // [71:104] is the sub-list for method output_type
+	38, // [38:71] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_holdfast_proto_init() }

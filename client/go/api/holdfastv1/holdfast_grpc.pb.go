@@ -52,6 +52,15 @@
 // least 30 seconds, and at least twice the time for which you repeat a call: a call may be executed
 // after you have given up. Or release your ids; see EnqueueRequest.request_id_in_slot.
 //
+// WARNINGS
+//
+// Some responses have `warnings`, at most 16. A response with `replayed` may lack them. The request
+// header "holdfast-reject-warnings" lists codes, separated by commas. A call that would get one of
+// them fails with WARNING_REJECTED instead, and changes nothing. Unknown codes are ignored.
+//
+// On an EnqueueStream, the header applies to each message. On a Work stream, it applies only to the
+// subscription, so leave it out when you reconnect. The server never rejects a settlement.
+//
 // CONNECTIONS
 //
 // A client may send an HTTP/2 keepalive ping once every 5 seconds. The server may close the

@@ -484,7 +484,9 @@ func (FailureCause) EnumDescriptor() ([]byte, []int) {
 type DedupScope int32
 
 const (
-	// The default, WINDOW.
+	// As WINDOW, with two differences from feature level 8 on. The key names its newest unfinished
+	// job also after the window, for a JobKey and for a REPLACE without a scope. And unless such a
+	// REPLACE has its own dedup_window, it adds a job if it finds none to replace.
 	DedupScope_DEDUP_SCOPE_UNSPECIFIED DedupScope = 0
 	// For the dedup_window, even if the job is gone.
 	DedupScope_DEDUP_SCOPE_WINDOW DedupScope = 1
@@ -547,7 +549,7 @@ const (
 	// Keeps the earlier job and adds nothing.
 	OnRepeat_ON_REPEAT_KEEP OnRepeat = 1
 	// If the earlier job is ready or delayed, deletes it and enqueues this one in a single step,
-	// under a new id. A reserved job is kept.
+	// under a new id. A reserved job is kept. See also DEDUP_SCOPE_UNSPECIFIED.
 	OnRepeat_ON_REPEAT_REPLACE OnRepeat = 2
 )
 
@@ -750,7 +752,7 @@ type JobSpec struct {
 	// True: the job starts buried, with BURIED_REASON_BY_WORKER, and becomes ready only when it is
 	// kicked; `delay` is ignored. For importing jobs that were set aside elsewhere. Default: false.
 	Buried bool `protobuf:"varint,9,opt,name=buried,proto3" json:"buried,omitempty"`
-	// How long the dedup_key counts. Default: WINDOW, as described at dedup_key. The other scopes
+	// How long the dedup_key counts. Default: see DEDUP_SCOPE_UNSPECIFIED. WAITING and DONE
 	// require a dedup_key and feature level 5, and exclude a dedup_window.
 	DedupScope DedupScope `protobuf:"varint,10,opt,name=dedup_scope,json=dedupScope,proto3,enum=holdfast.v1.DedupScope" json:"dedup_scope,omitempty"`
 	// The action if the dedup_key is taken. Default: KEEP. REPLACE requires a dedup_key and feature
@@ -2089,8 +2091,8 @@ func (x *JobCounters) GetKicks() uint32 {
 }
 
 // Names a job by its JobSpec.dedup_key. That works for as long as the queue remembers the key: see
-// DedupScope. After that, a call reports JOB_NOT_FOUND, as it does for an unknown queue. A key with
-// the scope WINDOW can outlast its job, and then names the job's record, if there is one. A job
+// DedupScope. After that, a call reports JOB_NOT_FOUND, as it does for an unknown queue. A key's
+// window can outlast its jobs. The key then names the last job's record, if there is one. A job
 // that leaves for another queue does not take its key along.
 type JobKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3010,6 +3012,71 @@ func (x *JobEnvelope) GetDedupId() string {
 	return ""
 }
 
+// Says that a call has succeeded, but probably does not do what its author meant. Show it to the
+// user. See holdfast.proto on warnings. Set by the server.
+type CallWarning struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A stable name, such as "delay_beyond_ttl". Later versions add codes.
+	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	// For people: what will happen, and what to do instead. The wording may change.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// The queue that it concerns. Empty: none.
+	Queue         string `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallWarning) Reset() {
+	*x = CallWarning{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallWarning) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallWarning) ProtoMessage() {}
+
+func (x *CallWarning) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallWarning.ProtoReflect.Descriptor instead.
+func (*CallWarning) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *CallWarning) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *CallWarning) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *CallWarning) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_job_proto_rawDesc = "" +
@@ -3244,7 +3311,11 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\vJobEnvelope\x12\x16\n" +
 	"\x06sender\x18\x01 \x01(\tR\x06sender\x12!\n" +
 	"\ftrace_header\x18\x02 \x01(\tR\vtraceHeader\x12\x19\n" +
-	"\bdedup_id\x18\x03 \x01(\tR\adedupId*\x97\x01\n" +
+	"\bdedup_id\x18\x03 \x01(\tR\adedupId\"Q\n" +
+	"\vCallWarning\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
+	"\x05queue\x18\x03 \x01(\tR\x05queue*\x97\x01\n" +
 	"\bJobState\x12\x19\n" +
 	"\x15JOB_STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fJOB_STATE_READY\x10\x01\x12\x15\n" +
@@ -3324,7 +3395,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: holdfast.v1.JobState
 	(BuriedReason)(0),             // 1: holdfast.v1.BuriedReason
@@ -3357,79 +3428,80 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*Batch)(nil),                 // 28: holdfast.v1.Batch
 	(*TypedAttribute)(nil),        // 29: holdfast.v1.TypedAttribute
 	(*JobEnvelope)(nil),           // 30: holdfast.v1.JobEnvelope
-	nil,                           // 31: holdfast.v1.JobSpec.AttributesEntry
-	nil,                           // 32: holdfast.v1.Job.AttributesEntry
-	nil,                           // 33: holdfast.v1.JobFilter.AttributesEntry
-	(*durationpb.Duration)(nil),   // 34: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 35: google.protobuf.Timestamp
+	(*CallWarning)(nil),           // 31: holdfast.v1.CallWarning
+	nil,                           // 32: holdfast.v1.JobSpec.AttributesEntry
+	nil,                           // 33: holdfast.v1.Job.AttributesEntry
+	nil,                           // 34: holdfast.v1.JobFilter.AttributesEntry
+	(*durationpb.Duration)(nil),   // 35: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 36: google.protobuf.Timestamp
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
-	34, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
-	34, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
-	34, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
-	31, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
-	34, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
+	35, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
+	35, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
+	35, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
+	32, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
+	35, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
 	7,  // 5: holdfast.v1.JobSpec.dedup_scope:type_name -> holdfast.v1.DedupScope
 	8,  // 6: holdfast.v1.JobSpec.on_repeat:type_name -> holdfast.v1.OnRepeat
-	34, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
-	35, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
-	34, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
+	35, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
+	36, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
+	35, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
 	29, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
 	30, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
 	0,  // 12: holdfast.v1.Job.state:type_name -> holdfast.v1.JobState
-	32, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
+	33, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
 	10, // 14: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
-	35, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
-	34, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
-	35, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
-	35, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
-	35, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
-	35, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
+	36, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
+	35, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
+	36, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
+	36, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
+	36, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
+	36, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
 	1,  // 21: holdfast.v1.Job.buried_reason:type_name -> holdfast.v1.BuriedReason
 	20, // 22: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
-	34, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
+	35, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
 	19, // 24: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
 	23, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
 	25, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
 	28, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
-	35, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
-	35, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	36, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
+	36, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
 	14, // 30: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
 	16, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
 	29, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
 	30, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
-	35, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
+	36, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
 	13, // 35: holdfast.v1.Job.steps:type_name -> holdfast.v1.Step
 	3,  // 36: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
 	15, // 37: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
-	34, // 38: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
-	35, // 39: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
+	35, // 38: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
+	36, // 39: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
 	5,  // 40: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
 	18, // 41: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
-	35, // 42: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	36, // 42: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
 	4,  // 43: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
 	5,  // 44: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	35, // 45: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	36, // 45: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
 	15, // 46: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	35, // 47: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	36, // 47: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
 	17, // 48: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
 	6,  // 49: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	35, // 50: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	35, // 51: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	36, // 50: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	36, // 51: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
 	22, // 52: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	33, // 53: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	34, // 53: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
 	5,  // 54: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	35, // 55: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	35, // 56: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	36, // 55: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	36, // 56: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
 	1,  // 57: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	35, // 58: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	36, // 58: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
 	11, // 59: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
 	26, // 60: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
 	26, // 61: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	34, // 62: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	35, // 62: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
 	9,  // 63: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	35, // 64: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	35, // 65: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	36, // 64: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	36, // 65: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
 	66, // [66:66] is the sub-list for method output_type
 	66, // [66:66] is the sub-list for method input_type
 	66, // [66:66] is the sub-list for extension type_name
@@ -3450,7 +3522,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

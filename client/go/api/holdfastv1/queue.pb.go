@@ -477,7 +477,9 @@ type Queue struct {
 	// that are not busy take turns first, and then the one with the fewest reserved jobs goes first.
 	// A busy group still gets what the others leave. 0: no group is busy. Requires feature level 7.
 	// Option; mask path "group_balance".
-	GroupBalance  uint64 `protobuf:"varint,38,opt,name=group_balance,json=groupBalance,proto3" json:"group_balance,omitempty"`
+	GroupBalance uint64 `protobuf:"varint,38,opt,name=group_balance,json=groupBalance,proto3" json:"group_balance,omitempty"`
+	// Warnings about the change. Set by the server, only in the response of UpdateQueue.
+	Warnings      []*CallWarning `protobuf:"bytes,39,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -778,6 +780,13 @@ func (x *Queue) GetGroupBalance() uint64 {
 	return 0
 }
 
+func (x *Queue) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 // What applies to queues that do not say otherwise, in the whole cluster.
 type QueueDefaults struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -787,7 +796,9 @@ type QueueDefaults struct {
 	RetryPolicy *RetryPolicy `protobuf:"bytes,1,opt,name=retry_policy,json=retryPolicy,proto3" json:"retry_policy,omitempty"`
 	// True: a change failed midway, and some queues follow another policy. Repeat the change. Set by
 	// the server.
-	Mixed         bool `protobuf:"varint,2,opt,name=mixed,proto3" json:"mixed,omitempty"`
+	Mixed bool `protobuf:"varint,2,opt,name=mixed,proto3" json:"mixed,omitempty"`
+	// Warnings about the change. Set by the server, only in the response of UpdateQueueDefaults.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -834,6 +845,13 @@ func (x *QueueDefaults) GetMixed() bool {
 		return x.Mixed
 	}
 	return false
+}
+
+func (x *QueueDefaults) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // A queue's exact counts, all from the same moment.
@@ -1333,7 +1351,9 @@ type JobGroup struct {
 	// Its own limits and its pause. Unset: it has none.
 	Overrides *GroupOverrides `protobuf:"bytes,11,opt,name=overrides,proto3" json:"overrides,omitempty"`
 	// When it was paused. Unset: it is not paused.
-	PauseTime     *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=pause_time,json=pauseTime,proto3" json:"pause_time,omitempty"`
+	PauseTime *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=pause_time,json=pauseTime,proto3" json:"pause_time,omitempty"`
+	// Warnings about the change. Set by the server, only in the response of UpdateGroup.
+	Warnings      []*CallWarning `protobuf:"bytes,13,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1448,6 +1468,13 @@ func (x *JobGroup) GetOverrides() *GroupOverrides {
 func (x *JobGroup) GetPauseTime() *timestamppb.Timestamp {
 	if x != nil {
 		return x.PauseTime
+	}
+	return nil
+}
+
+func (x *JobGroup) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1698,14 +1725,14 @@ var File_holdfast_v1_queue_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x17holdfast/v1/queue.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd7\x01\n" +
+	"\x17holdfast/v1/queue.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15holdfast/v1/job.proto\"\xd7\x01\n" +
 	"\vRetryPolicy\x12!\n" +
 	"\fmax_attempts\x18\x01 \x01(\rR\vmaxAttempts\x12:\n" +
 	"\vbackoff_min\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"backoffMin\x12:\n" +
 	"\vbackoff_max\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"backoffMax\x12-\n" +
-	"\x12multiplier_percent\x18\x04 \x01(\rR\x11multiplierPercent\"\xf6\x0e\n" +
+	"\x12multiplier_percent\x18\x04 \x01(\rR\x11multiplierPercent\"\xac\x0f\n" +
 	"\x05Queue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12>\n" +
 	"\rdefault_lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fdefaultLease\x12;\n" +
@@ -1751,14 +1778,16 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"cancelMode\x12\x19\n" +
 	"\x05shard\x18$ \x01(\rH\x00R\x05shard\x88\x01\x01\x12.\n" +
 	"\x13back_after_attempts\x18% \x01(\x04R\x11backAfterAttempts\x12#\n" +
-	"\rgroup_balance\x18& \x01(\x04R\fgroupBalance\x1a9\n" +
+	"\rgroup_balance\x18& \x01(\x04R\fgroupBalance\x124\n" +
+	"\bwarnings\x18' \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\b\n" +
-	"\x06_shard\"b\n" +
+	"\x06_shard\"\x98\x01\n" +
 	"\rQueueDefaults\x12;\n" +
 	"\fretry_policy\x18\x01 \x01(\v2\x18.holdfast.v1.RetryPolicyR\vretryPolicy\x12\x14\n" +
-	"\x05mixed\x18\x02 \x01(\bR\x05mixed\"\x8d\x06\n" +
+	"\x05mixed\x18\x02 \x01(\bR\x05mixed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\x8d\x06\n" +
 	"\vQueueCounts\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\x04R\x05ready\x12\x18\n" +
 	"\adelayed\x18\x02 \x01(\x04R\adelayed\x12\x1a\n" +
@@ -1798,7 +1827,7 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\fmax_reserved\x18\x01 \x01(\x04H\x00R\vmaxReserved\x88\x01\x01\x121\n" +
 	"\bmax_rate\x18\x02 \x01(\v2\x16.holdfast.v1.RateLimitR\amaxRate\x12\x16\n" +
 	"\x06paused\x18\x03 \x01(\bR\x06pausedB\x0f\n" +
-	"\r_max_reserved\"\xff\x03\n" +
+	"\r_max_reserved\"\xb5\x04\n" +
 	"\bJobGroup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x18\n" +
@@ -1813,7 +1842,8 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\vwaitEndTime\x129\n" +
 	"\toverrides\x18\v \x01(\v2\x1b.holdfast.v1.GroupOverridesR\toverrides\x129\n" +
 	"\n" +
-	"pause_time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tpauseTime\"\xb8\x01\n" +
+	"pause_time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tpauseTime\x124\n" +
+	"\bwarnings\x18\r \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xb8\x01\n" +
 	"\x12UpdateGroupRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x129\n" +
@@ -1892,7 +1922,8 @@ var file_holdfast_v1_queue_proto_goTypes = []any{
 	nil,                           // 15: holdfast.v1.Queue.LabelsEntry
 	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
-	(*fieldmaskpb.FieldMask)(nil), // 18: google.protobuf.FieldMask
+	(*CallWarning)(nil),           // 18: holdfast.v1.CallWarning
+	(*fieldmaskpb.FieldMask)(nil), // 19: google.protobuf.FieldMask
 }
 var file_holdfast_v1_queue_proto_depIdxs = []int32{
 	16, // 0: holdfast.v1.RetryPolicy.backoff_min:type_name -> google.protobuf.Duration
@@ -1916,23 +1947,26 @@ var file_holdfast_v1_queue_proto_depIdxs = []int32{
 	15, // 18: holdfast.v1.Queue.labels:type_name -> holdfast.v1.Queue.LabelsEntry
 	17, // 19: holdfast.v1.Queue.update_time:type_name -> google.protobuf.Timestamp
 	1,  // 20: holdfast.v1.Queue.cancel_mode:type_name -> holdfast.v1.CancelMode
-	4,  // 21: holdfast.v1.QueueDefaults.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	16, // 22: holdfast.v1.QueueCounts.oldest_ready_age:type_name -> google.protobuf.Duration
-	16, // 23: holdfast.v1.RateLimit.period:type_name -> google.protobuf.Duration
-	8,  // 24: holdfast.v1.GroupOverrides.max_rate:type_name -> holdfast.v1.RateLimit
-	17, // 25: holdfast.v1.JobGroup.oldest_job_create_time:type_name -> google.protobuf.Timestamp
-	3,  // 26: holdfast.v1.JobGroup.wait:type_name -> holdfast.v1.GroupWait
-	17, // 27: holdfast.v1.JobGroup.wait_end_time:type_name -> google.protobuf.Timestamp
-	10, // 28: holdfast.v1.JobGroup.overrides:type_name -> holdfast.v1.GroupOverrides
-	17, // 29: holdfast.v1.JobGroup.pause_time:type_name -> google.protobuf.Timestamp
-	10, // 30: holdfast.v1.UpdateGroupRequest.overrides:type_name -> holdfast.v1.GroupOverrides
-	18, // 31: holdfast.v1.UpdateGroupRequest.update_mask:type_name -> google.protobuf.FieldMask
-	11, // 32: holdfast.v1.ListGroupsResponse.groups:type_name -> holdfast.v1.JobGroup
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	18, // 21: holdfast.v1.Queue.warnings:type_name -> holdfast.v1.CallWarning
+	4,  // 22: holdfast.v1.QueueDefaults.retry_policy:type_name -> holdfast.v1.RetryPolicy
+	18, // 23: holdfast.v1.QueueDefaults.warnings:type_name -> holdfast.v1.CallWarning
+	16, // 24: holdfast.v1.QueueCounts.oldest_ready_age:type_name -> google.protobuf.Duration
+	16, // 25: holdfast.v1.RateLimit.period:type_name -> google.protobuf.Duration
+	8,  // 26: holdfast.v1.GroupOverrides.max_rate:type_name -> holdfast.v1.RateLimit
+	17, // 27: holdfast.v1.JobGroup.oldest_job_create_time:type_name -> google.protobuf.Timestamp
+	3,  // 28: holdfast.v1.JobGroup.wait:type_name -> holdfast.v1.GroupWait
+	17, // 29: holdfast.v1.JobGroup.wait_end_time:type_name -> google.protobuf.Timestamp
+	10, // 30: holdfast.v1.JobGroup.overrides:type_name -> holdfast.v1.GroupOverrides
+	17, // 31: holdfast.v1.JobGroup.pause_time:type_name -> google.protobuf.Timestamp
+	18, // 32: holdfast.v1.JobGroup.warnings:type_name -> holdfast.v1.CallWarning
+	10, // 33: holdfast.v1.UpdateGroupRequest.overrides:type_name -> holdfast.v1.GroupOverrides
+	19, // 34: holdfast.v1.UpdateGroupRequest.update_mask:type_name -> google.protobuf.FieldMask
+	11, // 35: holdfast.v1.ListGroupsResponse.groups:type_name -> holdfast.v1.JobGroup
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_queue_proto_init() }
@@ -1940,6 +1974,7 @@ func file_holdfast_v1_queue_proto_init() {
 	if File_holdfast_v1_queue_proto != nil {
 		return
 	}
+	file_holdfast_v1_job_proto_init()
 	file_holdfast_v1_queue_proto_msgTypes[1].OneofWrappers = []any{}
 	file_holdfast_v1_queue_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}

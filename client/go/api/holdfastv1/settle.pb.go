@@ -1029,7 +1029,9 @@ type CompleteResponse struct {
 	// Exactly one, for the lease. If it has an error, nothing was enqueued.
 	Results []*LeaseResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1076,6 +1078,13 @@ func (x *CompleteResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *CompleteResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // A job that another job adds and waits for. A full queue does not refuse it. Set by the worker.
@@ -1658,10 +1667,11 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\bchildren\x18\v \x03(\v2\x12.holdfast.v1.ChildR\bchildren\x12'\n" +
 	"\x05steps\x18\f \x03(\v2\x11.holdfast.v1.StepR\x05steps\x12\x1d\n" +
 	"\n" +
-	"seen_steps\x18\r \x01(\rR\tseenSteps\"b\n" +
+	"seen_steps\x18\r \x01(\rR\tseenSteps\"\x98\x01\n" +
 	"\x10CompleteResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xb1\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xb1\x01\n" +
 	"\x05Child\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12&\n" +
@@ -1755,8 +1765,9 @@ var file_holdfast_v1_settle_proto_goTypes = []any{
 	(*timestamppb.Timestamp)(nil), // 27: google.protobuf.Timestamp
 	(*FollowUp)(nil),              // 28: holdfast.v1.FollowUp
 	(*Step)(nil),                  // 29: holdfast.v1.Step
-	(*JobSpec)(nil),               // 30: holdfast.v1.JobSpec
-	(*JobKey)(nil),                // 31: holdfast.v1.JobKey
+	(*CallWarning)(nil),           // 30: holdfast.v1.CallWarning
+	(*JobSpec)(nil),               // 31: holdfast.v1.JobSpec
+	(*JobKey)(nil),                // 32: holdfast.v1.JobKey
 }
 var file_holdfast_v1_settle_proto_depIdxs = []int32{
 	20, // 0: holdfast.v1.DeleteRequest.leases:type_name -> holdfast.v1.Lease
@@ -1794,20 +1805,21 @@ var file_holdfast_v1_settle_proto_depIdxs = []int32{
 	13, // 32: holdfast.v1.CompleteRequest.children:type_name -> holdfast.v1.Child
 	29, // 33: holdfast.v1.CompleteRequest.steps:type_name -> holdfast.v1.Step
 	10, // 34: holdfast.v1.CompleteResponse.results:type_name -> holdfast.v1.LeaseResult
-	30, // 35: holdfast.v1.Child.job:type_name -> holdfast.v1.JobSpec
-	20, // 36: holdfast.v1.AddStepsRequest.lease:type_name -> holdfast.v1.Lease
-	29, // 37: holdfast.v1.AddStepsRequest.steps:type_name -> holdfast.v1.Step
-	21, // 38: holdfast.v1.AddStepsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	10, // 39: holdfast.v1.AddStepsResponse.results:type_name -> holdfast.v1.LeaseResult
-	29, // 40: holdfast.v1.ListStepsResponse.steps:type_name -> holdfast.v1.Step
-	31, // 41: holdfast.v1.FinishJobRequest.key:type_name -> holdfast.v1.JobKey
-	22, // 42: holdfast.v1.FinishJobRequest.result:type_name -> holdfast.v1.WorkResult
-	21, // 43: holdfast.v1.FinishJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	44, // [44:44] is the sub-list for method output_type
-	44, // [44:44] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	30, // 35: holdfast.v1.CompleteResponse.warnings:type_name -> holdfast.v1.CallWarning
+	31, // 36: holdfast.v1.Child.job:type_name -> holdfast.v1.JobSpec
+	20, // 37: holdfast.v1.AddStepsRequest.lease:type_name -> holdfast.v1.Lease
+	29, // 38: holdfast.v1.AddStepsRequest.steps:type_name -> holdfast.v1.Step
+	21, // 39: holdfast.v1.AddStepsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	10, // 40: holdfast.v1.AddStepsResponse.results:type_name -> holdfast.v1.LeaseResult
+	29, // 41: holdfast.v1.ListStepsResponse.steps:type_name -> holdfast.v1.Step
+	32, // 42: holdfast.v1.FinishJobRequest.key:type_name -> holdfast.v1.JobKey
+	22, // 43: holdfast.v1.FinishJobRequest.result:type_name -> holdfast.v1.WorkResult
+	21, // 44: holdfast.v1.FinishJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	45, // [45:45] is the sub-list for method output_type
+	45, // [45:45] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_settle_proto_init() }

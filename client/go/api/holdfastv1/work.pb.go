@@ -360,7 +360,10 @@ type Subscribe struct {
 	// instead.
 	MaxHeldJobs uint32 `protobuf:"varint,5,opt,name=max_held_jobs,json=maxHeldJobs,proto3" json:"max_held_jobs,omitempty"`
 	// Identifies the worker in Manage.ListWorkers and Job.holder. Unset: only its address is shown.
-	Worker        *WorkerIdentity `protobuf:"bytes,6,opt,name=worker,proto3" json:"worker,omitempty"`
+	Worker *WorkerIdentity `protobuf:"bytes,6,opt,name=worker,proto3" json:"worker,omitempty"`
+	// By queue: the limit of attempts that the worker's user has set. The server uses it only for
+	// warnings, and only for subscribed queues that the caller may inspect. 0 or missing: none.
+	MaxAttempts   map[string]uint32 `protobuf:"bytes,7,rep,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -433,6 +436,13 @@ func (x *Subscribe) GetMaxHeldJobs() uint32 {
 func (x *Subscribe) GetWorker() *WorkerIdentity {
 	if x != nil {
 		return x.Worker
+	}
+	return nil
+}
+
+func (x *Subscribe) GetMaxAttempts() map[string]uint32 {
+	if x != nil {
+		return x.MaxAttempts
 	}
 	return nil
 }
@@ -603,8 +613,10 @@ type WorkResponse struct {
 	Drain *Drain `protobuf:"bytes,5,opt,name=drain,proto3" json:"drain,omitempty"`
 	// Set once, after the worker asked to stop pushing: no more jobs follow on this stream.
 	PushingStopped bool `protobuf:"varint,6,opt,name=pushing_stopped,json=pushingStopped,proto3" json:"pushing_stopped,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Warnings about the subscription or a settlement. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkResponse) Reset() {
@@ -677,6 +689,13 @@ func (x *WorkResponse) GetPushingStopped() bool {
 		return x.PushingStopped
 	}
 	return false
+}
+
+func (x *WorkResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // Limits of a Work stream.
@@ -946,14 +965,18 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\"S\n" +
 	"\fWorkerHealth\x12-\n" +
 	"\x12abandoned_handlers\x18\x01 \x01(\rR\x11abandonedHandlers\x12\x14\n" +
-	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"\x87\x02\n" +
+	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"\x93\x03\n" +
 	"\tSubscribe\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x18\n" +
 	"\acredits\x18\x02 \x01(\rR\acredits\x12/\n" +
 	"\x05lease\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x12>\n" +
 	"\ron_disconnect\x18\x04 \x01(\x0e2\x19.holdfast.v1.OnDisconnectR\fonDisconnect\x12\"\n" +
 	"\rmax_held_jobs\x18\x05 \x01(\rR\vmaxHeldJobs\x123\n" +
-	"\x06worker\x18\x06 \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\x06worker\"\xeb\x02\n" +
+	"\x06worker\x18\x06 \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\x06worker\x12J\n" +
+	"\fmax_attempts\x18\a \x03(\v2'.holdfast.v1.Subscribe.MaxAttemptsEntryR\vmaxAttempts\x1a>\n" +
+	"\x10MaxAttemptsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xeb\x02\n" +
 	"\n" +
 	"Settlement\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12=\n" +
@@ -964,14 +987,15 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"touch_jobs\x18\x04 \x01(\v2\x19.holdfast.v1.TouchRequestH\x00R\ttouchJobs\x127\n" +
 	"\tbury_jobs\x18\x05 \x01(\v2\x18.holdfast.v1.BuryRequestH\x00R\bburyJobs\x12A\n" +
 	"\fcomplete_job\x18\x06 \x01(\v2\x1c.holdfast.v1.CompleteRequestH\x00R\vcompleteJobB\b\n" +
-	"\x06action\"\xac\x02\n" +
+	"\x06action\"\xe2\x02\n" +
 	"\fWorkResponse\x12/\n" +
 	"\x06window\x18\x01 \x01(\v2\x17.holdfast.v1.WorkWindowR\x06window\x12$\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x10.holdfast.v1.JobR\x04jobs\x127\n" +
 	"\aresults\x18\x03 \x03(\v2\x1d.holdfast.v1.SettlementResultR\aresults\x129\n" +
 	"\tcancelled\x18\x04 \x03(\v2\x1b.holdfast.v1.CancelledLeaseR\tcancelled\x12(\n" +
 	"\x05drain\x18\x05 \x01(\v2\x12.holdfast.v1.DrainR\x05drain\x12'\n" +
-	"\x0fpushing_stopped\x18\x06 \x01(\bR\x0epushingStopped\"y\n" +
+	"\x0fpushing_stopped\x18\x06 \x01(\bR\x0epushingStopped\x124\n" +
+	"\bwarnings\x18\a \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"y\n" +
 	"\n" +
 	"WorkWindow\x12'\n" +
 	"\x0fsettlements_max\x18\x01 \x01(\rR\x0esettlementsMax\x12\x1f\n" +
@@ -1014,7 +1038,7 @@ func file_holdfast_v1_work_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_work_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_holdfast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_holdfast_v1_work_proto_goTypes = []any{
 	(OnDisconnect)(0),           // 0: holdfast.v1.OnDisconnect
 	(CancelReason)(0),           // 1: holdfast.v1.CancelReason
@@ -1028,46 +1052,50 @@ var file_holdfast_v1_work_proto_goTypes = []any{
 	(*SettlementResult)(nil),    // 9: holdfast.v1.SettlementResult
 	(*CancelledLease)(nil),      // 10: holdfast.v1.CancelledLease
 	(*Drain)(nil),               // 11: holdfast.v1.Drain
-	(*durationpb.Duration)(nil), // 12: google.protobuf.Duration
-	(*WorkerIdentity)(nil),      // 13: holdfast.v1.WorkerIdentity
-	(*DeleteRequest)(nil),       // 14: holdfast.v1.DeleteRequest
-	(*ReleaseRequest)(nil),      // 15: holdfast.v1.ReleaseRequest
-	(*TouchRequest)(nil),        // 16: holdfast.v1.TouchRequest
-	(*BuryRequest)(nil),         // 17: holdfast.v1.BuryRequest
-	(*CompleteRequest)(nil),     // 18: holdfast.v1.CompleteRequest
-	(*Job)(nil),                 // 19: holdfast.v1.Job
-	(*LeaseResult)(nil),         // 20: holdfast.v1.LeaseResult
-	(*status.Status)(nil),       // 21: google.rpc.Status
-	(*Lease)(nil),               // 22: holdfast.v1.Lease
+	nil,                         // 12: holdfast.v1.Subscribe.MaxAttemptsEntry
+	(*durationpb.Duration)(nil), // 13: google.protobuf.Duration
+	(*WorkerIdentity)(nil),      // 14: holdfast.v1.WorkerIdentity
+	(*DeleteRequest)(nil),       // 15: holdfast.v1.DeleteRequest
+	(*ReleaseRequest)(nil),      // 16: holdfast.v1.ReleaseRequest
+	(*TouchRequest)(nil),        // 17: holdfast.v1.TouchRequest
+	(*BuryRequest)(nil),         // 18: holdfast.v1.BuryRequest
+	(*CompleteRequest)(nil),     // 19: holdfast.v1.CompleteRequest
+	(*Job)(nil),                 // 20: holdfast.v1.Job
+	(*CallWarning)(nil),         // 21: holdfast.v1.CallWarning
+	(*LeaseResult)(nil),         // 22: holdfast.v1.LeaseResult
+	(*status.Status)(nil),       // 23: google.rpc.Status
+	(*Lease)(nil),               // 24: holdfast.v1.Lease
 }
 var file_holdfast_v1_work_proto_depIdxs = []int32{
 	5,  // 0: holdfast.v1.WorkRequest.subscribe:type_name -> holdfast.v1.Subscribe
 	6,  // 1: holdfast.v1.WorkRequest.settlements:type_name -> holdfast.v1.Settlement
 	4,  // 2: holdfast.v1.WorkRequest.health:type_name -> holdfast.v1.WorkerHealth
 	3,  // 3: holdfast.v1.WorkRequest.skip:type_name -> holdfast.v1.SkippedQueues
-	12, // 4: holdfast.v1.Subscribe.lease:type_name -> google.protobuf.Duration
+	13, // 4: holdfast.v1.Subscribe.lease:type_name -> google.protobuf.Duration
 	0,  // 5: holdfast.v1.Subscribe.on_disconnect:type_name -> holdfast.v1.OnDisconnect
-	13, // 6: holdfast.v1.Subscribe.worker:type_name -> holdfast.v1.WorkerIdentity
-	14, // 7: holdfast.v1.Settlement.delete_jobs:type_name -> holdfast.v1.DeleteRequest
-	15, // 8: holdfast.v1.Settlement.release_jobs:type_name -> holdfast.v1.ReleaseRequest
-	16, // 9: holdfast.v1.Settlement.touch_jobs:type_name -> holdfast.v1.TouchRequest
-	17, // 10: holdfast.v1.Settlement.bury_jobs:type_name -> holdfast.v1.BuryRequest
-	18, // 11: holdfast.v1.Settlement.complete_job:type_name -> holdfast.v1.CompleteRequest
-	8,  // 12: holdfast.v1.WorkResponse.window:type_name -> holdfast.v1.WorkWindow
-	19, // 13: holdfast.v1.WorkResponse.jobs:type_name -> holdfast.v1.Job
-	9,  // 14: holdfast.v1.WorkResponse.results:type_name -> holdfast.v1.SettlementResult
-	10, // 15: holdfast.v1.WorkResponse.cancelled:type_name -> holdfast.v1.CancelledLease
-	11, // 16: holdfast.v1.WorkResponse.drain:type_name -> holdfast.v1.Drain
-	20, // 17: holdfast.v1.SettlementResult.results:type_name -> holdfast.v1.LeaseResult
-	21, // 18: holdfast.v1.SettlementResult.error:type_name -> google.rpc.Status
-	22, // 19: holdfast.v1.CancelledLease.lease:type_name -> holdfast.v1.Lease
-	1,  // 20: holdfast.v1.CancelledLease.reason:type_name -> holdfast.v1.CancelReason
-	12, // 21: holdfast.v1.Drain.remaining:type_name -> google.protobuf.Duration
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	14, // 6: holdfast.v1.Subscribe.worker:type_name -> holdfast.v1.WorkerIdentity
+	12, // 7: holdfast.v1.Subscribe.max_attempts:type_name -> holdfast.v1.Subscribe.MaxAttemptsEntry
+	15, // 8: holdfast.v1.Settlement.delete_jobs:type_name -> holdfast.v1.DeleteRequest
+	16, // 9: holdfast.v1.Settlement.release_jobs:type_name -> holdfast.v1.ReleaseRequest
+	17, // 10: holdfast.v1.Settlement.touch_jobs:type_name -> holdfast.v1.TouchRequest
+	18, // 11: holdfast.v1.Settlement.bury_jobs:type_name -> holdfast.v1.BuryRequest
+	19, // 12: holdfast.v1.Settlement.complete_job:type_name -> holdfast.v1.CompleteRequest
+	8,  // 13: holdfast.v1.WorkResponse.window:type_name -> holdfast.v1.WorkWindow
+	20, // 14: holdfast.v1.WorkResponse.jobs:type_name -> holdfast.v1.Job
+	9,  // 15: holdfast.v1.WorkResponse.results:type_name -> holdfast.v1.SettlementResult
+	10, // 16: holdfast.v1.WorkResponse.cancelled:type_name -> holdfast.v1.CancelledLease
+	11, // 17: holdfast.v1.WorkResponse.drain:type_name -> holdfast.v1.Drain
+	21, // 18: holdfast.v1.WorkResponse.warnings:type_name -> holdfast.v1.CallWarning
+	22, // 19: holdfast.v1.SettlementResult.results:type_name -> holdfast.v1.LeaseResult
+	23, // 20: holdfast.v1.SettlementResult.error:type_name -> google.rpc.Status
+	24, // 21: holdfast.v1.CancelledLease.lease:type_name -> holdfast.v1.Lease
+	1,  // 22: holdfast.v1.CancelledLease.reason:type_name -> holdfast.v1.CancelReason
+	13, // 23: holdfast.v1.Drain.remaining:type_name -> google.protobuf.Duration
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_work_proto_init() }
@@ -1090,7 +1118,7 @@ func file_holdfast_v1_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_work_proto_rawDesc), len(file_holdfast_v1_work_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1055,6 +1055,8 @@ type GroupFailuresResponse struct {
 	NextPageToken string `protobuf:"bytes,5,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// Further queues with failed jobs. Ask for them by name. Set on the first page.
 	OmittedQueues uint64 `protobuf:"varint,6,opt,name=omitted_queues,json=omittedQueues,proto3" json:"omitted_queues,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1129,6 +1131,13 @@ func (x *GroupFailuresResponse) GetOmittedQueues() uint64 {
 		return x.OmittedQueues
 	}
 	return 0
+}
+
+func (x *GroupFailuresResponse) GetWarnings() []*holdfastv1.CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // Jobs whose latest errors differ only in numbers and ids. Set by the server.
@@ -1261,7 +1270,10 @@ type CountJobsRequest struct {
 	// The maximum number of jobs to examine. 0..100000. Default and 0: 10000.
 	ScanLimit uint32 `protobuf:"varint,4,opt,name=scan_limit,json=scanLimit,proto3" json:"scan_limit,omitempty"`
 	// The previous answer's next_page_token, to continue counting. Empty: the first page.
-	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// The action of the task that is to follow. The first page then has that task's warnings.
+	// Default: none.
+	Action        TaskAction `protobuf:"varint,6,opt,name=action,proto3,enum=holdfast.manage.v1.TaskAction" json:"action,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1331,6 +1343,13 @@ func (x *CountJobsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *CountJobsRequest) GetAction() TaskAction {
+	if x != nil {
+		return x.Action
+	}
+	return TaskAction_TASK_ACTION_UNSPECIFIED
+}
+
 // From CountJobs.
 type CountJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1341,7 +1360,9 @@ type CountJobsResponse struct {
 	// For the next page. Empty: the count is complete.
 	NextPageToken string `protobuf:"bytes,3,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// As ListJobsResponse.bound. Put it into the filter of further pages and of the task.
-	Bound         string `protobuf:"bytes,4,opt,name=bound,proto3" json:"bound,omitempty"`
+	Bound string `protobuf:"bytes,4,opt,name=bound,proto3" json:"bound,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1402,6 +1423,13 @@ func (x *CountJobsResponse) GetBound() string {
 		return x.Bound
 	}
 	return ""
+}
+
+func (x *CountJobsResponse) GetWarnings() []*holdfastv1.CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // The work of a task. Set by the client.
@@ -1658,7 +1686,9 @@ type Task struct {
 	// QUEUE_NOT_FOUND for a target, NOT_PERMITTED for an origin, INVALID_FIELD for a job without one
 	// or in a workflow, or JOB_RESERVED for a job that stays behind an earlier one of its group.
 	// Empty: it has not failed at a job.
-	ErrorReason   string `protobuf:"bytes,14,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
+	ErrorReason string `protobuf:"bytes,14,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
+	// Warnings about the task. Set by the server, only in the response of StartTask.
+	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1789,6 +1819,13 @@ func (x *Task) GetErrorReason() string {
 		return x.ErrorReason
 	}
 	return ""
+}
+
+func (x *Task) GetWarnings() []*holdfastv1.CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For GetTask.
@@ -2379,7 +2416,7 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\n" +
 	"scan_limit\x18\x02 \x01(\rR\tscanLimit\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"\x89\x02\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"\xbf\x02\n" +
 	"\x15GroupFailuresResponse\x128\n" +
 	"\x06groups\x18\x01 \x03(\v2 .holdfast.manage.v1.FailureGroupR\x06groups\x12!\n" +
 	"\fscanned_jobs\x18\x02 \x01(\x04R\vscannedJobs\x12\x1d\n" +
@@ -2387,7 +2424,8 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"total_jobs\x18\x03 \x01(\x04R\ttotalJobs\x12%\n" +
 	"\x0eungrouped_jobs\x18\x04 \x01(\x04R\rungroupedJobs\x12&\n" +
 	"\x0fnext_page_token\x18\x05 \x01(\tR\rnextPageToken\x12%\n" +
-	"\x0eomitted_queues\x18\x06 \x01(\x04R\romittedQueues\"\xdd\x02\n" +
+	"\x0eomitted_queues\x18\x06 \x01(\x04R\romittedQueues\x124\n" +
+	"\bwarnings\x18\a \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xdd\x02\n" +
 	"\fFailureGroup\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.holdfast.v1.JobStateR\x05state\x12\x12\n" +
@@ -2398,7 +2436,7 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"first_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tfirstTime\x127\n" +
 	"\tlast_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\blastTime\x12$\n" +
 	"\x0eexample_job_id\x18\b \x01(\x04R\fexampleJobId\x12.\n" +
-	"\x06filter\x18\t \x01(\v2\x16.holdfast.v1.JobFilterR\x06filter\"\xc3\x01\n" +
+	"\x06filter\x18\t \x01(\v2\x16.holdfast.v1.JobFilterR\x06filter\"\xfb\x01\n" +
 	"\x10CountJobsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.holdfast.v1.JobStateR\x05state\x12.\n" +
@@ -2406,12 +2444,14 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\n" +
 	"scan_limit\x18\x04 \x01(\rR\tscanLimit\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x05 \x01(\tR\tpageToken\"\x99\x01\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\x126\n" +
+	"\x06action\x18\x06 \x01(\x0e2\x1e.holdfast.manage.v1.TaskActionR\x06action\"\xcf\x01\n" +
 	"\x11CountJobsResponse\x12#\n" +
 	"\rmatching_jobs\x18\x01 \x01(\x04R\fmatchingJobs\x12!\n" +
 	"\fscanned_jobs\x18\x02 \x01(\x04R\vscannedJobs\x12&\n" +
 	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\x12\x14\n" +
-	"\x05bound\x18\x04 \x01(\tR\x05bound\"\xa6\x03\n" +
+	"\x05bound\x18\x04 \x01(\tR\x05bound\x124\n" +
+	"\bwarnings\x18\x05 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xa6\x03\n" +
 	"\bTaskSpec\x126\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x1e.holdfast.manage.v1.TaskActionR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -2430,7 +2470,7 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x04spec\x18\x01 \x01(\v2\x1c.holdfast.manage.v1.TaskSpecR\x04spec\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\xfe\x03\n" +
+	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\xb4\x04\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x120\n" +
 	"\x04spec\x18\x02 \x01(\v2\x1c.holdfast.manage.v1.TaskSpecR\x04spec\x123\n" +
@@ -2448,7 +2488,8 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x05error\x18\v \x01(\tR\x05error\x12\x16\n" +
 	"\x06cursor\x18\f \x01(\tR\x06cursor\x12\x18\n" +
 	"\awarning\x18\r \x01(\tR\awarning\x12!\n" +
-	"\ferror_reason\x18\x0e \x01(\tR\verrorReason\" \n" +
+	"\ferror_reason\x18\x0e \x01(\tR\verrorReason\x124\n" +
+	"\bwarnings\x18\x0f \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\" \n" +
 	"\x0eGetTaskRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"#\n" +
 	"\x11CancelTaskRequest\x12\x0e\n" +
@@ -2567,21 +2608,22 @@ var file_holdfast_manage_v1_manage_proto_goTypes = []any{
 	(*holdfastv1.QueueCounts)(nil),    // 29: holdfast.v1.QueueCounts
 	(*holdfastv1.QueueActivity)(nil),  // 30: holdfast.v1.QueueActivity
 	(*holdfastv1.WorkerIdentity)(nil), // 31: holdfast.v1.WorkerIdentity
-	(holdfastv1.JobState)(0),          // 32: holdfast.v1.JobState
-	(*holdfastv1.JobFilter)(nil),      // 33: holdfast.v1.JobFilter
-	(*durationpb.Duration)(nil),       // 34: google.protobuf.Duration
-	(*holdfastv1.Lease)(nil),          // 35: holdfast.v1.Lease
-	(*NodeWaitsRequest)(nil),          // 36: holdfast.manage.v1.NodeWaitsRequest
-	(*holdfastv1.JobHolder)(nil),      // 37: holdfast.v1.JobHolder
-	(*NodeWaits)(nil),                 // 38: holdfast.manage.v1.NodeWaits
-	(*WhyRequest)(nil),                // 39: holdfast.manage.v1.WhyRequest
-	(*ListTransitRequest)(nil),        // 40: holdfast.manage.v1.ListTransitRequest
-	(*ListTransitJobsRequest)(nil),    // 41: holdfast.manage.v1.ListTransitJobsRequest
-	(*DeleteTransitJobsRequest)(nil),  // 42: holdfast.manage.v1.DeleteTransitJobsRequest
-	(*WhyResponse)(nil),               // 43: holdfast.manage.v1.WhyResponse
-	(*ListTransitResponse)(nil),       // 44: holdfast.manage.v1.ListTransitResponse
-	(*ListTransitJobsResponse)(nil),   // 45: holdfast.manage.v1.ListTransitJobsResponse
-	(*DeleteTransitJobsResponse)(nil), // 46: holdfast.manage.v1.DeleteTransitJobsResponse
+	(*holdfastv1.CallWarning)(nil),    // 32: holdfast.v1.CallWarning
+	(holdfastv1.JobState)(0),          // 33: holdfast.v1.JobState
+	(*holdfastv1.JobFilter)(nil),      // 34: holdfast.v1.JobFilter
+	(*durationpb.Duration)(nil),       // 35: google.protobuf.Duration
+	(*holdfastv1.Lease)(nil),          // 36: holdfast.v1.Lease
+	(*NodeWaitsRequest)(nil),          // 37: holdfast.manage.v1.NodeWaitsRequest
+	(*holdfastv1.JobHolder)(nil),      // 38: holdfast.v1.JobHolder
+	(*NodeWaits)(nil),                 // 39: holdfast.manage.v1.NodeWaits
+	(*WhyRequest)(nil),                // 40: holdfast.manage.v1.WhyRequest
+	(*ListTransitRequest)(nil),        // 41: holdfast.manage.v1.ListTransitRequest
+	(*ListTransitJobsRequest)(nil),    // 42: holdfast.manage.v1.ListTransitJobsRequest
+	(*DeleteTransitJobsRequest)(nil),  // 43: holdfast.manage.v1.DeleteTransitJobsRequest
+	(*WhyResponse)(nil),               // 44: holdfast.manage.v1.WhyResponse
+	(*ListTransitResponse)(nil),       // 45: holdfast.manage.v1.ListTransitResponse
+	(*ListTransitJobsResponse)(nil),   // 46: holdfast.manage.v1.ListTransitJobsResponse
+	(*DeleteTransitJobsResponse)(nil), // 47: holdfast.manage.v1.DeleteTransitJobsResponse
 }
 var file_holdfast_manage_v1_manage_proto_depIdxs = []int32{
 	28, // 0: holdfast.manage.v1.Overview.time:type_name -> google.protobuf.Timestamp
@@ -2600,63 +2642,67 @@ var file_holdfast_manage_v1_manage_proto_depIdxs = []int32{
 	28, // 13: holdfast.manage.v1.Worker.busy_time:type_name -> google.protobuf.Timestamp
 	28, // 14: holdfast.manage.v1.Worker.stuck_time:type_name -> google.protobuf.Timestamp
 	13, // 15: holdfast.manage.v1.GroupFailuresResponse.groups:type_name -> holdfast.manage.v1.FailureGroup
-	32, // 16: holdfast.manage.v1.FailureGroup.state:type_name -> holdfast.v1.JobState
-	28, // 17: holdfast.manage.v1.FailureGroup.first_time:type_name -> google.protobuf.Timestamp
-	28, // 18: holdfast.manage.v1.FailureGroup.last_time:type_name -> google.protobuf.Timestamp
-	33, // 19: holdfast.manage.v1.FailureGroup.filter:type_name -> holdfast.v1.JobFilter
-	32, // 20: holdfast.manage.v1.CountJobsRequest.state:type_name -> holdfast.v1.JobState
-	33, // 21: holdfast.manage.v1.CountJobsRequest.filter:type_name -> holdfast.v1.JobFilter
-	2,  // 22: holdfast.manage.v1.TaskSpec.action:type_name -> holdfast.manage.v1.TaskAction
-	32, // 23: holdfast.manage.v1.TaskSpec.state:type_name -> holdfast.v1.JobState
-	33, // 24: holdfast.manage.v1.TaskSpec.filter:type_name -> holdfast.v1.JobFilter
-	16, // 25: holdfast.manage.v1.StartTaskRequest.spec:type_name -> holdfast.manage.v1.TaskSpec
-	34, // 26: holdfast.manage.v1.StartTaskRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	16, // 27: holdfast.manage.v1.Task.spec:type_name -> holdfast.manage.v1.TaskSpec
-	3,  // 28: holdfast.manage.v1.Task.state:type_name -> holdfast.manage.v1.TaskState
-	28, // 29: holdfast.manage.v1.Task.create_time:type_name -> google.protobuf.Timestamp
-	28, // 30: holdfast.manage.v1.Task.end_time:type_name -> google.protobuf.Timestamp
-	18, // 31: holdfast.manage.v1.ListTasksResponse.tasks:type_name -> holdfast.manage.v1.Task
-	35, // 32: holdfast.manage.v1.HeldLease.lease:type_name -> holdfast.v1.Lease
-	8,  // 33: holdfast.manage.v1.ListNodeWorkersRequest.list:type_name -> holdfast.manage.v1.ListWorkersRequest
-	23, // 34: holdfast.manage.v1.ListNodeWorkersRequest.leases:type_name -> holdfast.manage.v1.HeldLease
-	36, // 35: holdfast.manage.v1.ListNodeWorkersRequest.waits:type_name -> holdfast.manage.v1.NodeWaitsRequest
-	9,  // 36: holdfast.manage.v1.ListNodeWorkersResponse.list:type_name -> holdfast.manage.v1.ListWorkersResponse
-	37, // 37: holdfast.manage.v1.ListNodeWorkersResponse.holders:type_name -> holdfast.v1.JobHolder
-	38, // 38: holdfast.manage.v1.ListNodeWorkersResponse.waits:type_name -> holdfast.manage.v1.NodeWaits
-	34, // 39: holdfast.manage.v1.GetDemandRequest.job_time:type_name -> google.protobuf.Duration
-	4,  // 40: holdfast.manage.v1.Manage.GetOverview:input_type -> holdfast.manage.v1.GetOverviewRequest
-	8,  // 41: holdfast.manage.v1.Manage.ListWorkers:input_type -> holdfast.manage.v1.ListWorkersRequest
-	11, // 42: holdfast.manage.v1.Manage.GroupFailures:input_type -> holdfast.manage.v1.GroupFailuresRequest
-	14, // 43: holdfast.manage.v1.Manage.CountJobs:input_type -> holdfast.manage.v1.CountJobsRequest
-	26, // 44: holdfast.manage.v1.Manage.GetDemand:input_type -> holdfast.manage.v1.GetDemandRequest
-	39, // 45: holdfast.manage.v1.Manage.Why:input_type -> holdfast.manage.v1.WhyRequest
-	40, // 46: holdfast.manage.v1.Manage.ListTransit:input_type -> holdfast.manage.v1.ListTransitRequest
-	41, // 47: holdfast.manage.v1.Manage.ListTransitJobs:input_type -> holdfast.manage.v1.ListTransitJobsRequest
-	42, // 48: holdfast.manage.v1.Manage.DeleteTransitJobs:input_type -> holdfast.manage.v1.DeleteTransitJobsRequest
-	17, // 49: holdfast.manage.v1.Manage.StartTask:input_type -> holdfast.manage.v1.StartTaskRequest
-	19, // 50: holdfast.manage.v1.Manage.GetTask:input_type -> holdfast.manage.v1.GetTaskRequest
-	21, // 51: holdfast.manage.v1.Manage.ListTasks:input_type -> holdfast.manage.v1.ListTasksRequest
-	20, // 52: holdfast.manage.v1.Manage.CancelTask:input_type -> holdfast.manage.v1.CancelTaskRequest
-	24, // 53: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:input_type -> holdfast.manage.v1.ListNodeWorkersRequest
-	5,  // 54: holdfast.manage.v1.Manage.GetOverview:output_type -> holdfast.manage.v1.Overview
-	9,  // 55: holdfast.manage.v1.Manage.ListWorkers:output_type -> holdfast.manage.v1.ListWorkersResponse
-	12, // 56: holdfast.manage.v1.Manage.GroupFailures:output_type -> holdfast.manage.v1.GroupFailuresResponse
-	15, // 57: holdfast.manage.v1.Manage.CountJobs:output_type -> holdfast.manage.v1.CountJobsResponse
-	27, // 58: holdfast.manage.v1.Manage.GetDemand:output_type -> holdfast.manage.v1.GetDemandResponse
-	43, // 59: holdfast.manage.v1.Manage.Why:output_type -> holdfast.manage.v1.WhyResponse
-	44, // 60: holdfast.manage.v1.Manage.ListTransit:output_type -> holdfast.manage.v1.ListTransitResponse
-	45, // 61: holdfast.manage.v1.Manage.ListTransitJobs:output_type -> holdfast.manage.v1.ListTransitJobsResponse
-	46, // 62: holdfast.manage.v1.Manage.DeleteTransitJobs:output_type -> holdfast.manage.v1.DeleteTransitJobsResponse
-	18, // 63: holdfast.manage.v1.Manage.StartTask:output_type -> holdfast.manage.v1.Task
-	18, // 64: holdfast.manage.v1.Manage.GetTask:output_type -> holdfast.manage.v1.Task
-	22, // 65: holdfast.manage.v1.Manage.ListTasks:output_type -> holdfast.manage.v1.ListTasksResponse
-	18, // 66: holdfast.manage.v1.Manage.CancelTask:output_type -> holdfast.manage.v1.Task
-	25, // 67: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:output_type -> holdfast.manage.v1.ListNodeWorkersResponse
-	54, // [54:68] is the sub-list for method output_type
-	40, // [40:54] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	32, // 16: holdfast.manage.v1.GroupFailuresResponse.warnings:type_name -> holdfast.v1.CallWarning
+	33, // 17: holdfast.manage.v1.FailureGroup.state:type_name -> holdfast.v1.JobState
+	28, // 18: holdfast.manage.v1.FailureGroup.first_time:type_name -> google.protobuf.Timestamp
+	28, // 19: holdfast.manage.v1.FailureGroup.last_time:type_name -> google.protobuf.Timestamp
+	34, // 20: holdfast.manage.v1.FailureGroup.filter:type_name -> holdfast.v1.JobFilter
+	33, // 21: holdfast.manage.v1.CountJobsRequest.state:type_name -> holdfast.v1.JobState
+	34, // 22: holdfast.manage.v1.CountJobsRequest.filter:type_name -> holdfast.v1.JobFilter
+	2,  // 23: holdfast.manage.v1.CountJobsRequest.action:type_name -> holdfast.manage.v1.TaskAction
+	32, // 24: holdfast.manage.v1.CountJobsResponse.warnings:type_name -> holdfast.v1.CallWarning
+	2,  // 25: holdfast.manage.v1.TaskSpec.action:type_name -> holdfast.manage.v1.TaskAction
+	33, // 26: holdfast.manage.v1.TaskSpec.state:type_name -> holdfast.v1.JobState
+	34, // 27: holdfast.manage.v1.TaskSpec.filter:type_name -> holdfast.v1.JobFilter
+	16, // 28: holdfast.manage.v1.StartTaskRequest.spec:type_name -> holdfast.manage.v1.TaskSpec
+	35, // 29: holdfast.manage.v1.StartTaskRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	16, // 30: holdfast.manage.v1.Task.spec:type_name -> holdfast.manage.v1.TaskSpec
+	3,  // 31: holdfast.manage.v1.Task.state:type_name -> holdfast.manage.v1.TaskState
+	28, // 32: holdfast.manage.v1.Task.create_time:type_name -> google.protobuf.Timestamp
+	28, // 33: holdfast.manage.v1.Task.end_time:type_name -> google.protobuf.Timestamp
+	32, // 34: holdfast.manage.v1.Task.warnings:type_name -> holdfast.v1.CallWarning
+	18, // 35: holdfast.manage.v1.ListTasksResponse.tasks:type_name -> holdfast.manage.v1.Task
+	36, // 36: holdfast.manage.v1.HeldLease.lease:type_name -> holdfast.v1.Lease
+	8,  // 37: holdfast.manage.v1.ListNodeWorkersRequest.list:type_name -> holdfast.manage.v1.ListWorkersRequest
+	23, // 38: holdfast.manage.v1.ListNodeWorkersRequest.leases:type_name -> holdfast.manage.v1.HeldLease
+	37, // 39: holdfast.manage.v1.ListNodeWorkersRequest.waits:type_name -> holdfast.manage.v1.NodeWaitsRequest
+	9,  // 40: holdfast.manage.v1.ListNodeWorkersResponse.list:type_name -> holdfast.manage.v1.ListWorkersResponse
+	38, // 41: holdfast.manage.v1.ListNodeWorkersResponse.holders:type_name -> holdfast.v1.JobHolder
+	39, // 42: holdfast.manage.v1.ListNodeWorkersResponse.waits:type_name -> holdfast.manage.v1.NodeWaits
+	35, // 43: holdfast.manage.v1.GetDemandRequest.job_time:type_name -> google.protobuf.Duration
+	4,  // 44: holdfast.manage.v1.Manage.GetOverview:input_type -> holdfast.manage.v1.GetOverviewRequest
+	8,  // 45: holdfast.manage.v1.Manage.ListWorkers:input_type -> holdfast.manage.v1.ListWorkersRequest
+	11, // 46: holdfast.manage.v1.Manage.GroupFailures:input_type -> holdfast.manage.v1.GroupFailuresRequest
+	14, // 47: holdfast.manage.v1.Manage.CountJobs:input_type -> holdfast.manage.v1.CountJobsRequest
+	26, // 48: holdfast.manage.v1.Manage.GetDemand:input_type -> holdfast.manage.v1.GetDemandRequest
+	40, // 49: holdfast.manage.v1.Manage.Why:input_type -> holdfast.manage.v1.WhyRequest
+	41, // 50: holdfast.manage.v1.Manage.ListTransit:input_type -> holdfast.manage.v1.ListTransitRequest
+	42, // 51: holdfast.manage.v1.Manage.ListTransitJobs:input_type -> holdfast.manage.v1.ListTransitJobsRequest
+	43, // 52: holdfast.manage.v1.Manage.DeleteTransitJobs:input_type -> holdfast.manage.v1.DeleteTransitJobsRequest
+	17, // 53: holdfast.manage.v1.Manage.StartTask:input_type -> holdfast.manage.v1.StartTaskRequest
+	19, // 54: holdfast.manage.v1.Manage.GetTask:input_type -> holdfast.manage.v1.GetTaskRequest
+	21, // 55: holdfast.manage.v1.Manage.ListTasks:input_type -> holdfast.manage.v1.ListTasksRequest
+	20, // 56: holdfast.manage.v1.Manage.CancelTask:input_type -> holdfast.manage.v1.CancelTaskRequest
+	24, // 57: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:input_type -> holdfast.manage.v1.ListNodeWorkersRequest
+	5,  // 58: holdfast.manage.v1.Manage.GetOverview:output_type -> holdfast.manage.v1.Overview
+	9,  // 59: holdfast.manage.v1.Manage.ListWorkers:output_type -> holdfast.manage.v1.ListWorkersResponse
+	12, // 60: holdfast.manage.v1.Manage.GroupFailures:output_type -> holdfast.manage.v1.GroupFailuresResponse
+	15, // 61: holdfast.manage.v1.Manage.CountJobs:output_type -> holdfast.manage.v1.CountJobsResponse
+	27, // 62: holdfast.manage.v1.Manage.GetDemand:output_type -> holdfast.manage.v1.GetDemandResponse
+	44, // 63: holdfast.manage.v1.Manage.Why:output_type -> holdfast.manage.v1.WhyResponse
+	45, // 64: holdfast.manage.v1.Manage.ListTransit:output_type -> holdfast.manage.v1.ListTransitResponse
+	46, // 65: holdfast.manage.v1.Manage.ListTransitJobs:output_type -> holdfast.manage.v1.ListTransitJobsResponse
+	47, // 66: holdfast.manage.v1.Manage.DeleteTransitJobs:output_type -> holdfast.manage.v1.DeleteTransitJobsResponse
+	18, // 67: holdfast.manage.v1.Manage.StartTask:output_type -> holdfast.manage.v1.Task
+	18, // 68: holdfast.manage.v1.Manage.GetTask:output_type -> holdfast.manage.v1.Task
+	22, // 69: holdfast.manage.v1.Manage.ListTasks:output_type -> holdfast.manage.v1.ListTasksResponse
+	18, // 70: holdfast.manage.v1.Manage.CancelTask:output_type -> holdfast.manage.v1.Task
+	25, // 71: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:output_type -> holdfast.manage.v1.ListNodeWorkersResponse
+	58, // [58:72] is the sub-list for method output_type
+	44, // [44:58] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_manage_v1_manage_proto_init() }

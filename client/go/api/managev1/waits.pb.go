@@ -179,7 +179,7 @@ type WaitCause struct {
 	// When it ends by itself. Unset: it does not, or the time is unknown.
 	Until *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=until,proto3" json:"until,omitempty"`
 	// A command line that ends the wait, without --endpoint. Words in capitals are for the user to
-	// fill in. Empty: there is none.
+	// fill in. Suggest it only with `advised`, and together with `cost`. Empty: there is none.
 	Command string `protobuf:"bytes,5,opt,name=command,proto3" json:"command,omitempty"`
 	// True: the wait does not end unless somebody acts.
 	NeedsAction bool `protobuf:"varint,6,opt,name=needs_action,json=needsAction,proto3" json:"needs_action,omitempty"`
@@ -195,7 +195,12 @@ type WaitCause struct {
 	// other_queue. Empty: none.
 	Step string `protobuf:"bytes,11,opt,name=step,proto3" json:"step,omitempty"`
 	// With children and child_missing: how many children the parent waits for. Otherwise 0.
-	OpenChildren  uint32 `protobuf:"varint,12,opt,name=open_children,json=openChildren,proto3" json:"open_children,omitempty"`
+	OpenChildren uint32 `protobuf:"varint,12,opt,name=open_children,json=openChildren,proto3" json:"open_children,omitempty"`
+	// Sentences that say what else the command does or risks. Empty: there is no command.
+	Cost string `protobuf:"bytes,13,opt,name=cost,proto3" json:"cost,omitempty"`
+	// True: there is a command, and something is wrong. The wait needs action, a ready job is older
+	// than its queue's alert_age, or the job would expire first.
+	Advised       bool `protobuf:"varint,14,opt,name=advised,proto3" json:"advised,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -312,6 +317,20 @@ func (x *WaitCause) GetOpenChildren() uint32 {
 		return x.OpenChildren
 	}
 	return 0
+}
+
+func (x *WaitCause) GetCost() string {
+	if x != nil {
+		return x.Cost
+	}
+	return ""
+}
+
+func (x *WaitCause) GetAdvised() bool {
+	if x != nil {
+		return x.Advised
+	}
+	return false
 }
 
 // For ListTransit.
@@ -1298,7 +1317,7 @@ const file_holdfast_manage_v1_waits_proto_rawDesc = "" +
 	"\asummary\x18\x02 \x01(\tR\asummary\x125\n" +
 	"\x06causes\x18\x03 \x03(\v2\x1d.holdfast.manage.v1.WaitCauseR\x06causes\x12.\n" +
 	"\x04time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x120\n" +
-	"\x14unreachable_node_ids\x18\x05 \x03(\x04R\x12unreachableNodeIds\"\xf7\x02\n" +
+	"\x14unreachable_node_ids\x18\x05 \x03(\x04R\x12unreachableNodeIds\"\xa5\x03\n" +
 	"\tWaitCause\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x120\n" +
@@ -1313,7 +1332,9 @@ const file_holdfast_manage_v1_waits_proto_rawDesc = "" +
 	"\x05batch\x18\n" +
 	" \x01(\tR\x05batch\x12\x12\n" +
 	"\x04step\x18\v \x01(\tR\x04step\x12#\n" +
-	"\ropen_children\x18\f \x01(\rR\fopenChildren\"*\n" +
+	"\ropen_children\x18\f \x01(\rR\fopenChildren\x12\x12\n" +
+	"\x04cost\x18\r \x01(\tR\x04cost\x12\x18\n" +
+	"\aadvised\x18\x0e \x01(\bR\aadvised\"*\n" +
 	"\x12ListTransitRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\"l\n" +
 	"\x13ListTransitResponse\x127\n" +

@@ -13,6 +13,7 @@ import (
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	fieldmaskpb "google.golang.org/protobuf/types/known/fieldmaskpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
+	holdfastv1 "holdfast.example/holdfast/api/holdfastv1"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -667,7 +668,9 @@ type UpdatePushResponse struct {
 	// As they are now, with secrets and header values.
 	Settings *PushSettings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
 	// Rises with each change.
-	Version       uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -714,6 +717,13 @@ func (x *UpdatePushResponse) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *UpdatePushResponse) GetWarnings() []*holdfastv1.CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For PutSubscriber.
@@ -779,7 +789,9 @@ type PutSubscriberResponse struct {
 	// The version of the queue's push settings.
 	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	// True if the queue had no subscriber with that name.
-	Created       bool `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"`
+	Created bool `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -833,6 +845,13 @@ func (x *PutSubscriberResponse) GetCreated() bool {
 		return x.Created
 	}
 	return false
+}
+
+func (x *PutSubscriberResponse) GetWarnings() []*holdfastv1.CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For DeleteSubscriber.
@@ -1777,7 +1796,7 @@ var File_holdfast_push_v1_push_proto protoreflect.FileDescriptor
 
 const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x1bholdfast/push/v1/push.proto\x12\x10holdfast.push.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb9\x02\n" +
+	"\x1bholdfast/push/v1/push.proto\x12\x10holdfast.push.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15holdfast/v1/job.proto\"\xb9\x02\n" +
 	"\n" +
 	"Subscriber\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
@@ -1826,21 +1845,23 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\x12subscriber_secrets\x18\x06 \x03(\v2:.holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntryR\x11subscriberSecrets\x1aD\n" +
 	"\x16SubscriberSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"j\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa0\x01\n" +
 	"\x12UpdatePushResponse\x12:\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1e.holdfast.push.v1.PushSettingsR\bsettings\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"j\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"j\n" +
 	"\x14PutSubscriberRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12<\n" +
 	"\n" +
 	"subscriber\x18\x02 \x01(\v2\x1c.holdfast.push.v1.SubscriberR\n" +
-	"subscriber\"\x89\x01\n" +
+	"subscriber\"\xbf\x01\n" +
 	"\x15PutSubscriberResponse\x12<\n" +
 	"\n" +
 	"subscriber\x18\x01 \x01(\v2\x1c.holdfast.push.v1.SubscriberR\n" +
 	"subscriber\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x18\n" +
-	"\acreated\x18\x03 \x01(\bR\acreated\"C\n" +
+	"\acreated\x18\x03 \x01(\bR\acreated\x124\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"C\n" +
 	"\x17DeleteSubscriberRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"4\n" +
@@ -1978,6 +1999,7 @@ var file_holdfast_push_v1_push_proto_goTypes = []any{
 	(*timestamppb.Timestamp)(nil),          // 29: google.protobuf.Timestamp
 	(*durationpb.Duration)(nil),            // 30: google.protobuf.Duration
 	(*fieldmaskpb.FieldMask)(nil),          // 31: google.protobuf.FieldMask
+	(*holdfastv1.CallWarning)(nil),         // 32: holdfast.v1.CallWarning
 }
 var file_holdfast_push_v1_push_proto_depIdxs = []int32{
 	27, // 0: holdfast.push.v1.Subscriber.headers:type_name -> holdfast.push.v1.Subscriber.HeadersEntry
@@ -1994,44 +2016,46 @@ var file_holdfast_push_v1_push_proto_depIdxs = []int32{
 	31, // 11: holdfast.push.v1.UpdatePushRequest.update_mask:type_name -> google.protobuf.FieldMask
 	28, // 12: holdfast.push.v1.UpdatePushRequest.subscriber_secrets:type_name -> holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
 	6,  // 13: holdfast.push.v1.UpdatePushResponse.settings:type_name -> holdfast.push.v1.PushSettings
-	2,  // 14: holdfast.push.v1.PutSubscriberRequest.subscriber:type_name -> holdfast.push.v1.Subscriber
-	2,  // 15: holdfast.push.v1.PutSubscriberResponse.subscriber:type_name -> holdfast.push.v1.Subscriber
-	6,  // 16: holdfast.push.v1.GetPushResponse.settings:type_name -> holdfast.push.v1.PushSettings
-	15, // 17: holdfast.push.v1.GetPushResponse.activities:type_name -> holdfast.push.v1.SubscriberActivity
-	29, // 18: holdfast.push.v1.SubscriberActivity.hold_end_time:type_name -> google.protobuf.Timestamp
-	29, // 19: holdfast.push.v1.SubscriberActivity.down_time:type_name -> google.protobuf.Timestamp
-	30, // 20: holdfast.push.v1.RotatePushSecretRequest.keep_old:type_name -> google.protobuf.Duration
-	4,  // 21: holdfast.push.v1.RotatePushSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
-	30, // 22: holdfast.push.v1.RotateSubscriberSecretRequest.keep_old:type_name -> google.protobuf.Duration
-	4,  // 23: holdfast.push.v1.RotateSubscriberSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
-	1,  // 24: holdfast.push.v1.PushStatus.state:type_name -> holdfast.push.v1.PushState
-	29, // 25: holdfast.push.v1.PushStatus.last_try_time:type_name -> google.protobuf.Timestamp
-	29, // 26: holdfast.push.v1.PushStatus.due_time:type_name -> google.protobuf.Timestamp
-	15, // 27: holdfast.push.v1.PushStatus.activity:type_name -> holdfast.push.v1.SubscriberActivity
-	22, // 28: holdfast.push.v1.GetPushStatusResponse.statuses:type_name -> holdfast.push.v1.PushStatus
-	7,  // 29: holdfast.push.v1.Push.UpdatePush:input_type -> holdfast.push.v1.UpdatePushRequest
-	9,  // 30: holdfast.push.v1.Push.PutSubscriber:input_type -> holdfast.push.v1.PutSubscriberRequest
-	11, // 31: holdfast.push.v1.Push.DeleteSubscriber:input_type -> holdfast.push.v1.DeleteSubscriberRequest
-	13, // 32: holdfast.push.v1.Push.GetPush:input_type -> holdfast.push.v1.GetPushRequest
-	16, // 33: holdfast.push.v1.Push.DeletePush:input_type -> holdfast.push.v1.DeletePushRequest
-	18, // 34: holdfast.push.v1.Push.RotatePushSecret:input_type -> holdfast.push.v1.RotatePushSecretRequest
-	20, // 35: holdfast.push.v1.Push.RotateSubscriberSecret:input_type -> holdfast.push.v1.RotateSubscriberSecretRequest
-	23, // 36: holdfast.push.v1.Push.GetPushStatus:input_type -> holdfast.push.v1.GetPushStatusRequest
-	25, // 37: holdfast.push.v1.Push.AckPush:input_type -> holdfast.push.v1.AckPushRequest
-	8,  // 38: holdfast.push.v1.Push.UpdatePush:output_type -> holdfast.push.v1.UpdatePushResponse
-	10, // 39: holdfast.push.v1.Push.PutSubscriber:output_type -> holdfast.push.v1.PutSubscriberResponse
-	12, // 40: holdfast.push.v1.Push.DeleteSubscriber:output_type -> holdfast.push.v1.DeleteSubscriberResponse
-	14, // 41: holdfast.push.v1.Push.GetPush:output_type -> holdfast.push.v1.GetPushResponse
-	17, // 42: holdfast.push.v1.Push.DeletePush:output_type -> holdfast.push.v1.DeletePushResponse
-	19, // 43: holdfast.push.v1.Push.RotatePushSecret:output_type -> holdfast.push.v1.RotatePushSecretResponse
-	21, // 44: holdfast.push.v1.Push.RotateSubscriberSecret:output_type -> holdfast.push.v1.RotateSubscriberSecretResponse
-	24, // 45: holdfast.push.v1.Push.GetPushStatus:output_type -> holdfast.push.v1.GetPushStatusResponse
-	26, // 46: holdfast.push.v1.Push.AckPush:output_type -> holdfast.push.v1.AckPushResponse
-	38, // [38:47] is the sub-list for method output_type
-	29, // [29:38] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	32, // 14: holdfast.push.v1.UpdatePushResponse.warnings:type_name -> holdfast.v1.CallWarning
+	2,  // 15: holdfast.push.v1.PutSubscriberRequest.subscriber:type_name -> holdfast.push.v1.Subscriber
+	2,  // 16: holdfast.push.v1.PutSubscriberResponse.subscriber:type_name -> holdfast.push.v1.Subscriber
+	32, // 17: holdfast.push.v1.PutSubscriberResponse.warnings:type_name -> holdfast.v1.CallWarning
+	6,  // 18: holdfast.push.v1.GetPushResponse.settings:type_name -> holdfast.push.v1.PushSettings
+	15, // 19: holdfast.push.v1.GetPushResponse.activities:type_name -> holdfast.push.v1.SubscriberActivity
+	29, // 20: holdfast.push.v1.SubscriberActivity.hold_end_time:type_name -> google.protobuf.Timestamp
+	29, // 21: holdfast.push.v1.SubscriberActivity.down_time:type_name -> google.protobuf.Timestamp
+	30, // 22: holdfast.push.v1.RotatePushSecretRequest.keep_old:type_name -> google.protobuf.Duration
+	4,  // 23: holdfast.push.v1.RotatePushSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
+	30, // 24: holdfast.push.v1.RotateSubscriberSecretRequest.keep_old:type_name -> google.protobuf.Duration
+	4,  // 25: holdfast.push.v1.RotateSubscriberSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
+	1,  // 26: holdfast.push.v1.PushStatus.state:type_name -> holdfast.push.v1.PushState
+	29, // 27: holdfast.push.v1.PushStatus.last_try_time:type_name -> google.protobuf.Timestamp
+	29, // 28: holdfast.push.v1.PushStatus.due_time:type_name -> google.protobuf.Timestamp
+	15, // 29: holdfast.push.v1.PushStatus.activity:type_name -> holdfast.push.v1.SubscriberActivity
+	22, // 30: holdfast.push.v1.GetPushStatusResponse.statuses:type_name -> holdfast.push.v1.PushStatus
+	7,  // 31: holdfast.push.v1.Push.UpdatePush:input_type -> holdfast.push.v1.UpdatePushRequest
+	9,  // 32: holdfast.push.v1.Push.PutSubscriber:input_type -> holdfast.push.v1.PutSubscriberRequest
+	11, // 33: holdfast.push.v1.Push.DeleteSubscriber:input_type -> holdfast.push.v1.DeleteSubscriberRequest
+	13, // 34: holdfast.push.v1.Push.GetPush:input_type -> holdfast.push.v1.GetPushRequest
+	16, // 35: holdfast.push.v1.Push.DeletePush:input_type -> holdfast.push.v1.DeletePushRequest
+	18, // 36: holdfast.push.v1.Push.RotatePushSecret:input_type -> holdfast.push.v1.RotatePushSecretRequest
+	20, // 37: holdfast.push.v1.Push.RotateSubscriberSecret:input_type -> holdfast.push.v1.RotateSubscriberSecretRequest
+	23, // 38: holdfast.push.v1.Push.GetPushStatus:input_type -> holdfast.push.v1.GetPushStatusRequest
+	25, // 39: holdfast.push.v1.Push.AckPush:input_type -> holdfast.push.v1.AckPushRequest
+	8,  // 40: holdfast.push.v1.Push.UpdatePush:output_type -> holdfast.push.v1.UpdatePushResponse
+	10, // 41: holdfast.push.v1.Push.PutSubscriber:output_type -> holdfast.push.v1.PutSubscriberResponse
+	12, // 42: holdfast.push.v1.Push.DeleteSubscriber:output_type -> holdfast.push.v1.DeleteSubscriberResponse
+	14, // 43: holdfast.push.v1.Push.GetPush:output_type -> holdfast.push.v1.GetPushResponse
+	17, // 44: holdfast.push.v1.Push.DeletePush:output_type -> holdfast.push.v1.DeletePushResponse
+	19, // 45: holdfast.push.v1.Push.RotatePushSecret:output_type -> holdfast.push.v1.RotatePushSecretResponse
+	21, // 46: holdfast.push.v1.Push.RotateSubscriberSecret:output_type -> holdfast.push.v1.RotateSubscriberSecretResponse
+	24, // 47: holdfast.push.v1.Push.GetPushStatus:output_type -> holdfast.push.v1.GetPushStatusResponse
+	26, // 48: holdfast.push.v1.Push.AckPush:output_type -> holdfast.push.v1.AckPushResponse
+	40, // [40:49] is the sub-list for method output_type
+	31, // [31:40] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_push_v1_push_proto_init() }

@@ -391,8 +391,9 @@ type PutScheduleRequest struct {
 	Job *holdfastv1.JobSpec `protobuf:"bytes,4,opt,name=job,proto3" json:"job,omitempty"`
 	// Default: MISSED_TICKS_ONE.
 	Missed MissedTicks `protobuf:"varint,5,opt,name=missed,proto3,enum=holdfast.schedule.v1.MissedTicks" json:"missed,omitempty"`
-	// True: a tick is skipped while the schedule's previous job is ready, delayed or reserved. The
-	// job must not have a dedup_key. Default: false.
+	// True: a tick is skipped while the schedule's previous job is ready, delayed or reserved. With
+	// MISSED_TICKS_ALL, overdue ticks wait instead, and run in turn. The job must not have a
+	// dedup_key. Default: false.
 	NoOverlap bool `protobuf:"varint,6,opt,name=no_overlap,json=noOverlap,proto3" json:"no_overlap,omitempty"`
 	// How late a tick may be before `missed` applies. 1 s..1 day. Unset or 0: 60 s.
 	Grace         *durationpb.Duration `protobuf:"bytes,7,opt,name=grace,proto3" json:"grace,omitempty"`
@@ -487,7 +488,9 @@ type PutScheduleResponse struct {
 	// True: it did not exist before.
 	Created bool `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"`
 	// Its next five ticks. Empty during a pause.
-	Ticks         []*Tick `protobuf:"bytes,3,rep,name=ticks,proto3" json:"ticks,omitempty"`
+	Ticks []*Tick `protobuf:"bytes,3,rep,name=ticks,proto3" json:"ticks,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -539,6 +542,13 @@ func (x *PutScheduleResponse) GetCreated() bool {
 func (x *PutScheduleResponse) GetTicks() []*Tick {
 	if x != nil {
 		return x.Ticks
+	}
+	return nil
+}
+
+func (x *PutScheduleResponse) GetWarnings() []*holdfastv1.CallWarning {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1164,7 +1174,9 @@ type RunScheduleResponse struct {
 	// The new job, or the existing one if `skipped` is set.
 	JobId uint64 `protobuf:"varint,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// True: nothing was enqueued, because of no_overlap or the job's dedup_key.
-	Skipped       bool `protobuf:"varint,2,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	Skipped bool `protobuf:"varint,2,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1211,6 +1223,13 @@ func (x *RunScheduleResponse) GetSkipped() bool {
 		return x.Skipped
 	}
 	return false
+}
+
+func (x *RunScheduleResponse) GetWarnings() []*holdfastv1.CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For PreviewSchedule.
@@ -1281,7 +1300,9 @@ func (x *PreviewScheduleRequest) GetAfterTime() *timestamppb.Timestamp {
 type PreviewScheduleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In ascending order.
-	Ticks         []*Tick `protobuf:"bytes,1,rep,name=ticks,proto3" json:"ticks,omitempty"`
+	Ticks []*Tick `protobuf:"bytes,1,rep,name=ticks,proto3" json:"ticks,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1319,6 +1340,13 @@ func (*PreviewScheduleResponse) Descriptor() ([]byte, []int) {
 func (x *PreviewScheduleResponse) GetTicks() []*Tick {
 	if x != nil {
 		return x.Ticks
+	}
+	return nil
+}
+
+func (x *PreviewScheduleResponse) GetWarnings() []*holdfastv1.CallWarning {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1363,11 +1391,12 @@ const file_holdfast_schedule_v1_schedule_proto_rawDesc = "" +
 	"\x06missed\x18\x05 \x01(\x0e2!.holdfast.schedule.v1.MissedTicksR\x06missed\x12\x1d\n" +
 	"\n" +
 	"no_overlap\x18\x06 \x01(\bR\tnoOverlap\x12/\n" +
-	"\x05grace\x18\a \x01(\v2\x19.google.protobuf.DurationR\x05grace\"\x9d\x01\n" +
+	"\x05grace\x18\a \x01(\v2\x19.google.protobuf.DurationR\x05grace\"\xd3\x01\n" +
 	"\x13PutScheduleResponse\x12:\n" +
 	"\bschedule\x18\x01 \x01(\v2\x1e.holdfast.schedule.v1.ScheduleR\bschedule\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\bR\acreated\x120\n" +
-	"\x05ticks\x18\x03 \x03(\v2\x1a.holdfast.schedule.v1.TickR\x05ticks\">\n" +
+	"\x05ticks\x18\x03 \x03(\v2\x1a.holdfast.schedule.v1.TickR\x05ticks\x124\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\">\n" +
 	"\x12GetScheduleRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x83\x01\n" +
@@ -1403,17 +1432,19 @@ const file_holdfast_schedule_v1_schedule_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"F\n" +
+	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"|\n" +
 	"\x13RunScheduleResponse\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x18\n" +
-	"\askipped\x18\x02 \x01(\bR\askipped\"\x9f\x01\n" +
+	"\askipped\x18\x02 \x01(\bR\askipped\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\x9f\x01\n" +
 	"\x16PreviewScheduleRequest\x124\n" +
 	"\x06timing\x18\x01 \x01(\v2\x1c.holdfast.schedule.v1.TimingR\x06timing\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x129\n" +
 	"\n" +
-	"after_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tafterTime\"K\n" +
+	"after_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tafterTime\"\x81\x01\n" +
 	"\x17PreviewScheduleResponse\x120\n" +
-	"\x05ticks\x18\x01 \x03(\v2\x1a.holdfast.schedule.v1.TickR\x05ticks*n\n" +
+	"\x05ticks\x18\x01 \x03(\v2\x1a.holdfast.schedule.v1.TickR\x05ticks\x124\n" +
+	"\bwarnings\x18\x02 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings*n\n" +
 	"\vMissedTicks\x12\x1c\n" +
 	"\x18MISSED_TICKS_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10MISSED_TICKS_ONE\x10\x01\x12\x14\n" +
@@ -1467,6 +1498,7 @@ var file_holdfast_schedule_v1_schedule_proto_goTypes = []any{
 	(*durationpb.Duration)(nil),     // 20: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil),   // 21: google.protobuf.Timestamp
 	(*holdfastv1.JobSpec)(nil),      // 22: holdfast.v1.JobSpec
+	(*holdfastv1.CallWarning)(nil),  // 23: holdfast.v1.CallWarning
 }
 var file_holdfast_schedule_v1_schedule_proto_depIdxs = []int32{
 	20, // 0: holdfast.schedule.v1.Timing.every:type_name -> google.protobuf.Duration
@@ -1484,36 +1516,39 @@ var file_holdfast_schedule_v1_schedule_proto_depIdxs = []int32{
 	20, // 12: holdfast.schedule.v1.PutScheduleRequest.grace:type_name -> google.protobuf.Duration
 	2,  // 13: holdfast.schedule.v1.PutScheduleResponse.schedule:type_name -> holdfast.schedule.v1.Schedule
 	3,  // 14: holdfast.schedule.v1.PutScheduleResponse.ticks:type_name -> holdfast.schedule.v1.Tick
-	2,  // 15: holdfast.schedule.v1.GetScheduleResponse.schedule:type_name -> holdfast.schedule.v1.Schedule
-	3,  // 16: holdfast.schedule.v1.GetScheduleResponse.ticks:type_name -> holdfast.schedule.v1.Tick
-	2,  // 17: holdfast.schedule.v1.ListSchedulesResponse.schedules:type_name -> holdfast.schedule.v1.Schedule
-	2,  // 18: holdfast.schedule.v1.PauseScheduleResponse.schedule:type_name -> holdfast.schedule.v1.Schedule
-	2,  // 19: holdfast.schedule.v1.ResumeScheduleResponse.schedule:type_name -> holdfast.schedule.v1.Schedule
-	20, // 20: holdfast.schedule.v1.RunScheduleRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	1,  // 21: holdfast.schedule.v1.PreviewScheduleRequest.timing:type_name -> holdfast.schedule.v1.Timing
-	21, // 22: holdfast.schedule.v1.PreviewScheduleRequest.after_time:type_name -> google.protobuf.Timestamp
-	3,  // 23: holdfast.schedule.v1.PreviewScheduleResponse.ticks:type_name -> holdfast.schedule.v1.Tick
-	4,  // 24: holdfast.schedule.v1.Schedules.PutSchedule:input_type -> holdfast.schedule.v1.PutScheduleRequest
-	6,  // 25: holdfast.schedule.v1.Schedules.GetSchedule:input_type -> holdfast.schedule.v1.GetScheduleRequest
-	8,  // 26: holdfast.schedule.v1.Schedules.ListSchedules:input_type -> holdfast.schedule.v1.ListSchedulesRequest
-	10, // 27: holdfast.schedule.v1.Schedules.DeleteSchedule:input_type -> holdfast.schedule.v1.DeleteScheduleRequest
-	12, // 28: holdfast.schedule.v1.Schedules.PauseSchedule:input_type -> holdfast.schedule.v1.PauseScheduleRequest
-	14, // 29: holdfast.schedule.v1.Schedules.ResumeSchedule:input_type -> holdfast.schedule.v1.ResumeScheduleRequest
-	16, // 30: holdfast.schedule.v1.Schedules.RunSchedule:input_type -> holdfast.schedule.v1.RunScheduleRequest
-	18, // 31: holdfast.schedule.v1.Schedules.PreviewSchedule:input_type -> holdfast.schedule.v1.PreviewScheduleRequest
-	5,  // 32: holdfast.schedule.v1.Schedules.PutSchedule:output_type -> holdfast.schedule.v1.PutScheduleResponse
-	7,  // 33: holdfast.schedule.v1.Schedules.GetSchedule:output_type -> holdfast.schedule.v1.GetScheduleResponse
-	9,  // 34: holdfast.schedule.v1.Schedules.ListSchedules:output_type -> holdfast.schedule.v1.ListSchedulesResponse
-	11, // 35: holdfast.schedule.v1.Schedules.DeleteSchedule:output_type -> holdfast.schedule.v1.DeleteScheduleResponse
-	13, // 36: holdfast.schedule.v1.Schedules.PauseSchedule:output_type -> holdfast.schedule.v1.PauseScheduleResponse
-	15, // 37: holdfast.schedule.v1.Schedules.ResumeSchedule:output_type -> holdfast.schedule.v1.ResumeScheduleResponse
-	17, // 38: holdfast.schedule.v1.Schedules.RunSchedule:output_type -> holdfast.schedule.v1.RunScheduleResponse
-	19, // 39: holdfast.schedule.v1.Schedules.PreviewSchedule:output_type -> holdfast.schedule.v1.PreviewScheduleResponse
-	32, // [32:40] is the sub-list for method output_type
-	24, // [24:32] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	23, // 15: holdfast.schedule.v1.PutScheduleResponse.warnings:type_name -> holdfast.v1.CallWarning
+	2,  // 16: holdfast.schedule.v1.GetScheduleResponse.schedule:type_name -> holdfast.schedule.v1.Schedule
+	3,  // 17: holdfast.schedule.v1.GetScheduleResponse.ticks:type_name -> holdfast.schedule.v1.Tick
+	2,  // 18: holdfast.schedule.v1.ListSchedulesResponse.schedules:type_name -> holdfast.schedule.v1.Schedule
+	2,  // 19: holdfast.schedule.v1.PauseScheduleResponse.schedule:type_name -> holdfast.schedule.v1.Schedule
+	2,  // 20: holdfast.schedule.v1.ResumeScheduleResponse.schedule:type_name -> holdfast.schedule.v1.Schedule
+	20, // 21: holdfast.schedule.v1.RunScheduleRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	23, // 22: holdfast.schedule.v1.RunScheduleResponse.warnings:type_name -> holdfast.v1.CallWarning
+	1,  // 23: holdfast.schedule.v1.PreviewScheduleRequest.timing:type_name -> holdfast.schedule.v1.Timing
+	21, // 24: holdfast.schedule.v1.PreviewScheduleRequest.after_time:type_name -> google.protobuf.Timestamp
+	3,  // 25: holdfast.schedule.v1.PreviewScheduleResponse.ticks:type_name -> holdfast.schedule.v1.Tick
+	23, // 26: holdfast.schedule.v1.PreviewScheduleResponse.warnings:type_name -> holdfast.v1.CallWarning
+	4,  // 27: holdfast.schedule.v1.Schedules.PutSchedule:input_type -> holdfast.schedule.v1.PutScheduleRequest
+	6,  // 28: holdfast.schedule.v1.Schedules.GetSchedule:input_type -> holdfast.schedule.v1.GetScheduleRequest
+	8,  // 29: holdfast.schedule.v1.Schedules.ListSchedules:input_type -> holdfast.schedule.v1.ListSchedulesRequest
+	10, // 30: holdfast.schedule.v1.Schedules.DeleteSchedule:input_type -> holdfast.schedule.v1.DeleteScheduleRequest
+	12, // 31: holdfast.schedule.v1.Schedules.PauseSchedule:input_type -> holdfast.schedule.v1.PauseScheduleRequest
+	14, // 32: holdfast.schedule.v1.Schedules.ResumeSchedule:input_type -> holdfast.schedule.v1.ResumeScheduleRequest
+	16, // 33: holdfast.schedule.v1.Schedules.RunSchedule:input_type -> holdfast.schedule.v1.RunScheduleRequest
+	18, // 34: holdfast.schedule.v1.Schedules.PreviewSchedule:input_type -> holdfast.schedule.v1.PreviewScheduleRequest
+	5,  // 35: holdfast.schedule.v1.Schedules.PutSchedule:output_type -> holdfast.schedule.v1.PutScheduleResponse
+	7,  // 36: holdfast.schedule.v1.Schedules.GetSchedule:output_type -> holdfast.schedule.v1.GetScheduleResponse
+	9,  // 37: holdfast.schedule.v1.Schedules.ListSchedules:output_type -> holdfast.schedule.v1.ListSchedulesResponse
+	11, // 38: holdfast.schedule.v1.Schedules.DeleteSchedule:output_type -> holdfast.schedule.v1.DeleteScheduleResponse
+	13, // 39: holdfast.schedule.v1.Schedules.PauseSchedule:output_type -> holdfast.schedule.v1.PauseScheduleResponse
+	15, // 40: holdfast.schedule.v1.Schedules.ResumeSchedule:output_type -> holdfast.schedule.v1.ResumeScheduleResponse
+	17, // 41: holdfast.schedule.v1.Schedules.RunSchedule:output_type -> holdfast.schedule.v1.RunScheduleResponse
+	19, // 42: holdfast.schedule.v1.Schedules.PreviewSchedule:output_type -> holdfast.schedule.v1.PreviewScheduleResponse
+	35, // [35:43] is the sub-list for method output_type
+	27, // [27:35] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_schedule_v1_schedule_proto_init() }
