@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -8,6 +9,7 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/inspect"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // attempt takes one job from its arrival to its settlement, on one goroutine at a time.
@@ -116,9 +118,9 @@ func (a *attempt) settle(verdict Verdict) Verdict {
 
 // giveBack buries, fails or snoozes the job. withResets is nil, or the request that buries it.
 func (a *attempt) giveBack(verdict Verdict, withResets *pb.CompleteRequest) Verdict {
-	a.w.client.warnOfMissingUnit("Snooze or After", verdict.delay.AsDuration())
-	a.w.client.warnOfMissingUnit("HoldQueue", verdict.holdQueue)
-	a.w.client.warnOfMissingUnit("HoldGroup", verdict.holdGroup)
+	a.w.client.warn(a.lease.job.Queue, cmp.Or(
+		missingUnit("The delay of Snooze or After", verdict.delay.AsDuration()),
+		missingUnit("HoldQueue", verdict.holdQueue), missingUnit("HoldGroup", verdict.holdGroup)))
 	if verdict.outcome == Failed {
 		verdict = applyBackoff(a.w, a.lease.job, verdict)
 	}
@@ -166,7 +168,7 @@ func (a *attempt) complete(verdict Verdict, output output) Verdict {
 	var result *pb.WorkResult
 	// A later enqueue with the same dedup key may turn the record on.
 	if job.KeepsRecord || job.DedupKey != "" || unfinished != nil {
-		result = encodeResult(a.w.client.codec, output.result)
+		result = a.w.client.resultOf(job.Queue, output.result)
 	}
 	// A user's codec may run an iterator to its end, and then nothing is unfinished.
 	isLost := result.GetFormat() == pb.ResultFormat_RESULT_FORMAT_LOST
@@ -177,6 +179,10 @@ func (a *attempt) complete(verdict Verdict, output output) Verdict {
 	atLimit, ended := a.w.blocked.watch(job.Queue)
 	defer ended()
 	verdict = a.w.settler.complete(a.ctx, job, result, output.followUps, atLimit)
+	if verdict.outcome == Done && isLost {
+		a.w.client.warn(job.Queue,
+			newWarning(warnings.ResultLost, "In job %d, %s.", job.Id, result.Value))
+	}
 	if verdict.outcome == Done && output.rejection != nil {
 		a.warn("job done without a follow-up that was rejected", "error", output.rejection)
 	}

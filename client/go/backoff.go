@@ -6,6 +6,7 @@ import (
 	"time"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 const (
@@ -17,11 +18,17 @@ const (
 // applyBackoff applies the worker's MaxAttempts and Backoff to a failure, unless a policy of the
 // server comes first.
 func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
-	if serverDecides(w, job.Queue) {
+	queue, err := w.queues.get(job.Queue)
+	if serverDecides(w, queue, err) {
+		w.warnOfIgnoredRetries(queue)
 		return verdict
 	}
 	failures := int(job.Failures) + 1
 	if failures >= cmp.Or(w.options.MaxAttempts, defaultMaxAttempts) {
+		if target := queue.GetDeadLetterQueue(); target != "" {
+			w.client.warn(job.Queue, newWarning(warnings.WorkerSkipsDeadLetters,
+				"The dead letter queue is %s.", target))
+		}
 		return Bury(verdict.cause)
 	}
 	if verdict.delay != nil {
@@ -32,14 +39,14 @@ func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
 		if err := catch(func() error { delay = w.options.Backoff(failures); return nil }); err != nil {
 			w.client.log().Warn("holdfast: Backoff panicked, so the default applies", "error", err)
 		}
-		w.client.warnOfMissingUnit("Backoff", delay)
+		w.client.warn(job.Queue, missingUnit("Backoff", delay))
 	}
 	return verdict.After(delay)
 }
 
-func serverDecides(w *Worker, name string) bool {
+// serverDecides takes the queue, or the error of reading it.
+func serverDecides(w *Worker, queue *pb.Queue, err error) bool {
 	chosen := w.options.MaxAttempts != 0 || w.options.Backoff != nil
-	queue, err := w.queues.get(name)
 	if err != nil {
 		return !chosen || !errors.Is(err, ErrDenied)
 	}

@@ -63,7 +63,7 @@ func (c *Client) followUp(ctx context.Context, f *FollowUp) (*pb.FollowUp, error
 	if f == nil {
 		return nil, nil
 	}
-	spec, err := c.JobSpec(ctx, f.Data, f.Options...)
+	spec, err := c.jobSpec(ctx, f.Queue, f.Data, f.Options)
 	return &pb.FollowUp{Queue: f.Queue, Job: spec}, err
 }
 
@@ -78,7 +78,7 @@ func (b *Batch) Add(
 	if b.closed {
 		return nil, invalid("batch", "is closed")
 	}
-	specs, err := b.client.jobSpecs(ctx, items, options)
+	specs, err := b.client.jobSpecs(ctx, b.queue, items, options)
 	if err == nil {
 		results, err = b.client.sendInParts(ctx, b.queue, specs, &pb.BatchSpec{Name: b.name})
 	}

@@ -16,6 +16,7 @@ import (
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/jobspec"
 	"holdfast.example/holdfast/internal/limits"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 const (
@@ -219,9 +220,10 @@ func (c *Client) newChildren(
 	if violation := jobspec.CheckQueue(queue); violation != nil {
 		return nil, violated(violation)
 	}
+	ctx = warnings.Tolerate(ctx) // Children are added by a completion.
 	children := make([]*pb.Child, len(data))
 	for i, one := range data {
-		spec, err := c.JobSpec(ctx, one, settings.job...)
+		spec, err := c.jobSpec(ctx, queue, one, settings.job)
 		if err != nil {
 			return nil, err
 		}

@@ -28,8 +28,8 @@ type Client struct {
 }
 
 // Connect returns a client for endpoints such as "node-1:7400,node-2:7400". It fails only for
-// invalid arguments, because connections open at their first use. It reads no environment
-// variables: see [FromEnvironment].
+// invalid arguments, because connections open at their first use. It reads only the variables
+// HOLDFAST_WARNINGS and HOLDFAST_SILENCE_WARNINGS. For the others, see [FromEnvironment].
 func Connect(endpoints string, options ...ClientOption) (*Client, error) {
 	addresses, err := endpoint.ParseList(endpoints)
 	if err != nil {
@@ -40,6 +40,9 @@ func Connect(endpoints string, options ...ClientOption) (*Client, error) {
 		if err := option(&c.settings); err != nil {
 			return nil, err
 		}
+	}
+	if c.policy, err = c.readPolicy(); err != nil {
+		return nil, err
 	}
 	if c.cluster, err = newCluster(addresses, &c.settings); err != nil {
 		return nil, err
@@ -102,5 +105,12 @@ func (c *Client) Invoke(
 func (c *Client) NewStream(
 	ctx context.Context, kind *grpc.StreamDesc, method string, options ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	return c.cluster.pick("").conn.NewStream(ctx, kind, method, options...)
+	if method == pb.Holdfast_EnqueueStream_FullMethodName { // A Work stream may be a reconnection.
+		ctx = c.askToReject(ctx)
+	}
+	stream, err := c.cluster.pick("").conn.NewStream(ctx, kind, method, options...)
+	if err != nil {
+		return nil, err
+	}
+	return warningStream{stream, &c.settings}, nil
 }

@@ -8,11 +8,12 @@ import (
 	"log/slog"
 	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // A ClientOption configures a [Client].
@@ -25,9 +26,13 @@ type settings struct {
 	token   tokenSource
 	codec   Codec
 	logger  *slog.Logger // Nil: the default.
-	warned  sync.Map     // The names that warnOfMissingUnit has logged.
 	noHints bool
 	hooks   []clientHooks
+
+	warningMode WarningMode      // Empty: the environment decides.
+	silenced    []string         // Nil: the environment decides.
+	policy      *warnings.Policy // Nil in the offline client.
+	warned      warnings.Seen
 }
 
 // idLifetime is how long the cluster must remember a request id to recognize every retry.

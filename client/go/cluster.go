@@ -72,12 +72,14 @@ func (c *cluster) invoke(ctx context.Context, call *call) error {
 	begin := time.Now()
 	// This comes before the new context, whose timer would wake another thread.
 	if call.stream && c.tryStream(ctx, call) {
+		c.takeWarnings(ctx, call.response)
 		return nil
 	}
 	ctx, cancel := context.WithDeadline(ctx, begin.Add(c.timeout+call.wait))
 	defer cancel()
-	failure := c.retry(ctx, call, begin)
+	failure := c.retry(c.askToReject(ctx), call, begin)
 	if failure == nil {
+		c.takeWarnings(ctx, call.response)
 		return nil
 	}
 	// An invalid request was invalid in every attempt.

@@ -29,21 +29,46 @@ type JSON struct{}
 //
 // So it rejects most errors, a big.Int in place of a *big.Int, and struct{ time.Time; Name string
 // }. To keep the fields beside an embedded one, give that one a name.
-func (JSON) Encode(value any) ([]byte, error) {
-	if raw, ok := value.([]byte); ok {
-		return bytes.Clone(raw), nil
+//
+// A field or map entry with only unexported contents, such as a logger or an error, is written as
+// {}, with the warning field_not_encoded.
+func (codec JSON) Encode(value any) ([]byte, error) { return encodeOffline(codec, value) }
+
+// encodeOffline serves direct calls, such as those of a codec that wraps one of this package.
+func encodeOffline(codec Codec, value any) ([]byte, error) {
+	body, dropped, err := encode(codec, value)
+	offline.warn("", droppedField(dropped))
+	return body, err
+}
+
+// encode also names the first field whose contents are dropped, if there is one. It compares types,
+// because a user's codec that embeds JSON would inherit a method.
+func encode(codec Codec, value any) (body []byte, dropped string, err error) {
+	switch codec.(type) {
+	case JSON, *JSON:
+		return encodeJSON(value)
+	case TypedJSON, *TypedJSON:
+		return encodeTypedJSON(value)
 	}
-	body, err := json.Marshal(value)
+	body, err = codec.Encode(value)
+	return body, "", err
+}
+
+func encodeJSON(value any) (body []byte, dropped string, err error) {
+	if raw, ok := value.([]byte); ok {
+		return bytes.Clone(raw), "", nil
+	}
+	body, err = json.Marshal(value)
 	if wrong, ok := errors.AsType[*json.UnsupportedValueError](err); ok && wrong.Value.IsValid() {
-		return nil, fmt.Errorf("%w (type %v)", err, wrong.Value.Type())
+		return nil, "", fmt.Errorf("%w (type %v)", err, wrong.Value.Type())
 	}
 	if err == nil {
-		err = inspect.Loss(value)
+		dropped, err = inspect.Loss(value)
 	}
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	return body, nil
+	return body, dropped, nil
 }
 
 // Decode implements [Codec]. The empty struct accepts any body.

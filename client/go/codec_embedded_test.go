@@ -117,8 +117,8 @@ func TestEmbeddingThatDropsNothingIsAccepted(t *testing.T) {
 		setTime{now, true}, event[int]{now, 1}, shadows{failure{ErrClosed}, "closed"},
 		tagWins{order{1}, taggedID{2}}, chain{nil, "a"}, struct{ secret }{},
 	} {
-		if _, err := (JSON{}).Encode(value); err != nil {
-			t.Errorf("%T: %v", value, err)
+		if _, dropped, err := encodeJSON(value); err != nil || dropped != "" {
+			t.Errorf("%T: %q, %v", value, dropped, err)
 		}
 	}
 }

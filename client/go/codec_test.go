@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"bytes"
+	"cmp"
 	"container/list"
 	"database/sql"
 	"encoding/json"
@@ -127,17 +128,20 @@ func randomSample(r *rand.Rand, depth int) sample {
 	return sample{wrap(a.sent, b.sent), wrap(a.want, b.want), a.odd}
 }
 
-// roundTrip returns only errors of encoding. A value that was stored must be readable.
+// roundTrip returns only errors and warnings of encoding. Any other value must be readable.
 func roundTrip(t *testing.T, codec Codec, isResult bool, value, target any) error {
 	const lost = pb.ResultFormat_RESULT_FORMAT_LOST
 	var err error
 	if isResult {
-		result := encodeResult(codec, value)
+		result, dropped := encodeResult(codec, value)
+		if dropped != "" {
+			return errors.New(dropped)
+		}
 		if err = decodeResult(codec, result, target); result.Format == lost {
 			return err
 		}
-	} else if body, rejection := codec.Encode(value); rejection != nil {
-		return rejection
+	} else if body, dropped, rejection := encode(codec, value); rejection != nil || dropped != "" {
+		return cmp.Or(rejection, errors.New(dropped))
 	} else {
 		err = codec.Decode(body, target)
 	}
@@ -178,8 +182,8 @@ func TestHiddenStateThatIsNoContentIsAccepted(t *testing.T) {
 	value.Mu.Lock()
 	defer value.Mu.Unlock()
 	proto.Size(value.Empty) // Fills in its unexported fields.
-	if body, err := (JSON{}).Encode(value); string(body) != `{"Mu":{},"Empty":{}}` {
-		t.Errorf("got %s, %v", body, err)
+	if body, dropped, err := encodeJSON(value); string(body)+dropped != `{"Mu":{},"Empty":{}}` {
+		t.Errorf("got %s, %q, %v", body, dropped, err)
 	}
 }
 

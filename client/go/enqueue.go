@@ -46,9 +46,13 @@ func Items[T any](data ...T) []Item {
 func (c *Client) Enqueue(
 	ctx context.Context, queue string, data any, options ...JobOption,
 ) (Enqueued, error) {
-	spec, err := c.JobSpec(ctx, data, options...)
+	spec, err := c.jobSpec(ctx, queue, data, options)
 	if err != nil {
 		return Enqueued{Err: err}, err
+	}
+	if c.policy.HeaderValue() != "" { // The server would reject a shared call as a whole.
+		result := c.sendShared(ctx, queue, []*pb.JobSpec{spec})[0]
+		return result.Enqueued, result.Err
 	}
 	begin := time.Now()
 	result, err := c.enqueues.Do(ctx, queue, spec, proto.Size(spec))
@@ -71,7 +75,7 @@ func (c *Client) Enqueue(
 func (c *Client) EnqueueMany(
 	ctx context.Context, queue string, items []Item, options ...JobOption,
 ) ([]Enqueued, error) {
-	specs, err := c.jobSpecs(ctx, items, options)
+	specs, err := c.jobSpecs(ctx, queue, items, options)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +83,7 @@ func (c *Client) EnqueueMany(
 }
 
 func (c *Client) jobSpecs(
-	ctx context.Context, items []Item, options []JobOption,
+	ctx context.Context, queue string, items []Item, options []JobOption,
 ) ([]*pb.JobSpec, error) {
 	all, err := applyOptions(&pb.JobSpec{}, options)
 	if err != nil {
@@ -90,7 +94,7 @@ func (c *Client) jobSpecs(
 	}
 	specs := make([]*pb.JobSpec, len(items))
 	for i, item := range items {
-		specs[i], err = c.JobSpec(ctx, item.Data, slices.Concat(options, item.Options)...)
+		specs[i], err = c.jobSpec(ctx, queue, item.Data, slices.Concat(options, item.Options))
 		if err != nil {
 			return nil, fmt.Errorf("item %d: %w", i, err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/duplex"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 const (
@@ -90,13 +91,16 @@ func openEnqueueStream(ctx context.Context, n *node) (_ *duplex.Stream, err erro
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	target := duplex.Target{
-		Address: n.address, TLS: n.settings.tls,
+		Address: n.address, TLS: n.settings.tls, Metadata: map[string]string{},
 		Method: pb.Holdfast_EnqueueStream_FullMethodName, Lifetime: streamDeadline,
 	}
 	if n.settings.token != nil {
 		if target.Metadata, err = n.settings.token.GetRequestMetadata(ctx); err != nil {
 			return nil, err
 		}
+	}
+	if codes := n.settings.policy.HeaderValue(); codes != "" {
+		target.Metadata[warnings.Header] = codes
 	}
 	stream, err := duplex.Open(ctx, target)
 	if err != nil {
@@ -171,7 +175,8 @@ func (s *enqueueStream) try(ctx context.Context, call *call, patience time.Durat
 		delete(s.admitted, request.Queue)
 		return false
 	}
-	call.response.(*pb.EnqueueResponse).Results = answer.Results
+	response := call.response.(*pb.EnqueueResponse)
+	response.Results, response.Warnings = answer.Results, answer.Warnings
 	return true
 }
 

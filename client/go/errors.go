@@ -36,7 +36,11 @@ var (
 	ErrLeaseLost = errors.New("holdfast: lease lost")
 	// ErrClosed means that the client is closed.
 	ErrClosed = errors.New("holdfast: client closed")
+	// ErrWarningRejected means that the call would get a warning, and the client has [WarningsError].
+	ErrWarningRejected = errors.New("holdfast: warning rejected")
 )
+
+const warningRejected = "WARNING_REJECTED"
 
 // Error describes a failed call, or one refused job of a call.
 type Error struct {
@@ -44,6 +48,7 @@ type Error struct {
 	Reason         string // A name in docs/errors-and-limits.md. Empty if no node answered.
 	Message        string
 	Field          string        // With INVALID_FIELD: the path of the field.
+	Warning        string        // With WARNING_REJECTED: the code of the warning.
 	RetryAfter     time.Duration // The server's advice, or 0.
 	OutcomeUnknown bool          // True if any attempt of the call may have been executed.
 
@@ -83,6 +88,8 @@ func (e *Error) Is(class error) bool {
 		return e.transient
 	case ErrOutcomeUnknown:
 		return e.OutcomeUnknown
+	case ErrWarningRejected:
+		return e.Reason == warningRejected
 	case ErrLeaseLost:
 		return e.Reason == "LEASE_INVALID"
 	}
@@ -104,6 +111,7 @@ func fromStatus(s *status.Status) *Error {
 		case *errdetails.ErrorInfo:
 			if detail.Domain == "holdfast" {
 				e.Reason, e.Field = detail.Reason, detail.Metadata["field"]
+				e.Warning = detail.Metadata["warning"]
 			}
 		case *errdetails.RetryInfo:
 			e.RetryAfter = detail.RetryDelay.AsDuration()

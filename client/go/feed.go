@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"slices"
 	"time"
@@ -68,6 +69,8 @@ type feed struct {
 	subscribe *pb.Subscribe
 	follows   string  // The queue whose leader the stream follows. Empty: none.
 	links     []*link // Those that may still be open.
+
+	hasSubscribed bool // From then on, no warning is rejected.
 }
 
 func newFeed(w *Worker, intake intake, queues ...string) *feed {
@@ -78,6 +81,12 @@ func newFeed(w *Worker, intake intake, queues ...string) *feed {
 			Name: w.options.Name, Version: libraryName, StartTime: timestamppb.Now(),
 		},
 	}}
+	if limit := int64(w.options.MaxAttempts); limit > 0 {
+		f.subscribe.MaxAttempts = map[string]uint32{}
+		for _, queue := range queues {
+			f.subscribe.MaxAttempts[queue] = uint32(min(limit, math.MaxUint32))
+		}
+	}
 	if w.options.ReleaseOnDisconnect { // Moving this stream would release the running jobs.
 		f.subscribe.OnDisconnect = pb.OnDisconnect_ON_DISCONNECT_RELEASE
 	} else if len(f.subscribe.Queues) == 1 {
@@ -92,6 +101,7 @@ func (f *feed) run() error {
 		n := f.cluster.pick(f.follows)
 		l, err := openLink(f, n)
 		if err == nil {
+			f.hasSubscribed = true
 			if failures > 0 {
 				f.cluster.log().Info("holdfast: the worker is connected", "node", n.address)
 			}
@@ -105,7 +115,7 @@ func (f *feed) run() error {
 		// the next one may have a fresh token.
 		failure := fromStatus(status.Convert(err))
 		failure.OutcomeUnknown = false
-		if failure.lasting() && l == nil && !n.hinted {
+		if failure.lasting() && l == nil && !n.hinted || failure.Is(ErrWarningRejected) {
 			return failure
 		}
 		if failures++; failures == 1 {

@@ -20,7 +20,10 @@ const patience = time.Minute
 
 type intJob = holdfast.Job[int]
 
-var quiet = holdfast.WithLogger(slog.New(slog.DiscardHandler))
+var (
+	quiet  = holdfast.WithLogger(slog.New(slog.DiscardHandler))
+	strict = holdfast.WithWarnings(holdfast.WarningsError)
+)
 
 // fixture is an empty node with a client. Its methods work on the queue "q".
 type fixture struct {

@@ -11,6 +11,7 @@ import (
 	"holdfast.example/holdfast/internal/inspect"
 	"holdfast.example/holdfast/internal/jobspec"
 	"holdfast.example/holdfast/internal/limits"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
@@ -18,7 +19,7 @@ import (
 // follow-ups, and after the job's end. So call it before any work that must not be repeated.
 // More than 100 require feature level 7.
 //
-// If the follow-up breaks a rule of the server, or [JSON] would lose some of its data, the job
+// If the follow-up breaks a rule of the server, or [JSON] rejects its data as lossy, the job
 // fails even if the handler then returns nil or [Skip]. After any other error, such as one of the
 // codec, the handler may fall back on something else. The job is then done, with a warning.
 //
@@ -43,7 +44,8 @@ func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []Jo
 	if err != nil {
 		return err
 	}
-	if f.Job, err = j.client.JobSpec(ctx, data, options...); errors.Is(err, inspect.ErrLoss) {
+	f.Job, err = j.client.jobSpec(warnings.Tolerate(ctx), f.Queue, data, options)
+	if errors.Is(err, inspect.ErrLoss) {
 		return j.refuse(err)
 	} else if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math"
@@ -10,11 +11,14 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // Special numbers of jobs for [GroupMaxReserved] and [GroupMaxRate].
 const (
-	// NoLimit exempts the group from its queue's limit.
+	// Unlimited exempts the group from its queue's limit.
+	Unlimited = math.MinInt32 + 1
+	// NoLimit is like Unlimited, but gets the warning zero_is_unlimited, because it is a plain 0.
 	NoLimit = 0
 	// Inherit removes the group's override, so that its queue's limit applies again.
 	Inherit = math.MinInt32
@@ -22,7 +26,7 @@ const (
 
 // Rate limits hand-outs, including retries.
 type Rate struct {
-	Jobs   int           // Per period. Up to 1,000,000, or NoLimit or Inherit.
+	Jobs   int           // Per period. Up to 1,000,000, or Unlimited or Inherit.
 	Period time.Duration // From 1 s to 1 day. 0: 1 s.
 	Burst  int           // How many jobs may start at once after a quiet time. 0: 1.
 }
@@ -33,29 +37,35 @@ type GroupOption func(*groupChange) error
 type groupChange struct {
 	overrides pb.GroupOverrides
 	mask      fieldmaskpb.FieldMask
+
+	zeroReserved, zeroRate *warning
 }
 
 // GroupMaxReserved sets how many of the group's jobs may be reserved at once, in place of the
-// queue's group_max_reserved. It also takes [NoLimit] or [Inherit].
+// queue's group_max_reserved. It also takes [Unlimited] or [Inherit].
 func GroupMaxReserved(jobs int) GroupOption {
 	return func(g *groupChange) error {
 		g.overrides.MaxReserved, g.mask.Paths = nil, append(g.mask.Paths, "max_reserved")
-		if jobs >= 0 {
-			g.overrides.MaxReserved = proto.Uint64(uint64(jobs))
+		g.zeroReserved = zeroLimit("GroupMaxReserved", jobs)
+		if jobs >= 0 || jobs == Unlimited {
+			g.overrides.MaxReserved = proto.Uint64(uint64(max(jobs, 0)))
 		} else if jobs != Inherit {
-			return invalid("max_reserved", "is %d, but must be positive, NoLimit or Inherit", jobs)
+			return invalid("max_reserved", "is %d, but must be positive, Unlimited or Inherit", jobs)
 		}
 		return nil
 	}
 }
 
 // GroupMaxRate sets the group's rate, in place of the queue's group_max_rate. Its Jobs may also be
-// [NoLimit] or [Inherit].
+// [Unlimited] or [Inherit].
 func GroupMaxRate(rate Rate) GroupOption {
 	return func(g *groupChange) error {
 		g.overrides.MaxRate, g.mask.Paths = nil, append(g.mask.Paths, "max_rate")
+		g.zeroRate = zeroLimit("GroupMaxRate", rate.Jobs)
 		switch {
 		case rate.Jobs == Inherit:
+		case rate.Jobs == Unlimited:
+			g.overrides.MaxRate = &pb.RateLimit{}
 		case min(rate.Jobs, rate.Burst) < 0 || max(rate.Jobs, rate.Burst) > math.MaxInt32:
 			return invalid("max_rate", "has a number that is negative or too large: %+v", rate)
 		default:
@@ -65,6 +75,14 @@ func GroupMaxRate(rate Rate) GroupOption {
 		}
 		return nil
 	}
+}
+
+func zeroLimit(option string, jobs int) *warning {
+	if jobs != 0 {
+		return nil
+	}
+	return newWarning(warnings.ZeroIsUnlimited,
+		"%s got 0 or NoLimit, rather than holdfast.Unlimited.", option)
 }
 
 func groupPaused(paused bool) GroupOption {
@@ -93,6 +111,9 @@ func (c *Client) UpdateGroup(
 	}
 	if change.mask.Normalize(); len(change.mask.Paths) == 0 {
 		return nil, invalid("options", "are missing; pass GroupMaxReserved or GroupMaxRate")
+	}
+	if err := c.warnOrReject(ctx, queue, cmp.Or(change.zeroReserved, change.zeroRate)); err != nil {
+		return nil, err
 	}
 	return c.API().UpdateGroup(ctx, &pb.UpdateGroupRequest{
 		Queue: queue, Group: group, Overrides: &change.overrides, UpdateMask: &change.mask,

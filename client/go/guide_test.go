@@ -31,7 +31,7 @@ func render(ctx context.Context, job *holdfast.Job[Report]) error {
 }
 
 func TestReportIsRendered(t *testing.T) {
-	hf := holdfasttest.Start(t).Client()
+	hf := holdfasttest.Start(t).Client(holdfast.WithWarnings(holdfast.WarningsError))
 	worker := holdfast.NewWorker(hf, &holdfast.WorkerOptions{Concurrency: 4})
 	reports.Handle(worker, render)
 	holdfasttest.Work(t, worker)
@@ -44,7 +44,7 @@ func TestReportIsRendered(t *testing.T) {
 
 func TestDelayedReportIsRendered(t *testing.T) {
 	node := holdfasttest.StartWithClock(t)
-	hf := node.Client()
+	hf := node.Client(strict)
 	worker := holdfast.NewWorker(hf, nil)
 	reports.Handle(worker, render)
 
@@ -71,7 +71,7 @@ func insertAll(context.Context, []Report) error { return nil }
 
 func TestDrainDoesNotWaitForAFullCall(t *testing.T) {
 	node := holdfasttest.StartWithClock(t)
-	hf := node.Client(quiet)
+	hf := node.Client(quiet, strict)
 	worker := holdfast.NewWorker(hf, nil)
 	reports.HandleJobs(worker, &holdfast.JobsOptions{MaxJobs: 500, MaxWait: time.Minute}, index)
 
@@ -143,7 +143,7 @@ func renderNext(ctx context.Context, hf *holdfast.Client) error {
 }
 
 func TestBuriedReportIsListedRetriedAndRendered(t *testing.T) {
-	hf := holdfasttest.Start(t).Client()
+	hf := holdfasttest.Start(t).Client(strict)
 	bury := func(job *pb.JobSpec) error { job.Buried = true; return nil }
 	must(reports.Enqueue(t.Context(), hf, Report{3}, holdfast.Group("acme"), bury))
 	is(t, printBuried(t.Context(), hf), nil)

@@ -30,8 +30,12 @@ func Handle[T any](w *Worker, queue string, handler func(context.Context, *Job[T
 	w.handlers[queue] = chain
 }
 
+func (w *Worker) handles(queue string) bool {
+	return w.handlers[queue] != nil || w.collectors[queue] != nil
+}
+
 func (w *Worker) checkNewHandler(queue string, isNil bool) {
-	if isNil || w.handlers[queue] != nil || w.collectors[queue] != nil || w.started.Load() {
+	if isNil || w.handles(queue) || w.started.Load() {
 		panic(fmt.Sprintf("holdfast: the queue %q needs exactly one handler, set before Run", queue))
 	}
 }

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -18,30 +19,45 @@ type JobOption func(*pb.JobSpec) error
 // offline makes the jobs that belong to no cluster.
 var offline = &Client{settings: settings{codec: JSON{}}}
 
-// NewJobSpec returns the message for a job, with data encoded by [JSON]. It needs no client.
+// NewJobSpec returns the message for a job, with data encoded by [JSON]. It needs no client, so
+// only the environment decides about its warnings.
 func NewJobSpec(data any, options ...JobOption) (*pb.JobSpec, error) {
-	return offline.newJobSpec(data, options)
+	return offline.newJobSpec(context.Background(), "", data, options)
 }
 
 // JobSpec is like [NewJobSpec], with the client's codec and hooks.
 func (c *Client) JobSpec(ctx context.Context, data any, options ...JobOption) (*pb.JobSpec, error) {
+	return c.jobSpec(ctx, "", data, options)
+}
+
+// jobSpec uses the queue only for warnings.
+func (c *Client) jobSpec(
+	ctx context.Context, queue string, data any, options []JobOption,
+) (*pb.JobSpec, error) {
 	for _, hooks := range c.hooks {
 		if hooks.Enqueue != nil {
 			options = append([]JobOption{hooks.Enqueue(ctx)}, options...)
 		}
 	}
-	return c.newJobSpec(data, options)
+	return c.newJobSpec(ctx, queue, data, options)
 }
 
-func (c *Client) newJobSpec(data any, options []JobOption) (*pb.JobSpec, error) {
-	body, err := c.codec.Encode(data)
+func (c *Client) newJobSpec(
+	ctx context.Context, queue string, data any, options []JobOption,
+) (*pb.JobSpec, error) {
+	body, dropped, err := encode(c.codec, data)
 	if err != nil {
 		return nil, invalid("data", "cannot be encoded: %w", err)
 	}
 	spec, err := applyOptions(&pb.JobSpec{Body: body}, options)
-	c.warnOfMissingUnit("Delay", spec.GetDelay().AsDuration())
-	c.warnOfMissingUnit("MaxDelay", spec.GetMaxDelay().AsDuration())
-	return spec, err
+	if err := cmp.Or(err,
+		c.warnOrReject(ctx, queue, droppedField(dropped)),
+		c.warnOrReject(ctx, queue, missingUnit("Delay", spec.GetDelay().AsDuration())),
+		c.warnOrReject(ctx, queue, missingUnit("MaxDelay", spec.GetMaxDelay().AsDuration())),
+	); err != nil {
+		return nil, err
+	}
+	return spec, nil
 }
 
 func applyOptions(spec *pb.JobSpec, options []JobOption) (*pb.JobSpec, error) {
@@ -101,6 +117,12 @@ func TypedAttribute(name, dataType string, value []byte) JobOption {
 			&pb.TypedAttribute{Name: name, Type: dataType, Value: value})
 		return nil
 	}
+}
+
+// DedupInWindow makes the [DedupKey] count only for the dedup window. Without a scope, the key also
+// names its job until that has finished.
+func DedupInWindow() JobOption {
+	return func(s *pb.JobSpec) error { s.DedupScope = pb.DedupScope_DEDUP_SCOPE_WINDOW; return nil }
 }
 
 // DedupWhileWaiting makes the [DedupKey] count until a worker gets the job.

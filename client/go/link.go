@@ -39,7 +39,11 @@ func openLink(f *feed, n *node) (*link, error) {
 	l := &link{
 		w: w, intake: f.intake, node: n, draining: make(chan struct{}), stopped: make(chan struct{}),
 	}
-	l.ctx, l.cancel = context.WithCancelCause(askForHint(context.Background(), follows))
+	ctx := askForHint(context.Background(), follows)
+	if !f.hasSubscribed {
+		ctx = w.client.askToReject(ctx)
+	}
+	l.ctx, l.cancel = context.WithCancelCause(ctx)
 	opening, cancel := context.WithTimeout(w.taking, attemptMax)
 	defer cancel()
 	defer context.AfterFunc(opening, func() { l.cancel(errSilent) })()
@@ -69,6 +73,7 @@ func (l *link) read(response *pb.WorkResponse) {
 	var err error
 	for ; err == nil; response, err = l.stream.Recv() {
 		l.messages.Add(1)
+		l.w.client.takeWarnings(l.ctx, response)
 		l.intake.receive(response.Jobs)
 		l.credits.Add(-int64(len(response.Jobs)))
 		l.intake.changed().signal()

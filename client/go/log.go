@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"log/slog"
 	"slices"
-	"time"
 
 	"holdfast.example/holdfast/internal/endpoint"
 )
@@ -23,17 +22,5 @@ func (s *settings) warnOfPlainToken(addresses []string) {
 	case len(remote) > 0:
 		s.log().Warn("holdfast: the token will travel in plain text; use WithTLS or WithCAFile, "+
 			"or set HOLDFAST_USE_TLS for FromEnvironment", "nodes", remote)
-	}
-}
-
-// warnOfMissingUnit logs once per name. It cannot be an error, because time.Until gives such
-// durations too.
-func (s *settings) warnOfMissingUnit(name string, d time.Duration) {
-	if d <= 0 || d >= time.Millisecond {
-		return
-	}
-	if _, repeated := s.warned.LoadOrStore(name, true); !repeated {
-		s.log().Warn("holdfast: a duration under 1ms may lack its unit; write 30 * time.Second",
-			"name", name, "duration", d.String())
 	}
 }

@@ -92,11 +92,11 @@ func TestDelayWithoutAUnitWorksAndLogsOneWarning(t *testing.T) {
 	equal(t, log.count("unit"), 0)
 	f.add(1, holdfast.Delay(3600))
 	f.add(1, holdfast.Delay(1))
-	equal(t, log.count("name=Delay duration=3.6µs"), 1)
+	equal(t, log.count("queue q: Delay is 3.6µs"), 1)
 	equal(t, log.count("unit"), 1)
 	got, _ := f.outcome("other", 1, holdfast.WorkerOptions{}, func(context.Context, *intJob) error {
 		return holdfast.Snooze(60)
 	})
 	equal(t, got, holdfast.Snoozed)
-	equal(t, log.count("duration=60ns"), 1)
+	equal(t, log.count("After is 60ns"), 1)
 }

@@ -37,7 +37,7 @@ func (c *Client) PutSchedule(
 	ctx context.Context, queue, name string, s Schedule,
 ) (*schedulev1.PutScheduleResponse, error) {
 	// No hooks apply, because the ticks do not belong to the caller's trace.
-	spec, err := c.newJobSpec(s.Data, s.Options)
+	spec, err := c.newJobSpec(ctx, queue, s.Data, s.Options)
 	if err != nil {
 		return nil, err
 	}
@@ -64,8 +64,9 @@ func (c *Client) CancelJobByKey(ctx context.Context, queue, dedupKey string) err
 	return c.cancel(ctx, &pb.DeleteJobsRequest{Key: &pb.JobKey{Queue: queue, DedupKey: dedupKey}})
 }
 
-// GetJobByKey returns the job that has a [DedupKey], or its record if it has finished. It returns
-// [ErrNotFound] once the queue has forgotten the key, so consider [DedupUntilDone].
+// GetJobByKey returns the job that has a [DedupKey], or its record if it has finished. Without a
+// scope, a key names its newest unfinished job even after the dedup window, from feature level 8.
+// It returns [ErrNotFound] once the queue has forgotten the key.
 func (c *Client) GetJobByKey(ctx context.Context, queue, dedupKey string) (*pb.Job, error) {
 	response, err := c.API().Peek(ctx, &pb.PeekRequest{
 		Target:       &pb.PeekRequest_Key{Key: &pb.JobKey{Queue: queue, DedupKey: dedupKey}},

@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // Middleware surrounds each handler. It calls next, perhaps with another context, and its return
 // value decides the outcome. A panic of the handler reaches it as a [*PanicError]. If middleware
 // ends the handler's context and the handler then returns nil, next returns an error.
 //
-// By returning nil, middleware forgives an ordinary error of the handler. It cannot forgive a
-// [Verdict], a cancellation, or a handler that has not run to its end. To delete such a job, return
-// [Skip]. When a workflow is suspended, next returns [ErrSuspended], which nothing can override.
+// By returning nil, middleware forgives an ordinary error of the handler, with the warning
+// error_swallowed. It cannot forgive a [Verdict], a cancellation, or a handler that has not run to
+// its end. To delete a job on purpose, return [Skip]. When a workflow is suspended, next returns
+// [ErrSuspended], which nothing can override.
 type Middleware func(ctx context.Context, job *RawJob, next func(context.Context) error) error
 
 // A layer is a handler, or middleware with everything inside it.
@@ -36,7 +39,7 @@ func surround(inner layer, middleware Middleware) layer {
 		return inner
 	}
 	return func(ctx context.Context, job *RawJob) ending {
-		calls := nextCalls{unforgivable: errNextUnfinished}
+		calls := nextCalls{last: ending{unforgivable: errNextUnfinished}}
 		next := func(ctx context.Context) error {
 			calls.begin()
 			end := inner(ctx, job)
@@ -45,7 +48,13 @@ func surround(inner layer, middleware Middleware) layer {
 		}
 		rollBack := job.checkpoint()
 		err := catch(func() error { return middleware(ctx, job, next) })
-		return conclude(ctx, job, ending{err, calls.outcome()}, rollBack)
+		last := calls.outcome()
+		end := conclude(ctx, job, ending{err, last.unforgivable}, rollBack)
+		if end.err == nil && last.err != nil && job.supervised.Err() == nil {
+			job.client.warn(job.Queue, newWarning(warnings.ErrorSwallowed,
+				"Job %d had the error %.200q.", job.ID, fmt.Sprint(last.err)))
+		}
+		return end
 	}
 }
 
@@ -80,9 +89,9 @@ func errCancelled(ctx context.Context) error {
 
 // nextCalls follows the calls that one run of middleware makes, on any goroutine.
 type nextCalls struct {
-	mu           sync.Mutex
-	running      int
-	unforgivable error // Of the call that ended last.
+	mu      sync.Mutex
+	running int
+	last    ending // Of the call that ended last.
 }
 
 func (c *nextCalls) begin() {
@@ -95,15 +104,15 @@ func (c *nextCalls) end(end ending) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running--
-	c.unforgivable = end.unforgivable
+	c.last = end
 }
 
-// outcome returns nil if the middleware may report success.
-func (c *nextCalls) outcome() error {
+// outcome has no unforgivable error if the middleware may report success.
+func (c *nextCalls) outcome() ending {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.running > 0 {
-		return errNextUnfinished
+		return ending{unforgivable: errNextUnfinished}
 	}
-	return c.unforgivable
+	return c.last
 }

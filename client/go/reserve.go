@@ -55,7 +55,9 @@ func (c *Client) Reserve(
 	); err != nil {
 		return nil, err
 	}
-	c.warnOfMissingUnit("Wait", o.Wait)
+	if err := c.warnOrReject(ctx, "", missingUnit("Wait", o.Wait)); err != nil {
+		return nil, err
+	}
 	for begin := time.Now(); ; {
 		response, err := c.poll(ctx, request, min(max(o.Wait-time.Since(begin), 0), longPoll))
 		if err != nil {
@@ -114,7 +116,7 @@ func (j *ReservedJob) Touch(ctx context.Context, lease time.Duration) error {
 // and has at most 256 KiB. If it cannot be encoded, the job stays reserved.
 func (j *ReservedJob) Delete(ctx context.Context, result any) error {
 	request := &pb.DeleteRequest{Leases: leasesOf(j.message), Worker: processName()}
-	encoded := encodeResult(j.client.codec, result)
+	encoded := j.client.resultOf(j.message.GetQueue(), result)
 	if encoded.GetFormat() == pb.ResultFormat_RESULT_FORMAT_LOST {
 		return invalid("result", "is invalid: %s", encoded.Value)
 	} else if encoded != nil {
@@ -125,7 +127,7 @@ func (j *ReservedJob) Delete(ctx context.Context, result any) error {
 
 // Release snoozes the job: it goes back without a failure, and is ready after the delay.
 func (j *ReservedJob) Release(ctx context.Context, delay time.Duration) error {
-	j.client.warnOfMissingUnit("Release", delay)
+	j.client.warn(j.message.GetQueue(), missingUnit("The delay of Release", delay))
 	return errorOfLease(j.client.API().Release(ctx, &pb.ReleaseRequest{
 		Leases: leasesOf(j.message), Delay: durationpb.New(min(max(delay, 0), delayMax)),
 	}))

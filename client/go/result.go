@@ -24,10 +24,11 @@ func writesJSON(codec Codec) bool {
 	return false
 }
 
-// encodeResult turns a value that cannot be kept into a lost result that says why.
-func encodeResult(codec Codec, value any) *pb.WorkResult {
+// encodeResult turns a value that cannot be kept into a lost result that says why. dropped is as
+// in [encode].
+func encodeResult(codec Codec, value any) (_ *pb.WorkResult, dropped string) {
 	if value == nil {
-		return nil
+		return nil, ""
 	}
 	format := pb.ResultFormat_RESULT_FORMAT_BYTES
 	if writesJSON(codec) {
@@ -44,7 +45,7 @@ func encodeResult(codec Codec, value any) *pb.WorkResult {
 		}
 	}
 	var body []byte
-	err := catch(func() (err error) { body, err = codec.Encode(value); return err })
+	err := catch(func() (err error) { body, dropped, err = encode(codec, value); return err })
 	if len(body) > limits.ResultBytesMax {
 		err = fmt.Errorf("it has %d bytes, and the limit is 256 KiB", len(body))
 	}
@@ -52,7 +53,14 @@ func encodeResult(codec Codec, value any) *pb.WorkResult {
 		format = pb.ResultFormat_RESULT_FORMAT_LOST
 		body = []byte(cut("the result could not be encoded: "+fmt.Sprint(err), 300))
 	}
-	return &pb.WorkResult{Format: format, Value: body}
+	return &pb.WorkResult{Format: format, Value: body}, dropped
+}
+
+// resultOf encodes the result of a job. The queue may be empty.
+func (c *Client) resultOf(queue string, value any) *pb.WorkResult {
+	result, dropped := encodeResult(c.codec, value)
+	c.warn(queue, droppedField(dropped))
+	return result
 }
 
 func decodeResult(codec Codec, result *pb.WorkResult, target any) error {

@@ -60,7 +60,7 @@ func sleepAs(ctx context.Context, job AnyJob, name string, explicit bool, d time
 	if err != nil {
 		return err
 	}
-	job.raw().client.warnOfMissingUnit("Sleep", d)
+	job.raw().client.warn(job.raw().Queue, missingUnit("Sleep", d))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if name, err = w.begin(ctx, "Sleep", name, explicit); err != nil || w.stored[name].end != nil {
@@ -97,9 +97,12 @@ func (j *RawJob) step(ctx context.Context, name string, fn stepFunc) (*pb.Step, 
 	if refusal := w.point().refusal; err != nil || errors.Is(refusal, errSkippedInReplay) {
 		return nil, cmp.Or(err, refusal)
 	}
-	row = &pb.Step{
-		Kind: pb.StepKind_STEP_KIND_VALUE, Name: name, Result: encodeResult(j.client.codec, value),
+	result, dropped := encodeResult(j.client.codec, value)
+	if dropped != "" { // The rest of the handler would get another value than the step has returned.
+		return nil, w.stop(Bury(
+			fmt.Errorf("the step %q has run, but its result would lose the field %s", name, dropped)))
 	}
+	row = &pb.Step{Kind: pb.StepKind_STEP_KIND_VALUE, Name: name, Result: result}
 	if row.Result.GetFormat() == pb.ResultFormat_RESULT_FORMAT_LOST {
 		return nil, w.stop(Bury(fmt.Errorf("the step %q has run, but %s", name, row.Result.Value)))
 	}

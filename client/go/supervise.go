@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // A task is one call of a handler, with one job or with many.
@@ -17,6 +19,7 @@ type task interface {
 // supervise runs a handler on another goroutine, which may hang or end without returning.
 func (w *Worker) supervise(ctx context.Context, queue string, t task) Verdict {
 	timeout := cmp.Or(w.options.QueueTimeouts[queue], w.options.Timeout)
+	ctx = context.WithValue(ctx, handlerPlace{}, handlerPlace{w, queue})
 	limited, cancel := context.WithTimeoutCause(ctx, timeout, ErrJobTimeout)
 	defer cancel()
 	ended := make(chan error, 1)
@@ -32,7 +35,12 @@ func (w *Worker) supervise(ctx context.Context, queue string, t task) Verdict {
 		err = w.awaitCancelled(t, context.Cause(limited), ended)
 	}
 	switch verdict := verdictOf(err); {
-	case limited.Err() == nil, verdict.isExplicit():
+	case limited.Err() == nil:
+		return verdict
+	case verdict.isExplicit():
+		if verdict.outcome == Snoozed && errors.Is(context.Cause(limited), ErrJobTimeout) {
+			w.client.warn(queue, newWarning(warnings.SnoozeAfterTimeout, "The timeout is %v.", timeout))
+		}
 		return verdict
 	case errors.Is(context.Cause(limited), ErrJobTimeout):
 		return Retry(fmt.Errorf("%w after %v", ErrJobTimeout, timeout))

@@ -20,15 +20,15 @@ type TypedJSON struct{}
 const safeIntegerMax = 1<<53 - 1
 
 // Encode implements [Codec].
-func (TypedJSON) Encode(value any) ([]byte, error) {
+func (codec TypedJSON) Encode(value any) ([]byte, error) { return encodeOffline(codec, value) }
+
+func encodeTypedJSON(value any) (body []byte, dropped string, err error) {
 	if raw, ok := value.([]byte); ok {
-		return json.Marshal(tagged("bytes", base64.StdEncoding.EncodeToString(raw)))
+		body, err = json.Marshal(tagged("bytes", base64.StdEncoding.EncodeToString(raw)))
+	} else if body, dropped, err = encodeJSON(value); err == nil {
+		body, err = rewriteJSON(body, addTags)
 	}
-	plain, err := JSON{}.Encode(value)
-	if err != nil {
-		return nil, err
-	}
-	return rewriteJSON(plain, addTags)
+	return body, dropped, err
 }
 
 // Decode implements [Codec]. An unknown $type is an error.

@@ -99,6 +99,7 @@ func EnqueueAndWait[R any](
 	if err != nil {
 		return result, err
 	}
+	c.warnOfOwnWorker(ctx, queue)
 	return Wait[R](ctx, c, job.ID, nil)
 }
 
@@ -135,6 +136,8 @@ func (w *waiter) follow(ctx context.Context) error {
 			return err
 		case w.advance(response.Job):
 			return nil
+		default:
+			w.client.warnOfOwnWorker(ctx, w.job.GetQueue())
 		}
 		answered = time.Now()
 	}

@@ -88,7 +88,8 @@ func NewWorker(c *Client, options *WorkerOptions) *Worker {
 // handler that still runs keeps its lease until the client closes.
 //
 // Run reconnects after outages of any length. It returns an error only if a retry cannot help,
-// such as [ErrInvalid], [ErrDenied], [ErrClosed] or [ErrStuck]. Handlers see the values of ctx.
+// such as [ErrInvalid], [ErrDenied], [ErrClosed], [ErrStuck] or [ErrWarningRejected]. Handlers see
+// the values of ctx.
 func (w *Worker) Run(ctx context.Context) error {
 	if err := w.options.check(w.Queues()); err != nil {
 		return err
@@ -96,6 +97,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if len(w.Queues()) == 0 || w.started.Swap(true) {
 		return invalid("worker", "needs a handler, and can run only once")
 	}
+	w.warnOfEndlessContext(ctx)
 	w.pools.countSlots(w.Queues())
 	var cancel context.CancelCauseFunc
 	w.working, cancel = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -106,6 +108,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	})()
 
 	var feeding sync.WaitGroup
+	feeding.Go(w.warnOfPrefetch)
 	for _, collector := range w.collectors {
 		feeding.Go(collector.run)
 	}

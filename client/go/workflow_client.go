@@ -31,7 +31,7 @@ func (c *Client) FinishChild(ctx context.Context, key ChildKey, result any) erro
 }
 
 func (c *Client) finish(ctx context.Context, request *pb.FinishJobRequest, result any) error {
-	request.Result = encodeResult(c.codec, result)
+	request.Result = c.resultOf(request.Key.GetQueue(), result)
 	if request.Result.GetFormat() == pb.ResultFormat_RESULT_FORMAT_LOST {
 		return invalid("result", "is invalid: %s", request.Result.Value)
 	}

@@ -99,6 +99,8 @@ func main() {
 			each.Handle(worker, serve)
 		}
 		worker.Main()
+	case "warn":
+		eachInput(func(t trial) { t.execute(ctx, hf) })
 	case "endings":
 		workOnEndings(hf, string(queue))
 	default:

@@ -19,11 +19,20 @@ var ErrLoss = errors.New("its contents would be lost")
 // Loss returns an error if encoding/json would silently leave out contents of value. The unexported
 // fields of a struct that also has exported ones do not count. The value must have passed
 // json.Marshal, which rejects cycles.
-func Loss(value any) error { return search{check: lossIn}.find(value) }
+//
+// A field or map entry that holds only unexported contents is no error, because a worker may need
+// only the other ones. dropped describes the first of them, or is empty.
+func Loss(value any) (dropped string, _ error) {
+	s := search{check: lossIn}
+	s.visit(reflect.ValueOf(value), 0)
+	return s.dropped, s.found
+}
 
 // Unfinished returns an error if value holds a channel or an iterator.
 func Unfinished(value any) error {
-	return search{check: unfinishedIn, mayHaveCycles: true}.find(value)
+	s := search{check: unfinishedIn, mayHaveCycles: true}
+	s.visit(reflect.ValueOf(value), 0)
+	return s.found
 }
 
 func unfinishedIn(v reflect.Value, _ *shape) error {
@@ -34,16 +43,24 @@ func unfinishedIn(v reflect.Value, _ *shape) error {
 	return nil
 }
 
+// opaqueError is about a type that has no JSON form at all.
+type opaqueError struct{ kind reflect.Type }
+
+func (e opaqueError) Unwrap() error { return ErrLoss }
+func (e opaqueError) Error() string {
+	return fmt.Sprintf("%v has no exported fields, so %v", e.kind, ErrLoss)
+}
+
 func lossIn(v reflect.Value, s *shape) error {
 	if s.usesMethod(v) {
 		return lossOfFields(v, s.bypassed, "is skipped by the Marshal method of an embedded type")
 	}
 	if s.hidesFields && hasContents(v) {
-		advice := ""
+		var err error = opaqueError{v.Type()}
 		if s.pointerMarshals {
-			advice = "; use a pointer to it, which has a Marshal method"
+			err = fmt.Errorf("%w; use a pointer to it, which has a Marshal method", err)
 		}
-		return fmt.Errorf("%v has no exported fields, so %w%s", v.Type(), ErrLoss, advice)
+		return err
 	}
 	return lossOfFields(v, s.clashing, "shares its JSON name or its Marshal method with another")
 }
@@ -78,6 +95,7 @@ type search struct {
 	mayHaveCycles bool // If so, it visits each pointer, map and slice once.
 	seen          map[reference]bool
 	found         error
+	dropped       string
 }
 
 type reference struct {
@@ -86,9 +104,15 @@ type reference struct {
 	length  int
 }
 
-func (s search) find(value any) error {
-	s.visit(reflect.ValueOf(value), 0)
-	return s.found
+// forgive lets the search go on if it has found a bare opaqueError in a field or a map entry.
+func (s *search) forgive(name any, owner reflect.Type) {
+	opaque, ok := s.found.(opaqueError)
+	if !ok {
+		return
+	}
+	if s.found = nil; s.dropped == "" {
+		s.dropped = fmt.Sprintf("%.80s of %v, which holds a %v", fmt.Sprint(name), owner, opaque.kind)
+	}
 }
 
 func (s *search) visit(v reflect.Value, depth int) {
@@ -109,7 +133,9 @@ func (s *search) visit(v reflect.Value, depth int) {
 	case reflect.Struct:
 		for _, index := range shape.written {
 			if field, err := v.FieldByIndexErr(index); err == nil { // Else behind a nil pointer.
-				s.visit(field, depth+1)
+				if s.visit(field, depth+1); s.found != nil {
+					s.forgive(v.Type().FieldByIndex(index).Name, v.Type())
+				}
 			}
 		}
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
@@ -125,13 +151,17 @@ func (s *search) visitElements(v reflect.Value, depth int) {
 		s.visit(v.Elem(), depth)
 	case reflect.Map:
 		if v.Type() == reflect.TypeFor[map[string]any]() && v.CanInterface() { // Copies no values.
-			for _, value := range v.Interface().(map[string]any) {
-				s.visit(reflect.ValueOf(value), depth)
+			for key, value := range v.Interface().(map[string]any) {
+				if s.visit(reflect.ValueOf(value), depth); s.found != nil {
+					s.forgive(key, v.Type())
+				}
 			}
 			return
 		}
 		for entry := v.MapRange(); entry.Next(); {
-			s.visit(entry.Value(), depth)
+			if s.visit(entry.Value(), depth); s.found != nil {
+				s.forgive(entry.Key(), v.Type())
+			}
 		}
 	default:
 		for i := range v.Len() {

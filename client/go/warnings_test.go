@@ -1,0 +1,191 @@
+package holdfast_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"holdfast.example/holdfast"
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+var beyondTTL = jobOptions{holdfast.Delay(2 * time.Hour), holdfast.TTL(time.Hour)}
+
+type mailWithLog struct {
+	To  string
+	Log *slog.Logger
+}
+
+// logged returns the fixture with a new client, and that client's log.
+func (f fixture) logged(options ...holdfast.ClientOption) (fixture, *logBuffer) {
+	log := &logBuffer{}
+	f.hf = f.node.Client(
+		append(options, holdfast.WithLogger(log.logger()), holdfast.WithTimeout(patience))...)
+	return f, log
+}
+
+func isRejected(t testing.TB, err error, code string) {
+	t.Helper()
+	is(t, err, holdfast.ErrWarningRejected, "["+code+"]")
+	if failure, ok := errors.AsType[*holdfast.Error](err); ok {
+		equal(t, failure.Warning, code)
+	}
+}
+
+// Neither Connect nor JobSpec opens a connection.
+func TestWarningOptionsOverrideTheEnvironment(t *testing.T) {
+	try := func(options ...holdfast.ClientOption) error {
+		hf, err := holdfast.Connect("127.0.0.1", append(options, quiet)...)
+		if err == nil {
+			defer hf.Close()
+			_, err = hf.JobSpec(t.Context(), 1, holdfast.Delay(600))
+		}
+		return err
+	}
+	t.Setenv("HOLDFAST_WARNINGS", " Error ")
+	isRejected(t, try(), "tiny_duration")
+	_, err := holdfast.NewJobSpec(1, holdfast.Delay(600))
+	isRejected(t, err, "tiny_duration")
+	is(t, try(holdfast.WithWarnings(holdfast.WarningsWarn)), nil)
+	is(t, try(holdfast.WithSilenceWarnings("later", "tiny_duration")), nil)
+	is(t, try(holdfast.WithWarnings("off")), holdfast.ErrInvalid, "warn or error")
+	t.Setenv("HOLDFAST_SILENCE_WARNINGS", "later, TINY_DURATION,")
+	is(t, try(), nil)
+	isRejected(t, try(holdfast.WithSilenceWarnings()), "tiny_duration")
+	t.Setenv("HOLDFAST_WARNINGS", "off")
+	is(t, try(), holdfast.ErrInvalid, "HOLDFAST_WARNINGS", "warn or error")
+}
+
+func TestServerRejectsOnlyTheGuiltyOfConcurrentEnqueues(t *testing.T) {
+	f, _ := start(t).logged(strict)
+	var callers sync.WaitGroup
+	for range 50 {
+		callers.Go(func() {
+			_, err := f.hf.Enqueue(f.ctx, "q", 1, beyondTTL...)
+			isRejected(t, err, "delay_beyond_ttl")
+		})
+		callers.Go(func() {
+			_, err := f.hf.Enqueue(f.ctx, "q", 1)
+			is(t, err, nil)
+		})
+	}
+	callers.Wait()
+	equal(t, f.queue().Counts.TotalEnqueued, 50)
+}
+
+func TestServerWarnsOnAUsersOwnStream(t *testing.T) {
+	send := func(f fixture) error {
+		stream := must(f.hf.API().EnqueueStream(f.ctx))
+		jobs := []*pb.JobSpec{must(holdfast.NewJobSpec(1, beyondTTL...))}
+		is(t, stream.Send(&pb.EnqueueStreamRequest{Queue: "q", Jobs: jobs}), nil)
+		for {
+			if got := must(stream.Recv()).Acknowledgements; len(got) > 0 {
+				return holdfast.ErrorOf(got[0].Error)
+			}
+		}
+	}
+	f, log := start(t).logged()
+	is(t, send(f), nil)
+	equal(t, log.count("[delay_beyond_ttl]"), 1)
+	f, _ = f.logged(strict)
+	isRejected(t, send(f), "delay_beyond_ttl")
+}
+
+func TestServerWarningStaysOutOfTheQueuesValue(t *testing.T) {
+	f, log := start(t).logged()
+	f.configure(&pb.Queue{RetryPolicy: attempts(3)})
+	equal(t, log.count("WARN"), 0)
+	queue := must(f.hf.API().UpdateQueue(f.ctx, &pb.UpdateQueueRequest{
+		Queue: &pb.Queue{Name: "q", RetryPolicy: &pb.RetryPolicy{MaxAttempts: 3}},
+	}))
+	equal(t, queue.Warnings, nil)
+	equal(t, log.count("[retry_without_backoff]"), 1)
+}
+
+func TestServerRaisesTheTTLOfWaitingJobsOnRequest(t *testing.T) {
+	f, _ := start(t).logged(strict)
+	f.configure(&pb.Queue{Ttl: durationpb.New(time.Hour)})
+	f.add(1, holdfast.DedupKey("key"))
+	request := &pb.UpdateQueueRequest{Queue: &pb.Queue{Name: "q", Ttl: durationpb.New(9 * time.Hour)}}
+	_, err := f.hf.API().UpdateQueue(f.ctx, request)
+	isRejected(t, err, "ttl_not_retroactive")
+	request.RetroactiveTtl = true
+	must(f.hf.API().UpdateQueue(f.ctx, request))
+	f.await(func() bool {
+		return time.Until(must(f.hf.GetJobByKey(f.ctx, "q", "key")).ExpireTime.AsTime()) > 8*time.Hour
+	})
+}
+
+func TestDedupScopeIsSentOnlyIfItIsNamed(t *testing.T) {
+	key, window := holdfast.DedupKey("key"), holdfast.DedupWindow(time.Hour)
+	equal(t, must(holdfast.NewJobSpec(1, key, window)).DedupScope,
+		pb.DedupScope_DEDUP_SCOPE_UNSPECIFIED)
+	equal(t, must(holdfast.NewJobSpec(1, key, holdfast.DedupInWindow())).DedupScope,
+		pb.DedupScope_DEDUP_SCOPE_WINDOW)
+}
+
+func TestGroupLimitOfZeroWarnsAndUnlimitedDoesNot(t *testing.T) {
+	rate := func(jobs int) holdfast.GroupOption {
+		return holdfast.GroupMaxRate(holdfast.Rate{Jobs: jobs})
+	}
+	rejecting, _ := start(t).logged(strict)
+	for _, limit := range []func(int) holdfast.GroupOption{holdfast.GroupMaxReserved, rate} {
+		_, err := rejecting.hf.UpdateGroup(rejecting.ctx, "q", "g", limit(0))
+		isRejected(t, err, "zero_is_unlimited")
+		f, log := rejecting.logged()
+		unlimited := must(f.hf.UpdateGroup(f.ctx, "q", "g", limit(holdfast.Unlimited)))
+		equal(t, log.count("WARN"), 0)
+		zero := must(f.hf.UpdateGroup(f.ctx, "q", "g", limit(0)))
+		equal(t, log.count("[zero_is_unlimited]"), 1)
+		equal(t, unlimited.Overrides.String(), zero.Overrides.String())
+	}
+}
+
+// Version 0.3.0 rejected these values, which programs for 0.2.0 enqueue.
+func TestFieldWithoutAJSONFormIsSentWithAWarning(t *testing.T) {
+	rejecting, _ := start(t).logged(strict)
+	for field, data := range map[string]any{
+		"Log":   mailWithLog{"anna", slog.Default()},
+		"Cause": struct{ Cause error }{errors.New("x")},
+		"Zone":  []struct{ Zone *time.Location }{{time.UTC}},
+		"error": map[string]any{"to": "anna", "error": errors.New("x")},
+	} {
+		_, err := rejecting.hf.Enqueue(rejecting.ctx, "q", data)
+		isRejected(t, err, "field_not_encoded")
+		for _, codec := range []holdfast.Codec{holdfast.JSON{}, holdfast.TypedJSON{}} {
+			f, log := rejecting.logged(holdfast.WithCodec(codec))
+			f.add(mailWithLog{To: "anna"})
+			equal(t, log.count("WARN"), 0)
+			f.add(data)
+			equal(t, log.count("queue q: JSON writes {} for the field "+field+" of "), 1)
+		}
+	}
+	equal(t, rejecting.queue().Counts.TotalEnqueued, 16)
+}
+
+func TestNoWarningRejectsTheEndOfAJob(t *testing.T) {
+	f, log := start(t).logged(strict)
+	mail := mailWithLog{"anna", slog.Default()}
+	f.work(holdfast.WorkerOptions{}, func(ctx context.Context, job *intJob) error {
+		job.SetResult(mail)
+		return job.FollowUp(ctx, "next", mail, holdfast.Delay(600))
+	})
+	equal(t, must(holdfast.EnqueueAndWait[mailWithLog](f.ctx, f.hf, "q", 1)).To, "anna")
+	equal(t, log.count("[field_not_encoded]"), 2)
+	equal(t, log.count("[tiny_duration]"), 1)
+}
+
+func TestStepThatWouldLoseAFieldBuriesItsJob(t *testing.T) {
+	step := func(context.Context) (any, error) { return mailWithLog{"a", slog.Default()}, nil }
+	f := start(t)
+	got, _ := f.outcome("q", 1, holdfast.WorkerOptions{}, func(ctx context.Context, j *intJob) error {
+		_, err := holdfast.Step(ctx, j, "step", step)
+		return err
+	})
+	equal(t, got, holdfast.Buried)
+}

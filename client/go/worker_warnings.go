@@ -1,0 +1,60 @@
+package holdfast
+
+import (
+	"context"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/warnings"
+)
+
+// warnOfEndlessContext looks at the context, because Go does not show who listens for a signal.
+func (w *Worker) warnOfEndlessContext(ctx context.Context) {
+	if ctx.Done() == nil {
+		w.client.warn("", newWarning(warnings.NoSignalHandler,
+			"The context of Worker.Run never ends, so use signal.NotifyContext or Worker.Main."))
+	}
+}
+
+// warnOfPrefetch skips the queues that it cannot read.
+func (w *Worker) warnOfPrefetch() {
+	if w.options.Prefetch == 0 {
+		return
+	}
+	for _, name := range w.Queues() {
+		queue, _ := w.client.API().GetQueue(w.taking, &pb.GetQueueRequest{Name: name})
+		if queue.GetMaxRate().GetJobs() > 0 || queue.GetGroupMaxRate().GetJobs() > 0 {
+			w.client.warn(name, newWarning(warnings.PrefetchWithRate,
+				"The worker's Prefetch is %d.", w.options.Prefetch))
+		}
+	}
+}
+
+// warnOfIgnoredRetries is for a failure at which the queue's policy has applied. The queue may be
+// nil.
+func (w *Worker) warnOfIgnoredRetries(queue *pb.Queue) {
+	switch limit := w.options.MaxAttempts; {
+	case queue == nil:
+	case limit != 0 && int64(limit) != int64(queue.RetryPolicy.GetMaxAttempts()):
+		w.client.warn(queue.Name, newWarning(warnings.WorkerRetriesIgnored,
+			"The worker's MaxAttempts is %d.", limit))
+	case w.options.Backoff != nil:
+		w.client.warn(queue.Name, newWarning(warnings.WorkerRetriesIgnored,
+			"The worker has a Backoff."))
+	}
+}
+
+// A handlerPlace says where a handler runs. Its zero value is its key in the handler's context.
+type handlerPlace struct {
+	w     *Worker
+	queue string
+}
+
+// warnOfOwnWorker warns if ctx is that of a handler whose slots the awaited queue shares.
+func (c *Client) warnOfOwnWorker(ctx context.Context, awaited string) {
+	place, inHandler := ctx.Value(handlerPlace{}).(handlerPlace)
+	if w := place.w; inHandler && w.client == c && w.handles(awaited) &&
+		w.pools.of(awaited) == w.pools.of(place.queue) {
+		c.warn(awaited, newWarning(warnings.WaitForOwnWorker,
+			"The handler of %s waits for this queue.", place.queue))
+	}
+}
