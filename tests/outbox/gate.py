@@ -29,7 +29,8 @@ class Gate:
         handler = grpc.unary_unary_rpc_method_handler(self._handle, ENQUEUE.request.FromString)
         # The client library calls WaitForJob to see whether the server is new enough.
         probe = grpc.unary_unary_rpc_method_handler(lambda *_: b"")
-        methods = {"Enqueue": handler, "WaitForJob": probe}
+        methods = {"Enqueue": handler, "WaitForJob": probe,
+                   "GetQueue": grpc.unary_unary_rpc_method_handler(self._get_queue)}
         self._server = grpc.server(ThreadPoolExecutor(32), [
             grpc.method_handlers_generic_handler("holdfast.v1.Holdfast", methods)])
         self.address = f"{ports.HOST}:{self._server.add_insecure_port(ports.ANY_PORT)}"
@@ -49,6 +50,9 @@ class Gate:
         self._opened.cancel()
         self._channel.close()
 
+    def _get_queue(self, request: bytes, context: grpc.ServicerContext) -> bytes:
+        return self._forward(self._channel.unary_unary(METHODS["GetQueue"].path), request, context)
+
     def _handle(self, request, context):
         # A relay that moves to a new series begins with calls without jobs.
         if request.jobs or self._holding:
@@ -58,8 +62,14 @@ class Gate:
                 self._opened.result()
             except Exception:
                 return b""
+        reply = self._replies.get(request.request_sequence)
+        return reply or self._forward(self.execute, request, context)
+
+    @staticmethod
+    def _forward(call: grpc.UnaryUnaryMultiCallable, request: object,
+                 context: grpc.ServicerContext) -> bytes:
         try:
-            return self._replies.get(request.request_sequence) or self.execute(request)
+            return call(request)
         except grpc.RpcError as error:
             context.set_trailing_metadata(error.trailing_metadata())
             return context.abort(error.code(), error.details())

@@ -60,6 +60,20 @@ class Http(Case):
         self.assertEqual(self.get("/other")[0], 404)
         relay.stop()
 
+    def test_a_refused_row_of_a_group_shows_until_it_is_repaired(self) -> None:
+        self.add(1)
+        self.add(2, 3, group="tenant")
+        self.db.execute("UPDATE holdfast_outbox SET delay = '-1s' WHERE id < 3")
+        earlier = self.relay()
+        self.drain()
+        earlier.stop()
+        self.assertEqual(self.data(), [3])
+        self.watch()
+        self.await_readiness(
+            200, f'^ok\nwarning: queue "{self.queue}": .* overtake .*rows: 1, first id: 2')
+        self.db.execute("UPDATE holdfast_outbox SET delay = NULL, refusal = NULL WHERE id = 2")
+        self.await_readiness(200, "^ok\n$")
+
     def test_a_hung_database_and_a_hung_cluster_show_without_any_row(self):
         server = self.enterContext(contextlib.closing(Postgres()))
         self.use_database(server.url())

@@ -2,8 +2,10 @@
 
 import os
 import sys
+from unittest import mock
 
 from tests.clients import pages
+from tests.harness.no_warnings import STRICT
 from tests.harness.process import Process, run
 from tests.outbox.case import SCRATCH, Case, node_project, postgres
 from tests.outbox.java import run_java
@@ -30,6 +32,7 @@ class Page(Case):
             file.write_text(*pages.fenced(page, language))
             run(*command, file, env=env)
 
+    @mock.patch.dict(os.environ, STRICT)
     def test_page(self):
         page = pages.section("transactions") + pages.section("reference/transactions")
         _, migrate, relay = pages.fenced(page, "sh")[0].splitlines()

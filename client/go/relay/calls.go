@@ -2,12 +2,14 @@ package relay
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"holdfast.example/holdfast"
 	"holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 const callTimeout = 5 * time.Second
@@ -31,10 +33,15 @@ func (r *relay) enqueue(
 		RequestSequence:   uint64(c.Sequence),
 		RequestIdLifetime: durationpb.New(seriesLifetime),
 	}
+	var expected []string
+	if slices.ContainsFunc(rows, row.hasExpired) { // Its delay is not the user's. See row.spec.
+		expected = append(expected, warnings.DelayBeyondTtl.Code)
+	}
 	for _, row := range rows {
 		request.Jobs = append(request.Jobs, row.spec())
 	}
-	response, err := r.jobs.Enqueue(ctx, request)
+	// The rows are committed, so it is too late to reject them for a warning.
+	response, err := r.jobs.Enqueue(warnings.Tolerate(ctx, expected...), request)
 	return response.GetResults(), err
 }
 

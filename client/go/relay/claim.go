@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -32,7 +33,8 @@ type claim struct {
 	Expired  bool // the cluster may have forgotten the call
 	Due      bool
 	home
-	marks []int64 // of its rows, in any order. Only open and recall set them
+	marks    []int64 // of its rows, in any order. Only open and recall set them
+	isOnTime bool    // it is known that no row has an overdue key
 }
 
 // backoff is the wait after a try without progress.
@@ -87,7 +89,7 @@ func (s store) open(ctx context.Context, idle claim, rows []row) (*claim, error)
 	if len(found) == 0 {
 		return nil, s.confirmLostRace(ctx, idle)
 	}
-	found[0].marks = marks
+	found[0].marks, found[0].isOnTime = marks, !slices.ContainsFunc(rows, row.hasOverdueKey)
 	return &found[0], nil
 }
 

@@ -70,7 +70,8 @@ func (d *dependency) watch(ctx context.Context, probe func(context.Context) erro
 type health struct {
 	relayed, setAside atomic.Int64
 	database, cluster dependency
-	scanFailure       atomic.Pointer[finding] // nil unless the latest search for rows has failed
+	scanFailure       atomic.Pointer[finding]  // nil unless the latest search for rows has failed
+	details           atomic.Pointer[[]string] // warnings that do not affect readiness
 
 	isWatched bool     // Without the HTTP port, nothing would remove old failures.
 	failures  sync.Map // by queue, the finding of its latest step if that failed

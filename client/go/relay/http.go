@@ -45,9 +45,12 @@ func (r *relay) serve(ctx context.Context, listener net.Listener) (stop func()) 
 	routes.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if problems := r.health.problems(ctx); len(problems) > 0 {
 			http.Error(w, strings.Join(problems, "\n"), http.StatusServiceUnavailable)
-			return
+		} else {
+			fmt.Fprintln(w, "ok")
 		}
-		fmt.Fprintln(w, "ok")
+		for _, line := range *r.health.details.Load() {
+			fmt.Fprintln(w, line)
+		}
 	})
 	routes.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
@@ -57,9 +60,11 @@ func (r *relay) serve(ctx context.Context, listener net.Listener) (stop func()) 
 		Handler: routes, ReadTimeout: httpTimeout, WriteTimeout: httpTimeout, MaxHeaderBytes: 16 << 10,
 	}
 	r.health.isWatched = true
+	r.health.details.Store(new([]string))
 	var running sync.WaitGroup
 	running.Go(func() { r.health.database.watch(ctx, r.probeDatabase) })
 	running.Go(func() { r.health.cluster.watch(ctx, r.probeCluster) })
+	running.Go(func() { r.watchOvertaken(ctx) })
 	running.Go(func() { r.health.forgetFailures(ctx) })
 	running.Go(func() {
 		err := server.Serve(netutil.LimitListener(listener, httpConnectionsMax))

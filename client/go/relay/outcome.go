@@ -25,6 +25,7 @@ const (
 // waiting. The zero value means that the call was not executed and never will be.
 type outcome struct {
 	accepted  []int64
+	added     []int64 // the accepted rows that were no duplicates
 	refused   []int64
 	reasons   []string // one for each refused row
 	obstacle  string   // why the other rows wait
@@ -42,6 +43,7 @@ func (o *outcome) distrust(ids []int64) {
 	for _, id := range ids {
 		if i := slices.Index(o.accepted, id); i >= 0 {
 			o.accepted = slices.Delete(o.accepted, i, i+1)
+			o.added = slices.DeleteFunc(o.added, func(added int64) bool { return added == id })
 			o.refuse(unknownPrefix+"the row is newer than its claim, so its id may be reused", id)
 		}
 	}
@@ -74,6 +76,9 @@ func executed(c claim, results []*holdfastv1.EnqueueResult) outcome {
 		switch err := holdfast.ErrorOf(result.Error); {
 		case err == nil:
 			o.accepted = append(o.accepted, c.RowIDs[i])
+			if !result.Deduplicated {
+				o.added = append(o.added, c.RowIDs[i])
+			}
 		case errors.Is(err, holdfast.ErrQueueFull):
 			o.obstacle = describe(err)
 		default:

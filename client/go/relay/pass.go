@@ -107,6 +107,49 @@ func (r *relay) move(ctx context.Context, p *pass, idle claim, rows []row) (time
 		p.end()
 		return 0, nil
 	}
+	if slices.ContainsFunc(rows, row.hasOverdueKey) {
+		return r.moveOverdue(ctx, p, idle, rows)
+	}
+	return r.deliver(ctx, p, idle, rows)
+}
+
+// moveOverdue measures the rows' dedup windows from their inserts. See windows.go.
+func (r *relay) moveOverdue(
+	ctx context.Context, p *pass, idle claim, rows []row,
+) (_ time.Duration, err error) {
+	var w windows
+	if w.holders, err = r.holdersOf(ctx, idle.Queue, rows); err != nil {
+		return 0, err
+	}
+	if w.ofQueue, err = r.windowOfQueue(ctx, idle.Queue, rows, w.holders); err != nil {
+		return r.stall(ctx, idle, err)
+	}
+	rows, duplicates := w.split(rows)
+	if len(duplicates) == 0 {
+		return r.deliver(ctx, p, idle, rows)
+	}
+	// The claim proves that no other relay has sent any of the rows since they were read.
+	c, err := r.open(ctx, idle, duplicates)
+	if c == nil {
+		p.end()
+		return yieldTime, err
+	}
+	dropped := outcome{accepted: c.RowIDs}
+	if len(rows) == 0 {
+		return r.record(ctx, p, *c, dropped)
+	}
+	// The cursor stays, because rows before the duplicates may still have to wait.
+	if current, err := r.settle(ctx, *c, dropped); !current {
+		p.end()
+		return 0, err
+	}
+	r.health.noteOutcome(c.Queue, dropped)
+	return r.deliver(ctx, p, *c, rows)
+}
+
+func (r *relay) deliver(
+	ctx context.Context, p *pass, idle claim, rows []row,
+) (time.Duration, error) {
 	c, err := r.open(ctx, idle, rows)
 	if c == nil {
 		p.end()

@@ -62,10 +62,13 @@ type relay struct {
 	active   sync.Map      // the names of the queues with a pass
 	kept     sync.Map      // by queue, the home in which it keeps an inherited series this hour
 	running  sync.WaitGroup
+
+	windowsHidden sync.Once // logs that the token may not read a queue's dedup window
 }
 
 // Run relays until ctx ends, gives its open calls 10 s to finish, and returns nil. cluster is a
-// *holdfast.Client. Any number of relays may work on one table.
+// *holdfast.Client. Any number of relays may work on one table. The client logs the cluster's
+// warnings, and rejects no row for them, whatever its mode is.
 //
 // It waits out outages of the database and of the cluster. It returns an error for a wrong Config,
 // or if the database refuses the login or lacks the table at the start.
@@ -199,7 +202,7 @@ func (r *relay) runPass(ctx, work context.Context, p *pass) {
 func (r *relay) pruneHourly(ctx context.Context) {
 	pruning := outage{log: r.log, what: "removing old claims"}
 	for ctx.Err() == nil {
-		pruning.note(ctx, r.prune(ctx))
+		pruning.note(ctx, cmp.Or(r.pruneHolders(ctx), r.prune(ctx)))
 		pause(ctx, time.Hour)
 		r.kept.Clear()
 	}

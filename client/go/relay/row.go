@@ -13,7 +13,7 @@ import (
 // row is a waiting row of the outbox table. Times are in seconds.
 type row struct {
 	ID, Mark, Size                        int64
-	Age                                   float64
+	InsertedAt, Age                       float64
 	Late                                  bool // the scan of its pass did not see it
 	Body                                  []byte
 	Attributes                            map[string]string
@@ -43,7 +43,7 @@ func (r row) spec() *holdfastv1.JobSpec {
 		MaxDelay:     toDuration(r.MaxDelay),
 		KeepFinished: toDuration(r.KeepFinished),
 	}
-	if r.TTL != nil && *r.TTL > 0 && *r.TTL <= r.Age {
+	if r.hasExpired() {
 		// The delay keeps a waiting worker from getting the job before the queue expires it.
 		spec.Delay, spec.MaxDelay = &durationpb.Duration{Seconds: 60}, nil
 		// With its key, it would absorb or replace a job that is still meant to run.
@@ -54,6 +54,8 @@ func (r row) spec() *holdfastv1.JobSpec {
 	}
 	return spec
 }
+
+func (r row) hasExpired() bool { return r.TTL != nil && *r.TTL > 0 && *r.TTL <= r.Age }
 
 // remaining counts a span from the row's insert.
 func (r row) remaining(span *float64, least float64) *float64 {

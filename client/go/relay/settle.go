@@ -5,19 +5,21 @@ import (
 	"slices"
 )
 
+const isListed = `id = ANY ($4) AND ` + rowMark + ` = ANY ($5)`
+
 // settle records the outcome of an open claim. It returns false if another relay has done so.
 //
 // A policy, trigger or rule can make a statement skip rows without an error. The claim then stays
 // open, so that nobody sends these rows again, and the error is errRowsBlocked.
 func (s store) settle(ctx context.Context, c claim, o outcome) (bool, error) {
-	const (
-		openClaim = `SELECT FROM holdfast_outbox_claims WHERE ` + isOpen
-		isListed  = `id = ANY ($4) AND ` + rowMark + ` = ANY ($5)`
-	)
+	const openClaim = `SELECT FROM holdfast_outbox_claims WHERE ` + isOpen
 	onRows := func(sql string, ids []int64, more ...any) statement {
 		return bind(sql, append([]any{c.Queue, c.Series, c.Sequence, ids, c.marks}, more...)...)
 	}
 	steps := []statement{bind(openClaim+` FOR UPDATE`, c.Queue, c.Series, c.Sequence)}
+	if len(o.added) > 0 && !c.isOnTime {
+		steps = append(steps, onRows(insertHolders, o.added, onTime))
+	}
 	if len(o.accepted) > 0 {
 		steps = append(steps, onRows(`
 			DELETE FROM holdfast_outbox WHERE `+isListed+` AND EXISTS (`+openClaim+`)`, o.accepted))

@@ -142,7 +142,7 @@ func (s store) read(ctx context.Context, p *pass, rowsMax int, bytesMax int64) (
 		summed AS (
 			SELECT *, sum(size) OVER queued <= $5 AS fits, row_number() OVER queued AS place
 			FROM head WINDOW queued AS (ORDER BY queue, id))
-		SELECT id, `+rowMark+`, size,
+		SELECT id, `+rowMark+`, size, date_part('epoch', created_at),
 			extract(epoch FROM statement_timestamp() - created_at)::float8,
 			NOT pg_visible_in_snapshot(created_in, $6::text::pg_snapshot),
 			CASE WHEN fits THEN body END, CASE WHEN fits THEN attributes END,
