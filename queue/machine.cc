@@ -9,6 +9,7 @@
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
 #include "queue/commands/needs.h"
+#include "queue/commands/warnings.h"
 #include "queue/machine_parts.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/state_hash.h"
@@ -17,14 +18,61 @@
 namespace holdfast {
 namespace {
 
-// Carries out a command whose request has no answer yet.
-Outcome ExecuteNew(const Command& command, RequestShare share, MachineParts* machine) {
+// Carries out a command, and keeps its outcome for a repeat.
+Outcome ExecuteAndKeep(const Command& command, RequestShare share, MachineParts* machine) {
   Outcome outcome =
       std::visit([=](const auto& body) { return Execute(body, machine); }, command.body);
   if (machine->notices.has_letters()) SendLetters(machine);
   machine->answered.Keep(command.request, share, outcome, machine->now());
   machine->windows.EvictOutsideIfMany();
   return outcome;
+}
+
+// For a command that has warnings, or is a dry run.
+Outcome ExecuteUnlessRejected(const Command& command, RequestShare share,
+                              std::vector<CommandWarning> warnings, MachineParts* machine) {
+  const auto is_allowed = [&](const CommandWarning& one) {
+    return !command.rejects.Has(one.cause);
+  };
+  Outcome outcome;
+  if (!std::ranges::all_of(warnings, is_allowed) && !MutantIs(Mutant::kRejectedCommandRuns)) {
+    std::erase_if(warnings, is_allowed);
+    outcome.code = OutcomeCode::kWarningRejected;
+    outcome.count = static_cast<uint64_t>(warnings.front().cause);
+    outcome.warnings = std::move(warnings);
+  } else if (!command.rejects.is_dry_run) {
+    outcome = ExecuteAndKeep(command, share, machine);
+    const bool is_refused =
+        outcome.code != OutcomeCode::kOk && outcome.code != OutcomeCode::kPartial;
+    if (!is_refused) outcome.warnings = std::move(warnings);
+    return outcome;
+  }
+  // A second copy of a forwarded command must not run after all.
+  if (command.request.has_session()) {
+    Outcome kept = outcome;
+    kept.warnings.clear();
+    machine->answered.Keep(command.request, share, kept, machine->now());
+  }
+  machine->windows.EvictOutsideIfMany();
+  return outcome;
+}
+
+Outcome CompleteAndWarn(const Command& command, RequestShare share, MachineParts* machine) {
+  Outcome outcome = ExecuteAndKeep(command, share, machine);
+  WarnAfterComplete(std::get<CompleteCommand>(command.body), &outcome);
+  return outcome;
+}
+
+// Carries out a command whose request has no answer yet.
+Outcome ExecuteNew(const Command& command, RequestShare share, MachineParts* machine) {
+  if (machine->globals.level() < kLevelOfWarnings) return ExecuteAndKeep(command, share, machine);
+  if (std::holds_alternative<CompleteCommand>(command.body)) {
+    return CompleteAndWarn(command, share, machine);
+  }
+  std::vector<CommandWarning> warnings = ForeseeWarnings(command, *machine);
+  if (warnings.empty() && !command.rejects.is_dry_run)
+    return ExecuteAndKeep(command, share, machine);
+  return ExecuteUnlessRejected(command, share, std::move(warnings), machine);
 }
 
 // nullptr if there is no such set of jobs in memory.

@@ -126,6 +126,12 @@ struct JobSpec {
   // End of generated code.
 };
 
+inline FirstWait FirstWaitOf(const JobSpec& spec) {
+  if (spec.buried) return {};
+  const bool is_cut = spec.max_delay != LogDuration() && spec.max_delay < spec.delay;
+  return {.delay = is_cut ? spec.max_delay : spec.delay, .ttl = spec.ttl};
+}
+
 struct LeaseRef {
   JobId job;
   LeaseToken token;
@@ -757,6 +763,7 @@ struct Command {
   // Jobs that the command names by id or lease answer kJobNotFound unless their queue is in scope.
   // Ignored by other commands.
   std::string_view scope = {};
+  Rejections rejects = {};  // only for an enqueue, a kick or a delete by id
 };
 
 }  // namespace holdfast

@@ -10,6 +10,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "base/types.h"
+#include "queue/model/command_warning.h"
 #include "queue/model/job.h"
 
 namespace holdfast {
@@ -51,6 +52,7 @@ enum class OutcomeCode : uint8_t {
   // With these two, the job is buried and nothing is added (workflow.h).
   kTooManySteps = 32,
   kChildWouldDeadlock = 33,
+  kWarningRejected = 34,  // see Rejections; there are no items
 };
 
 // The result for one job, lease or id of a command, in the order given.
@@ -83,6 +85,8 @@ struct Outcome {
   SessionId session;      // open session
   absl::InlinedVector<ItemOutcome, 1> items;
   std::vector<Grant> grants;  // reserve, reserve job
+  // A shard gives at most one for each cause. A remembered outcome has none.
+  std::vector<CommandWarning> warnings = {};
 };
 
 }  // namespace holdfast

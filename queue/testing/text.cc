@@ -53,7 +53,8 @@ const char* const kCodeTexts[] = {"ok",
                                   "in_other_batch",
                                   "too_many_overrides",
                                   "too_many_steps",
-                                  "child_would_deadlock"};
+                                  "child_would_deadlock",
+                                  "warning_rejected"};
 const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter", "result", "ending"};
 const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
 const char* const kWhyTexts[] = {"expired",       "deleted", "purged",
@@ -198,6 +199,7 @@ const char* StateText(JobState state) { return kStateTexts[static_cast<int>(stat
 
 const char* DedupScopeText(DedupScope scope) {
   if (scope == DedupScope::kWindow) return "window";
+  if (scope == DedupScope::kNaming) return "naming";
   return scope == DedupScope::kWaiting ? "waiting" : "done";
 }
 

@@ -115,7 +115,7 @@ Arrival ReadArrival(CommandWords* words) {
 AcknowledgeCommand::Receipt ReadReceipt(CommandWords* words) {
   const OutboxEntryRef entry = ReadOutboxEntryRef(words);
   const std::string word = words->Next();
-  for (int i = 0; i <= static_cast<int>(OutcomeCode::kChildWouldDeadlock); ++i) {
+  for (int i = 0; i <= static_cast<int>(OutcomeCode::kWarningRejected); ++i) {
     const auto code = static_cast<OutcomeCode>(i);
     if (word == CodeText(code)) return {entry, code};
   }

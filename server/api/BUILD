@@ -19,6 +19,7 @@ holdfast_package(
     deps = [
         "//base",
         "//base:pure",
+        "//base/warnings",
         "//proto/google/rpc",
         "//proto/holdfast/v1",
         "//queue",

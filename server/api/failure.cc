@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "proto/google/rpc/error_details.pb.h"
+#include "server/engine/warning_log.h"
 
 namespace holdfast {
 namespace {
@@ -36,6 +37,16 @@ Failure ReusedRequestId(const std::string& use) {
 
 std::string Items(size_t count) { return absl::StrCat(count, count == 1 ? " item" : " items"); }
 
+// A forwarded command that was repeated has lost its warnings, but its count names the cause.
+Failure FailureOfRejected(const Outcome& outcome) {
+  if (outcome.warnings.empty() && outcome.count >= kWarningCauses) return FailureOf(outcome.code);
+  const CommandWarning first = outcome.warnings.empty()
+                                   ? CommandWarning{static_cast<WarningCause>(outcome.count)}
+                                   : outcome.warnings.front();
+  const WarningKind& kind = WarningKindOf(first.cause);
+  return RejectionFailure(kind, first.queue, kind.Message(""));
+}
+
 }  // namespace
 
 void Failure::Fill(google::rpc::Status* out) const {
@@ -50,6 +61,7 @@ void Failure::Fill(google::rpc::Status* out) const {
   info.set_domain(kDomain);
   if (!field.empty()) (*info.mutable_metadata())["field"] = field;
   if (replayed) (*info.mutable_metadata())["replayed"] = "true";
+  if (warning != nullptr) (*info.mutable_metadata())["warning"] = warning->code;
   out->add_details()->PackFrom(info);
   if (retry_after > absl::ZeroDuration()) {
     google::rpc::RetryInfo retry;
@@ -105,6 +117,15 @@ Failure FailureOf(const absl::Status& status, absl::Duration retry_after) {
   return MakeFailure(AnswerFor(TroubleOf(status)), std::string(status.message()), retry_after);
 }
 
+Failure RejectionFailure(const WarningKind& kind, std::string_view queue,
+                         const std::string& message) {
+  const std::string place = queue.empty() ? "" : absl::StrCat(" about queue ", std::string(queue));
+  return {.answer = &AnswerFor(OutcomeCode::kWarningRejected),
+          .message = absl::StrCat("Nothing was done, because the client rejects this warning",
+                                  place, ": ", message, " [", std::string(kind.code), "]"),
+          .warning = &kind};
+}
+
 Failure DrainingFailure() {
   return MakeFailure(AnswerFor(Trouble::kUnavailable),
                      "The node is about to stop; nothing was done.", {});
@@ -132,6 +153,7 @@ std::optional<Failure> WholeFailure(const ExecuteResult& result, size_t items) {
   if (!result.status.ok()) return FailureOf(result.status, result.retry_after);
   const Outcome& outcome = result.outcome;
   if (outcome.items.empty() && !AnswerFor(outcome.code).ok()) {
+    if (outcome.code == OutcomeCode::kWarningRejected) return FailureOfRejected(outcome);
     Failure failure = FailureOf(outcome.code);
     failure.replayed = outcome.replayed;
     return failure;

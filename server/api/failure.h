@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
+#include "base/warnings/warning_kind.h"
 #include "proto/google/rpc/status.pb.h"
 #include "queue/model/outcome.h"
 #include "server/api/outcome_table.h"
@@ -41,6 +42,7 @@ struct Failure {
   // What an earlier request with the same request id was answered. A repeat under this id answers
   // the same again.
   bool replayed = false;
+  const WarningKind* warning = nullptr;  // that the client rejects
 
   // As the status of a call, details in its trailers.
   grpc::Status ToGrpc() const;
@@ -55,6 +57,9 @@ Failure FailureOf(OutcomeCode code);
 Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item);
 // REQUIRES: !status.ok().
 Failure FailureOf(const absl::Status& status, absl::Duration retry_after = absl::ZeroDuration());
+// WARNING_REJECTED. `message`: that of the warning.
+Failure RejectionFailure(const WarningKind& kind, std::string_view queue,
+                         const std::string& message);
 // The node is draining for a stop.
 Failure DrainingFailure();
 

@@ -7,6 +7,7 @@
 #include "absl/container/fixed_array.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "server/api/call_warnings.h"
 #include "server/api/message_attributes.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_group.h"
@@ -37,7 +38,7 @@ Violation CheckUniqueness(const v1::JobSpec& job, JobSpec* spec) {
   if (job.dedup_scope() == v1::DEDUP_SCOPE_WAITING) spec->dedup_scope = DedupScope::kWaiting;
   if (job.dedup_scope() == v1::DEDUP_SCOPE_DONE) spec->dedup_scope = DedupScope::kDone;
   if (job.on_repeat() == v1::ON_REPEAT_REPLACE) spec->on_repeat = OnRepeat::kReplace;
-  const bool has_scope = spec->dedup_scope != DedupScope::kWindow;
+  const bool has_scope = job.dedup_scope() > v1::DEDUP_SCOPE_WINDOW;
   if (job.dedup_key().empty() && (has_scope || spec->on_repeat == OnRepeat::kReplace)) {
     return MakeViolation(has_scope ? "dedup_scope" : "on_repeat", "requires a dedup_key");
   }
@@ -173,8 +174,10 @@ Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
     return MakeViolation("dedup_key", absl::StrCat("has ", job.dedup_key().size(),
                                                    " bytes, more than ", kDedupKeyBytesMax));
   }
-  payload->dedup_key = job.dedup_key();
-  spec->dedup_key = job.dedup_key();
+  if (!job.dedup_key().empty()) {
+    spec->dedup_key = payload->dedup_key = job.dedup_key();
+    if (job.dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED) spec->dedup_scope = DedupScope::kNaming;
+  }
   if (!job.group().empty()) {
     if (Violation violation = CheckGroupName("group", job.group())) return violation;
     spec->group = payload->group = job.group();
@@ -246,7 +249,7 @@ void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResu
                            std::string* out) {
   const Outcome& outcome = result.outcome;
   const std::optional<Failure> failure = WholeFailure(result, message.jobs);
-  if (!failure.has_value() && !outcome.replayed && !message.has_batch &&
+  if (!failure.has_value() && !outcome.replayed && !message.has_batch && outcome.warnings.empty() &&
       std::ranges::all_of(outcome.items, IsPlainNewJob)) {
     return AppendPlainAcknowledgement(message.sequence, outcome, out);
   }
@@ -258,6 +261,7 @@ void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResu
   } else {
     FillEnqueueResults(outcome, acknowledgement->mutable_results());
     acknowledgement->set_replayed(outcome.replayed);
+    FillWarnings(outcome.warnings, acknowledgement->mutable_warnings());
     if (message.has_batch) acknowledgement->set_batch_state(BatchStateAfter(outcome));
   }
   AppendMessageField(v1::EnqueueStreamResponse::kAcknowledgementsFieldNumber, *acknowledgement,

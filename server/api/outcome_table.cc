@@ -92,8 +92,10 @@ constexpr Answer kOutcomes[] = {
     {Code::kFailedPrecondition, "CHILD_WOULD_DEADLOCK", "-", 409,
      "A child would wait behind its parent in an ordered group, so the job was buried. Give the "
      "child another queue or group."},
+    {Code::kFailedPrecondition, "WARNING_REJECTED", "-", 409,
+     "The call would get a warning that its client rejects; nothing was done."},
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kChildWouldDeadlock) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kWarningRejected) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {

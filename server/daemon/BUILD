@@ -13,6 +13,7 @@ holdfast_package(
         "//base:logging",
         "//base:monotonic_time",
         "//base:pure",
+        "//base/warnings",
         "//proto/holdfast/peer/v1:peer",
         "//queue",
         "//replication/node",

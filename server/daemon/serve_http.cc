@@ -17,6 +17,7 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/version.h"
+#include "base/warnings/warning_table.h"
 #include "queue/model/feature_level.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/host_guard.h"
@@ -29,6 +30,7 @@
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_readiness.h"
 #include "server/daemon/serve_standbys.h"
+#include "server/engine/warning_log.h"
 #include "server/frontend/console/console.h"
 #include "server/frontend/json/http_auth.h"
 #include "server/frontend/json/json_mapping.h"
@@ -36,6 +38,15 @@
 
 namespace holdfast {
 namespace {
+
+void WriteWarningMetrics(MetricsText* text) {
+  text->Counter("holdfast_warnings_total",
+                "Calls with a warning that this node found, including rejected ones.");
+  for (const WarningKind* kind : AllWarningKinds()) {
+    if (!kind->is_from_server && kind != &kWarnJobRefused) continue;
+    text->Value(WarningCount(*kind), MetricLabel("code", kind->code));
+  }
+}
 
 void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
   const Identity& identity = node.data->identity();
@@ -63,6 +74,7 @@ void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
   }
   text->Counter("holdfast_forwarded_commands_total", "Commands sent to a leader on another node.")
       .Value(forwarded);
+  WriteWarningMetrics(text);
   text->Gauge("holdfast_last_backup_timestamp_seconds",
               "When the last complete backup began, as Unix time. 0 if there is none.")
       .Value(node.backups->LastBackupSeconds());

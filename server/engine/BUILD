@@ -11,7 +11,9 @@ holdfast_package(
     test_deps = [":hand_out"],
     unit = "machine",
     deps = [
+        "//base:logging",
         "//base:pure",
+        "//base/warnings",
         "//queue",
         "//server/engine/codec",
         "@absl",

@@ -92,6 +92,29 @@ void WriteRevisionStory(Story* story) {
   story->Await(queue, JobState::kReady);
 }
 
+void WriteWarningStory(Story* story) {
+  const std::string_view queue = story->Queue("a");
+  JobSpec doomed;
+  doomed.ttl = kStoryTtl;
+  doomed.delay = kStoryTtl;
+  Rejections rejects;
+  rejects.Add(WarningCause::kDelayBeyondTtl);
+  const RequestIdentity request = story->client().NewRequest();
+  story->Rule("a rejected warning changes nothing");
+  story->Send(queue, doomed, request, OutcomeCode::kWarningRejected, rejects);
+  story->ReadRevision(queue);
+  story->Check([](const Story::Seen& seen) { return seen.revision == QueueRevision(); });
+  story->Rule("the repeat of a success is not rejected");
+  story->Send(queue, {}, request, OutcomeCode::kOk, rejects);
+  story->Send(queue, doomed, request, OutcomeCode::kOk, rejects);
+  story->Await(queue, JobState::kReady);
+  story->Rule("a warning reaches its caller");
+  story->Send(queue, doomed, story->client().NewRequest());
+  story->Check([](const Story::Seen& seen) {
+    return seen.outcome.replayed || seen.outcome.warnings.size() == 1;
+  });
+}
+
 void WritePurgeStory(Story* story) {
   const std::string_view queue = story->Queue("a");
   JobSpec spec;
@@ -218,7 +241,8 @@ void WriteMoveStory(Story* story) {
 
 void WriteStory(uint64_t number, Story* story) {
   constexpr std::array kWriters = {WriteRevisionStory, WritePurgeStory, WriteLateStory,
-                                   WriteChainStory,    WriteMoveStory,  WriteExpiryStory};
+                                   WriteChainStory,    WriteMoveStory,  WriteExpiryStory,
+                                   WriteWarningStory};
   kWriters[number % kWriters.size()](story);
 }
 

@@ -53,8 +53,8 @@ void Story::Do(const std::function<CommandBody(const Seen&)>& make, OutcomeCode 
 }
 
 void Story::Send(std::string_view queue, const JobSpec& spec, const RequestIdentity& request,
-                 OutcomeCode code) {
-  steps_.emplace_back([this, queue, spec, request, code] {
+                 OutcomeCode code, Rejections rejects) {
+  steps_.emplace_back([this, queue, spec, request, code, rejects] {
     const std::string provenance = EncodeProvenance({.envelope = {.sender = name_}});
     PayloadView payload;
     payload.attributes.push_back({"n", "1", "Number"});
@@ -62,6 +62,7 @@ void Story::Send(std::string_view queue, const JobSpec& spec, const RequestIdent
     payload.provenance = provenance;
     EnqueueEncoder command(request, queue, 0);
     command.RequireRevision(seen_.revision);
+    command.Reject(rejects);
     command.Add(spec, payload);
     client_->Enqueue(std::string(queue), command, Expecting(code));
   });

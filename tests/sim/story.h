@@ -45,7 +45,7 @@ class Story {
   void Do(const std::function<CommandBody(const Seen&)>& make, OutcomeCode code = OutcomeCode::kOk);
   // Enqueues a job with a typed attribute and an envelope. Requires the revision that was seen.
   void Send(std::string_view queue, const JobSpec& spec, const RequestIdentity& request,
-            OutcomeCode code = OutcomeCode::kOk);
+            OutcomeCode code = OutcomeCode::kOk, Rejections rejects = {});
   // Reserves a job, and notes the time. REQUIRES: one is ready then.
   void Take(std::string_view queue);
   // Reserves with the revision that was seen, which must be refused.

@@ -16,7 +16,7 @@
 namespace holdfast::sim {
 namespace {
 
-constexpr uint64_t kStoriesPerRun = 10;
+constexpr uint64_t kStoriesPerRun = 12;
 constexpr SimTime kStoriesEndWithin{30'000'000};
 constexpr SimTime kStoryLookEvery{25'000};
 constexpr uint64_t kStoryStepsMax = 2'000'000;

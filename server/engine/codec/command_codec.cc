@@ -8,9 +8,11 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "server/engine/codec/command_levels.h"
+#include "server/engine/codec/command_tail.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
+#include "server/engine/codec/naming_key_levels.h"
 #include "server/engine/codec/note_codec.h"
 #include "server/engine/codec/outbox_command_codec.h"
 #include "server/engine/codec/schedule_command_codec.h"
@@ -18,6 +20,10 @@
 namespace holdfast {
 namespace {
 
+using command_tail::kHeadBytesMin;
+using command_tail::PutTail;
+using command_tail::TakeLevel;
+using command_tail::TakeRejections;
 using field_codec::Put;
 using field_codec::PutEnum;
 using field_codec::Read;
@@ -36,7 +42,7 @@ enum RequestFlag : uint8_t {
   kHasSession = 1,
   kHasDigest = 2,
   kHasLifetime = 4,
-  kNeedsLevel = 8,      // the command's last byte is the feature level that it needs
+  kNeedsLevel = command_tail::kNeedsLevel,
   kHasScope = 16,       // Command::scope follows the identity
   kRequiresQueue = 32,  // of an enqueue
   kInSeries = 64,
@@ -63,8 +69,6 @@ enum ChangeFlag : uint8_t {
 };
 enum PauseFlag : uint8_t { kCreatesQueue = 1, kHasPauseReason = 2 };
 constexpr uint8_t kAllStates = 0xf | kPurgeFinished;
-// Kind, flags.
-constexpr size_t kHeadBytesMin = 2;
 // Flags, size, digest.
 constexpr size_t kJobBytesMin = 1 + 1 + 8;
 
@@ -523,25 +527,6 @@ bool ReadBody(ByteReader* in, PutCatalogCommand* body) {
   });
 }
 
-// --- Feature levels.
-// Nothing for the first level, so that its commands stay as they were.
-void PutLevel(std::string* command, FeatureLevel level) {
-  if (level <= kFirstLevel) return;
-  CHECK_LE(level.value(), uint32_t{UINT8_MAX});
-  (*command)[1] = static_cast<char>((*command)[1] | kNeedsLevel);
-  PutFixed8(command, static_cast<uint8_t>(level.value()));
-}
-
-// Takes the level off the end of a command that has one; false: it cannot be one.
-bool TakeLevel(std::string_view* command, FeatureLevel* level) {
-  *level = kFirstLevel;
-  if (command->size() < kHeadBytesMin || ((*command)[1] & kNeedsLevel) == 0) return true;
-  if (command->size() == kHeadBytesMin) return false;
-  *level = FeatureLevel(static_cast<uint8_t>(command->back()));
-  command->remove_suffix(1);
-  return *level > kFirstLevel;
-}
-
 // --- Enqueue.
 bool ReadEnqueue(ByteReader* in, uint8_t flags, EnqueueCommand* body,
                  absl::InlinedVector<std::string_view, 1>* payloads) {
@@ -609,9 +594,14 @@ FeatureLevel LevelOf(std::string_view command) {
 
 void FitToLevel(FeatureLevel level, std::string* command) {
   if (LevelWithoutSlot(*command) <= level) return;
+  if (level < kLevelOfNamingKeys) DropNamingKeys(command);
+  if (LevelWithoutSlot(*command) <= level) return;
   DecodedCommand decoded;
   if (!DecodeCommand(*command, &decoded).ok()) return;
-  if (DropOptionalParts(level, &decoded.command.body)) *command = EncodeCommand(decoded.command);
+  const bool had_rejections = DropRejections(level, &decoded.command);
+  if (DropOptionalParts(level, &decoded.command.body) || had_rejections) {
+    *command = EncodeCommand(decoded.command, decoded.payloads);
+  }
 }
 
 void AppendWithSession(std::string* out, std::string_view command, const RequestIdentity& request) {
@@ -683,6 +673,7 @@ void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload, u
 void EnqueueEncoder::SetBatch(const BatchChange& batch) {
   Needs(batch.strict ? kLevelOfBatchTies : kLevelOfOutbox);
   has_follow_up_ = batch.has_follow_up();
+  if (BatchHasNamingKey(batch)) Needs(kLevelOfNamingKeys);
   PutBatchChange(&bytes_, batch);
 }
 
@@ -709,7 +700,7 @@ void EnqueueEncoder::NoteTypedPayload() {
 std::string EnqueueEncoder::Finish() && {
   bytes_[count_offset_] = static_cast<char>(jobs_ & 0xff);
   bytes_[count_offset_ + 1] = static_cast<char>(jobs_ >> 8);
-  PutLevel(&bytes_, level_);
+  PutTail(&bytes_, level_, rejects_);
   return std::move(bytes_);
 }
 
@@ -720,6 +711,7 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
     for (const std::string_view payload : payloads) bytes += payload.size();
     EnqueueEncoder encoder(command.request, enqueue->queue, bytes + 32 * payloads.size());
     encoder.RequireRevision(enqueue->revision);
+    encoder.Reject(command.rejects);
     if (enqueue->has_typed_payloads) encoder.NoteTypedPayload();
     for (size_t i = 0; i < payloads.size(); ++i) {
       const JobSpec& job = enqueue->jobs[i];
@@ -745,7 +737,7 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
         }
       },
       command.body);
-  PutLevel(&out, LevelNeededBy(command));
+  PutTail(&out, LevelNeededBy(command), command.rejects);
   return out;
 }
 
@@ -757,6 +749,8 @@ absl::Status DecodeCommand(std::string_view bytes, DecodedCommand* out) {
         "it needs feature level " + std::to_string(level.value()) + ", and this version supports " +
         std::to_string(kNewestLevel.value()) + ": start a newer version of holdfast");
   }
+  out->command.rejects = {};
+  if (level >= kLevelOfWarnings) ok = TakeRejections(&bytes, &out->command.rejects);
   ByteReader in(bytes);
   uint8_t kind = 0;
   out->command.request = RequestIdentity();

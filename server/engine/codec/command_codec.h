@@ -109,6 +109,12 @@ class EnqueueEncoder {
   // Call it at most once. Before the first job, it moves no bytes.
   void RequireRevision(QueueRevision revision);
 
+  // See Command::rejects. Call it at most once, at any time.
+  void Reject(Rejections rejects) {
+    rejects_ = rejects;
+    if (rejects != Rejections()) Needs(kLevelOfWarnings);
+  }
+
   // The command has something that replicas below `level` cannot read.
   void Needs(FeatureLevel level) { level_ = std::max(level_, level); }
 
@@ -132,19 +138,16 @@ class EnqueueEncoder {
   size_t jobs_ = 0;
   FeatureLevel level_ = kFirstLevel;
   bool has_follow_up_ = false;
+  Rejections rejects_;
 };
 
 // The feature level that replicas must have to read the command. Of bytes that are no command: any.
 FeatureLevel LevelOf(std::string_view command);
 // Removes what a shard of `level` cannot read and the command can do without: the failure text of a
-// release or bury, a delete's results, worker and keep, a touch's progress, a pause's reason, and
-// newer options at their defaults. So new clients work before the cluster is upgraded.
+// release or bury, a delete's results, worker and keep, a touch's progress, a pause's reason,
+// rejections, and newer options at their defaults. So new clients work before the cluster is
+// upgraded.
 void FitToLevel(FeatureLevel level, std::string* command);
-inline bool MayHaveResults(std::string_view command) {
-  const auto kind = static_cast<CommandKind>(command[0]);
-  return kind == CommandKind::kDelete || kind == CommandKind::kComplete ||
-         kind == CommandKind::kSettlePush;
-}
 
 // FitToLevel keeps a RequestSlot. A sender's replica may be behind, and a copy without its slot
 // would not find the answer to a copy with it. So drop it only for the leader's level or version,

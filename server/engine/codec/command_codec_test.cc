@@ -156,7 +156,6 @@ TEST(CommandCodec, ResultForAParentIsLostBelowLevel7) {
   const std::vector<CommandBody> kept = commands({ResultKind::kText, "long", true});
   for (size_t i = 0; i < kept.size(); ++i) {
     std::string bytes = EncodeCommand({{}, kept[i]});
-    EXPECT_TRUE(MayHaveResults(bytes));
     FitToLevel(FeatureLevel(7), &bytes);
     EXPECT_EQ(bytes, EncodeCommand({{}, kept[i]}));
     FitToLevel(FeatureLevel(6), &bytes);

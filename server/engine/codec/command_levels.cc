@@ -8,6 +8,7 @@
 #include "queue/model/command_traits.h"
 #include "queue/model/option_table.h"
 #include "server/engine/codec/job_spec_codec.h"
+#include "server/engine/codec/naming_key_levels.h"
 #include "server/engine/codec/note_codec.h"
 #include "server/engine/codec/push_codec.h"
 
@@ -17,6 +18,7 @@ namespace {
 FeatureLevel LevelOfBody(const EnqueueCommand& body) {
   FeatureLevel level = body.batch.has_value() ? kLevelOfOutbox : kFirstLevel;
   if (body.batch.has_value() && body.batch->strict) level = kLevelOfBatchTies;
+  if (body.batch.has_value() && BatchHasNamingKey(*body.batch)) level = kLevelOfNamingKeys;
   if (body.existence == Existence::kRequire) level = std::max(level, kLevelOfConditions);
   if (body.has_typed_payloads) level = std::max(level, kLevelOfTypedPayloads);
   if (body.revision != QueueRevision()) level = std::max(level, kLevelOfRevisions);
@@ -29,6 +31,7 @@ FeatureLevel LevelOfBody(const ReserveCommand& body) {
   return body.revision != QueueRevision() ? kLevelOfRevisions : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const CompleteCommand& body) {
+  if (std::ranges::any_of(body.follow_ups, HasNamingKey)) return kLevelOfNamingKeys;
   if (body.mode >= CompleteMode::kSuspend || !body.steps.empty() || body.seen_steps != 0 ||
       body.result.only_for_parent) {
     return kLevelOfWorkflows;
@@ -36,12 +39,17 @@ FeatureLevel LevelOfBody(const CompleteCommand& body) {
   return body.follow_ups.size() > kFewFollowUpsMax ? kLevelOfFollowUpLists : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const SettlePushCommand& body) {
+  if (std::ranges::any_of(body.follow_ups, HasNamingKey)) return kLevelOfNamingKeys;
   return body.result.only_for_parent ? kLevelOfWorkflows : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const FinishBatchCommand& body) {
+  return std::ranges::any_of(body.follow_ups, HasNamingKey) ? kLevelOfNamingKeys : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const MoveCommand& body) {
   return body.as_letters ? kLevelOfDraining : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const DeliverCommand& body) {
+  if (std::ranges::any_of(body.arrivals, HasNamingKey, &Arrival::job)) return kLevelOfNamingKeys;
   const auto is_of_workflow = [](const Arrival& arrival) {
     return arrival.parent != JobId() || arrival.depth != 0 || arrival.job.role != JobRole::kPlain;
   };
@@ -99,6 +107,7 @@ FeatureLevel LevelOfBody(const BuryCommand& body) {
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
 }
 FeatureLevel LevelOfBody(const PutScheduleCommand& body) {
+  if (body.spec.starts_with(kNamingSchedulePrefix)) return kLevelOfNamingKeys;
   // A definition that needs level 6 starts with these bytes (server/services/schedule/FORMAT.md).
   return body.spec.starts_with("\x02\x06") ? kLevelOfExtendedCron : kLevelOfSchedules;
 }
@@ -128,6 +137,7 @@ FeatureLevel LevelNeededBy(const Command& command) {
       },
       command.body);
   if (command.request.in_series()) level = std::max(level, kLevelOfRequestSeries);
+  if (command.rejects != Rejections()) level = std::max(level, kLevelOfWarnings);
   return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
 }
 
@@ -160,6 +170,13 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
   } else {
     return false;
   }
+  return true;
+}
+
+bool DropRejections(FeatureLevel level, Command* command) {
+  if (level >= kLevelOfWarnings || command->rejects == Rejections()) return false;
+  if (command->rejects.is_dry_run) *command = {.request = {}, .body = KickJobsCommand()};
+  command->rejects = {};
   return true;
 }
 

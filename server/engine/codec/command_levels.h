@@ -16,6 +16,9 @@ FeatureLevel LevelNeededBy(const Command& command);
 // See FitToLevel. False if this kind of command has nothing to drop.
 bool DropOptionalParts(FeatureLevel level, CommandBody* body);
 
+// The same for Command::rejects. A dry run becomes a command without jobs.
+bool DropRejections(FeatureLevel level, Command* command);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_ENGINE_CODEC_COMMAND_LEVELS_H_

@@ -17,7 +17,7 @@ using field_codec::ReadEnum;
 using field_codec::ReadFlags;
 
 constexpr uint8_t kOutcomeVersion = 1;
-enum OutcomeFlag : uint8_t { kMore = 1, kReplayed = 2 };
+enum OutcomeFlag : uint8_t { kMore = 1, kReplayed = 2, kHasWarnings = 4 };
 enum ItemOutcomeFlag : uint8_t {
   kDeduplicated = 1,
   kItemReplaced = 2,
@@ -64,6 +64,21 @@ bool ReadGrant(ByteReader* in, Grant* grant) {
   return true;
 }
 
+bool ReadWarnings(ByteReader* in, std::vector<CommandWarning>* warnings) {
+  uint64_t count = 0;
+  if (!ReadCount(in, kWarningCauses, 2, &count) || count == 0) return false;
+  warnings->resize(count);
+  for (CommandWarning& warning : *warnings) {
+    std::string_view queue;
+    if (!ReadEnum(in, static_cast<WarningCause>(kWarningCauses - 1), &warning.cause) ||
+        !in->Bytes(&queue)) {
+      return false;
+    }
+    warning.queue = queue;
+  }
+  return true;
+}
+
 bool ReadOutcome(ByteReader* in, Outcome* outcome) {
   uint8_t version = 0;
   uint8_t flags = 0;
@@ -71,7 +86,7 @@ bool ReadOutcome(ByteReader* in, Outcome* outcome) {
   uint64_t grants = 0;
   if (!in->Fixed8(&version) || version != kOutcomeVersion ||
       !ReadEnum(in, kLastOutcomeCode, &outcome->code) ||
-      !ReadFlags(in, kMore | kReplayed, &flags) || !Read(in, &outcome->count) ||
+      !ReadFlags(in, kMore | kReplayed | kHasWarnings, &flags) || !Read(in, &outcome->count) ||
       !Read(in, &outcome->session) || !ReadCount(in, kOutcomeItemsMax, kItemBytesMin, &items)) {
     return false;
   }
@@ -86,7 +101,7 @@ bool ReadOutcome(ByteReader* in, Outcome* outcome) {
   for (Grant& grant : outcome->grants) {
     if (!ReadGrant(in, &grant)) return false;
   }
-  return in->Done();
+  return ((flags & kHasWarnings) == 0 || ReadWarnings(in, &outcome->warnings)) && in->Done();
 }
 
 }  // namespace
@@ -97,7 +112,8 @@ void AppendOutcome(std::string* out, const Outcome& outcome) {
   PutFixed8(out, kOutcomeVersion);
   PutEnum(out, outcome.code);
   PutFixed8(out,
-            static_cast<uint8_t>((outcome.more ? kMore : 0) | (outcome.replayed ? kReplayed : 0)));
+            static_cast<uint8_t>((outcome.more ? kMore : 0) | (outcome.replayed ? kReplayed : 0) |
+                                 (outcome.warnings.empty() ? 0 : kHasWarnings)));
   Put(out, outcome.count);
   Put(out, outcome.session);
   Put(out, outcome.items.size());
@@ -119,6 +135,11 @@ void AppendOutcome(std::string* out, const Outcome& outcome) {
     char row[kJobRowBytesMax];
     PutBytes(out, std::string_view(row, WriteJobRow(grant.job, row)));
     if (IsInBatch(grant.job)) PutBytes(out, grant.batch);
+  }
+  if (!outcome.warnings.empty()) Put(out, outcome.warnings.size());
+  for (const CommandWarning& warning : outcome.warnings) {
+    PutEnum(out, warning.cause);
+    PutBytes(out, warning.queue);
   }
 }
 

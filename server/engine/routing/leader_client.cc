@@ -53,12 +53,9 @@ FeatureLevel LeaderClient::level() const {
 
 void LeaderClient::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
-  // A leader of an older version might not decode it. That of a placed shard fits it itself,
-  // except for ResultView::only_for_parent.
-  if (!role_.is_placed || (level() < kLevelOfWorkflows && MayHaveResults(submission.command))) {
-    // A raise that is not applied yet counts, such as the first one of a new shard.
-    FitToLevel(std::max(level(), parts_.shard->proposer().level()), &submission.command);
-  }
+  // A leader of an older version might not decode it. The cluster's level counts even if the shard
+  // has not applied it yet, or this node has no replica.
+  FitToLevel(std::max(level(), parts_.shard->proposer().level()), &submission.command);
   submission.ticket = ++calls_made_;
   if (parts_.shard->leading() && calls_.empty()) return parts_.shard->Submit(std::move(submission));
   Begin(std::move(submission));

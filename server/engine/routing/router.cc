@@ -199,12 +199,44 @@ void Router::Split(const Command& whole, const std::vector<uint32_t>& shard_of_i
   std::map<uint32_t, std::vector<size_t>> places;
   for (size_t i = 0; i < shard_of_item.size(); ++i) places[shard_of_item[i]].push_back(i);
   if (places.empty()) return std::move(done)(ExecuteResult());
-  auto gathering =
-      std::make_shared<Gathering>(places.size(), shard_of_item.size(), std::move(done));
-  for (const auto& [shard, some] : places) {
+  const auto encode = [&](Rejections rejects) {
+    std::vector<ShardPart> parts;
+    parts.reserve(places.size());
+    for (const auto& [shard, some] : places) {
+      parts.push_back(
+          {shard, some, EncodeCommand({whole.request, part(some), whole.scope, rejects})});
+    }
+    return parts;
+  };
+  if (whole.rejects == Rejections()) return SubmitParts(encode({}), std::move(done), client);
+  // No shard may act if another rejects its part, so all of them check first.
+  auto then = [this, parts = encode({}), is_dry_run = whole.rejects.is_dry_run, client,
+               done = std::move(done)](ExecuteResult checked) mutable {
+    Outcome& outcome = checked.outcome;
+    const bool is_rejected =
+        std::ranges::count(outcome.items, OutcomeCode::kWarningRejected, &ItemOutcome::code) > 0;
+    if (checked.status.ok() && !is_rejected && !is_dry_run) {
+      return SubmitParts(std::move(parts), std::move(done), client);
+    }
+    outcome.code = is_rejected ? OutcomeCode::kWarningRejected : OutcomeCode::kOk;
+    outcome.count = kWarningCauses;  // a sum names no cause
+    outcome.items.clear();
+    std::move(done)(std::move(checked));
+  };
+  SubmitParts(encode({.causes = whole.rejects.causes, .is_dry_run = true}), std::move(then),
+              client);
+}
+
+void Router::SubmitParts(std::vector<ShardPart> parts, ExecuteDone done, ClientKey client) {
+  size_t items = 0;
+  for (const ShardPart& part : parts) items += part.places.size();
+  auto gathering = std::make_shared<Gathering>(parts.size(), items, std::move(done));
+  for (ShardPart& part : parts) {
     Submit(
-        shard, EncodeCommand({.request = whole.request, .body = part(some), .scope = whole.scope}),
-        [gathering, at = some](ExecuteResult result) { gathering->Add(at, std::move(result)); },
+        part.shard, std::move(part.command),
+        [gathering, at = std::move(part.places)](const ExecuteResult& result) {
+          gathering->Add(at, result);
+        },
         client);
   }
 }

@@ -62,6 +62,13 @@ class Router final : public Engine {
   void Drain();
 
  private:
+  // One shard's share of a command, and the places of its items in the whole.
+  struct ShardPart {
+    uint32_t shard = 0;
+    std::vector<size_t> places;
+    std::string command;
+  };
+
   uint32_t ShardOfQueue(std::string_view queue) const;
   uint32_t ShardOf(JobId job) const { return static_cast<uint32_t>(job.value() % shards_.size()); }
   uint32_t ShardOf(const LeaseRef& lease) const { return ShardOf(lease.job); }
@@ -71,6 +78,7 @@ class Router final : public Engine {
   template <class Part>
   void Split(const Command& whole, const std::vector<uint32_t>& shard_of_item, const Part& part,
              ExecuteDone done, ClientKey client);
+  void SubmitParts(std::vector<ShardPart> parts, ExecuteDone done, ClientKey client);
   // `body` is the command's, and `refs` are the jobs or leases that it is about.
   template <class Body, class Refs>
   void ToShardsOf(const Command& command, const Body& body, Refs Body::*refs, ExecuteDone done,

@@ -32,6 +32,11 @@ void Gathering::Add(const std::vector<size_t>& places, const ExecuteResult& part
     all.count += part.outcome.count;
     all.replayed |= part.outcome.replayed;
     if (part.outcome.code != OutcomeCode::kOk) all.code = part.outcome.code;
+    for (const CommandWarning& warning : part.outcome.warnings) {
+      if (std::ranges::count(all.warnings, warning.cause, &CommandWarning::cause) == 0) {
+        all.warnings.push_back(warning);
+      }
+    }
     if (part.status.ok()) AddItems(places, part);
     if (--left_ > 0) return;
     if (some_done_ && IsCertainlyNotDone(result_.status)) {

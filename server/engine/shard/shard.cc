@@ -19,6 +19,7 @@
 #include "server/engine/shard/offer.h"
 #include "server/engine/shard/outbox_room.h"
 #include "server/engine/shard/overlay/restore_machine.h"
+#include "server/engine/warning_log.h"
 
 namespace holdfast {
 namespace {
@@ -353,6 +354,9 @@ void Shard::OnApplied(Applier::Applied&& applied) {
       const auto end = payload + static_cast<ptrdiff_t>(applied.outcomes[i].grants.size());
       ExecuteResult result;
       result.outcome = std::move(applied.outcomes[i]);
+      for (const auto& [cause, queue] : result.outcome.warnings) {
+        NoteWarning(WarningKindOf(cause), queue);
+      }
       result.payloads.assign(payload, end);
       result.as_of = position.index;
       result.now = now;

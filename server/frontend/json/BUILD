@@ -24,6 +24,7 @@ holdfast_package(
         ":openapi_file",
         ":tokens",
         "//base",
+        "//base/warnings",
         "//proto:methods",
         "//proto/google/rpc",
         "//proto/holdfast/v1",

@@ -10,11 +10,14 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "base/warnings/warning_kind.h"
+#include "proto/holdfast/v1/enqueue.pb.h"
 #include "rpc/call_driver.h"
 #include "rpc/request_budget.h"
 #include "server/api/failure.h"
 #include "server/frontend/json/body_format.h"
 #include "server/frontend/json/json_mapping.h"
+#include "server/frontend/json/json_warnings.h"
 
 namespace holdfast {
 namespace {
@@ -75,11 +78,15 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
         .request = served.request,
         .response = &google::protobuf::Empty::default_instance(),
         .handler = [this, &served](rpc::Call* call, const rpc::Message* request, rpc::Message*) {
+          if (served.request == &v1::EnqueueRequest::default_instance()) {
+            enqueues_to_ = static_cast<const v1::EnqueueRequest*>(request)->queue();
+          }
           served.handler(call, request, response_.get());
         }};
   }
 
   std::string_view Metadata(std::string_view name) const override {
+    if (name == kRejectWarningsHeader) return warnings_.rejected;
     return name == "authorization" ? authorization_ : std::string_view();
   }
 
@@ -113,6 +120,12 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
   // On either thread. The table bounds the message's items before it parses these bytes.
   void Encode() {
     const std::unique_ptr<HttpRequest> request = std::move(request_);
+    absl::StatusOr<HttpWarningSettings> warnings = TakeWarningSettings(request.get());
+    if (!warnings.ok()) {
+      encoding_ = FailureOf(warnings.status()).ToGrpc();
+      return;
+    }
+    warnings_ = *std::move(warnings);
     const absl::StatusOr<BodyFormat> format = TakeBodyFormat(&request->query);
     format_ = format.value_or(format_);
     encoding_ = format.ok()
@@ -127,6 +140,7 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
   void End(const grpc::Status& status, std::string*) override {
     has_ended_ = true;
     if (!status.ok()) return Respond(ApiError(status));
+    FinishHttpWarnings(warnings_, enqueues_to_, response_.get());
     if (response_->ByteSizeLong() <= kJsonOnLoopBytesMax) return Respond(TakeResponse());
     environment_->converter->Post([self = shared_from_this()] {
       self->driver_.loop()->Post([self, response = self->TakeResponse()]() mutable {
@@ -167,10 +181,12 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
   Reading reading_ = Reading::kNotBegun;
   bool has_ended_ = false;
   bool is_abandoned_ = false;
+  std::string enqueues_to_;  // empty for other methods
 
   // The converter's while Reading::kConverting.
   std::unique_ptr<HttpRequest> request_;  // nullptr after Encode, so that a long poll stays small
   BodyFormat format_ = BodyFormat::kBase64;
+  HttpWarningSettings warnings_;
   std::string encoded_;
   grpc::Status encoding_;
 };

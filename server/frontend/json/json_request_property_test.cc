@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "base/prng.h"
 #include "gtest/gtest.h"
 #include "proto/google/rpc/error_details.pb.h"
@@ -183,6 +184,9 @@ void ExpectWritersAgree(const pb::Message& message) {
   std::string ours;
   ASSERT_EQ(AppendJsonResponse(message, BodyFormat::kBase64, &ours).ok(), has_form);
   if (!has_form || ours == theirs) return;
+  // Only protobuf writes an empty list of CallWarning.
+  absl::StrReplaceAll({{R"(,"warnings":[])", ""}, {R"({"warnings":[]})", "{}"}}, &theirs);
+  if (ours == theirs) return;
   const auto same = static_cast<size_t>(std::ranges::mismatch(ours, theirs).in1 - ours.begin());
   const size_t begin = same - std::min<size_t>(same, 100);
   FAIL() << ours.substr(begin, 300) << "\ndiffers from\n" << theirs.substr(begin, 300);

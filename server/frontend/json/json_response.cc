@@ -141,6 +141,11 @@ class JsonResponseWriter {
     out_ += '{';
     for (int i = 0; i < type.field_count(); ++i) {
       const Field* const field = type.field(i);
+      // A call without warnings has the same response as in earlier versions.
+      if (field->is_repeated() && reflection.FieldSize(message, field) == 0 &&
+          field->message_type() == v1::CallWarning::descriptor()) {
+        continue;
+      }
       if (!field->is_repeated() && field->has_presence()) {
         if (!reflection.HasField(message, field)) continue;
         if (IsJsonScalar(*field)) {

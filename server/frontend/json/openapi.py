@@ -70,6 +70,12 @@ BODY_FORMAT: Json = {
     "schema": {"type": "string", "enum": ["base64", "text", "json"], "default": "base64"},
     "description": "The field in which the response gives each job's body. A body that is not\n"
                    "JSON comes in `text`, and one that is not text comes in `body`."}
+WARNING_SETTINGS: list[Json] = [
+    {"name": "warnings", "in": "query",
+     "schema": {"type": "string", "enum": ["warn", "error"], "default": "warn"},
+     "description": "With `error`, a call that would get a warning fails and changes nothing."},
+    {"name": "silence_warnings", "in": "query", "schema": {"type": "string"},
+     "description": "Codes that are neither returned nor rejected, separated by commas."}]
 
 
 def read_protos(files: list[str]) -> descriptor_pb2.FileDescriptorSet:
@@ -180,6 +186,9 @@ class Generator(Declarations):
         if self._has_body(method.output_type):
             for described in path.values():
                 described.setdefault("parameters", []).append(BODY_FORMAT)
+        if not options.allows_get and any(field.type_name == ".holdfast.v1.CallWarning"
+                                          for field in self._types[method.output_type][0].field):
+            path["post"].setdefault("parameters", []).extend(WARNING_SETTINGS)
         return path
 
     def document(self) -> Json:

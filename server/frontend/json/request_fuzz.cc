@@ -15,6 +15,7 @@
 #include "proto/holdfast/v1/holdfast.pb.h"
 #include "server/frontend/json/body_format.h"
 #include "server/frontend/json/json_mapping.h"
+#include "server/frontend/json/json_warnings.h"
 #include "server/net/http/http_parser.h"
 
 namespace {
@@ -36,6 +37,7 @@ void CheckAsBodyOfResponse(std::string_view bytes) {
 }
 
 void CheckAsRequest(holdfast::HttpRequest request) {
+  if (!holdfast::TakeWarningSettings(&request).ok()) return;
   if (!holdfast::TakeBodyFormat(&request.query).ok()) return;
   const auto* const method = holdfast::FindApiMethod(request.path);
   const auto* const type =

@@ -1,24 +1,32 @@
-// Executes the Complete of a call or a Work stream, and notes it if it has to wait at a limit.
+// Executes the Complete of a call or a Work stream, adds its follow-ups' warnings, and notes it if
+// it has to wait at a limit.
 
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_COMPLETE_H_
 #define HOLDFAST_SERVER_SERVICES_JOBS_COMPLETE_H_
 
 #include <utility>
 
+#include "base/executor.h"
 #include "queue/model/command.h"
 #include "server/engine/engine.h"
+#include "server/services/jobs/follow_up_warnings.h"
 #include "server/services/jobs/service.h"
+#include "server/services/jobs/unary.h"
 #include "server/services/manage/worker_registry.h"
 
 namespace holdfast {
 
 // REQUIRES: the environment's engine lives until `done` has been called.
 inline void ExecuteComplete(const CallEnvironment& environment, const Command& command,
-                            ExecuteDone done, ClientKey client) {
+                            ExecuteDone done, const rpc::Call* call) {
+  if (environment.follow_ups != nullptr) {
+    done = environment.follow_ups->Watch(std::get<CompleteCommand>(command.body),
+                                         call->loop()->MonotonicMicros(), std::move(done));
+  }
   if (environment.workers != nullptr) {
     done = environment.workers->completes().Watch(environment.engine, command, std::move(done));
   }
-  environment.engine->Execute(command, std::move(done), client);
+  environment.engine->Execute(command, std::move(done), ClientOf(call));
 }
 
 }  // namespace holdfast

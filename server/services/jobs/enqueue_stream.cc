@@ -147,6 +147,7 @@ bool EnqueueStreamCall::Take(const rpc::Received& received) {
     Complete(message, EncodeStreamRefusal(message.sequence, refused));
     return true;
   }
+  command->Reject(rejects_);
   environment_.engine->Enqueue(
       request->queue(), *std::move(command),
       [this, message](const ExecuteResult& result) {

@@ -23,6 +23,7 @@
 #include "base/monotonic_time.h"
 #include "proto/holdfast/v1/enqueue.pb.h"
 #include "rpc/call.h"
+#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
 #include "server/services/jobs/call_registry.h"
@@ -64,7 +65,7 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   };
 
   EnqueueStreamCall(const CallEnvironment& environment, rpc::Call* call)
-      : environment_(environment), call_(call) {}
+      : environment_(environment), call_(call), rejects_(RejectionsOf(call)) {}
 
   // Parses a message, and submits or refuses it. False: the stream is finished. True: it has
   // raised acting_.
@@ -85,6 +86,7 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
 
   const CallEnvironment environment_;
   rpc::Call* const call_;
+  const Rejections rejects_;
 
   absl::Mutex mutex_;
   int acting_ ABSL_GUARDED_BY(mutex_) = 0;  // threads that are not done with this call

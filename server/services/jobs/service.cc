@@ -5,13 +5,16 @@
 #include "proto/methods.h"
 #include "server/auth/caller.h"
 #include "server/services/jobs/enqueue_stream.h"
+#include "server/services/jobs/follow_up_warnings.h"
 #include "server/services/jobs/reserve_call.h"
 #include "server/services/jobs/work_stream.h"
 
 namespace holdfast {
 
 HoldfastService::HoldfastService(const CallEnvironment& environment)
-    : Service("holdfast.v1.Holdfast", rpc::Audience::kClients), environment_(environment) {
+    : Service("holdfast.v1.Holdfast", rpc::Audience::kClients),
+      environment_(environment),
+      follow_ups_(std::make_shared<FollowUpWarnings>(environment.engine)) {
   methods::ForEachJobHandler<HoldfastService>(
       [this](std::string_view name, auto handler) { Serve(name, handler); });
   ServeStream("EnqueueStream",
@@ -32,6 +35,7 @@ Engine* HoldfastService::EngineOf(rpc::Call* call) const {
 CallEnvironment HoldfastService::EnvironmentOf(rpc::Call* call) const {
   CallEnvironment environment = environment_;
   environment.engine = EngineOf(call);
+  environment.follow_ups = follow_ups_.get();
   return environment;
 }
 

@@ -12,6 +12,7 @@
 #define HOLDFAST_SERVER_SERVICES_JOBS_SERVICE_H_
 
 #include <cstddef>
+#include <memory>
 
 #include "proto/holdfast/v1/holdfast.pb.h"
 #include "rpc/service.h"
@@ -20,6 +21,7 @@
 
 namespace holdfast {
 
+class FollowUpWarnings;
 class Inspector;
 class RequestGate;
 class WorkerRegistry;
@@ -33,6 +35,7 @@ struct CallEnvironment {
   WorkerRegistry* workers = nullptr;  // may be nullptr
   Inspector* inspector = nullptr;     // may be nullptr
   WallShift wall_shift = engine == nullptr ? WallShift() : engine->Info().wall_shift;
+  FollowUpWarnings* follow_ups = nullptr;  // set by HoldfastService
 };
 
 class HoldfastService final : public rpc::Service {
@@ -79,6 +82,7 @@ class HoldfastService final : public rpc::Service {
   CallEnvironment EnvironmentOf(rpc::Call* call) const;
 
   const CallEnvironment environment_;
+  const std::shared_ptr<FollowUpWarnings> follow_ups_;
 };
 
 }  // namespace holdfast

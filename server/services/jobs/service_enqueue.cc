@@ -1,6 +1,7 @@
 #include <optional>
 #include <utility>
 
+#include "server/api/call_warnings.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_enqueue.h"
 #include "server/services/jobs/service.h"
@@ -14,6 +15,7 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
   if (const Violation violation = EncodeEnqueue(*request, environment_.body_bytes_max, &command)) {
     return Refuse(call, *violation);
   }
+  command->Reject(RejectionsOf(call));
   EngineOf(call)->Enqueue(
       request->queue(), *std::move(command),
       [call, request, response](const ExecuteResult& result) {
@@ -28,6 +30,7 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
         }
         FillEnqueueResults(result.outcome, response->mutable_results());
         response->set_replayed(result.outcome.replayed);
+        FillWarnings(result.outcome.warnings, response->mutable_warnings());
         if (request->has_batch()) response->set_batch_state(BatchStateAfter(result.outcome));
         call->Finish(grpc::Status::OK);
       },

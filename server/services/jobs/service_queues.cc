@@ -1,28 +1,20 @@
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <variant>
 
 #include "base/check.h"
+#include "server/api/call_warnings.h"
 #include "server/api/message_group.h"
 #include "server/api/message_job.h"
 #include "server/api/message_queue.h"
 #include "server/api/validation.h"
+#include "server/services/jobs/queue_warnings.h"
 #include "server/services/jobs/service.h"
 #include "server/services/jobs/unary.h"
 
 namespace holdfast {
 namespace {
-
-// PurgeQueue and DeleteQueue.
-template <class Request, class Response>
-void EndJobs(Engine* engine, rpc::Call* call, const Request& request, Response* response) {
-  Command command;
-  if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
-  return ExecuteUnary(engine, call, command, 0, [response](const Outcome& outcome) {
-    response->set_deleted_jobs(outcome.count);
-    response->set_replayed(outcome.replayed);
-  });
-}
 
 // Kicks in steps of kKickMax until nothing is left to kick or to ask for.
 void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
@@ -34,6 +26,14 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
     }
     response->set_kicked_jobs(response->kicked_jobs() + result.outcome.count);
     response->set_replayed(result.outcome.replayed);
+    FillWarnings(result.outcome.warnings, response->mutable_warnings());
+    if (response->kicked_jobs() == 0 && request->from() != v1::KICK_FROM_DELAYED) {
+      const auto finish = [call, response](const CallWarnings& warnings) {
+        warnings.Report(response->mutable_warnings());
+        call->Finish(grpc::Status::OK);
+      };
+      return ReviewEmptyKick(request->queue(), {engine, call, finish});
+    }
     const uint64_t left = request->max_jobs() - response->kicked_jobs();
     if (left == 0 || result.outcome.count < kKickMax) {
       call->Finish(grpc::Status::OK);
@@ -46,6 +46,20 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
     KickOn(engine, call, request, response, next);
   };
   engine->Execute(command, go_on, ClientOf(call));
+}
+
+// A ChangeReview that executes the command. On success, it reports the warnings and calls `then`.
+ChangeReview ExecutionAfterReview(Engine* engine, rpc::Call* call, const Command& command,
+                                  WarningMessages* out, const std::function<void()>& then) {
+  const auto write = [engine, call, command, out, then](const CallWarnings& warnings) {
+    const auto written = [call, out, then, warnings](const ExecuteResult& result) {
+      if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
+      warnings.Report(out);
+      then();
+    };
+    engine->Execute(command, written, ClientOf(call));
+  };
+  return {engine, call, write};
 }
 
 // Answers with the defaults as they are now.
@@ -66,17 +80,34 @@ void HoldfastService::Kick(rpc::Call* call, const v1::KickRequest* request,
   if (const Violation violation = ToCommand(*request, &command)) {
     return Refuse(call, *violation);
   }
+  // Later steps only warn, because the first has already changed something.
+  command.rejects = RejectionsOf(call);
   KickOn(EngineOf(call), call, request, response, command);
 }
 
 void HoldfastService::PurgeQueue(rpc::Call* call, const v1::PurgeQueueRequest* request,
                                  v1::PurgeQueueResponse* response) {
-  return EndJobs(EngineOf(call), call, *request, response);
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  ExecuteUnary(EngineOf(call), call, command, 0, [response](const Outcome& outcome) {
+    response->set_deleted_jobs(outcome.count);
+    response->set_replayed(outcome.replayed);
+  });
 }
 
 void HoldfastService::DeleteQueue(rpc::Call* call, const v1::DeleteQueueRequest* request,
                                   v1::DeleteQueueResponse* response) {
-  return EndJobs(EngineOf(call), call, *request, response);
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  Engine* const engine = EngineOf(call);
+  const auto write = [engine, call, command, response](const CallWarnings& warnings) {
+    ExecuteUnary(engine, call, command, 0, [response, warnings](const Outcome& outcome) {
+      response->set_deleted_jobs(outcome.count);
+      response->set_replayed(outcome.replayed);
+      if (!outcome.replayed) warnings.Report(response->mutable_warnings());
+    });
+  };
+  ReviewQueueDelete(request->name(), {engine, call, write});
 }
 
 void HoldfastService::PauseQueue(rpc::Call* call, const v1::PauseQueueRequest* request,
@@ -89,13 +120,19 @@ void HoldfastService::PauseQueue(rpc::Call* call, const v1::PauseQueueRequest* r
 }
 
 void HoldfastService::ResumeQueue(rpc::Call* call, const v1::ResumeQueueRequest* request,
-                                  v1::ResumeQueueResponse*) {
+                                  v1::ResumeQueueResponse* response) {
   if (const Violation violation = CheckQueueName("queue", request->queue())) {
     return Refuse(call, *violation);
   }
   Command command;
   command.body.emplace<PauseQueueCommand>().queue = request->queue();  // duration 0: resume
-  return ExecuteUnary(EngineOf(call), call, command, 0, [](const Outcome&) {});
+  Engine* const engine = EngineOf(call);
+  const auto write = [engine, call, command, response](const CallWarnings& warnings) {
+    ExecuteUnary(engine, call, command, 0, [response, warnings](const Outcome&) {
+      warnings.Report(response->mutable_warnings());
+    });
+  };
+  ReviewQueueResume(request->queue(), {engine, call, write});
 }
 
 void HoldfastService::UpdateGroup(rpc::Call* call, const v1::UpdateGroupRequest* request,
@@ -111,11 +148,12 @@ void HoldfastService::UpdateGroup(rpc::Call* call, const v1::UpdateGroupRequest*
     call->Finish(grpc::Status::OK);
   };
   Engine* const engine = EngineOf(call);
-  const auto read = [engine, call, request, tell](const ExecuteResult& result) {
-    if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
+  const auto read = [engine, request, tell] {
     engine->Ask(GroupListQuery{.queue = request->queue(), .name = request->group()}, tell);
   };
-  engine->Execute(command, read, ClientOf(call));
+  ReviewGroupUpdate(
+      std::get<UpdateGroupCommand>(command.body),
+      ExecutionAfterReview(engine, call, command, response->mutable_warnings(), read));
 }
 
 void HoldfastService::GetQueueDefaults(rpc::Call* call, const v1::GetQueueDefaultsRequest* request,
@@ -135,13 +173,10 @@ void HoldfastService::UpdateQueueDefaults(rpc::Call* call,
   if (const Violation violation = ToCommand(*request, &command)) {
     return Refuse(call, *violation);
   }
-  auto tell = [engine, call, response](const ExecuteResult& result) {
-    if (const auto failure = WholeFailure(result, 0)) {
-      return call->Finish(failure->ToGrpc());
-    }
-    TellDefaults(engine, false, call, response);
-  };
-  engine->Execute(command, tell, ClientOf(call));
+  const auto tell = [engine, call, response] { TellDefaults(engine, false, call, response); };
+  ReviewDefaultRetry(
+      &request->retry_policy(),
+      ExecutionAfterReview(engine, call, command, response->mutable_warnings(), tell));
 }
 
 }  // namespace holdfast

@@ -11,6 +11,7 @@
 #include "queue/model/job.h"
 #include "queue/model/outcome.h"
 #include "rpc/call.h"
+#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/api/message_filter.h"
 #include "server/api/outcome_table.h"
@@ -65,6 +66,7 @@ void FinishRerun(rpc::Call* call, const ExecuteResult& result, v1::RerunJobRespo
   }
   response->set_job_id(item.job.value());
   response->set_replayed(result.outcome.replayed);
+  FillWarnings(result.outcome.warnings, response->mutable_warnings());
   call->Finish(grpc::Status::OK);
 }
 
@@ -87,6 +89,7 @@ void HoldfastService::RerunJob(rpc::Call* call, const v1::RerunJobRequest* reque
     }
     if (failure.has_value()) return call->Finish(failure->ToGrpc());
     response->set_queue(found.jobs.front().queue);
+    command->Reject(RejectionsOf(call));
     EngineOf(call)->Enqueue(
         found.jobs.front().queue, *std::move(command),
         [call, response](const ExecuteResult& result) { FinishRerun(call, result, response); },

@@ -1,6 +1,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/api/call_warnings.h"
 #include "server/api/message_complete.h"
 #include "server/api/message_key.h"
 #include "server/api/message_queue.h"
@@ -35,6 +36,7 @@ template <class Request, class Response>
 void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response* response) {
   Command command;
   if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
+  command.rejects = RejectionsOf(call);
   return ExecuteUnary(engine, call, command, static_cast<size_t>(request.job_ids_size()),
                       [response](const Outcome& outcome) {
                         for (const ItemOutcome& item : outcome.items) {
@@ -45,6 +47,7 @@ void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response
                           }
                         }
                         response->set_replayed(outcome.replayed);
+                        FillWarnings(outcome.warnings, response->mutable_warnings());
                       });
 }
 
@@ -57,10 +60,13 @@ void CompleteUnary(const CallEnvironment& environment, rpc::Call* call, const Co
         if (const auto failure = ReduceToLease(count, &result))
           return call->Finish(failure->ToGrpc());
         FillLeaseResults(kind, result, shift, response->mutable_results());
+        if constexpr (std::is_same_v<Response, v1::CompleteResponse>) {
+          FillWarnings(result.outcome.warnings, response->mutable_warnings());
+        }
         response->set_replayed(result.outcome.replayed);
         call->Finish(grpc::Status::OK);
       };
-  ExecuteComplete(environment, command, answer, ClientOf(call));
+  ExecuteComplete(environment, command, answer, call);
 }
 
 void FinishKeyDelete(rpc::Call* call, const v1::JobKey& key, const ExecuteResult& result,
@@ -75,6 +81,7 @@ void FinishKeyDelete(rpc::Call* call, const v1::JobKey& key, const ExecuteResult
     told->set_lease_continues(item.is_cancelled);
     if (item.code != OutcomeCode::kOk) FailureOf(item.code).Fill(told->mutable_error());
   }
+  FillWarnings(result.outcome.warnings, response->mutable_warnings());
   response->set_replayed(result.outcome.replayed);
   call->Finish(grpc::Status::OK);
 }
@@ -158,6 +165,7 @@ void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* r
   if (!request->has_key()) return ActOnJobs(EngineOf(call), call, *request, response);
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  command.rejects = RejectionsOf(call);
   DeleteByKey(
       EngineOf(call), {"DeleteJobs", &request->key(), request->request_id()}, std::move(command),
       [call, request, response](const ExecuteResult& result) {

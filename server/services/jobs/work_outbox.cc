@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "server/api/call_warnings.h"
 #include "server/api/message_job.h"
 #include "server/api/stack_arena.h"
 #include "server/api/validation.h"
@@ -86,7 +87,13 @@ void FillCancelled(const WorkOutbox::CancelledLease& lease, v1::CancelledLease* 
 
 // The fields that follow the results.
 void AppendWorkNotices(const WorkOutbox& outbox, std::string* out) {
-  if (outbox.cancelled.empty() && !outbox.drain.has_value() && !outbox.pushing_stopped) return;
+  const auto is_quiet = [](const WorkOutbox::Settled& one) {
+    return one.result.outcome.warnings.empty();
+  };
+  if (outbox.cancelled.empty() && !outbox.drain.has_value() && !outbox.pushing_stopped &&
+      outbox.warnings.empty() && std::ranges::all_of(outbox.settled, is_quiet)) {
+    return;
+  }
   StackArena arena;
   auto* const notices = arena.New<v1::WorkResponse>();
   for (const auto& lease : outbox.cancelled) FillCancelled(lease, notices->add_cancelled());
@@ -95,6 +102,10 @@ void AppendWorkNotices(const WorkOutbox& outbox, std::string* out) {
              notices->mutable_drain()->mutable_remaining());
   }
   notices->set_pushing_stopped(outbox.pushing_stopped);
+  for (const v1::CallWarning& warning : outbox.warnings) *notices->add_warnings() = warning;
+  for (const WorkOutbox::Settled& one : outbox.settled) {
+    FillWarnings(one.result.outcome.warnings, notices->mutable_warnings());
+  }
   notices->AppendToString(out);
 }
 
@@ -102,7 +113,7 @@ void AppendWorkNotices(const WorkOutbox& outbox, std::string* out) {
 
 bool WorkOutbox::empty() const {
   return !settlements_max && !pushing_stopped && !drain && jobs.empty() && settled.empty() &&
-         cancelled.empty();
+         cancelled.empty() && warnings.empty();
 }
 
 bool WorkOutbox::Withdraw(const LeaseRef& lease) {
@@ -136,6 +147,7 @@ void WorkOutbox::MoveMessageTo(WorkOutbox* message) {
   message->settlements_max = std::exchange(settlements_max, std::nullopt);
   message->pushing_stopped = std::exchange(pushing_stopped, false);
   message->drain = std::exchange(drain, std::nullopt);
+  message->warnings = std::exchange(warnings, {});
   message->jobs.clear();
   message->settled.clear();
   message->cancelled.clear();

@@ -88,6 +88,7 @@ struct WorkOutbox {
   HandOut hand_out;
   std::vector<Settled> settled;
   std::vector<CancelledLease> cancelled;
+  std::vector<v1::CallWarning> warnings;  // about the subscription
 };
 
 }  // namespace holdfast

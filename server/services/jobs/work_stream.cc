@@ -31,7 +31,7 @@ void WorkStreamCall::Decide(Next* next) {
   if (phase_ == Phase::kRunning && draining_ && budget_.held() <= 0 && settled_all) {
     End(DrainingFailure().ToGrpc(), next);
   }
-  DecideReserve(next);
+  if (!awaits_check_) DecideReserve(next);
   if (stop_notice_ == StopNotice::kOwed && waiting_.empty() && !broken_) {
     stop_notice_ = StopNotice::kTold;
     outbox_.pushing_stopped = true;
@@ -43,7 +43,7 @@ void WorkStreamCall::Decide(Next* next) {
     reading_ = true;
     next->read = true;
   }
-  if (!writing_ && !broken_ && !outbox_.empty()) {
+  if (!writing_ && !broken_ && !awaits_check_ && !outbox_.empty()) {
     writing_ = true;
     next->write = true;
   }
@@ -102,6 +102,8 @@ void WorkStreamCall::End(grpc::Status why, Next* next) {
   if (phase_ == Phase::kEnding || phase_ == Phase::kClosed) return;
   phase_ = Phase::kEnding;
   why_ = std::move(why);
+  // The window would tell the worker that its subscription was accepted.
+  if (std::exchange(awaits_check_, false)) outbox_.settlements_max.reset();
   StopPushing(next);
 }
 

@@ -33,6 +33,7 @@
 #include "base/monotonic_time.h"
 #include "proto/holdfast/v1/work.pb.h"
 #include "rpc/call.h"
+#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
@@ -92,6 +93,8 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   grpc::Status TakeRead(const rpc::Received& received);
   Violation Take(const v1::WorkRequest& message, const SettlementFaults& faults);
   Violation Subscribe(const v1::Subscribe& message);
+  void CheckSubscription(const v1::Subscribe& message);
+  void SubscriptionChecked(const CallWarnings& warnings);
   Violation AddCredits(uint32_t credits);
   Violation Skip(const v1::SkippedQueues& message);
   // `fault`: why it cannot be parsed; nullptr: it could.
@@ -166,6 +169,8 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   bool read_all_ ABSL_GUARDED_BY(mutex_) = false;  // half-closed, or broken
   bool broken_ ABSL_GUARDED_BY(mutex_) = false;    // nothing can be written any more
   bool vanished_ ABSL_GUARDED_BY(mutex_) = false;  // the client left before it got the status
+  // A warning may still reject the subscription, so nothing is reserved or written.
+  bool awaits_check_ ABSL_GUARDED_BY(mutex_) = false;
   bool draining_ ABSL_GUARDED_BY(mutex_) = false;
   grpc::Status why_ ABSL_GUARDED_BY(mutex_);  // the stream's status
 

@@ -18,6 +18,7 @@
 #include "server/services/jobs/complete.h"
 #include "server/services/jobs/unary.h"
 #include "server/services/jobs/work_stream.h"
+#include "server/services/jobs/worker_warnings.h"
 
 namespace holdfast {
 namespace {
@@ -108,6 +109,7 @@ Violation WorkStreamCall::Take(const v1::WorkRequest& message, const SettlementF
   }
   if (opening) {
     if (Violation violation = Subscribe(message.subscribe())) return violation;
+    CheckSubscription(message.subscribe());
   }
   if (message.has_health()) {
     absl::MutexLock lock(&mutex_);
@@ -170,6 +172,7 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   absl::MutexLock lock(&mutex_);
   if (phase_ != Phase::kOpening) return nullptr;  // cancelled meanwhile
   phase_ = Phase::kRunning;
+  awaits_check_ = MayRejectWorker(call_, message);
   wanted_queues_ = queues_;
   budget_ = held_jobs_max_ > 0 ? PushBudget::OfHeldJobs(held_jobs_max_)
                                : PushBudget::OfCredits(message.credits());
@@ -185,6 +188,31 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
          .start_unix_seconds = message.worker().start_time().seconds()});
   }
   return nullptr;
+}
+
+void WorkStreamCall::CheckSubscription(const v1::Subscribe& message) {
+  if (message.max_attempts().empty()) return;
+  FindWorkerWarnings(environment_.engine, call_, message,
+                     [this, alive = std::weak_ptr(alive_)](const CallWarnings& warnings) {
+                       if (!alive.expired()) SubscriptionChecked(warnings);
+                     });
+}
+
+void WorkStreamCall::SubscriptionChecked(const CallWarnings& warnings) {
+  const std::optional<Failure> rejection = warnings.Rejection();
+  v1::WorkResponse notice;
+  if (!rejection.has_value()) warnings.Report(notice.mutable_warnings());
+  Next next;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (phase_ != Phase::kRunning) return;
+    ++acting_;
+    if (rejection.has_value()) End(rejection->ToGrpc(), &next);
+    awaits_check_ = false;
+    outbox_.warnings.assign(notice.warnings().begin(), notice.warnings().end());
+    Decide(&next);
+  }
+  Act(&next);
 }
 
 Violation WorkStreamCall::Skip(const v1::SkippedQueues& message) {
@@ -292,7 +320,7 @@ void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& requ
                     .refused = std::move(refused),
                     .result = std::move(result)});
   };
-  ExecuteComplete(environment_, command, std::move(answer), ClientOf(call_));
+  ExecuteComplete(environment_, command, std::move(answer), call_);
 }
 
 void WorkStreamCall::Answer(uint64_t number, Settled&& settled) {

@@ -38,6 +38,7 @@ MODULES = (
     "strict_batch_promises",
     "cancel_promises",
     "order_promises",
+    "warning_promises",
     "follow_up_list_promises",
     "limit_promises",
     "history_promises",

@@ -1,0 +1,86 @@
+#include "server/api/call_warnings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
+#include "server/engine/warning_log.h"
+
+namespace holdfast {
+namespace {
+
+void AppendWarningMessage(const WarningKind& kind, std::string_view queue, std::string message,
+                          WarningMessages* out) {
+  const auto is_same = [&](const v1::CallWarning& one) {
+    return one.code() == kind.code && one.queue() == queue;
+  };
+  if (static_cast<size_t>(out->size()) >= kWarningsPerCallMax ||
+      std::any_of(out->begin(), out->end(), is_same)) {
+    return;
+  }
+  v1::CallWarning* const added = out->Add();
+  added->set_code(std::string(kind.code));
+  added->set_queue(std::string(queue));
+  added->set_message(std::move(message));
+}
+
+}  // namespace
+
+CallWarnings::CallWarnings(const rpc::Call* call)
+    : rejected_codes_(call->Metadata(kRejectWarningsHeader)) {}
+
+void CallWarnings::Add(const WarningKind& kind, std::string_view queue, const std::string& detail) {
+  const auto is_same = [&](const Found& one) { return one.kind == &kind && one.queue == queue; };
+  if (std::ranges::any_of(found_, is_same)) return;
+  Found found = {&kind, std::string(queue), kind.Message(detail)};
+  if (!rejected_.has_value() && Rejects(kind)) rejected_ = found;
+  if (found_.size() < kWarningsPerCallMax) found_.push_back(std::move(found));
+}
+
+bool CallWarnings::Rejects(const WarningKind& kind) const {
+  return kind.is_rejectable && ListsWarning(rejected_codes_, kind);
+}
+
+std::optional<Failure> CallWarnings::Rejection() const {
+  if (!rejected_.has_value()) return std::nullopt;
+  NoteWarning(*rejected_->kind, rejected_->queue);
+  return RejectionFailure(*rejected_->kind, rejected_->queue, rejected_->message);
+}
+
+void CallWarnings::Report(WarningMessages* out) const {
+  for (const Found& found : found_) {
+    NoteWarning(*found.kind, found.queue);
+    AppendWarningMessage(*found.kind, found.queue, found.message, out);
+  }
+}
+
+bool ListsWarning(std::string_view codes, const WarningKind& kind) {
+  const absl::string_view wanted(kind.code.data(), kind.code.size());
+  for (const absl::string_view code :
+       absl::StrSplit(absl::string_view(codes.data(), codes.size()), ',')) {
+    if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(code), wanted)) return true;
+  }
+  return false;
+}
+
+Rejections RejectionsOf(const rpc::Call* call) {
+  const std::string_view codes = call->Metadata(kRejectWarningsHeader);
+  Rejections rejects;
+  for (size_t i = 0; i < kWarningCauses && !codes.empty(); ++i) {
+    const auto cause = static_cast<WarningCause>(i);
+    const WarningKind& kind = WarningKindOf(cause);
+    if (kind.is_rejectable && ListsWarning(codes, kind)) rejects.Add(cause);
+  }
+  return rejects;
+}
+
+void FillWarnings(const std::vector<CommandWarning>& warnings, WarningMessages* out) {
+  for (const auto& [cause, queue] : warnings) {
+    const WarningKind& kind = WarningKindOf(cause);
+    AppendWarningMessage(kind, queue, kind.Message(""), out);
+  }
+}
+
+}  // namespace holdfast

@@ -1,0 +1,26 @@
+// Counts and logs this process's warnings, so that operators also see those that no client shows.
+//
+// Bounds: each code is logged at most once in 10 s.
+// Thread-safety: thread-safe.
+
+#ifndef HOLDFAST_SERVER_ENGINE_WARNING_LOG_H_
+#define HOLDFAST_SERVER_ENGINE_WARNING_LOG_H_
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/warnings/warning_kind.h"
+#include "queue/model/command_warning.h"
+
+namespace holdfast {
+
+const WarningKind& WarningKindOf(WarningCause cause);
+
+// REQUIRES: `kind` is a row of the table, and `queue` is a valid name or empty.
+void NoteWarning(const WarningKind& kind, std::string_view queue);
+// The number of times that it was noted since the process started.
+uint64_t WarningCount(const WarningKind& kind);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_WARNING_LOG_H_

@@ -1,0 +1,78 @@
+#include "server/services/jobs/worker_warnings.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/executor.h"
+#include "base/warnings/warning_table.h"
+#include "server/auth/caller.h"
+
+namespace holdfast {
+namespace {
+
+void WarnOfWorkerLimit(uint32_t limit, const QueueResult& found, CallWarnings* warnings) {
+  if (found.queues.empty()) return;
+  const QueueRecord& queue = found.queues.front();
+  const RetryPolicy& own = queue.options.retry;
+  // Under an empty policy, the libraries apply their own.
+  if (own.max_attempts != 0 || own.backoff_min != LogDuration()) {
+    if (own.max_attempts == limit) return;
+    const std::string allowed =
+        own.max_attempts == 0 ? "unlimited" : absl::StrCat(own.max_attempts);
+    return warnings->Add(kWarnWorkerRetriesIgnored, queue.name,
+                         absl::StrCat("The worker's max_attempts is ", limit,
+                                      ", but the queue's is ", allowed, "."));
+  }
+  const uint32_t cluster_limit = PolicyOr(own, found.default_retry).max_attempts;
+  if (!queue.options.dead_letter_queue.empty() && (cluster_limit == 0 || limit <= cluster_limit)) {
+    warnings->Add(kWarnWorkerSkipsDeadLetters, queue.name);
+  }
+}
+
+// Bound to the call's loop.
+struct WorkerCheck {
+  CallWarnings warnings;
+  std::function<void(const CallWarnings&)> done;
+  size_t steps_left = 1;
+
+  void EndStep() {
+    if (--steps_left == 0) done(warnings);
+  }
+};
+
+}  // namespace
+
+bool MayRejectWorker(const rpc::Call* call, const v1::Subscribe& subscription) {
+  if (subscription.max_attempts().empty()) return false;
+  const CallWarnings warnings(call);
+  return warnings.Rejects(kWarnWorkerRetriesIgnored) ||
+         warnings.Rejects(kWarnWorkerSkipsDeadLetters);
+}
+
+void FindWorkerWarnings(Engine* engine, const rpc::Call* call, const v1::Subscribe& subscription,
+                        std::function<void(const CallWarnings&)> done) {
+  const auto check =
+      std::make_shared<WorkerCheck>(WorkerCheck{CallWarnings(call), std::move(done)});
+  const bool stale = !MayRejectWorker(call, subscription);
+  Executor* const loop = call->loop();
+  for (const std::string& queue : subscription.queues()) {
+    const auto given = subscription.max_attempts().find(queue);
+    if (given == subscription.max_attempts().end() || given->second == 0 ||
+        !auth::CallerOf(call).May(auth::Permission::kInspect, queue)) {
+      continue;
+    }
+    ++check->steps_left;
+    engine->Ask(QueueQuery{.queue = queue, .stale = stale},
+                [check, loop, limit = given->second](QueueResult&& found) {
+                  loop->Post([check, limit, found = std::move(found)] {
+                    WarnOfWorkerLimit(limit, found, &check->warnings);
+                    check->EndStep();
+                  });
+                });
+  }
+  loop->Post([check] { check->EndStep(); });
+}
+
+}  // namespace holdfast
