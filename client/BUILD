@@ -11,6 +11,7 @@ holdfast_package(
         "//base:grpc",
         "//base:monotonic_time",
         "//base:pure",
+        "//base/warnings",
         "//proto/google/rpc",
         "//proto/holdfast/v1",
         "@absl",

@@ -33,6 +33,10 @@ ChannelOptions ChannelOptionsOf(const Client::Options& options) {
   return {.message_bytes_max = options.message_bytes_max, .credentials = options.credentials};
 }
 
+absl::Status CheckClientSettings(const Client::Options& options, const ClientWarnings& warnings) {
+  return warnings.status().ok() ? CheckCredentials(options.credentials) : warnings.status();
+}
+
 bool HasPlaintextToken(const ClientCredentials& credentials) {
   return !UsesTls(credentials) &&
          (!credentials.token.empty() || credentials.token_source != nullptr);
@@ -90,7 +94,8 @@ Client::Client(const Options& options) : Client(options, ParseEndpoints(options.
 // Without a usable endpoint there is one node that refuses every call.
 Client::Client(const Options& options, const absl::StatusOr<std::vector<std::string>>& endpoints)
     : options_(options),
-      status_(endpoints.ok() ? CheckCredentials(options.credentials) : endpoints.status()),
+      warnings_(options.warnings, options.silence_warnings),
+      status_(endpoints.ok() ? CheckClientSettings(options, warnings_) : endpoints.status()),
       endpoints_(endpoints.ok() ? *endpoints : std::vector<std::string>{""}),
       nodes_(endpoints_, ChannelOptionsOf(options)),
       routes_(FollowsLeaders(options) ? std::make_unique<Routes>(ChannelOptionsOf(options))
@@ -109,6 +114,24 @@ absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
             {});
   if (!status.ok()) return status;
   return info;
+}
+
+grpc::Status Client::CheckNodeUnderstands(const Node& node, const v1::UpdateQueueRequest& request,
+                                          MonotonicTime deadline) {
+  if (!request.retroactive_ttl()) return grpc::Status::OK;
+  grpc::ClientContext context;
+  context.set_deadline(GrpcDeadline(deadline));
+  v1::NodeInfo info;
+  grpc::Status status = node.admin()->GetNodeInfo(&context, v1::GetNodeInfoRequest(), &info);
+  if (!status.ok()) return status;
+  for (const char* const older : {"0.1.", "0.2.", "0.3."}) {
+    if (!info.version().starts_with(older)) continue;
+    return grpc::Status(
+        grpc::UNIMPLEMENTED,
+        absl::StrCat("the node's version ", info.version(),
+                     " does not support a retroactive ttl; upgrade all nodes first"));
+  }
+  return grpc::Status::OK;
 }
 
 v1::Holdfast::Stub* Client::stub() {
@@ -170,6 +193,7 @@ absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt&
                            const Routing& routing) {
   if (!status_.ok()) return status_;
   const Attempt attempt = [&](const Node& node, grpc::ClientContext* context) {
+    warnings_.AskToReject(context);
     grpc::Status status = plain_attempt(node, context);
     if (!status.ok() || routing.key == nullptr) return status;
     if (const auto hint = ReadHint(*context)) routes_->Learn(routing.key(hint->shards), *hint);

@@ -16,6 +16,8 @@
 // Threads. If many threads enqueue, reserve or delete single jobs of one queue at the same time,
 // they share calls (joint_calls.h). So use one Client for all threads.
 //
+// Warnings. The client logs those of every response on standard error (client_warnings.h).
+//
 // Thread-safety: thread-safe.
 
 #ifndef HOLDFAST_CLIENT_CLIENT_H_
@@ -36,6 +38,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "client/client_warnings.h"
 #include "client/credentials.h"
 #include "client/duration.h"
 #include "client/enqueue_options.h"
@@ -81,6 +84,12 @@ class Client {
     // False: connect only to `endpoint`, even if nodes name the leader of a queue. A client with a
     // token and without TLS never follows them.
     bool follow_leaders = true;
+    // kError: a call that would get a warning fails instead (IsRejectedWarning in status.h), unless
+    // it settles a job. Unset: HOLDFAST_WARNINGS, or else kWarn.
+    std::optional<WarningMode> warnings = std::nullopt;
+    // The codes of warnings that are neither logged nor rejected, with commas between them.
+    // Unset: HOLDFAST_SILENCE_WARNINGS.
+    std::optional<std::string> silence_warnings = std::nullopt;
 
     // The default options, with the endpoint and credentials from the command line's variables:
     // HOLDFAST_ENDPOINT, _USE_TLS, _CA, _CERT, _KEY, _SERVER_NAME, _TOKEN and _TOKEN_FILE. An empty
@@ -91,7 +100,8 @@ class Client {
   };
   explicit Client(const Options& options);
 
-  // INVALID_ARGUMENT: the endpoint or the credentials are wrong. Every call fails with it.
+  // INVALID_ARGUMENT: the endpoint, the credentials or HOLDFAST_WARNINGS are wrong. Every call
+  // fails with it.
   const absl::Status& status() const { return status_; }
 
   // Adds a job and returns its id once the job is on stable storage.
@@ -134,7 +144,7 @@ class Client {
   absl::StatusOr<uint64_t> RerunJob(uint64_t id);
 
   // Calls a unary method of any service of the node. Errors: as the method documents them;
-  // DEADLINE_EXCEEDED.
+  // DEADLINE_EXCEEDED; UNIMPLEMENTED if the node would ignore UpdateQueueRequest.retroactive_ttl.
   template <class Stub, class Request, class Response>
   absl::StatusOr<Response> Call(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                              Response*),
@@ -164,6 +174,8 @@ class Client {
   Nodes* nodes() { return &nodes_; }
   // The leaders that nodes have named. nullptr: this client does not follow them.
   Routes* routes() { return routes_.get(); }
+  // Call does not cover streams, so their owners pass the header and the warnings through this.
+  ClientWarnings* warnings() { return &warnings_; }
   const Options& options() const { return options_; }
   // Calls on_notice: `node` failed with `why` and `next`, perhaps the same, is tried.
   void Notice(const Node& node, const absl::Status& why, const Node& next) const;
@@ -216,6 +228,10 @@ class Client {
         *request->mutable_wait() =
             ToProto(std::min(FromProto(request->wait()), std::max(left, absl::ZeroDuration())));
       }
+      if constexpr (std::is_same_v<Request, v1::UpdateQueueRequest>) {
+        grpc::Status known = CheckNodeUnderstands(node, *request, deadline);
+        if (!known.ok()) return known;
+      }
       grpc::Status answer = send(node, context, &response);
       if constexpr (std::is_same_v<Request, v1::CompleteRequest>) {
         // The old id would get the same refusal. The lease keeps a new one from acting twice.
@@ -224,7 +240,10 @@ class Client {
       return answer;
     };
     const absl::Status status = Retry(deadline, repeat, attempt, routing);
-    if (status.ok()) return response;
+    if (status.ok()) {
+      TakeWarnings(&response);
+      return response;
+    }
     if constexpr (requires { request->set_give_back(true); }) {
       // What the lost answer leased would otherwise stay leased until it expires.
       if (!NothingWasDone(status)) {
@@ -236,6 +255,18 @@ class Client {
     }
     return status;
   }
+  template <class Response>
+  void TakeWarnings([[maybe_unused]] Response* response) {
+    if constexpr (requires { response->warnings(0).code(); }) warnings_.Log(response->warnings());
+    // Users compare these values, and send them back.
+    if constexpr (std::is_same_v<Response, v1::Queue> || std::is_same_v<Response, v1::JobGroup> ||
+                  std::is_same_v<Response, v1::QueueDefaults>) {
+      response->clear_warnings();
+    }
+  }
+  // Asks for the node's version if an older node would ignore a part of the request.
+  static grpc::Status CheckNodeUnderstands(const Node& node, const v1::UpdateQueueRequest& request,
+                                           MonotonicTime deadline);
   template <class Stub>
   static auto StubOf(const Node& node) {
     if constexpr (std::is_same_v<Stub, v1::Cluster::Stub>) {
@@ -279,6 +310,7 @@ class Client {
                    bool* sent);
 
   const Options options_;
+  ClientWarnings warnings_;
   const absl::Status status_;
   const std::vector<std::string> endpoints_;
   Nodes nodes_;

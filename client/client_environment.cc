@@ -45,6 +45,8 @@ absl::StatusOr<Client::Options> Client::Options::FromEnvironment() {
                                  .key = file("HOLDFAST_KEY"),
                                  .token = file("HOLDFAST_TOKEN_FILE")};
   ASSIGN_OR_RETURN(options.credentials, LoadCredentials(files, options.credentials));
+  const ClientWarnings warnings(options.warnings, options.silence_warnings);
+  RETURN_IF_ERROR(warnings.status());
   return options;
 }
 

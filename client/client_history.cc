@@ -11,6 +11,7 @@
 #include "base/monotonic_time.h"
 #include "client/client.h"
 #include "client/duration.h"
+#include "client/handler_warnings.h"
 #include "client/hook.h"
 #include "client/job_result.h"
 #include "client/status.h"
@@ -51,6 +52,7 @@ absl::StatusOr<v1::Job> Client::WaitForJob(uint64_t id, const WaitOptions& optio
 absl::StatusOr<std::string> Client::EnqueueAndWait(const std::string& queue, std::string body,
                                                    EnqueueOptions options,
                                                    const WaitOptions& wait) {
+  WarnOfWaitForOwnWorker(queue, &warnings_);
   options.keep_finished = KeepFinishedForWait(options.keep_finished, wait.timeout);
   const absl::StatusOr<uint64_t> id = Enqueue(queue, std::move(body), options);
   if (!id.ok()) return id.status();

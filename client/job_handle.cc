@@ -5,6 +5,7 @@
 #include "client/client.h"
 #include "client/duration.h"
 #include "client/failure_reason.h"
+#include "client/handler_warnings.h"
 #include "client/job_result.h"
 #include "client/joint_calls.h"
 #include "client/status.h"
@@ -51,6 +52,7 @@ void JobHandle::GiveBack() {
 absl::Status JobHandle::Settle(const Verdict& verdict) {
   Client* const client = std::exchange(client_, nullptr);
   if (client == nullptr) return HandleIsEmpty();
+  WarnOfLostResult(job_, verdict, client->warnings());
   v1::Settlement action = ToJobSettlement(verdict, job_);
   if (verdict.kind == Verdict::Kind::kDelete && WantsResult(job_)) {
     *(action.has_complete_job() ? action.mutable_complete_job()->mutable_worker()

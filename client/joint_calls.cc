@@ -69,6 +69,8 @@ std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Meth
 
 std::optional<absl::StatusOr<EnqueuedJob>> JointCalls::Enqueue(const std::string& queue,
                                                                const v1::JobSpec& spec) {
+  // One caller's warning would reject the jobs of all.
+  if (client_->warnings()->rejects()) return std::nullopt;
   if (spec.ByteSizeLong() > kJobBytesMax) return std::nullopt;
   return enqueues_.Run(queue, spec, [&](const std::vector<const v1::JobSpec*>& specs) {
     v1::EnqueueRequest request;

@@ -45,6 +45,7 @@ ErrorDetails DetailsOf(const absl::Status& status) {
     google::rpc::RetryInfo retry;
     if (any.UnpackTo(&info)) {
       details.reason = info.reason();
+      if (info.metadata().count("warning") > 0) details.warning = info.metadata().at("warning");
     } else if (any.UnpackTo(&retry)) {
       details.retry_after = FromProto(retry.retry_delay());
     }
@@ -54,7 +55,7 @@ ErrorDetails DetailsOf(const absl::Status& status) {
 
 bool NothingWasDone(const absl::Status& status) {
   return (absl::IsUnavailable(status) || absl::IsResourceExhausted(status) ||
-          absl::IsInvalidArgument(status)) &&
+          absl::IsInvalidArgument(status) || IsRejectedWarning(status)) &&
          !DetailsOf(status).reason.empty();
 }
 
@@ -67,6 +68,10 @@ bool IsPassing(const absl::Status& status) {
 
 bool IsOutboxFull(const absl::Status& status) {
   return absl::IsResourceExhausted(status) && DetailsOf(status).reason == "OUTBOX_FULL";
+}
+
+bool IsRejectedWarning(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) && DetailsOf(status).reason == "WARNING_REJECTED";
 }
 
 }  // namespace holdfast

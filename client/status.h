@@ -16,6 +16,7 @@ namespace holdfast {
 struct ErrorDetails {
   std::string reason;          // google.rpc.ErrorInfo.reason, e.g. "QUEUE_FULL_JOBS"
   absl::Duration retry_after;  // google.rpc.RetryInfo; zero: not given
+  std::string warning = {};    // the code, if the reason is WARNING_REJECTED
 };
 
 // Code and message as they are; the details go with it as a payload. A stream that a proxy has
@@ -38,6 +39,9 @@ bool IsPassing(const absl::Status& status);
 
 // OUTBOX_FULL: a Complete did nothing, and its lease is still valid.
 bool IsOutboxFull(const absl::Status& status);
+
+// WARNING_REJECTED: the call would have got a warning, and did nothing.
+bool IsRejectedWarning(const absl::Status& status);
 
 }  // namespace holdfast
 

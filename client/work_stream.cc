@@ -30,12 +30,13 @@ int SettlementsThatFit(const v1::WorkRequest& request) {
 
 std::shared_ptr<WorkStream> WorkStream::Open(v1::Holdfast::Stub* stub,
                                              const v1::Subscribe& subscribe, OnResponse on_response,
-                                             OnEnded on_ended) {
+                                             OnEnded on_ended, const ClientWarnings* rejecting) {
   std::shared_ptr<WorkStream> stream(new WorkStream(std::move(on_response), std::move(on_ended)));
   stream->self_ = stream;
   {
     absl::MutexLock lock(&stream->mutex_);
     if (subscribe.queues_size() == 1) AskForHint(subscribe.queues(0), stream->context_.get());
+    if (rejecting != nullptr) rejecting->AskToReject(stream->context_.get());
     stub->async()->Work(stream->context_.get(), stream.get());
     *stream->next_.mutable_subscribe() = subscribe;
     stream->Flush();

@@ -14,6 +14,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "client/client_warnings.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
 
@@ -24,8 +25,10 @@ class WorkStream final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::Wor
   using OnResponse = std::function<void(const v1::WorkResponse&)>;
   using OnEnded = std::function<void(const absl::Status&)>;
 
+  // `rejecting`: says which warnings reject the subscription. nullptr: none does.
   static std::shared_ptr<WorkStream> Open(v1::Holdfast::Stub* stub, const v1::Subscribe& subscribe,
-                                          OnResponse on_response, OnEnded on_ended);
+                                          OnResponse on_response, OnEnded on_ended,
+                                          const ClientWarnings* rejecting = nullptr);
 
   void Settle(const v1::Settlement& settlement);
   void AddCredits(uint32_t credits);

@@ -119,7 +119,9 @@ bool Worker::ShouldEnd(MonotonicTime now) {
 }
 
 void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
+  client_->warnings()->Log(response.warnings());
   absl::MutexLock lock(&mutex_);
+  has_subscribed_ = true;
   const MonotonicTime now = MonotonicTime::Now();
   Link& link = links_.at(number);
   if (!link.answered) link.has_hints = link.stream->HasHint();

@@ -268,6 +268,7 @@ class Worker {
   std::map<uint64_t, Link> links_ ABSL_GUARDED_BY(mutex_);
   uint64_t in_use_ ABSL_GUARDED_BY(mutex_) = 0;  // 0: none
   uint64_t links_made_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool has_subscribed_ ABSL_GUARDED_BY(mutex_) = false;  // from then on, no warning ends the worker
   uint64_t failures_in_a_row_ ABSL_GUARDED_BY(mutex_) = 0;  // of links, without an answer
   std::map<LeaseKey, Held> unstarted_ ABSL_GUARDED_BY(mutex_);
   std::deque<LeaseKey> startable_ ABSL_GUARDED_BY(mutex_);  // those that wait only for a thread

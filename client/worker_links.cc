@@ -73,7 +73,8 @@ void Worker::Connect(MonotonicTime now) {
   link.stream = WorkStream::Open(
       link.node->holdfast(), subscribe,
       [this, number](const v1::WorkResponse& response) { OnResponse(number, response); },
-      [this, number](const absl::Status& status) { OnStreamEnded(number, status); });
+      [this, number](const absl::Status& status) { OnStreamEnded(number, status); },
+      has_subscribed_ ? nullptr : client_->warnings());
   in_use_ = number;
   settlements_.SendDue(MonotonicTime::InfiniteFuture(), link.stream.get());
   // Whether their leases still hold is soon known.

@@ -2,11 +2,14 @@
 
 #include <cxxabi.h>
 
+#include <atomic>
 #include <cstdio>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/warnings/warning_table.h"
+#include "client/handler_warnings.h"
 #include "client/hook.h"
 #include "client/worker.h"
 
@@ -88,6 +91,7 @@ std::shared_ptr<WorkItem> Worker::TakeItem() {
 }
 
 void Worker::RunHandlers() {
+  MarkHandlerThread(&options_.queues, client_->warnings());
   std::shared_ptr<WorkItem> item;
   try {
     for (item = TakeItem(); item != nullptr; item = TakeItem()) {
@@ -114,9 +118,22 @@ void Worker::OnThreadEnd(const WorkItem* item) {
 }
 
 Verdict Worker::Handle(const WorkItem& item) const {
-  const auto next = [&] { return Guard(item, [&] { return handler_(item); }); };
-  if (!options_.middleware) return next();
-  return Guard(item, [&] { return options_.middleware(item, next); });
+  const auto handle = [&] { return Guard(item, [&] { return handler_(item); }); };
+  if (!options_.middleware) return handle();
+  // Only the last run counts, because middleware may repeat a handler that has failed.
+  std::atomic<bool> has_failed{false};
+  const auto next = [&] {
+    Verdict inner = handle();
+    has_failed.store(inner.kind == Verdict::Kind::kFail);
+    return inner;
+  };
+  Verdict verdict = Guard(item, [&] { return options_.middleware(item, next); });
+  const bool is_done = verdict.kind == Verdict::Kind::kDelete && !verdict.is_skip;
+  if (has_failed.load() && is_done && !item.cancelled()) {
+    client_->warnings()->Log(kWarnErrorSwallowed, item.job().queue(),
+                             absl::StrCat("The handler of job ", item.job().id(), " failed."));
+  }
+  return verdict;
 }
 
 Verdict Worker::Guard(const WorkItem& item, const std::function<Verdict()>& run) const {
@@ -138,7 +155,12 @@ bool Worker::Finish(const WorkItem& item, Verdict verdict) {
     verdict = Verdict::Snooze();
   } else if (item.timed_out()) {
     verdict = AfterTimeout(std::move(verdict), options_.job_timeout);
+    if (verdict.kind == Verdict::Kind::kReturn) {
+      client_->warnings()->Log(kWarnSnoozeAfterTimeout, item.job().queue(),
+                               absl::StrCat("Job ", item.job().id(), " timed out."));
+    }
   }
+  WarnOfLostResult(item.job(), verdict, client_->warnings());
   if (verdict.kind == Verdict::Kind::kFail && !verdict.reason.has_value()) verdict.reason.emplace();
   if (verdict.reason.has_value() && verdict.reason->worker.empty()) {
     verdict.reason->worker = options_.name;

@@ -6,6 +6,7 @@ import sys
 
 from tests.clients import endings, library, pages
 from tests.clients.cluster import Cluster
+from tests.harness.no_warnings import STRICT
 
 
 def main(holdfast: str, library_test: str, program: str) -> None:
@@ -18,6 +19,7 @@ def main(holdfast: str, library_test: str, program: str) -> None:
     with Cluster(holdfast, nodes=1, tls=True, auth=True) as cluster:
         environment = {
             **cluster.environment,
+            **STRICT,
             "HOLDFAST_BIN": holdfast,
             "NODES": cluster.endpoints,
             "CA_PEM": pathlib.Path(cluster.environment["HOLDFAST_CA"]).read_text(),

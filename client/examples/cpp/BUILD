@@ -14,6 +14,8 @@ cc_binary(
         "conformance_endings.h",
         "conformance_features.cc",
         "conformance_features.h",
+        "conformance_warnings.cc",
+        "conformance_warnings.h",
     ],
     deps = [
         "//client",

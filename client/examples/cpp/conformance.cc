@@ -16,6 +16,7 @@
 #include "client/client.h"
 #include "client/examples/cpp/conformance_endings.h"
 #include "client/examples/cpp/conformance_features.h"
+#include "client/examples/cpp/conformance_warnings.h"
 #include "client/worker.h"
 
 namespace {
@@ -102,6 +103,7 @@ int main(int argc, char** argv) {
   holdfast::Client client(*settings);
   if (role == "cycle") return Cycle(client);
   if (role == "drive") return holdfast::conformance::Drive(client, argv[3]);
+  if (role == "warn") return holdfast::conformance::ProvokeWarnings(client);
   if (role == "unique") {
     const auto job = client.EnqueueWithResult(argv[3], "", {.dedup_key = "key"});
     if (!job.ok()) return 1;

@@ -7,6 +7,7 @@ import subprocess
 
 from tests.clients import pages
 from tests.clients.cluster import Cluster
+from tests.harness.no_warnings import STRICT
 
 
 def build_and_run(
@@ -17,7 +18,8 @@ def build_and_run(
     script = pages.fenced(pages.section("cpp", heading), "sh")[0]
     pages.shell(script, folder, {**os.environ, **variables})
     with Cluster(holdfast, nodes=1) as cluster:
-        printed = subprocess.check_output([folder / program, cluster.endpoints], timeout=60)
+        printed = subprocess.check_output([folder / program, cluster.endpoints], timeout=60,
+                                          env={**os.environ, **STRICT})
         assert printed == b"to anna\n", printed
         assert cluster.ask("queue", "get", "mail")["counts"]["total_deleted"] == 1
     print(f"{heading}: passed", flush=True)

@@ -1,0 +1,78 @@
+// What one client does with warnings: it logs them on standard error, or has their calls rejected.
+//
+// Bounds: it logs each code once for each queue, for at most kWarnedQueuesMax queues of a code and
+// kWarnedCodesMax codes. At either limit, it says once that it shows no more.
+// Thread-safety: thread-safe.
+
+#ifndef HOLDFAST_CLIENT_CLIENT_WARNINGS_H_
+#define HOLDFAST_CLIENT_CLIENT_WARNINGS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "base/warnings/warning_kind.h"
+#include "grpcpp/grpcpp.h"
+#include "proto/holdfast/v1/job.pb.h"
+
+namespace holdfast {
+
+enum class WarningMode : uint8_t {
+  kWarn,   // the call succeeds, and the warning is logged
+  kError,  // the call fails with WARNING_REJECTED, and changes nothing
+};
+
+// Ignores spaces and case, and takes an empty text for "warn". INVALID_ARGUMENT names the choices.
+absl::StatusOr<WarningMode> ParseWarningMode(const std::string& text);
+
+class ClientWarnings {
+ public:
+  static constexpr size_t kWarnedQueuesMax = 100;
+  static constexpr size_t kWarnedCodesMax = 200;
+
+  // `silenced`: codes, separated by commas. They are neither logged nor rejected. An unset argument
+  // comes from HOLDFAST_WARNINGS or HOLDFAST_SILENCE_WARNINGS.
+  ClientWarnings(std::optional<WarningMode> mode, const std::optional<std::string>& silenced);
+
+  // INVALID_ARGUMENT: HOLDFAST_WARNINGS has a wrong value.
+  const absl::Status& status() const { return mode_.status(); }
+  bool rejects() const { return mode_.ok() && *mode_ == WarningMode::kError; }
+
+  // With kError, adds the header that lists the codes to reject. Call it before the call starts.
+  void AskToReject(grpc::ClientContext* context) const;
+  // Logs the warnings of a response, also those with unknown codes.
+  void Log(const google::protobuf::RepeatedPtrField<v1::CallWarning>& warnings);
+  // Logs a warning that the client has found itself. `detail`: whole sentences, or empty.
+  void Log(const WarningKind& kind, const std::string& queue, const std::string& detail);
+  // The same before a call is sent. If the warning is rejected, this logs nothing, and returns the
+  // error that a server would give.
+  absl::Status LogOrReject(const WarningKind& kind, const std::string& queue,
+                           const std::string& detail);
+
+ private:
+  bool Rejects(const WarningKind& kind) const;
+  void LogOnce(const v1::CallWarning& warning);
+  // Remembers the warning, and returns the line to log. Empty: none.
+  std::string Remember(const v1::CallWarning& warning);
+
+  const absl::StatusOr<WarningMode> mode_;
+  const std::set<std::string, std::less<>> silenced_;
+  std::string rejected_codes_;  // constant after the constructor
+
+  absl::Mutex mutex_;
+  // The queues by code. One queue above the limit means that the limit has been reported.
+  std::map<std::string, std::set<std::string>> logged_ ABSL_GUARDED_BY(mutex_);
+  bool has_dropped_code_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLIENT_CLIENT_WARNINGS_H_
