@@ -61,6 +61,7 @@ void JobFlags::Fill(v1::JobSpec* job) const {
   if (keep_finished.has_value()) *job->mutable_keep_finished() = ToProto(*keep_finished);
   job->set_group(group);
   job->set_dedup_key(dedup_key);
+  if (dedup_scope == "window") job->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
   if (dedup_scope == "waiting") job->set_dedup_scope(v1::DEDUP_SCOPE_WAITING);
   if (dedup_scope == "done") job->set_dedup_scope(v1::DEDUP_SCOPE_DONE);
   if (on_repeat == "replace") job->set_on_repeat(v1::ON_REPEAT_REPLACE);

@@ -26,7 +26,7 @@ struct JobFlags {
   std::optional<absl::Duration> keep_finished;
   std::string group;
   std::string dedup_key;
-  std::string dedup_scope = "window";
+  std::string dedup_scope;
   std::string on_repeat = "keep";
   // End of generated code.
 

@@ -92,8 +92,7 @@ std::string UnknownKeyText(const v1::JobKey& key) {
   }
   return absl::StrCat("queue ", ShellWord(key.queue()), " has no job with the dedup key ",
                       ShellWord(key.dedup_key()),
-                      ". The job may have ended, and a key works only while the queue remembers "
-                      "it. With --dedup-scope done, that is until the job is finished or buried");
+                      ". The job may have ended, or its --dedup-scope has freed the key");
 }
 
 void FailWithKey(CliContext* context, const v1::JobKey& key, const absl::Status& status) {

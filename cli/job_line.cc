@@ -102,7 +102,7 @@ absl::Status ReadLineField(const std::string& key, const nlohmann::json& value, 
     }
     job->set_dedup_scope(value == "waiting" ? v1::DEDUP_SCOPE_WAITING
                          : value == "done"  ? v1::DEDUP_SCOPE_DONE
-                                            : v1::DEDUP_SCOPE_UNSPECIFIED);
+                                            : v1::DEDUP_SCOPE_WINDOW);
   } else if (key == "on_repeat") {
     if (value != "keep" && value != "replace") return KeyMustBe(key, "keep or replace");
     job->set_on_repeat(value == "replace" ? v1::ON_REPEAT_REPLACE : v1::ON_REPEAT_UNSPECIFIED);

@@ -71,6 +71,8 @@ absl::StatusOr<DeclaredSchedule> ReadScheduleSection(const YamlNode& section,
   if (violation != nullptr) return FileErrorOf(*violation, section, keys);
   if (spec.start != LogDuration()) PlaceScheduleStart(LogDuration(), &spec);
 
+  // A key without a scope works at every feature level.
+  if (spec.job.dedup_scope == DedupScope::kNaming) spec.job.dedup_scope = DedupScope::kWindow;
   ScheduleView view;
   view.row.spec = EncodeScheduleSpec(spec);
   RETURN_IF_ERROR(

@@ -154,7 +154,7 @@ def flag_members(fields: Fields) -> list[str]:
     return each(flagged(fields), duration="std::optional<absl::Duration> {n};",
                 time="std::optional<absl::Time> {n};", count="std::optional<uint32_t> {n};",
                 flag="bool {n} = false;", text="std::string {n};",
-                choice='std::string {n} = "{word}";')
+                choice='std::string {n} = "{word}";', dedup_scope="std::string {n};")
 
 
 @region("cli/job_flags.cc", "enqueue flags")
@@ -169,13 +169,15 @@ def schedule_flags(fields: Fields) -> list[str]:
 
 @region("cli/job_flags.cc", "flag values")
 def flag_values(fields: Fields) -> list[str]:
+    """A choice's first word is left unset, except that no scope differs from the scope window."""
     return each(pick(flagged(fields), SIMPLE + " time"),
                 duration="if ({n}.has_value()) *job->mutable_{n}() = ToProto(*{n});",
                 run_at="if ({n}.has_value()) SetRunAt(*{n}, job);",
                 count="if ({n}.has_value()) job->set_{n}(*{n});",
                 flag="job->set_{n}({n});", text="job->set_{n}({n});") + [
         f'if ({field.name} == "{word}") job->set_{field.name}(v1::{field.name.upper()}_'
-        f"{word.upper()});" for field in flagged(fields) for word in field.words[1:]]
+        f"{word.upper()});" for field in flagged(fields)
+        for word in field.words[0 if field.name == "dedup_scope" else 1:]]
 
 
 @region("cli/job_line.cc", "line key names")

@@ -24,6 +24,19 @@ class KeysTest(unittest.TestCase):
     def add(self, *flags: object) -> int:
         return int(self.ask("enqueue", "q", "x", "--dedup-key", KEY, *flags)[0]["id"])
 
+    def test_the_scope_window_differs_from_no_scope(self) -> None:
+        self.cli("queue", "set", "q", "--dedup-window", "1ms")
+        self.cli("enqueue", "q", "x", "--dedup-key", "unscoped")
+        self.cli("enqueue", "q", "x", "--dedup-key", "flag", "--dedup-scope", "window")
+        self.cli("enqueue", "q", "--lines", "-", "--with-options",
+                 stdin='{"body": "x", "dedup_key": "line", "dedup_scope": "window"}')
+        # Once this job is ready, the windows have ended.
+        self.cli("enqueue", "q", "x", "--delay", "5ms")
+        for _ in range(4):
+            self.cli("reserve", "q", "--wait", "60s")
+        for key, code in ("unscoped", 0), ("flag", 3), ("line", 3):
+            self.cli("jobs", "show", "--queue", "q", "--dedup-key", key, codes=[code])
+
     def test_a_key_finds_the_job_until_the_queue_forgets_it(self) -> None:
         self.cli("enqueue", "q", "other", "--dedup-key", "other", "--priority", 2000)
         job = self.add("--dedup-scope", "done")
@@ -39,7 +52,7 @@ class KeysTest(unittest.TestCase):
                          f"{job} deleted\n")
         for command in READS + REMOVALS:
             done = self.cli(*command.split(), *NAMED, codes=[3 if command in READS else 1])
-            self.assertIn("only while the queue remembers it", done.stderr, command)
+            self.assertIn("has no job with the dedup key", done.stderr, command)
         self.assertEqual(self.ask("peek", "q")["body"], "other")
 
     def test_a_producer_cancels_by_key_and_finds_the_record(self) -> None:
