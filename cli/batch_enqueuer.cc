@@ -89,6 +89,7 @@ absl::Status BatchEnqueuer::RunStream(const Node& node) {
   heard_ = false;
   passing_refusal_ = absl::OkStatus();
   grpc::ClientContext context;
+  client_->warnings()->AskToReject(&context);
   const auto stream = node.holdfast()->EnqueueStream(&context);
   Send(stream.get());
   stream->WritesDone();
@@ -115,7 +116,7 @@ absl::Status BatchEnqueuer::RunStream(const Node& node) {
 void BatchEnqueuer::Send(Stream* stream) {
   while (passing_refusal_.ok()) {
     // A slow source may block until the request ids are forgotten, so leave nothing unanswered.
-    if (sent_ >= (source_is_slow_ ? 1 : window_)) {
+    if (sent_ >= (source_is_slow_ || client_->warnings()->rejects() ? 1 : window_)) {
       if (!Receive(stream)) return;
       continue;
     }
@@ -146,6 +147,7 @@ bool BatchEnqueuer::Receive(Stream* stream) {
   if (!stream->Read(&response)) return false;
   heard_ = true;
   for (const v1::EnqueueAcknowledgement& acknowledgement : response.acknowledgements()) {
+    client_->warnings()->Log(acknowledgement.warnings());
     Take(acknowledgement);
   }
   progress_();

@@ -3,7 +3,8 @@
 // Each message has a request id, so that after a broken connection what was not acknowledged is
 // sent again, to the next node if there is one, without a job being added twice. A new stream
 // starts with one message in flight, so it makes progress even if a proxy resets every stream
-// after a number of bytes.
+// after a number of bytes. If warnings are rejected, only one message is ever in flight, so that
+// no later job passes a rejected one.
 //
 // Thread-safety: thread-compatible.
 

@@ -3,6 +3,8 @@
 #include <cstdio>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
 #include "base/printable.h"
 #include "cli/typed_time.h"
 #include "client/endpoint_list.h"
@@ -43,6 +45,18 @@ void CliContext::AddFlags(CLI::App* app) {
         const auto parsed = ParseDuration(text);
         return parsed.ok() ? std::string() : std::string(parsed.status().message());
       });
+  app->add_option("--warnings", warnings_,
+                  "What a warning does: warn, or error to reject its call, for tests and scripts")
+      ->envname("HOLDFAST_WARNINGS")
+      ->capture_default_str()
+      ->check([](const std::string& text) {
+        return std::string(ParseWarningMode(text).status().message());
+      });
+  app->add_option("--silence-warnings", silenced_warnings_,
+                  "Codes of warnings to neither show nor reject, separated by commas")
+      ->envname("HOLDFAST_SILENCE_WARNINGS")
+      ->type_name("CODES")
+      ->join();
   credentials_.AddTo(app);
 }
 
@@ -57,6 +71,8 @@ Client& CliContext::client() {
     options.endpoint = endpoint_;
     options.timeout = *ParseDuration(timeout_);
     options.follow_leaders = false;  // a short command would open a second connection for nothing
+    options.warnings = *ParseWarningMode(warnings_);
+    options.silence_warnings = silenced_warnings_;
     options.on_notice = [](const std::string& text) {
       std::fprintf(stderr, "holdfast: %s\n", Printable(text).c_str());
     };
@@ -71,6 +87,25 @@ Client& CliContext::client() {
     client_ = std::make_unique<Client>(options);
   }
   return *client_;
+}
+
+void CliContext::NeverRejectWarnings() {
+  CHECK(client_ == nullptr);
+  warnings_ = "warn";
+}
+
+std::unique_ptr<ClientWarnings> CliContext::TakeOverWarnings(const std::string& codes) {
+  CHECK(client_ == nullptr);
+  auto own = std::make_unique<ClientWarnings>(*ParseWarningMode(warnings_), silenced_warnings_);
+  absl::StrAppend(&silenced_warnings_, ",", codes);
+  return own;
+}
+
+bool CliContext::Warn(const WarningKind& kind, const std::string& queue,
+                      const std::string& detail) {
+  const absl::Status status = client().warnings()->LogOrReject(kind, queue, detail);
+  if (!status.ok()) Fail(status);
+  return status.ok();
 }
 
 void CliContext::Fail(const absl::Status& status) {

@@ -37,6 +37,14 @@ class CliContext {
   bool json() const { return format_ == "json"; }
   // If the credentials cannot be read, this reports a misuse, and every call fails without output.
   Client& client();
+  // Only logs warnings, for a command that must not stop halfway. REQUIRES: no call of client()
+  // yet.
+  void NeverRejectWarnings();
+  // For a command that finds the warnings with `codes` itself: client() ignores them, and the
+  // result treats them as the user has asked. REQUIRES: no call of client() yet.
+  std::unique_ptr<ClientWarnings> TakeOverWarnings(const std::string& codes);
+  // Shows a warning about a call that is not sent yet. False, after Fail, if the user rejects it.
+  bool Warn(const WarningKind& kind, const std::string& queue, const std::string& detail);
 
   // The process will end with it. The first one that is not 0 stays.
   void SetExit(int code) {
@@ -79,6 +87,8 @@ class CliContext {
   std::string endpoint_ = "127.0.0.1:7400";
   std::string format_ = "text";
   std::string timeout_ = "15s";
+  std::string warnings_ = "warn";
+  std::string silenced_warnings_;
   CredentialFlags credentials_;
   bool credentials_unusable_ = false;
   std::unique_ptr<Client> client_;

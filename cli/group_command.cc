@@ -23,9 +23,6 @@
 namespace holdfast {
 namespace {
 
-// A page examines 10,000 groups.
-constexpr int kGroupPagesBeforeMoveMax = 10;
-
 struct GroupListArguments {
   std::string queue = {};
   std::string name = {};
@@ -180,55 +177,6 @@ bool CheckGroupFilter(CliContext* context, const std::string& queue, const v1::J
   }
   context->Fail(absl::IsUnimplemented(status) ? NodeLacks("groups") : status);
   return false;
-}
-
-void WarnOfGroupsLeftBehind(Client* client, const std::string& queue, const v1::JobFilter& filter) {
-  v1::ListGroupsRequest request;
-  request.set_queue(queue);
-  request.set_name(filter.group());
-  request.set_only_waiting(true);
-  request.set_page_size(1000);
-  for (int pages = 0; pages < kGroupPagesBeforeMoveMax; ++pages) {
-    const auto page = client->Call(&v1::Holdfast::Stub::ListGroups, request);
-    if (!page.ok()) return;
-    for (const v1::JobGroup& group : page->groups()) {
-      // A pause hides the other reasons.
-      if (group.wait() == v1::GROUP_WAIT_PAUSED && group.buried() + group.delayed() > 0) {
-        std::fprintf(stderr,
-                     "holdfast: warning: the paused group %s has delayed or buried jobs, which "
-                     "this move leaves behind. To keep the order, first move those\n",
-                     ShellWord(group.name()).c_str());
-        return;
-      }
-      if (group.wait() != v1::GROUP_WAIT_RETRY && group.wait() != v1::GROUP_WAIT_BURIED) continue;
-      const bool is_retry = group.wait() == v1::GROUP_WAIT_RETRY;
-      const std::string text = absl::StrCat(
-          "group ", ShellWord(group.name()), " waits for ",
-          is_retry ? "the retry of job " : "the buried job ", group.holding_job_id(),
-          ", which this move leaves behind. Jobs of the group that are moved can run before it. To "
-          "keep the order, first move the jobs with --state ",
-          is_retry ? "delayed" : "buried");
-      std::fprintf(stderr, "holdfast: warning: %s\n", text.c_str());
-      return;
-    }
-    if (page->next_page_token().empty()) return;
-    request.set_page_token(page->next_page_token());
-  }
-}
-
-std::string GroupStopWarning(const v1::UpdateQueueRequest& update, const v1::Queue& result) {
-  const auto is_involved = [](const std::string& path) {
-    return path == "group_failure" || path == "dead_letter_queue";
-  };
-  const auto& paths = update.update_mask().paths();
-  if (result.group_failure() != v1::GROUP_FAILURE_STOP || result.dead_letter_queue().empty() ||
-      std::none_of(paths.begin(), paths.end(), is_involved)) {
-    return "";
-  }
-  return absl::StrCat(
-      "warning: --group-failure stop has no effect on jobs that become dead letters. They leave "
-      "queue ",
-      result.name(), " for ", result.dead_letter_queue(), ", and their groups go on");
 }
 
 }  // namespace holdfast

@@ -1,5 +1,4 @@
-// `holdfast queue groups`, the warnings about a group's order, and the checks that keep an option
-// from reaching a node that ignores it.
+// `holdfast queue groups`, and the checks that keep an option from reaching a node that ignores it.
 
 #ifndef HOLDFAST_CLI_GROUP_COMMAND_H_
 #define HOLDFAST_CLI_GROUP_COMMAND_H_
@@ -33,13 +32,6 @@ const char* NewerOptionOf(const v1::JobSpec& job);
 // group or `suspended`, and so select every job. It also gives a hint if group=ID seems to name a
 // job's group.
 bool CheckGroupFilter(CliContext* context, const std::string& queue, const v1::JobFilter& filter);
-
-// Call this before ready jobs are moved. It warns if one of their groups waits for a retry or a
-// buried job, which stays in the queue. Examines at most 100,000 groups, and ignores errors.
-void WarnOfGroupsLeftBehind(Client* client, const std::string& queue, const v1::JobFilter& filter);
-// A warning if the update combines --group-failure stop with a dead letter queue; otherwise "".
-// `result`: the queue after the update.
-std::string GroupStopWarning(const v1::UpdateQueueRequest& update, const v1::Queue& result);
 
 }  // namespace holdfast
 

@@ -13,7 +13,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
+#include "base/warnings/warning_table.h"
 #include "cli/group_output.h"
+#include "cli/limit_words.h"
 #include "cli/values.h"
 #include "queue/model/queue_options.h"
 
@@ -23,6 +25,7 @@ namespace {
 struct OverrideArguments {
   v1::UpdateGroupRequest request;  // has the names, and the limits that were given
   std::optional<uint32_t> burst;
+  std::string zero_flag;  // a flag that was given as 0
 };
 
 bool IsOverrideWord(const std::string& text, const char* word) {
@@ -97,6 +100,11 @@ void RunGroupSet(CliContext* context, OverrideArguments arguments) {
     return context->Misuse(
         absl::InvalidArgumentError("queue group set needs --max-reserved, --max-rate or --burst"));
   }
+  if (!arguments.zero_flag.empty()) {
+    const std::string detail = absl::StrCat(arguments.zero_flag, " 0 removes the limit of group ",
+                                            ShellWord(arguments.request.group()), ".");
+    if (!context->Warn(kWarnZeroIsUnlimited, arguments.request.queue(), detail)) return;
+  }
   SendGroupUpdate(context, arguments.request);
 }
 
@@ -119,10 +127,11 @@ void RunGroupPause(CliContext* context, OverrideArguments arguments) {
 
 CLI::Option* AddOverrideFlag(CLI::App* command, const char* flag, const char* path,
                              absl::Status (*parse)(const std::string&, v1::GroupOverrides*),
-                             v1::UpdateGroupRequest* request) {
-  const auto store = [path, parse, request](const std::string& text) {
-    parse(text, request->mutable_overrides()).IgnoreError();
-    request->mutable_update_mask()->add_paths(path);
+                             OverrideArguments* arguments) {
+  const auto store = [flag, path, parse, arguments](const std::string& text) {
+    parse(text, arguments->request.mutable_overrides()).IgnoreError();
+    arguments->request.mutable_update_mask()->add_paths(path);
+    if (IsZeroLimit(text)) arguments->zero_flag = flag;
   };
   return command->add_option_function<std::string>(flag, store)
       ->check([parse](const std::string& text) {
@@ -135,7 +144,8 @@ CLI::Option* AddOverrideFlag(CLI::App* command, const char* flag, const char* pa
 
 absl::Status ParseReservedOverride(const std::string& text, v1::GroupOverrides* overrides) {
   if (IsOverrideWord(text, "inherit")) return absl::OkStatus();
-  const absl::StatusOr<uint64_t> number = ParseNumber(IsOverrideWord(text, "none") ? "0" : text);
+  const bool is_unlimited = IsOverrideWord(text, "none") || IsUnlimitedWord(text);
+  const absl::StatusOr<uint64_t> number = ParseNumber(is_unlimited ? "0" : text);
   if (!number.ok()) return WrongOverrideValue(number.status());
   overrides->set_max_reserved(*number);
   return absl::OkStatus();
@@ -167,14 +177,14 @@ void AddOverrideCommands(CLI::App* queue, CliContext* context) {
   CLI::App* const set =
       add("set", "Gives a group its own limits, which replace the queue's limits for groups",
           RunGroupSet);
-  AddOverrideFlag(set, "--max-reserved", "max_reserved", ParseReservedOverride, request)
+  AddOverrideFlag(set, "--max-reserved", "max_reserved", ParseReservedOverride, arguments.get())
       ->description(
-          "Maximum number of reserved jobs; 0 or none: no limit; inherit: the queue's "
+          "Maximum number of reserved jobs, or unlimited; inherit: the queue's "
           "--group-max-reserved")
       ->type_name("N");
-  AddOverrideFlag(set, "--max-rate", "max_rate", ParseRateOverride, request)
+  AddOverrideFlag(set, "--max-rate", "max_rate", ParseRateOverride, arguments.get())
       ->description(
-          "Maximum rate of hand-outs, e.g. 100/s or 500/h; none: no limit; inherit: the queue's "
+          "Maximum rate of hand-outs, e.g. 100/s or 500/h, or unlimited; inherit: the queue's "
           "--group-max-rate")
       ->type_name("RATE");
   set->add_option("--burst", arguments->burst,

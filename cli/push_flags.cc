@@ -242,7 +242,6 @@ absl::Status PushFlags::MergeSubscribers(const push::v1::GetPushResponse& curren
         *subscriber.mutable_match() = old->match();
         continue;
       }
-      if (private_host_.empty()) private_host_ = PrivateHostOf(subscriber.url());
       for (const push::v1::Subscriber& old : current.settings().subscribers()) {
         if (old.name() == subscriber.name()) *subscriber.mutable_match() = old.match();
       }
@@ -319,7 +318,6 @@ bool PushFlags::Apply(CliContext* context) {
     const std::string& newest = each.secrets(0).secret();
     if (!known_secrets_.contains(newest)) new_secrets_[each.name()] = newest;
   }
-  WarnOfPrivateHost(private_host_);
   return true;
 }
 

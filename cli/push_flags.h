@@ -71,7 +71,6 @@ class PushFlags {
   push::v1::UpdatePushRequest request_;
   std::set<std::string> known_secrets_;             // those that the subscribers had before
   std::map<std::string, std::string> new_secrets_;  // by subscriber; "": the queue's
-  std::string private_host_;  // of a new subscriber that only --push-allow makes reachable
 };
 
 }  // namespace holdfast

@@ -11,11 +11,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/printable.h"
+#include "base/warnings/warning_table.h"
 #include "cli/confirmation.h"
 #include "cli/context.h"
 #include "cli/group_command.h"
 #include "cli/job_output.h"
 #include "cli/label_flags.h"
+#include "cli/limit_words.h"
 #include "cli/override_commands.h"
 #include "cli/push_flags.h"
 #include "cli/push_output.h"
@@ -47,6 +49,7 @@ struct QueueArguments {
 // What is to change of a retry policy; the rest stays.
 struct RetryChanges {
   std::optional<uint32_t> max_attempts;
+  bool says_unlimited = false;  // the user wrote the word, not 0
   std::optional<absl::Duration> backoff_min;
   std::optional<absl::Duration> backoff_max;
   std::optional<uint32_t> multiplier;
@@ -76,6 +79,7 @@ struct QueueChanges {
   bool default_retry = false;
   std::list<RateChanges> rates;  // a list, because the flags point into it
   bool group_ordered = false;
+  bool retroactive_ttl = false;
   LabelFlags labels;
   uint64_t expected_revision = 0;
 };
@@ -218,6 +222,7 @@ v1::UpdateQueueRequest ToRequest(const QueueChanges& changes) {
   v1::UpdateQueueRequest request;
   request.mutable_queue()->set_name(changes.queue);
   request.set_expected_revision(changes.expected_revision);
+  request.set_retroactive_ttl(changes.retroactive_ttl);
   for (const auto& set : changes.setters) set(&request);
   return request;
 }
@@ -235,10 +240,17 @@ void Apply(const RetryChanges& changes, v1::RetryPolicy* retry) {
   }
 }
 
+// False after a complaint.
+bool CheckZeroAttempts(CliContext* context, const RetryChanges& changes, const std::string& queue) {
+  if (changes.max_attempts != 0U || changes.says_unlimited) return true;
+  return context->Warn(kWarnZeroIsUnlimited, queue, "--max-attempts 0 retries a job forever.");
+}
+
 // A retry policy is set as a whole: what is not named is taken from the one that the queue follows.
 // False after a complaint.
 bool AddRetryPolicy(CliContext* context, const QueueChanges& changes,
                     v1::UpdateQueueRequest* request) {
+  if (!CheckZeroAttempts(context, changes.retry, changes.queue)) return false;
   v1::GetQueueRequest get;
   get.set_name(changes.queue);
   const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, get);
@@ -334,6 +346,7 @@ void Defaults(CliContext* context, const RetryChanges& changes) {
       context->Call(&v1::Holdfast::Stub::GetQueueDefaults, v1::GetQueueDefaultsRequest());
   if (!defaults.has_value()) return;
   if (!changes.any()) return PrintDefaults(context, *defaults);
+  if (!CheckZeroAttempts(context, changes, "")) return;
   v1::UpdateQueueDefaultsRequest request;
   *request.mutable_retry_policy() = defaults->retry_policy();
   Apply(changes, request.mutable_retry_policy());
@@ -406,9 +419,6 @@ void SetQueue(CliContext* context, const QueueChanges& changes, PushFlags* push)
       StoreQueueChanges(context, request, changes.labels, push);
   if (!response.has_value()) return;
   PrintChangedQueue(context, *response, *push);
-  if (const std::string warning = GroupStopWarning(request, *response); !warning.empty()) {
-    std::fprintf(stderr, "holdfast: %s\n", Printable(warning).c_str());
-  }
   const auto& paths = request.update_mask().paths();
   const bool limits_history = std::any_of(paths.begin(), paths.end(), [](const std::string& path) {
     return path.starts_with("keep_finished_max");
@@ -433,8 +443,14 @@ void AddSize(CLI::App* app, const std::string& flag, std::optional<uint64_t>* va
 }
 
 void AddRetryOptions(CLI::App* command, RetryChanges* changes) {
-  command->add_option("--max-attempts", changes->max_attempts,
-                      "Failures after which a job is buried; 0: never");
+  command
+      ->add_option("--max-attempts", changes->max_attempts,
+                   "Failures after which a job is buried, or unlimited")
+      ->transform([changes](const std::string& text) -> std::string {
+        if (!IsUnlimitedWord(text)) return text;
+        changes->says_unlimited = true;
+        return "0";
+      });
   AddDuration(command, "--backoff-min", &changes->backoff_min, "Wait after the first failure");
   AddDuration(command, "--backoff-max", &changes->backoff_max,
               "Longest wait; default: 1h if --backoff-min is set");
@@ -574,6 +590,10 @@ void AddQueueSet(CLI::App* queue, CliContext* context) {
   command->add_flag(
       "--group-ordered", changes->group_ordered,
       "Keep each group in order; short for --group-max-reserved 1 --group-failure wait");
+  command
+      ->add_flag("--retroactive-ttl", changes->retroactive_ttl,
+                 "Apply --ttl to the waiting jobs too, counted from their enqueue")
+      ->needs("--ttl");
   AddExpectedRevision(command, &changes->expected_revision);
   auto push = std::make_shared<PushFlags>();
   push->AddTo(command);

@@ -5,6 +5,7 @@
 #include "base/input_file.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
+#include "base/warnings/warning_table.h"
 #include "cli/context.h"
 #include "cli/follow_ups.h"
 #include "cli/group_command.h"
@@ -60,7 +61,8 @@ CLI::Option* AddTextThatMayBeEmpty(CLI::App* command, const std::string& flag,
 }
 
 // REQUIRES: --result was given.
-absl::StatusOr<v1::WorkResult> ReadResultFlags(const SettleArguments& arguments) {
+absl::StatusOr<v1::WorkResult> ReadResultFlags(CliContext* context,
+                                               const SettleArguments& arguments) {
   if (arguments.leases.size() > 1) return absl::InvalidArgumentError("--result takes one lease");
   if (arguments.result.value == "-" && arguments.follow_ups_file == "-") {
     return absl::InvalidArgumentError("--result and --follow-ups cannot both read standard input");
@@ -68,7 +70,8 @@ absl::StatusOr<v1::WorkResult> ReadResultFlags(const SettleArguments& arguments)
   ASSIGN_OR_RETURN(const v1::WorkResult given, arguments.result.Read());
   v1::WorkResult result = MakeResult(given.value(), given.format());
   if (result.format() == v1::RESULT_FORMAT_LOST) {
-    std::fprintf(stderr, "holdfast: warning: %s, so it is lost\n", result.value().c_str());
+    context->client().warnings()->Log(kWarnResultLost, "",
+                                      absl::StrCat("With --result, ", result.value(), "."));
   }
   return result;
 }
@@ -129,7 +132,7 @@ void Delete(CliContext* context, const SettleArguments& arguments) {
   request.set_allow_late(arguments.allow_late);
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.result.value.has_value()) {
-    absl::StatusOr<v1::WorkResult> result = ReadResultFlags(arguments);
+    absl::StatusOr<v1::WorkResult> result = ReadResultFlags(context, arguments);
     if (!result.ok()) return context->Misuse(result.status());
     *request.add_results() = *std::move(result);
   }
@@ -183,7 +186,8 @@ void Bury(CliContext* context, const SettleArguments& arguments) {
   if (response.has_value()) PrintSettled(context, arguments, *response, "buried");
 }
 
-absl::StatusOr<v1::CompleteRequest> CompleteRequestOf(const SettleArguments& arguments) {
+absl::StatusOr<v1::CompleteRequest> CompleteRequestOf(CliContext* context,
+                                                      const SettleArguments& arguments) {
   v1::CompleteRequest request;
   ASSIGN_OR_RETURN(*request.mutable_lease(), ParseLease(arguments.leases.front()));
   if (arguments.fail) request.set_mode(v1::COMPLETE_MODE_FAIL);
@@ -198,7 +202,7 @@ absl::StatusOr<v1::CompleteRequest> CompleteRequestOf(const SettleArguments& arg
     return absl::InvalidArgumentError("--error and its related flags need --fail or --bury");
   }
   if (arguments.result.value.has_value()) {
-    ASSIGN_OR_RETURN(*request.mutable_result(), ReadResultFlags(arguments));
+    ASSIGN_OR_RETURN(*request.mutable_result(), ReadResultFlags(context, arguments));
   }
   for (v1::FollowUp follow_up : arguments.follow_ups) {
     follow_up.set_join_batch(arguments.join_batch);
@@ -216,7 +220,7 @@ absl::StatusOr<v1::CompleteRequest> CompleteRequestOf(const SettleArguments& arg
 }
 
 void RunComplete(CliContext* context, const SettleArguments& arguments) {
-  const absl::StatusOr<v1::CompleteRequest> request = CompleteRequestOf(arguments);
+  const absl::StatusOr<v1::CompleteRequest> request = CompleteRequestOf(context, arguments);
   if (!request.ok()) return context->Misuse(request.status());
   const auto response = context->Call(&v1::Holdfast::Stub::Complete, *request);
   if (response.has_value()) PrintSettled(context, arguments, *response, "completed");

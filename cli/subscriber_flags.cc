@@ -1,9 +1,7 @@
 #include "cli/subscriber_flags.h"
 
 #include <cstddef>
-#include <cstdio>
 #include <iterator>
-#include <optional>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -14,7 +12,6 @@
 #include "base/utf8.h"
 #include "cli/credential_flags.h"
 #include "queue/model/command.h"
-#include "server/config/push_allow.h"
 #include "server/net/http_client/push_url.h"
 #include "server/services/push/http/push_header_rules.h"
 
@@ -117,23 +114,6 @@ void SetSubscriberHeader(const PushHeaderFlag& header, push::v1::Subscriber* sub
         absl::EqualsIgnoreCase(each->first, header.first) ? headers.erase(each) : std::next(each);
   }
   if (!header.second.empty()) headers[header.first] = header.second;
-}
-
-std::string PrivateHostOf(const std::string& text) {
-  const absl::StatusOr<PushUrl> url = ParsePushUrl(text);
-  if (!url.ok()) return "";
-  const std::optional<PushAddress> address = PushAddress::Parse(url->host);
-  const bool is_private = address.has_value() ? !PushAllowList().Check(*address, url->port).ok()
-                                              : url->host == "localhost";
-  return is_private ? url->authority : "";
-}
-
-void WarnOfPrivateHost(const std::string& host) {
-  if (host.empty()) return;
-  std::fprintf(stderr,
-               "holdfast: %s is not a public address, so nodes push there only if their "
-               "--push-allow lists it\n",
-               host.c_str());
 }
 
 }  // namespace holdfast

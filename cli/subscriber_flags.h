@@ -39,11 +39,6 @@ absl::Status AddPushHeaderFlag(const char* flag, const std::string& text,
 // An empty value removes the header.
 void SetSubscriberHeader(const PushHeaderFlag& header, push::v1::Subscriber* subscriber);
 
-// HOST[:PORT] if it is plain without DNS that a node refuses the URL by default. Otherwise empty.
-std::string PrivateHostOf(const std::string& text);
-// Takes a result of PrivateHostOf, and does nothing if that is empty.
-void WarnOfPrivateHost(const std::string& host);
-
 }  // namespace holdfast
 
 #endif  // HOLDFAST_CLI_SUBSCRIBER_FLAGS_H_

@@ -205,8 +205,8 @@ bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1
   const bool asks = !arguments.yes && arguments.jobs.empty() && isatty(STDIN_FILENO) != 0;
   if (!asks && !arguments.dry_run) return true;
   // The bound keeps the task from changing a job that was not counted.
-  const std::optional<uint64_t> jobs =
-      CountMatchingJobs(context, spec->queue(), spec->state(), spec->mutable_filter());
+  const std::optional<uint64_t> jobs = CountMatchingJobs(context, spec->queue(), spec->state(),
+                                                         spec->mutable_filter(), spec->action());
   if (!jobs.has_value()) return false;
   const std::string text = absl::StrCat(TaskActionWord(*spec), spec->to_origin() ? " up to " : " ",
                                         *jobs, " ", TaskObjectText(*spec));
@@ -241,9 +241,6 @@ void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
         CheckNodeKnows("--as-new, --exclusive and --strict", &context->client());
     if (!known.ok()) return context->Fail(known);
   }
-  if (arguments.action == BulkAction::kMove && spec->state() == v1::JOB_STATE_READY) {
-    WarnOfGroupsLeftBehind(&context->client(), spec->queue(), spec->filter());
-  }
   if (!ConfirmTask(context, arguments, &*spec)) return;
   manage::v1::StartTaskRequest request;
   *request.mutable_spec() = *std::move(spec);
@@ -259,8 +256,10 @@ void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
 }  // namespace
 
 std::optional<uint64_t> CountMatchingJobs(CliContext* context, const std::string& queue,
-                                          v1::JobState state, v1::JobFilter* filter) {
+                                          v1::JobState state, v1::JobFilter* filter,
+                                          manage::v1::TaskAction action) {
   manage::v1::CountJobsRequest request;
+  request.set_action(action);
   request.set_queue(queue);
   request.set_state(state);
   uint64_t jobs = 0;

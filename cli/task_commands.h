@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cli/context.h"
+#include "proto/holdfast/manage/v1/manage.pb.h"
 
 namespace holdfast {
 
@@ -19,9 +20,11 @@ enum class BulkAction : uint8_t { kRetry, kMove, kDelete };
 std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, BulkAction action);
 // Adds --match, and its short forms --group NAME and --batch NAME.
 void AddMatchOption(CLI::App* command, std::vector<std::string>* matches);
-// Also sets the filter's bound. nullopt after a complaint.
-std::optional<uint64_t> CountMatchingJobs(CliContext* context, const std::string& queue,
-                                          v1::JobState state, v1::JobFilter* filter);
+// Also sets the filter's bound, and shows the warnings that a task with `action` would get. nullopt
+// after a complaint.
+std::optional<uint64_t> CountMatchingJobs(
+    CliContext* context, const std::string& queue, v1::JobState state, v1::JobFilter* filter,
+    manage::v1::TaskAction action = manage::v1::TASK_ACTION_UNSPECIFIED);
 void AddTaskCommands(CLI::App* app, CliContext* context);
 
 template <class Response, class Request>

@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/printable.h"
 #include "base/utf8.h"
+#include "cli/limit_words.h"
 
 namespace holdfast {
 namespace {
@@ -185,7 +186,7 @@ absl::StatusOr<double> ParseProgressFraction(const std::string& text) {
 absl::StatusOr<v1::RateLimit> ParseRateLimit(const std::string& text) {
   const std::string plain = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
   v1::RateLimit rate;
-  if (plain == "0" || plain == "none") return rate;
+  if (plain == "0" || plain == "none" || IsUnlimitedWord(plain)) return rate;
   const size_t slash = plain.find('/');
   uint32_t jobs = 0;
   if (slash != std::string::npos && absl::SimpleAtoi(plain.substr(0, slash), &jobs) && jobs > 0) {

@@ -16,6 +16,7 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/utf8.h"
+#include "base/warnings/warning_table.h"
 #include "cli/child_process.h"
 #include "cli/context.h"
 #include "cli/follow_ups.h"
@@ -172,13 +173,11 @@ void WarnOfNoFollowUpFile() {
                "is empty and commands cannot add follow-ups. Set TMPDIR to a writable folder\n");
 }
 
-void WarnOfChildren(const v1::Job& job) {
-  static std::atomic<bool> warned{false};
-  if (warned.exchange(true)) return;
-  std::fprintf(stderr,
-               "holdfast work: the command of job %llu exited while its children still ran. "
-               "If they do part of the work, add --wait-for-children\n",
-               static_cast<unsigned long long>(job.id()));
+void WarnOfChildren(const v1::Job& job, Client* client) {
+  client->warnings()->Log(kWarnWorkLeftRunning, job.queue(),
+                          absl::StrCat("The command of job ", job.id(),
+                                       " exited while its children still ran. If they do part of "
+                                       "the work, add --wait-for-children."));
 }
 
 Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, RecentBackoffs* backoffs,
@@ -229,10 +228,10 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBacko
     }
     return Verdict::Snooze();
   }
-  if (result->left_running && !arguments.quiet) WarnOfChildren(job);
   // A command that traps SIGTERM may exit with 0 in the middle of its work.
   const bool interrupted = result->killed || item.timed_out();
   if (!interrupted && result->exit_code == 0 && result->signal == 0) {
+    if (result->left_running && !arguments.quiet) WarnOfChildren(job, &context->client());
     // The work is done, so failing the job would only repeat it.
     if (result->output_error != 0) WarnOfLostOutput(job, result->output_error);
     Verdict verdict = DoneWithFollowUps(job, follow_ups, backoffs, context);

@@ -7,9 +7,11 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -18,6 +20,7 @@
 #include "base/utf8.h"
 #include "cli/apply/apply_checks.h"
 #include "cli/apply/apply_plan.h"
+#include "cli/apply/apply_review.h"
 #include "cli/apply/export_notes.h"
 #include "cli/apply/setup_files.h"
 #include "cli/apply/stored_setup.h"
@@ -29,6 +32,7 @@ namespace {
 struct ApplyArguments {
   std::vector<std::string> files;
   bool dry_run = false;
+  bool retroactive_ttl = false;
   PruneOptions pruning;
 };
 
@@ -141,15 +145,35 @@ void RunApplyPlan(CliContext* context, const ApplyPlan& plan, const ApplyArgumen
   }
 }
 
+// False after a complaint for each warning that the user rejects.
+bool ShowApplyWarnings(CliContext* context, const ApplyPlan& plan, ClientWarnings* warnings) {
+  std::set<std::pair<const WarningKind*, std::string>> seen;
+  for (const ApplyWarning& each : plan.warnings) {
+    if (!seen.emplace(each.kind, each.queue).second) continue;
+    const absl::Status status = warnings->LogOrReject(*each.kind, each.queue, each.detail);
+    if (!status.ok()) context->Fail(status);
+  }
+  // Only the node knows where it may push. The step itself reports any other error.
+  for (const ApplyStep& step : plan.steps) {
+    if (!warnings->rejects() || step.rehearse == nullptr) continue;
+    const absl::Status status = step.rehearse(&context->client());
+    if (IsRejectedWarning(status)) context->Fail(AtFilePlace(step.place, status));
+  }
+  return context->exit_code() == kExitOk;
+}
+
 void RunApplyCommand(CliContext* context, const ApplyArguments& arguments) {
   const absl::StatusOr<std::vector<YamlNode>> queues = ReadSetupFiles(arguments.files);
   if (!queues.ok()) return context->Misuse(queues.status());
+  const auto warnings = context->TakeOverWarnings(ReviewedWarningCodes());
   Client* const client = &context->client();
   if (context->exit_code() != kExitOk) return;
-  const absl::StatusOr<ApplyPlan> plan = PlanApply(*queues, arguments.pruning, client);
+  const TtlReach ttl = arguments.retroactive_ttl ? TtlReach::kAllJobs : TtlReach::kLaterJobs;
+  const absl::StatusOr<ApplyPlan> plan = PlanApply(*queues, arguments.pruning, ttl, client);
   const absl::Status status = plan.ok() ? CheckApplyPlan(*plan, client) : plan.status();
   if (absl::IsInvalidArgument(status)) return context->Misuse(status);
   if (!status.ok()) return context->Fail(status);
+  if (!ShowApplyWarnings(context, *plan, warnings.get())) return;
   for (const ApplyStep& step : plan->keeps) {
     const absl::Status kept = arguments.dry_run ? absl::OkStatus() : RunApplyStep(step, client);
     if (!kept.ok()) return context->Fail(kept);
@@ -206,6 +230,8 @@ void AddApplyCommands(CLI::App* app, CliContext* context) {
       ->type_name("FILE")
       ->required();
   command->add_flag("--dry-run", arguments->dry_run, "Show the changes without making them");
+  command->add_flag("--retroactive-ttl", arguments->retroactive_ttl,
+                    "Apply a changed ttl to the waiting jobs too, counted from their enqueue");
   CLI::Option* const prune =
       command->add_flag("--prune", arguments->pruning.prune,
                         "Delete the undeclared schedules, push settings "

@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status_macros.h"
 #include "cli/apply/apply_checks.h"
+#include "cli/apply/apply_review.h"
 #include "cli/apply/group_section.h"
 #include "cli/apply/push_section.h"
 #include "cli/apply/queue_section.h"
@@ -42,8 +43,8 @@ std::string DroppedSubscriberNames(const push::v1::GetPushResponse& stored,
 
 class ApplyPlanner {
  public:
-  ApplyPlanner(PruneOptions options, Client* client)
-      : options_(std::move(options)), client_(client) {}
+  ApplyPlanner(PruneOptions options, TtlReach ttl, Client* client)
+      : options_(std::move(options)), ttl_(ttl), client_(client), review_(client) {}
 
   absl::StatusOr<ApplyPlan> Plan(const std::vector<YamlNode>& queues) {
     ASSIGN_OR_RETURN(node_, client_->GetNodeInfo());
@@ -60,6 +61,9 @@ class ApplyPlanner {
     }
     RETURN_IF_ERROR(CheckPruning("schedules and push settings", settings_));
     RETURN_IF_ERROR(CheckPruning("overrides of groups", groups_));
+    RETURN_IF_ERROR(CheckRetroactiveTtl());
+    for (const auto& [queue, names] : undeclared_) review_.AddKeptSchedules(queue, names);
+    plan_.warnings = review_.Finish();
     const auto rank = [this](const ApplyStep& step) {
       const bool makes_room = step.kind == Kind::kGroup && crowded_.contains(step.queue);
       return std::pair(step.action == Action::kDelete && !makes_room, step.kind);
@@ -86,14 +90,29 @@ class ApplyPlanner {
         tally.declared, "), so nothing was changed. If the file is complete, add --force"));
   }
 
-  // Adds the step unless it changes nothing. A section is null where the thing does not exist.
-  void Add(const YamlNode& before, ApplyStep step, const YamlNode& after) {
+  absl::Status CheckRetroactiveTtl() {
+    if (retimes_) {
+      return CheckNodeKnowsField("holdfast.v1.UpdateQueueRequest.retroactive_ttl",
+                                 "--retroactive-ttl", client_);
+    }
+    if (ttl_ == TtlReach::kAllJobs) {
+      plan_.notes.emplace_back(
+          "the file changes no ttl, so --retroactive-ttl does nothing. For an earlier change, run "
+          "holdfast queue set QUEUE --ttl TTL --retroactive-ttl");
+    }
+    return absl::OkStatus();
+  }
+
+  // Adds the step, or returns false if it changes nothing. A section is null where the thing does
+  // not exist.
+  bool Add(const YamlNode& before, ApplyStep step, const YamlNode& after) {
     if (before.kind == YamlNode::Kind::kNull) step.action = Action::kCreate;
     if (after.kind == YamlNode::Kind::kNull) step.action = Action::kDelete;
     step.differences = DiffSections(before, after);
     if (step.action == Action::kDelete) ++settings_.pruned;
-    if (step.action != Action::kUpdate || !step.differences.empty())
-      plan_.steps.push_back(std::move(step));
+    if (step.action == Action::kUpdate && step.differences.empty()) return false;
+    plan_.steps.push_back(std::move(step));
+    return true;
   }
 
   absl::Status PlanQueue(const YamlNode& section) {
@@ -132,10 +151,7 @@ class ApplyPlanner {
       new_redrives_.emplace_back(&section, wanted.dead_letter_queue());
     }
     wanted_[section.key] = wanted;
-    const v1::UpdateQueueRequest request = QueueUpdateBetween(stored, wanted);
-    if (const std::string warning = GroupStopWarning(request, wanted); !warning.empty()) {
-      plan_.notes.push_back(section.Place() + warning);
-    }
+    v1::UpdateQueueRequest request = QueueUpdateBetween(stored, wanted);
     ApplyStep step = {.kind = Kind::kQueue, .queue = section.key, .place = section.Place()};
     if (is_sqs) step.level = kLevelOfLabels;
     for (const std::string& path : request.update_mask().paths()) {
@@ -143,7 +159,13 @@ class ApplyPlanner {
       if (path == "dead_letter_queue" && !wanted.dead_letter_queue().empty()) {
         step.permissions.emplace_back(auth::Permission::kEnqueue, wanted.dead_letter_queue());
       }
+      if (path == "ttl" && ttl_ == TtlReach::kAllJobs) {
+        request.set_retroactive_ttl(true);
+        step.level = std::max(step.level, kLevelOfRetiming);
+        retimes_ = true;
+      }
     }
+    review_.AddQueue(section, stored, request);
     step.run = ApplyCallOf<v1::Queue>("/holdfast.v1.Holdfast/UpdateQueue", request);
     const YamlNode after = WriteQueueSection(wanted);
     if (!stored.name().empty() && after.children.empty() && request.update_mask().paths().empty())
@@ -171,6 +193,7 @@ class ApplyPlanner {
                           const v1::Queue& found) {
     ASSIGN_OR_RETURN(OverridesByGroup stored, FetchStoredOverrides(found, client_));
     const size_t before = stored.size();
+    review_.AddGroups(groups, queue, stored, options_);
     ASSIGN_OR_RETURN(GroupChanges changes, CompareGroups(groups, queue, std::move(stored)));
     if (!options_.prune && !changes.removals.empty()) {
       const size_t more = changes.removals.size() - 1;
@@ -229,7 +252,8 @@ class ApplyPlanner {
     step.permissions.emplace_back(auth::Permission::kEnqueue, queue);
     step.run = ApplyCallOf<schedule::v1::PutScheduleResponse>(SchedulesMethodPath("PutSchedule"),
                                                               wanted.request);
-    Add(before, std::move(step), after);
+    if (Add(before, std::move(step), after))
+      review_.AddSchedule(plan_.steps.back(), wanted.request);
     return absl::OkStatus();
   }
 
@@ -271,6 +295,8 @@ class ApplyPlanner {
         step.permissions.emplace_back(auth::Permission::kEnqueue, each.queue());
     }
     step.run = [request](Client* client) { return SendPushUpdate(request, client).status(); };
+    step.rehearse = [request](Client* client) { return RehearsePushUpdate(request, client); };
+    review_.AddPush(section, stored->settings(), request);
     Add(stored->has_settings() ? WritePushSection(stored->settings()) : YamlNode(), std::move(step),
         WritePushSection(request.settings()));
     return absl::OkStatus();
@@ -296,6 +322,7 @@ class ApplyPlanner {
   }
 
   absl::Status PruneSchedules(const std::string& queue) {
+    if (!options_.prune) review_.AddKeptSchedules(queue, undeclared_[queue]);
     for (const std::string& name : undeclared_[queue]) {
       if (!options_.prune) {
         plan_.notes.push_back(absl::StrCat("schedule ", name, " of queue ", queue,
@@ -348,7 +375,10 @@ class ApplyPlanner {
   }
 
   const PruneOptions options_;
+  const TtlReach ttl_;
   Client* const client_;
+  ApplyReview review_;
+  bool retimes_ = false;  // a step has retroactive_ttl
   v1::NodeInfo node_;
   v1::QueueDefaults defaults_;
   std::optional<FeatureLevel> sqs_level_;  // fetched for the first queue with the key `sqs`
@@ -366,8 +396,8 @@ class ApplyPlanner {
 }  // namespace
 
 absl::StatusOr<ApplyPlan> PlanApply(const std::vector<YamlNode>& queues,
-                                    const PruneOptions& options, Client* client) {
-  return ApplyPlanner(options, client).Plan(queues);
+                                    const PruneOptions& options, TtlReach ttl, Client* client) {
+  return ApplyPlanner(options, ttl, client).Plan(queues);
 }
 
 }  // namespace holdfast

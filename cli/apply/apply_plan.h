@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/warnings/warning_kind.h"
 #include "cli/apply/section_diff.h"
 #include "cli/apply/yaml/yaml_node.h"
 #include "client/client.h"
@@ -40,6 +41,14 @@ struct ApplyStep {
   // What the caller needs besides `manage` for `queue`.
   std::vector<std::pair<auth::Permission, std::string>> permissions = {};
   std::function<absl::Status(Client*)> run = nullptr;
+  // Has the node check the call without a change. May be empty.
+  std::function<absl::Status(Client*)> rehearse = nullptr;
+};
+
+struct ApplyWarning {
+  const WarningKind* kind = nullptr;
+  std::string queue = {};
+  std::string detail = {};  // begins with the place in the file, if there is one
 };
 
 struct ApplyPlan {
@@ -49,7 +58,8 @@ struct ApplyPlan {
   // Updates without a difference, for declared queues that have only default options. If an enqueue
   // created such a queue, it would disappear when idle, and the API does not show that.
   std::vector<ApplyStep> keeps;
-  std::vector<std::string> notes;  // warnings, and what stays although the file lacks it
+  std::vector<std::string> notes;  // side effects, and what stays although the file lacks it
+  std::vector<ApplyWarning> warnings;
 };
 
 struct PruneOptions {
@@ -59,10 +69,13 @@ struct PruneOptions {
   bool force = false;  // even if it deletes more than the file declares
 };
 
+// Which jobs get a queue's changed ttl.
+enum class TtlReach : uint8_t { kLaterJobs, kAllJobs };
+
 // `queues`: from ReadSetupFiles. Errors: INVALID_ARGUMENT for a mistake in the file;
 // FAILED_PRECONDITION if it would delete too much; those of the reads.
 absl::StatusOr<ApplyPlan> PlanApply(const std::vector<YamlNode>& queues,
-                                    const PruneOptions& options, Client* client);
+                                    const PruneOptions& options, TtlReach ttl, Client* client);
 
 }  // namespace holdfast
 

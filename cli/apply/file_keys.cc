@@ -12,6 +12,7 @@
 #include "base/quantity.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
+#include "cli/limit_words.h"
 #include "cli/values.h"
 #include "client/duration.h"
 #include "google/protobuf/descriptor.h"
@@ -144,7 +145,8 @@ absl::Status ReadFileKeys(const YamlNode& map, const FileKeys& keys,
     const YamlNode* const node = map.Find(key.name);
     if (node == nullptr) continue;
     RETURN_IF_ERROR(node->Expect(YamlNode::Kind::kScalar));
-    const absl::Status parsed = ParseFileValue(node->text, key, message);
+    const bool is_unlimited = key.may_be_unlimited && IsUnlimitedWord(node->text);
+    const absl::Status parsed = ParseFileValue(is_unlimited ? "0" : node->text, key, message);
     if (!parsed.ok()) return node->Error(std::string(parsed.message()));
   }
   return absl::OkStatus();

@@ -20,6 +20,7 @@ struct FileKey {
   std::string name;
   std::string path;  // of the field, such as "ttl" or "job.ttl"
   bool is_size = false;
+  bool may_be_unlimited = false;  // the word stands for 0
 };
 using FileKeys = std::vector<FileKey>;
 

@@ -26,6 +26,7 @@ void AddFileKeysOfOption(const Row& option, [[maybe_unused]] FileKeys* keys) {
   const std::string path(option.name);
   if constexpr (std::is_same_v<Value, RetryPolicy>) {
     keys->push_back({"max-attempts", path + ".max_attempts"});
+    keys->back().may_be_unlimited = true;
     keys->push_back({"backoff-min", path + ".backoff_min"});
     keys->push_back({"backoff-max", path + ".backoff_max"});
     keys->push_back({"backoff-multiplier", path + ".multiplier_percent"});
@@ -162,6 +163,10 @@ v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Que
   request.mutable_queue()->set_name(wanted.name());
   // An empty mask would stand for every option that is set.
   if (!paths.empty()) *request.mutable_queue() = wanted;
+  if (request.queue().has_retry_policy()) {
+    // An explicit 0 tells the server that the backoff was not forgotten.
+    request.mutable_queue()->mutable_retry_policy()->mutable_backoff_min();
+  }
   for (const std::string& path : paths) request.mutable_update_mask()->add_paths(path);
   return request;
 }

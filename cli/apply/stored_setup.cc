@@ -14,19 +14,6 @@ namespace holdfast {
 namespace {
 
 // nullopt if there is no such schedule.
-absl::StatusOr<std::optional<schedule::v1::Schedule>> FetchStoredSchedule(const std::string& queue,
-                                                                          Client* client,
-                                                                          const std::string& name) {
-  schedule::v1::GetScheduleRequest request;
-  request.set_queue(queue);
-  request.set_name(name);
-  const auto found =
-      client->Call<schedule::v1::GetScheduleResponse>(SchedulesMethodPath("GetSchedule"), request);
-  if (absl::IsNotFound(found.status())) return std::nullopt;
-  RETURN_IF_ERROR(found.status());
-  return found->schedule();
-}
-
 absl::StatusOr<YamlNode> ExportStoredQueue(const v1::Queue& queue,
                                            const std::set<std::string>& names, Client* client,
                                            ExportNotes* notes) {
@@ -101,6 +88,19 @@ absl::StatusOr<ScheduleNamesByQueue> FetchScheduleNames(Client* client) {
     request.set_page_token(page->next_page_token());
   } while (!request.page_token().empty());
   return names;
+}
+
+absl::StatusOr<std::optional<schedule::v1::Schedule>> FetchStoredSchedule(const std::string& queue,
+                                                                          Client* client,
+                                                                          const std::string& name) {
+  schedule::v1::GetScheduleRequest request;
+  request.set_queue(queue);
+  request.set_name(name);
+  const auto found =
+      client->Call<schedule::v1::GetScheduleResponse>(SchedulesMethodPath("GetSchedule"), request);
+  if (absl::IsNotFound(found.status())) return std::nullopt;
+  RETURN_IF_ERROR(found.status());
+  return found->schedule();
 }
 
 absl::StatusOr<YamlNode> FetchScheduleSection(const std::string& queue, Client* client,

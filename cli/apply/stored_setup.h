@@ -7,6 +7,7 @@
 #define HOLDFAST_CLI_APPLY_STORED_SETUP_H_
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -30,6 +31,10 @@ using ScheduleNamesByQueue = std::map<std::string, std::set<std::string>>;
 absl::StatusOr<std::vector<v1::Queue>> FetchStoredQueues(const std::string& prefix, Client* client);
 absl::StatusOr<OverridesByGroup> FetchStoredOverrides(const v1::Queue& queue, Client* client);
 absl::StatusOr<ScheduleNamesByQueue> FetchScheduleNames(Client* client);
+// nullopt if there is no such schedule.
+absl::StatusOr<std::optional<schedule::v1::Schedule>> FetchStoredSchedule(const std::string& queue,
+                                                                          Client* client,
+                                                                          const std::string& name);
 // The schedule's section of the file. Null if there is no such schedule.
 absl::StatusOr<YamlNode> FetchScheduleSection(const std::string& queue, Client* client,
                                               const std::string& name);

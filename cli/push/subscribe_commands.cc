@@ -13,7 +13,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status_macros.h"
@@ -58,16 +57,6 @@ std::vector<std::string> SplitMatchItems(const std::string& text) {
   return items;
 }
 
-// A filter that never matches loses the subscriber's jobs, so the syntax of other tools gets a
-// warning: type=refund.*, type!=paid, type=paid,region=eu.
-void WarnOfMatchOperators(const std::string& attribute, const std::string& item) {
-  if (!attribute.ends_with('!') && !item.ends_with('*') && !absl::StrContains(item, "=")) return;
-  std::fprintf(stderr,
-               "holdfast: warning: the attribute %s is compared with the plain text %s. For a "
-               "prefix, use --match-prefix. For another attribute, repeat the flag\n",
-               ShellWord(attribute).c_str(), ShellWord(item).c_str());
-}
-
 push::v1::AttributeMatch* MatchOnAttribute(const std::string& attribute,
                                            push::v1::Subscriber* subscriber) {
   for (push::v1::AttributeMatch& match : *subscriber->mutable_match()) {
@@ -95,7 +84,6 @@ absl::Status AddMatchFlag(MatchFlagKind kind, const std::string& text,
     if (item.empty() && !(is_prefix && items.size() == 1)) {
       return WrongPushFlag(flag, absl::StrCat("'", text, "' has an empty value"));
     }
-    WarnOfMatchOperators(attribute, item);
     *(is_prefix ? match->add_prefixes() : match->add_values()) = item;
   }
   return absl::OkStatus();
@@ -153,7 +141,6 @@ void RunPushSubscribe(CliContext* context, const SubscribeArguments& arguments) 
     std::fflush(stdout);
   }
   if (!response->created() || stored.url().empty()) return;
-  WarnOfPrivateHost(PrivateHostOf(stored.url()));
   std::fprintf(stderr,
                "holdfast: to see the secret that signs the requests: holdfast push show %s "
                "--secrets\n",

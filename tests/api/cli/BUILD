@@ -41,6 +41,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "push_options_test",
     "shards_test",
     "topics_test",
+    "warnings_test",
 ]]
 
 holdfast_python_test(

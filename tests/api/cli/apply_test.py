@@ -11,6 +11,7 @@ from typing import Any
 from tests.api.cli.apply_case import ApplyCase, sqs
 from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.manage.managed_node import IDENTITY_OF_LEVEL_5
+from tests.harness.no_warnings import STRICT
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import run, temporary_folder
 
@@ -37,6 +38,8 @@ class ApplyTest(ApplyCase):
         script = "".join(re.findall(r"```sh\n(.*?)```", MANUAL, re.DOTALL))
         text = text.replace("billing.example.com", "localhost")
         self.node.client_env["BILLING_AUTHORIZATION"] = "Bearer x"
+        # Only the test's localhost causes this warning.
+        self.node.client_env |= STRICT | {"HOLDFAST_SILENCE_WARNINGS": "push_address_not_allowed"}
         self.assertIn("5 changes planned", self.apply(text, "--dry-run").stdout)
         self.assertEqual(self.exported(), {})
         run("sh", "-ec", f'holdfast() {{ "$0" "$@"; }}; cd "$1"\n{script}', HOLDFAST,
@@ -62,8 +65,9 @@ class ApplyTest(ApplyCase):
         self.apply({"file": {}})
         self.assertEqual(options("file"), options("plain"))
 
-        flags = re.findall(r"(?m)^  --(?!push-|no-|default-retry|label|remove-|expected-)([\w-]+)",
-                           self.cli("queue", "set", "--help").stdout)
+        flags = re.findall(
+            r"(?m)^  --(?!push-|no-|default-retry|label|remove-|expected-|retroactive-)([\w-]+)",
+            self.cli("queue", "set", "--help").stdout)
         keys = self.apply({"q": {"x": 1}}, code=2).stderr.split("are: ")[1].strip().split(", ")
         self.assertCountEqual(keys, [*flags, "schedules", "groups", "labels", "sqs"])
 

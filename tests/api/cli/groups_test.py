@@ -165,8 +165,9 @@ class GroupsTest(unittest.TestCase):
         (job,) = self.ask("reserve", "q")
         self.cli("release", job["lease"], "--fail", "--delay", "1h")
         move = ("jobs", "move", "--queue", "q", "--to", "new", "--state")
-        self.assertIn(f"group a waits for the retry of job {job['id']}, which this move leaves",
-                      self.cli(*move, "ready", "--dry-run").stderr)
+        detail = f"group a waits for the retry of job {job['id']}."
+        self.assertIn(detail, self.cli(*move, "ready", "--dry-run").stderr)
+        self.assertIn(detail, self.cli(*move, "ready", "--warnings", "error", codes=[1]).stderr)
         for flags in ["ready", "--group", "b"], ["delayed"], ["ready"]:
             self.assertNotIn("warning", self.cli(*move, *flags).stderr)
 

@@ -1,0 +1,192 @@
+#include "cli/apply/apply_review.h"
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/warnings/warning_table.h"
+#include "cli/apply/stored_setup.h"
+#include "cli/limit_words.h"
+#include "cli/override_commands.h"
+#include "queue/model/option_table.h"
+#include "queue/model/records.h"
+#include "server/api/message_options.h"
+#include "server/services/push/rpc/push_messages.h"
+#include "server/services/push/settings/subscriber_warnings.h"
+#include "server/services/schedule/schedule_messages.h"
+#include "server/services/schedule/schedule_warnings.h"
+
+namespace holdfast {
+namespace {
+
+// The defaults if the API would refuse the options. The machine accepts more than it does.
+QueueOptions ReviewedOptionsOf(const v1::Queue& queue) {
+  QueueOptions options;
+  return ReadQueueOptions(queue, &options) == nullptr ? options : QueueOptions();
+}
+
+// The result points into the request.
+std::optional<ScheduleSpec> ReviewedSpecOf(const schedule::v1::PutScheduleRequest& request) {
+  ScheduleSpec spec;
+  if (CheckScheduleSpec(request, UINT32_MAX, &spec) != nullptr) return std::nullopt;
+  return spec;
+}
+
+// `holdfast export` writes every key of a policy, and 0 for no limit.
+bool HasWholeRetryPolicy(const YamlNode& section) {
+  return section.Find("backoff-min") != nullptr && section.Find("backoff-max") != nullptr &&
+         section.Find("backoff-multiplier") != nullptr;
+}
+
+std::optional<uint64_t> ReservedLimitOf(const v1::GroupOverrides& overrides) {
+  if (!overrides.has_max_reserved()) return std::nullopt;
+  return overrides.max_reserved();
+}
+
+// The parts of a subscriber that can get a warning.
+std::string TargetAndFilterOf(const push::v1::Subscriber& subscriber) {
+  push::v1::Subscriber parts;
+  parts.set_url(subscriber.url());
+  parts.set_queue(subscriber.queue());
+  *parts.mutable_match() = subscriber.match();
+  return parts.SerializeAsString();
+}
+
+}  // namespace
+
+std::string ReviewedWarningCodes() {
+  std::string codes;
+  for (const WarningKind* const kind :
+       {&kWarnGroupStopWithDeadLetters, &kWarnRunsWithoutWait, &kWarnTtlNotRetroactive,
+        &kWarnGroupLimitBreaksOrder, &kWarnCronWeekdayNumbers, &kWarnDelayBeyondTtl,
+        &kWarnJobWithoutGroup, &kWarnScheduleInOtherQueue, &kWarnFilterIsPlainText,
+        &kWarnCopyIgnoresSqsSettings}) {
+    codes.append(codes.empty() ? "" : ",").append(kind->code);
+  }
+  return codes;
+}
+
+void ApplyReview::Add(const std::string& place, const SettingWarnings& found,
+                      const std::string& queue) {
+  for (const SettingWarning& each : found) {
+    std::string detail = place + each.detail;
+    if (detail.ends_with(' ')) detail.pop_back();
+    warnings_.push_back({.kind = each.kind, .queue = queue, .detail = std::move(detail)});
+  }
+}
+
+void ApplyReview::AddZeroLimit(const YamlNode* node, const std::string& queue) {
+  if (node == nullptr || !IsZeroLimit(node->text)) return;
+  Add(node->Place(), {{.kind = &kWarnZeroIsUnlimited, .detail = node->key + " is 0."}}, queue);
+}
+
+void ApplyReview::AddQueue(const YamlNode& section, const v1::Queue& stored,
+                           const v1::UpdateQueueRequest& update) {
+  uint32_t fields = 0;
+  for (const std::string& path : update.update_mask().paths()) fields |= OptionFieldsOfPath(path);
+  const QueueOptions before = ReviewedOptionsOf(stored);
+  const QueueOptions after = MergeOptions(before, ReviewedOptionsOf(update.queue()), fields);
+  options_[section.key] = after;
+  if (IsOrderedByLimit(after) && !IsOrderedByLimit(before)) newly_ordered_.insert(section.key);
+  Add(section.Place(), OptionWarnings(after, fields), section.key);
+  if (!update.retroactive_ttl()) {
+    const v1::QueueCounts& counts = stored.counts();
+    const uint64_t jobs = counts.ready() + counts.delayed() + counts.reserved();
+    Add(section.Place(), TtlWarnings(before, after, jobs), section.key);
+  }
+  if ((fields & kFieldOf<&QueueOptions::retry>) != 0 && !HasWholeRetryPolicy(section)) {
+    AddZeroLimit(section.Find("max-attempts"), section.key);
+  }
+}
+
+void ApplyReview::AddGroups(const YamlNode& groups, const std::string& queue,
+                            const OverridesByGroup& stored, const PruneOptions& pruning) {
+  const bool is_newly_ordered = newly_ordered_.contains(queue);
+  const auto judge = [&](const std::string& group, const v1::GroupOverrides& overrides) {
+    return GroupLimitWarnings(options_.at(queue), group,
+                              {.max_reserved = ReservedLimitOf(overrides)});
+  };
+  OverridesByGroup undeclared = stored;
+  for (const YamlNode& section : groups.children) {
+    const auto found = undeclared.extract(section.key);
+    const v1::GroupOverrides before = found.empty() ? v1::GroupOverrides() : found.mapped();
+    if (!before.has_max_rate() || before.max_rate().jobs() != 0) {
+      AddZeroLimit(section.Find("max-rate"), queue);
+    }
+    const YamlNode* const limit = section.Find("max-reserved");
+    v1::GroupOverrides after;
+    if (limit == nullptr || !ParseReservedOverride(limit->text, &after).ok()) continue;
+    const bool changes = ReservedLimitOf(before) != ReservedLimitOf(after);
+    if (changes) AddZeroLimit(limit, queue);
+    if (changes || is_newly_ordered) Add(limit->Place(), judge(section.key, after), queue);
+  }
+  if (!is_newly_ordered || pruning.prune) return;
+  for (const auto& [group, overrides] : undeclared) Add("", judge(group, overrides), queue);
+}
+
+void ApplyReview::AddSchedule(const ApplyStep& step,
+                              const schedule::v1::PutScheduleRequest& request) {
+  const std::optional<ScheduleSpec> spec = ReviewedSpecOf(request);
+  if (!spec.has_value()) return;
+  Add(step.place, TimingWarnings(*spec), step.queue);
+  Add(step.place, ScheduledJobWarnings(spec->job, options_.at(step.queue)), step.queue);
+  if (step.action == ApplyStep::Action::kCreate) new_schedules_.push_back({step.place, request});
+}
+
+void ApplyReview::AddKeptSchedules(const std::string& queue, const std::set<std::string>& names) {
+  for (const std::string& name : names) kept_schedules_[name].push_back(queue);
+}
+
+void ApplyReview::AddPush(const YamlNode& section, const push::v1::PushSettings& stored,
+                          const push::v1::UpdatePushRequest& request) {
+  std::set<std::string> known;
+  for (const auto& each : stored.subscribers()) known.insert(TargetAndFilterOf(each));
+  for (const push::v1::Subscriber& each : request.settings().subscribers()) {
+    if (known.contains(TargetAndFilterOf(each))) continue;
+    push::v1::PutSubscriberRequest put;
+    put.set_queue(request.queue());
+    *put.mutable_subscriber() = each;
+    PushSubscriber subscriber;
+    if (ReadPutSubscriber(put, &subscriber) != nullptr) continue;
+    Add(section.Place(), FilterWarnings(subscriber), request.queue());
+    if (each.queue().empty()) continue;
+    new_copies_.push_back({section.Place(), request.queue(), each.queue()});
+  }
+}
+
+void ApplyReview::ReviewNamesake(const NewSchedule& added) {
+  const schedule::v1::PutScheduleRequest& request = added.request;
+  const std::vector<std::string>& queues = kept_schedules_[request.name()];
+  if (queues.size() != 1 || AreSiblingQueues(request.queue(), queues.front())) return;
+  const auto other =
+      FetchStoredSchedule(queues.front(), client_, request.name()).value_or(std::nullopt);
+  if (!other.has_value() || other->paused()) return;
+  schedule::v1::PutScheduleRequest with_other_job = request;
+  *with_other_job.mutable_job() = other->job();
+  const std::optional<ScheduleSpec> ours = ReviewedSpecOf(request);
+  const std::optional<ScheduleSpec> theirs = ReviewedSpecOf(with_other_job);
+  if (!ours.has_value() || !theirs.has_value() || !HaveSameJob(*ours, *theirs)) return;
+  const std::string detail =
+      absl::StrCat("The queue ", queues.front(), " keeps its schedule ", request.name(), ".");
+  Add(added.place, {{.kind = &kWarnScheduleInOtherQueue, .detail = detail}}, request.queue());
+}
+
+void ApplyReview::ReviewCopy(const NewCopy& copy) {
+  QueueRecord record;
+  record.name = copy.subscriber;
+  const auto declared = options_.find(copy.subscriber);
+  record.options =
+      declared != options_.end()
+          ? declared->second
+          : ReviewedOptionsOf(client_->GetQueue(copy.subscriber).value_or(v1::Queue()));
+  Add(copy.place, CopyWarnings(copy.topic, record), copy.topic);
+}
+
+std::vector<ApplyWarning> ApplyReview::Finish() {
+  for (const NewSchedule& each : new_schedules_) ReviewNamesake(each);
+  for (const NewCopy& each : new_copies_) ReviewCopy(each);
+  return std::move(warnings_);
+}
+
+}  // namespace holdfast
