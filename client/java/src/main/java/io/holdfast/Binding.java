@@ -9,8 +9,8 @@ import java.time.Duration;
  * @param timeout of one call; zero is never
  * @param slots the same object for all queues that share the worker's concurrency
  */
-record Binding(Class<?> type, Payloads payloads, Body body, int maxJobs, Duration maxWait,
-    Duration timeout, Slots slots) {
+record Binding(Class<?> type, Payloads payloads, Warnings warnings, Body body, int maxJobs,
+    Duration maxWait, Duration timeout, Slots slots) {
   /** Calls the handler inside its middleware, on the handler's thread. */
   interface Body {
     /** Throws a real error, or a verdict other than skip. */
@@ -24,6 +24,7 @@ record Binding(Class<?> type, Payloads payloads, Body body, int maxJobs, Duratio
   Job<?> newJob(io.holdfast.v1.Job message) {
     var job = new Job<>(message, type, payloads);
     job.amongMany = takesMany();
+    job.warnings = warnings;
     return job;
   }
 }

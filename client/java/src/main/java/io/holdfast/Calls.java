@@ -4,8 +4,10 @@ import com.google.protobuf.Message;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import io.holdfast.v1.CallWarning;
 import io.holdfast.v1.ErrorReason;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.slf4j.Logger;
@@ -41,12 +43,14 @@ final class Calls {
 
   final Nodes nodes;
   final Duration timeout;
+  final Warnings warnings;
 
   private volatile boolean closed;
 
-  Calls(Nodes nodes, Duration timeout) {
+  Calls(Nodes nodes, Duration timeout, Warnings warnings) {
     this.nodes = nodes;
     this.timeout = timeout;
+    this.warnings = warnings;
   }
 
   <Q extends Message, R> CompletableFuture<R> call(MethodDescriptor<Q, R> method, Q request) {
@@ -130,17 +134,29 @@ final class Calls {
       String key = nodes.routes.keyOf(request);
       Node node = nodes.pick(key);
       Q sent = tries == 0 ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
+      Metadata headers = warnings.withRejections(new Metadata());
       OldServers.check(node, request, () -> limitAt(node))
           .thenCompose(ok ->
-              node.call(method, sent, limits.connection, limitAt(node), new Metadata(), replies))
+              node.call(method, sent, limits.connection, limitAt(node), headers, replies))
           .whenComplete((reply, thrown) -> {
             if (thrown == null) {
               nodes.routes.learn(key, reply.headers());
-              result.complete(reply.message());
+              succeed(reply.message());
             } else {
               retry(node, OldServers.explain(node, sent, blameBody(HoldfastException.of(thrown))));
             }
           });
+    }
+
+    private void succeed(R response) {
+      List<CallWarning> received = ResponseWarnings.of(response);
+      if (received.isEmpty()) {
+        result.complete(response);
+        return;
+      }
+      // Logging must stay off the transport's thread, and end before a short program does.
+      CompletableFuture.runAsync(() -> warnings.log(received), Futures.CALLBACKS)
+          .whenComplete((ok, unlogged) -> result.complete(ResponseWarnings.forCaller(response)));
     }
 
     private HoldfastException blameBody(HoldfastException error) {
@@ -214,6 +230,7 @@ final class Calls {
       boolean early = error.retryable() && !error.isQueueFull()
           || error.code() == Status.Code.UNIMPLEMENTED
           || error.is(ErrorReason.CALL_CANCELLED)
+          || error.is(ErrorReason.WARNING_REJECTED)
           || error.is(ErrorReason.NOT_AUTHENTICATED)
           || error.is(ErrorReason.NOT_PERMITTED);
       result.completeExceptionally(maybeDone && early ? error.withOutcomeKnown(false) : error);

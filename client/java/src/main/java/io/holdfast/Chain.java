@@ -19,6 +19,8 @@ final class Chain<T> {
   private final Duration grace;
   // Whether an interrupt has cut the handler's last run short. Middleware cancels in this way.
   private volatile boolean cutShort;
+  // What middleware has caught since the handler's last start, or null.
+  private volatile Throwable caught;
 
   Chain(Job<T> job, ResultHandler<T> handler, List<Middleware> middleware, Duration grace) {
     this.job = job;
@@ -29,7 +31,13 @@ final class Chain<T> {
 
   /** Throws a real error, or a verdict other than skip. */
   Returned run() throws Exception {
-    return runFrom(0);
+    Returned returned = runFrom(0);
+    if (caught != null && !returned.skipped && !job.isCancelled()
+        && (job.workflow == null || job.workflow.marked() == null)) {
+      job.warn(WarningKind.ERROR_SWALLOWED,
+          "Job " + job.id() + " threw " + caught.getClass().getName() + ".");
+    }
+    return returned;
   }
 
   private Returned runFrom(int index) throws Exception {
@@ -47,6 +55,7 @@ final class Chain<T> {
         return Returned.SKIPPED;
       }
       job.keepFollowUps(followUps);
+      caught = error;
       if (error instanceof Exception exception) {
         throw exception;
       } else if (error == thrown) {
@@ -58,6 +67,7 @@ final class Chain<T> {
 
   private Returned runHandler() throws Exception {
     cutShort = false;
+    caught = null;
     Object value;
     try {
       value = ReturnedWork.await(handler.handle(job), job, grace);

@@ -37,6 +37,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -61,12 +62,12 @@ public final class Client implements AutoCloseable {
   private final Producer producer;
   private final Waits waits;
 
-  Client(Calls calls, Codec codec, Instrumentation tracing) {
+  Client(Calls calls, Codec codec, Instrumentation tracing, BooleanSupplier inTransaction) {
     this.calls = calls;
     payloads = new Payloads(codec, tracing == null ? Map::of : tracing::attributes);
     instrumentation = tracing;
     tasks = new Tasks(calls);
-    producer = new Producer(calls);
+    producer = new Producer(calls, inTransaction);
     waits = new Waits(calls, payloads);
   }
 
@@ -132,8 +133,8 @@ public final class Client implements AutoCloseable {
     Duration own = Times.fromProto(job.options().getKeepFinished());
     Duration keep =
         Collections.max(List.of(own, Times.clamp(limit, KEEP_MIN, ServerLimits.KEEP_MAX)));
-    Producer.Answer added = submit(queue, job.keepFinished(keep), Producer.Use.DIRECT);
-    return waits.afterEnqueue(added.direct(), type, limit);
+    Producer.Answer added = submit(queue, job.keepFinished(keep), Producer.Use.RESULT);
+    return waits.afterEnqueue(queue, added.direct(), type, limit);
   }
 
   /**
@@ -201,8 +202,8 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Returns the job that has this dedup key, or its record. Fails with JOB_NOT_FOUND once the queue
-   * has forgotten the key; see {@link NewJob#dedupScope}.
+   * Returns the job that has this dedup key, or its record. Fails with JOB_NOT_FOUND. Without a
+   * {@link NewJob#dedupScope}, a key names its newest unfinished job even after the window.
    */
   public <T> Job<T> getJobByKey(String queue, String dedupKey, Class<T> type) {
     var request = PeekRequest.newBuilder().setKey(key(queue, dedupKey)).setWithFinished(true);
@@ -334,7 +335,12 @@ public final class Client implements AutoCloseable {
    * meanwhile. Fails with QUEUE_CHANGED if 100 attempts to save labels all meet such a change.
    */
   public Queue updateQueue(String name, Consumer<Queue.Builder> change) {
-    return new QueueUpdates(this).update(name, change);
+    return updateQueue(name, change, TtlChange.LATER_JOBS);
+  }
+
+  /** Changes a queue's options, and chooses whether its present jobs also get its ttl. */
+  public Queue updateQueue(String name, Consumer<Queue.Builder> change, TtlChange ttl) {
+    return new QueueUpdates(this).update(name, change, Checks.present(ttl, "ttl"));
   }
 
   /**

@@ -12,7 +12,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** The settings of a {@link Client}. A wrong one causes an IllegalArgumentException. */
 public final class ClientBuilder {
@@ -31,6 +33,10 @@ public final class ClientBuilder {
   private boolean followLeaders = true;
   private Codec codec;
   private Instrumentation instrumentation;
+  private Environment environment = new Environment(System.getenv());
+  private WarningMode warningMode;
+  private List<String> silenced;
+  private BooleanSupplier inTransaction = () -> false;
 
   ClientBuilder(String endpoints) {
     this.endpoints = Endpoints.parse(endpoints);
@@ -44,6 +50,11 @@ public final class ClientBuilder {
   ClientBuilder guessing(List<String> addresses) {
     guesses = addresses;
     return this;
+  }
+
+  /** Sets the variables that give the defaults for warnings. */
+  void environment(Environment variables) {
+    environment = variables;
   }
 
   /** Sets the name that the nodes' certificates must have. */
@@ -119,8 +130,35 @@ public final class ClientBuilder {
     return this;
   }
 
+  /** Sets whether warnings are logged or rejected. The default is HOLDFAST_WARNINGS, or WARN. */
+  public ClientBuilder warnings(WarningMode mode) {
+    warningMode = Checks.present(mode, "warnings");
+    return this;
+  }
+
+  /**
+   * Sets the codes that are neither logged nor rejected, such as "job_without_group". Unknown codes
+   * are accepted. The default is HOLDFAST_SILENCE_WARNINGS, which separates them with commas.
+   */
+  public ClientBuilder silenceWarnings(String... codes) {
+    silenced = Stream.of(Checks.present(codes, "codes"))
+        .map(code -> Checks.present(code, "a code")).toList();
+    return this;
+  }
+
+  /**
+   * For frameworks: sets a function that returns whether the calling thread has an open database
+   * transaction. An enqueue then gets the warning enqueue_outside_transaction.
+   */
+  public ClientBuilder transactionCheck(BooleanSupplier isOpen) {
+    inTransaction = Checks.present(isOpen, "transactionCheck");
+    return this;
+  }
+
   /** Returns a client, which connects at its first call. */
   public Client build() {
+    var warnings = new Warnings(warningMode == null ? environment.warnings() : warningMode,
+        silenced == null ? environment.silencedWarnings() : silenced);
     ChannelCredentials fixedTls = tls;
     String fixedName = serverName;
     CallCredentials bearer = token == null ? null : new BearerToken(token);
@@ -131,7 +169,7 @@ public final class ClientBuilder {
       nodes.routes.close();
     }
     Codec chosen = codec == null ? Codec.json() : codec;
-    return new Client(new Calls(nodes, timeout), chosen, instrumentation);
+    return new Client(new Calls(nodes, timeout, warnings), chosen, instrumentation, inTransaction);
   }
 
   /** Without a ca, it trusts the JVM's authorities. The certificate may be null, too. */

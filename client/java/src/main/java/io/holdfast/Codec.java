@@ -22,8 +22,9 @@ public interface Codec {
    *
    * <ul>
    *   <li>Jackson leaves out a private field without a getter. Missing properties get their
-   *       default. A subclass in a field of its parent's type loses its own fields, unless the
-   *       parent has {@code @JsonTypeInfo} and {@code @JsonSubTypes}.
+   *       default, and a worker warns if that is a record's 0 or false.
+   *   <li>A subclass in a field of its parent's type loses its own fields, unless the parent has
+   *       {@code @JsonTypeInfo} and {@code @JsonSubTypes}.
    *   <li>An Optional is written as its value, or as null. A java.sql.Date keeps its day in any
    *       time zone. A relative Path or File stays relative, so the worker resolves it in its own
    *       directory.

@@ -54,6 +54,7 @@ final class Dispatcher implements Feed.Receiver {
   private final List<Feed> feeds = new ArrayList<>();
   private final Leases leases;
   private final Settler settler;
+  private final PrefetchCheck prefetchCheck;
   private final ExecutorService threads;
   private final Map<String, Runs> runs = new HashMap<>();
   private final List<Slots> allSlots;
@@ -74,6 +75,7 @@ final class Dispatcher implements Feed.Receiver {
     blocked = new BlockedQueues(events);
     leases = new Leases(calls, loop, this::onLost, this::onCancel);
     settler = new Settler(calls, settings.retries(), settings.subscription().getWorker().getName());
+    prefetchCheck = new PrefetchCheck(calls, settings.prefetch());
     threads = Executors.newCachedThreadPool(factory);
     allSlots = settings.bindings().values().stream().map(Binding::slots).distinct().toList();
     concurrency = allSlots.stream().mapToInt(slots -> slots.size).sum();
@@ -83,8 +85,7 @@ final class Dispatcher implements Feed.Receiver {
       if (binding.takesMany()) {
         var collector = new Collector(binding, settings, loop, this::onDue);
         collectors.put(queue, collector);
-        Subscribe own = settings.subscription().toBuilder().addQueues(queue).build();
-        feeds.add(new Feed(calls.nodes, loop, this, collector, events, own));
+        addFeed(calls, collector, settings.subscription().toBuilder().addQueues(queue));
       } else {
         singles.computeIfAbsent(binding.slots(), unused -> settings.subscription().toBuilder())
             .addQueues(queue);
@@ -92,7 +93,7 @@ final class Dispatcher implements Feed.Receiver {
     });
     singles.forEach((slots, subscription) -> {
       places.put(slots, new Places(slots, settings, blocked, runs));
-      feeds.add(new Feed(calls.nodes, loop, this, places.get(slots), events, subscription.build()));
+      addFeed(calls, places.get(slots), subscription);
     });
   }
 
@@ -122,6 +123,7 @@ final class Dispatcher implements Feed.Receiver {
   @Override
   public void take(io.holdfast.v1.Job job) {
     if (stoppedAt == null) {
+      prefetchCheck.onJob(job.getQueue());
       runs.get(job.getQueue()).add(hold(job));
     } else {
       refuse(job);
@@ -158,6 +160,11 @@ final class Dispatcher implements Feed.Receiver {
     feeds.forEach(Feed::stop);
     held.stream().filter(one -> one.is(State.IN_LINE) || one.is(State.READY)).toList()
         .forEach(this::giveBack);
+  }
+
+  private void addFeed(Calls calls, Feed.Room room, Subscribe.Builder subscription) {
+    settings.retries().announce(subscription);
+    feeds.add(new Feed(calls, loop, this, room, events, subscription.build()));
   }
 
   private Attempt hold(io.holdfast.v1.Job job) {

@@ -5,6 +5,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
@@ -18,6 +19,7 @@ record Environment(Map<String, String> variables) {
   ClientBuilder builder() {
     String endpoints = text("HOLDFAST_ENDPOINT");
     var builder = endpoints.isEmpty() ? ClientBuilder.local() : new ClientBuilder(endpoints);
+    builder.environment(this);
     Path ca = file("HOLDFAST_CA");
     Path certificate = file("HOLDFAST_CERT");
     Path key = file("HOLDFAST_KEY");
@@ -33,6 +35,20 @@ record Environment(Map<String, String> variables) {
     Path tokenFile = file("HOLDFAST_TOKEN_FILE");
     return tokenFile == null
         ? builder.token(text("HOLDFAST_TOKEN")) : builder.tokenSource(tokensIn(tokenFile));
+  }
+
+  WarningMode warnings() {
+    String value = text("HOLDFAST_WARNINGS");
+    return switch (value.toLowerCase(Locale.ROOT)) {
+      case "warn", "" -> WarningMode.WARN;
+      case "error" -> WarningMode.ERROR;
+      default -> throw new IllegalArgumentException(
+          "HOLDFAST_WARNINGS is \"" + value + "\", but must be warn or error");
+    };
+  }
+
+  List<String> silencedWarnings() {
+    return List.of(text("HOLDFAST_SILENCE_WARNINGS").split(","));
   }
 
   private boolean usesTls() {

@@ -4,6 +4,7 @@ import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.holdfast.v1.CancelledLease;
+import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.OnDisconnect;
 import io.holdfast.v1.SkippedQueues;
@@ -60,6 +61,7 @@ final class Feed {
   volatile boolean connected;
 
   private final Nodes nodes;
+  private final Warnings warnings;
   private final Loop loop;
   private final Receiver receiver;
   private final Room room;
@@ -71,11 +73,13 @@ final class Feed {
   private Link current;
   private int failures;
   private boolean outageReported;
+  private boolean subscribedOnce;
   private boolean stopping;
 
-  Feed(Nodes nodes, Loop loop, Receiver receiver, Room room, Events events,
+  Feed(Calls calls, Loop loop, Receiver receiver, Room room, Events events,
       Subscribe subscription) {
-    this.nodes = nodes;
+    nodes = calls.nodes;
+    warnings = calls.warnings;
     this.loop = loop;
     this.receiver = receiver;
     this.room = room;
@@ -136,7 +140,9 @@ final class Feed {
     if (!stopping) {
       current = new Link(nodes.pick(routeKey));
       links.add(current);
-      current.call.start(current, Node.askingFor(routeKey));
+      Metadata headers = Node.askingFor(routeKey);
+      // A later change of the queue must not end a running worker at its next reconnection.
+      current.call.start(current, subscribedOnce ? headers : warnings.withRejections(headers));
       current.call.request(1);
       // Credits follow the answer, so a node that is given up before then holds no jobs for us.
       current.call.sendMessage(WorkRequest.newBuilder().setSubscribe(subscription).build());
@@ -145,7 +151,9 @@ final class Feed {
 
   private void onResponse(Link link, WorkResponse response) {
     link.quietAt = Deadline.after(QUIET);
+    warnings.log(response.getWarningsList());
     if (!link.answered && link == current) {
+      subscribedOnce = true;
       link.answered = true;
       link.canSkip = response.getWindow().getSkipsQueues();
       failures = 0;
@@ -176,7 +184,8 @@ final class Feed {
     current = null;
     // The server ends a stream when its token expires. The next one may have a fresh token.
     boolean expired = link.answered && error.code() == Status.Code.UNAUTHENTICATED;
-    if (error.isLasting() && !expired && !nodes.isHinted(link.node)) {
+    if (error.isLasting() && !expired && !nodes.isHinted(link.node)
+        || error.is(ErrorReason.WARNING_REJECTED)) {
       receiver.fail(error);
       return;
     }

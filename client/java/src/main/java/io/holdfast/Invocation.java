@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import io.holdfast.v1.WorkResult;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,6 +19,7 @@ import org.slf4j.MDC;
 final class Invocation {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final Duration DELAY_WITHOUT_STEPS = Duration.ofSeconds(5);
+  private static final ThreadLocal<Binding> RUNNING = new ThreadLocal<>();
 
   /** Why a handler was asked to stop. */
   enum Cancel { TIMEOUT, LEASE_LOST, REQUESTED, STOP }
@@ -52,6 +54,11 @@ final class Invocation {
     this.binding = binding;
   }
 
+  /** Returns the binding whose handler this thread is running, or null. */
+  static Binding runningHere() {
+    return RUNNING.get();
+  }
+
   Invocation add(Attempt attempt) {
     attempts.add(attempt);
     attempt.call = this;
@@ -75,9 +82,11 @@ final class Invocation {
   /** Runs the handler, catches whatever it throws, and leaves the thread as it was. */
   Result run() {
     Map<String, String> logContext = MDC.getCopyOfContextMap();
+    RUNNING.set(binding);
     try {
       return runBody();
     } finally {
+      RUNNING.set(null);
       MDC.clear();
       if (logContext != null) {
         MDC.setContextMap(logContext);
@@ -162,6 +171,11 @@ final class Invocation {
     if (marked != null) {
       return result(marked, null);
     }
+    if (reason == Cancel.TIMEOUT
+        && error instanceof Verdict verdict && verdict.ending == Ending.RETURNED) {
+      whole.warn(WarningKind.SNOOZE_AFTER_TIMEOUT,
+          "Job " + whole.id() + " timed out after " + Times.text(binding.timeout()) + ".");
+    }
     boolean skipped = returned != null && returned.skipped();
     // A cancelled handler that returns may have given up, so its jobs do not count as done.
     if (reason != null && !skipped && !(error instanceof Verdict)) {
@@ -211,7 +225,12 @@ final class Invocation {
   private Outcome done(Job<?> job, Object value) {
     // A later enqueue with the same key may turn the record on.
     boolean kept = job.info().getKeepsRecord() || !job.info().getDedupKey().isEmpty();
-    return Outcome.done(binding.payloads().encodeResult(kept ? value : null), job.followUps());
+    WorkResult result = binding.payloads().encodeResult(kept ? value : null);
+    if (job.info().getKeepsRecord()) {
+      Payloads.warnIfLost(result, job.queue(), binding.warnings());
+    }
+    job.done = true;
+    return Outcome.done(result, job.followUps());
   }
 
   private synchronized StackTraceElement[] stack() {

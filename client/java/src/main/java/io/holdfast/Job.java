@@ -69,6 +69,10 @@ public final class Job<T> {
   volatile boolean cancelled;
   volatile boolean cancelRequested;
   volatile boolean ended;
+  /** Whether its handler has ended in a way that completes the job. */
+  volatile boolean done;
+  /** Null unless a worker runs the job. */
+  Warnings warnings;
   /** Null until the job has a step. */
   volatile Workflow workflow;
   /** Set before a handler for one job starts. */
@@ -107,14 +111,14 @@ public final class Job<T> {
   /** Decodes the body at the first call. Throws IllegalArgumentException if it does not fit. */
   public synchronized T data() {
     if (data == null) {
-      data = payloads.decode(message.getBody(), type);
+      data = MissingProperties.decode(this, type);
     }
     return data;
   }
 
   /** Decodes the body as a generic type, such as a list of records. */
   public <D> D dataAs(TypeReference<D> generic) {
-    return payloads.decode(message.getBody(), generic.getType());
+    return MissingProperties.decode(this, generic.getType());
   }
 
   /** Returns the id, which stays the same in all attempts. */
@@ -369,7 +373,14 @@ public final class Job<T> {
     return "job " + id() + " of " + queue();
   }
 
+  void warn(WarningKind kind, String detail) {
+    if (warnings != null) {
+      warnings.log(kind, queue(), detail);
+    }
+  }
+
   synchronized Workflow workflow(String method) {
+    warnIfDone(method);
     StepRun.checkOutside(this, method);
     if (amongMany) {
       throw new IllegalStateException(
@@ -401,7 +412,16 @@ public final class Job<T> {
     ended = true;
   }
 
+  /** An exception is not enough here, because nobody reads the future of forgotten work. */
+  private void warnIfDone(String method) {
+    if (done) {
+      warn(WarningKind.WORK_LEFT_RUNNING,
+          "Job " + id() + " got a call of " + method + " after its handler had returned.");
+    }
+  }
+
   private void checkAmongMany(String method, String instead) {
+    warnIfDone(method);
     if (ended) {
       throw new IllegalStateException(method + " works only while the handler runs, for " + this);
     } else if (!amongMany) {
@@ -411,6 +431,7 @@ public final class Job<T> {
   }
 
   private synchronized void add(FollowUp followUp) {
+    warnIfDone("followUp");
     if (workflow != null) {
       StepRun.checkOutside(this, "followUp");
     }
@@ -426,6 +447,7 @@ public final class Job<T> {
   }
 
   private void report(JobProgress.Builder progress, String text) {
+    warnIfDone("progress");
     lastProgress = progress.setText(Failures.cut(text)).build();
     if (unsentProgress.getAndSet(lastProgress) == null) {
       onProgress.run();

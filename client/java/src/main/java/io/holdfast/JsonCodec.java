@@ -32,6 +32,8 @@ record JsonCodec(ObjectMapper mapper) implements Codec {
         .registerModules(new JavaTimeModule(), new Jdk8Module(), new Jackson3Annotations(), own)
         .registerModule(
             new SimpleModule("holdfast-fields").setDeserializerModifier(new MiscasedFields()))
+        .registerModule(
+            new SimpleModule("holdfast-missing").setDeserializerModifier(new MissingProperties()))
         .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
         .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
         .disable(DeserializationFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)

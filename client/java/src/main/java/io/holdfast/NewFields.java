@@ -194,6 +194,9 @@ final class NewFields {
     if (known < 6 && m.getExpectedRevision() != 0) {
       return 6;
     }
+    if (known < 8 && m.getRetroactiveTtl()) {
+      return 8;
+    }
     return 0;
   }
 

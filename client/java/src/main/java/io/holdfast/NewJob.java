@@ -118,7 +118,11 @@ public final class NewJob {
     return with(copy);
   }
 
-  /** Makes the dedup key count while the job waits, or until it is done, instead of a window. */
+  /**
+   * Makes the dedup key count only for its window, while the job waits, or until it is done.
+   * Without a scope, duplicates are dropped for the window, and a get, cancel or replace finds the
+   * key's newest unfinished job after that too.
+   */
   public NewJob dedupScope(DedupScope scope) {
     return with(spec.toBuilder().setDedupScope(Checks.present(scope, "dedupScope")));
   }

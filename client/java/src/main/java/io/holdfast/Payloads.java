@@ -74,6 +74,13 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
     }
   }
 
+  static void warnIfLost(WorkResult result, String queue, Warnings warnings) {
+    if (result.getFormat() == ResultFormat.RESULT_FORMAT_LOST) {
+      warnings.log(WarningKind.RESULT_LOST, queue,
+          "A result was dropped: " + result.getValue().toStringUtf8() + ".");
+    }
+  }
+
   <T> T decodeResult(JobEnd end, Class<T> type) {
     return decodeResult(end.hasResult() ? end.getResult() : NO_RESULT, type);
   }

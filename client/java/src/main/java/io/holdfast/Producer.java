@@ -2,6 +2,7 @@ package io.holdfast;
 
 import io.grpc.Status;
 import io.holdfast.v1.EnqueueRequest;
+import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobSpec;
 import java.time.Duration;
@@ -12,7 +13,9 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Adds the jobs of all callers in shared messages, and bounds what is unanswered. Thread-safe. */
@@ -21,8 +24,8 @@ final class Producer {
   private static final long BYTES_MAX = 64 << 20;
   private static final Duration NOTABLE_WAIT = Duration.ofMillis(100);
 
-  /** Which of an answer's futures the caller uses. */
-  enum Use { DIRECT, CALLBACKS }
+  /** Which of an answer's futures the caller uses. RESULT is DIRECT before a wait for the job. */
+  enum Use { DIRECT, CALLBACKS, RESULT }
 
   /** One answer in two futures. Users never see the direct one, so no callback can delay it. */
   record Answer(
@@ -32,11 +35,13 @@ final class Producer {
     }
   }
 
-  private record Pending(JobSpec spec, Deadline submitted, Answer answer) {}
+  /** The jobs of one call have the same object as their caller. */
+  private record Pending(JobSpec spec, Deadline submitted, Answer answer, Object caller) {}
 
   private record Failure(Deadline at, HoldfastException error) {}
 
   private final Calls calls;
+  private final BooleanSupplier inTransaction;
   private final Coalescer<Pending> messages = new Coalescer<>(Pending::spec, this::sendInTime);
   private final Set<Answer> unanswered = ConcurrentHashMap.newKeySet();
   private volatile Failure lastFailure;
@@ -44,8 +49,10 @@ final class Producer {
   private long bytes;
   private boolean closed;
 
-  Producer(Calls calls) {
+  Producer(Calls calls, BooleanSupplier inTransaction) {
     this.calls = calls;
+    this.inTransaction = calls.warnings.isSilenced(WarningKind.ENQUEUE_OUTSIDE_TRANSACTION)
+        ? () -> false : inTransaction;
   }
 
   /** Blocks while the buffer is full, at most for the client's timeout. */
@@ -54,8 +61,13 @@ final class Producer {
     var answers = new ArrayList<Answer>();
     var rest = new ArrayDeque<>(specs);
     try {
+      // A caller that waits for the result wants its job to run before the commit.
+      if (use != Use.RESULT && !specs.isEmpty() && inTransaction.getAsBoolean()) {
+        calls.warnings.rejectOrLog(WarningKind.ENQUEUE_OUTSIDE_TRANSACTION, queue,
+            "A Client adds its jobs at once, unlike Outbox and HoldfastTemplate.enqueue.");
+      }
       while (!rest.isEmpty()) {
-        List<Pending> part = admit(Coalescer.takeMessage(rest, spec -> spec), use);
+        List<Pending> part = admit(Coalescer.takeMessage(rest, spec -> spec), use, answers);
         part.forEach(one -> answers.add(one.answer));
         messages.add(queue, part);
       }
@@ -81,7 +93,7 @@ final class Producer {
         .join();
   }
 
-  private synchronized List<Pending> admit(List<JobSpec> specs, Use use) {
+  private synchronized List<Pending> admit(List<JobSpec> specs, Use use, Object caller) {
     Deadline submitted = Deadline.after(Duration.ZERO);
     Deadline deadline = submitted.plus(calls.timeout);
     while (!closed && (jobs >= JOBS_MAX || bytes >= BYTES_MAX)) {
@@ -99,7 +111,7 @@ final class Producer {
       throw HoldfastException.closed();
     }
     List<Pending> part =
-        specs.stream().map(spec -> new Pending(spec, submitted, new Answer(use))).toList();
+        specs.stream().map(spec -> new Pending(spec, submitted, new Answer(use), caller)).toList();
     for (Pending one : part) {
       jobs++;
       bytes += one.spec.getSerializedSize();
@@ -136,11 +148,8 @@ final class Producer {
             reply -> answer(part, reply.getResultsList().stream().map(Enqueued::from).toList()))
         .exceptionallyCompose(thrown -> {
           HoldfastException error = HoldfastException.of(thrown);
-          boolean oneJobsFault =
-              error.field().startsWith("jobs") || error.code() == Status.Code.UNIMPLEMENTED;
-          if (oneJobsFault && error.outcomeKnown() && part.size() > 1) {
-            // One caller's invalid job must not fail those that share its message.
-            int half = part.size() / 2;
+          int half = error.outcomeKnown() ? splitPoint(part, error) : 0;
+          if (half > 0) {
             return send(queue, part.subList(0, half))
                 .thenCompose(ok -> send(queue, part.subList(half, part.size())));
           }
@@ -150,6 +159,21 @@ final class Producer {
           fail(part, one -> withWait(error, one.submitted.since().minus(sent.since())));
           return CompletableFuture.completedFuture(null);
         });
+  }
+
+  /**
+   * One caller's job must not fail those that share its message. Returns where to split the message
+   * for another try, or 0. A warning rejects one caller's jobs together.
+   */
+  private static int splitPoint(List<Pending> part, HoldfastException error) {
+    if (error.is(ErrorReason.WARNING_REJECTED)) {
+      int[] starts = IntStream.range(0, part.size())
+          .filter(i -> i == 0 || part.get(i).caller != part.get(i - 1).caller).toArray();
+      return starts[starts.length / 2];
+    }
+    boolean oneJobsFault =
+        error.field().startsWith("jobs") || error.code() == Status.Code.UNIMPLEMENTED;
+    return oneJobsFault ? part.size() / 2 : 0;
   }
 
   /** The error of a call states only that call's own time. */

@@ -14,12 +14,13 @@ import java.util.function.Consumer;
 record QueueUpdates(Client client) {
   private static final int LABEL_ATTEMPTS_MAX = 100;
 
-  Queue update(String name, Consumer<Queue.Builder> change) {
+  Queue update(String name, Consumer<Queue.Builder> change, TtlChange ttl) {
     Queue before = queueOrDefaults(name);
     Queue.Builder after = before.toBuilder();
     change.accept(after);
     Queue changed = after.build();
-    var request = UpdateQueueRequest.newBuilder().setQueue(Queue.newBuilder().setName(name));
+    var request = UpdateQueueRequest.newBuilder().setQueue(Queue.newBuilder().setName(name))
+        .setRetroactiveTtl(ttl == TtlChange.RETROACTIVE);
     for (FieldDescriptor field : Queue.getDescriptor().getFields()) {
       if (!changed.getField(field).equals(before.getField(field))) {
         request.getUpdateMaskBuilder().addPaths(field.getName());

@@ -104,6 +104,7 @@ public final class ReservedJob<T> {
     var request = DeleteRequest.newBuilder().addLeases(lease).setWorker(IDENTITY.getName());
     if (result != null) {
       request.addResults(client.payloads.encodeResult(result));
+      Payloads.warnIfLost(request.getResults(0), job.queue(), client.calls.warnings);
     }
     check(client.call(HoldfastGrpc.getDeleteMethod(), request.build()).getResults(0));
   }

@@ -5,6 +5,7 @@ import io.holdfast.v1.GetQueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.Queue;
 import io.holdfast.v1.RetryPolicy;
+import io.holdfast.v1.Subscribe;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -21,10 +22,13 @@ final class Retries {
   private static final IntFunction<Duration> DEFAULT_BACKOFF = doubling(Duration.ofSeconds(2));
   private static final Duration REMEMBER = Duration.ofMinutes(1);
 
-  private record Known(CompletableFuture<Boolean> serverDecides, Deadline until) {}
+  private record Rules(boolean serverDecides, String deadLetterQueue) {}
+
+  private record Known(CompletableFuture<Rules> rules, Deadline until) {}
 
   private final Calls calls;
   private final boolean chosen;
+  private final boolean hasOwnLimit;
   private final int maxAttempts;
   private final IntFunction<Duration> backoff;
   private final Map<String, Known> queues = new HashMap<>();
@@ -33,6 +37,7 @@ final class Retries {
   Retries(Calls calls, Integer maxAttempts, IntFunction<Duration> backoff) {
     this.calls = calls;
     chosen = maxAttempts != null || backoff != null;
+    hasOwnLimit = maxAttempts != null && maxAttempts > 0;
     this.maxAttempts = Objects.requireNonNullElse(maxAttempts, DEFAULT_MAX_ATTEMPTS);
     this.backoff = Objects.requireNonNullElse(backoff, DEFAULT_BACKOFF);
   }
@@ -41,10 +46,22 @@ final class Retries {
     return failures -> Times.jitter(Times.doubled(first, failures - 1, Duration.ofDays(1)));
   }
 
+  /** Adds the user's limit for each queue, so that the server can warn before a job fails. */
+  void announce(Subscribe.Builder subscription) {
+    if (hasOwnLimit) {
+      subscription.getQueuesList().forEach(name -> subscription.putMaxAttempts(name, maxAttempts));
+    }
+  }
+
   CompletableFuture<Outcome> apply(Job<?> job, Outcome failure) {
     int failures = job.info().getFailures() + 1;
-    return serverDecides(job.queue()).exceptionally(unknown -> !chosen).thenApplyAsync(server -> {
+    return rules(job.queue()).exceptionally(unknown -> unseenRules()).thenApplyAsync(rules -> {
+      boolean server = rules.serverDecides;
       if (!server && maxAttempts > 0 && failures >= maxAttempts) {
+        if (!rules.deadLetterQueue.isEmpty()) {
+          job.warn(WarningKind.WORKER_SKIPS_DEAD_LETTERS,
+              "Job " + job.id() + " will not move to " + rules.deadLetterQueue + ".");
+        }
         return failure.buried();
       }
       return server || failure.release().hasDelay() ? failure : failure.delayed(delay(failures));
@@ -80,27 +97,48 @@ final class Retries {
     }
   }
 
-  private synchronized CompletableFuture<Boolean> serverDecides(String queue) {
+  private synchronized CompletableFuture<Rules> rules(String queue) {
     Known known = queues.get(queue);
-    if (known == null || known.until.passed() || known.serverDecides.isCompletedExceptionally()) {
+    if (known == null || known.until.passed() || known.rules.isCompletedExceptionally()) {
       var request = GetQueueRequest.newBuilder().setName(queue).build();
-      var answer = calls.call(HoldfastGrpc.getGetQueueMethod(), request).handle(this::hasPolicy);
+      var answer = calls.call(HoldfastGrpc.getGetQueueMethod(), request).handle(this::rulesOf);
       known = new Known(answer, Deadline.after(REMEMBER));
       queues.put(queue, known);
     }
-    return known.serverDecides;
+    return known.rules;
   }
 
-  private boolean hasPolicy(Queue queue, Throwable error) {
+  private Rules rulesOf(Queue queue, Throwable error) {
     if (error == null) {
       RetryPolicy policy = queue.getRetryPolicy();
       boolean waits = !Times.fromProto(policy.getBackoffMin()).isZero()
           || !Times.fromProto(policy.getBackoffMax()).isZero();
-      return (waits || policy.getMaxAttempts() != 0)
+      boolean serverDecides = (waits || policy.getMaxAttempts() != 0)
           && !(chosen && queue.getRetryPolicyIsDefault());
+      if (serverDecides) {
+        warnOfIgnoredSettings(queue);
+      }
+      return new Rules(serverDecides, queue.getDeadLetterQueue());
     } else if (HoldfastException.of(error).is(ErrorReason.NOT_PERMITTED)) {
-      return !chosen; // Our defaults must not override a policy that the token cannot see.
+      return unseenRules();
     }
     throw HoldfastException.of(error);
+  }
+
+  /** Our defaults must not override a policy that the worker cannot see. */
+  private Rules unseenRules() {
+    return new Rules(!chosen, "");
+  }
+
+  private void warnOfIgnoredSettings(Queue queue) {
+    int limit = queue.getRetryPolicy().getMaxAttempts();
+    if (hasOwnLimit && maxAttempts != limit) {
+      calls.warnings.log(WarningKind.WORKER_RETRIES_IGNORED, queue.getName(),
+          "The worker has maxAttempts(" + maxAttempts + "), but the queue's limit is "
+              + (limit == 0 ? "unlimited" : Integer.toUnsignedString(limit)) + ".");
+    } else if (backoff != DEFAULT_BACKOFF) {
+      calls.warnings.log(
+          WarningKind.WORKER_RETRIES_IGNORED, queue.getName(), "The worker has a backoff.");
+    }
   }
 }

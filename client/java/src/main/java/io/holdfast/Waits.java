@@ -47,9 +47,10 @@ final class Waits {
 
   /** This job is known to exist, so the wait also outlasts an outage before its first answer. */
   <T> CompletableFuture<T> afterEnqueue(
-      CompletableFuture<Enqueued> added, Class<T> type, Duration timeout) {
+      String queue, CompletableFuture<Enqueued> added, Class<T> type, Duration timeout) {
     var wait = new Wait<>(type, Deadline.after(timeout), null);
     wait.seen = true;
+    wait.checkSlots(queue);
     // The first poll may create a channel, which is too slow for the transport's thread.
     return begin(wait, added.thenApplyAsync(Enqueued::id, Futures.CALLBACKS));
   }
@@ -84,6 +85,7 @@ final class Waits {
     private final Class<T> type;
     private final Deadline deadline;
     private final Consumer<JobProgress> onProgress;
+    private final Binding handler = Invocation.runningHere(); // That of the caller, or null.
     private io.holdfast.v1.Job job;
     private JobKey key; // Null in a wait by id.
     private boolean byKey; // Whether the next poll, or the one in flight, looks up the key.
@@ -107,6 +109,15 @@ final class Waits {
       job = known.build();
       connection = enterConnection(job);
       poll();
+    }
+
+    /** Warns if the job needs a slot like the caller's. Another client may use another cluster. */
+    void checkSlots(String queue) {
+      if (handler != null && handler.warnings() == calls.warnings
+          && handler.slots().queues.contains(queue) && !deadline.passed()) {
+        calls.warnings.log(WarningKind.WAIT_FOR_OWN_WORKER, queue,
+            "Both jobs share a concurrency of " + handler.slots().size + ".");
+      }
     }
 
     private void poll() {
@@ -171,6 +182,9 @@ final class Waits {
       boolean mayHaveSuccessor = key != null && !byKey && (
           outcome == JobOutcome.JOB_OUTCOME_REPLACED || outcome == JobOutcome.JOB_OUTCOME_UNKNOWN);
       knownProgress = current.getId() == job.getId() ? knownProgress : 0;
+      if (!seen && !current.hasEnd() && current.getState() != JobState.JOB_STATE_BURIED) {
+        checkSlots(current.getQueue());
+      }
       seen = true;
       byKey = false;
       job = current;

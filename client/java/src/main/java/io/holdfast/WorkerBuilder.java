@@ -54,6 +54,7 @@ public final class WorkerBuilder {
   private Duration grace = DEFAULT_GRACE;
   private Duration stopTimeout = Duration.ofSeconds(25);
   private Integer maxAttempts;
+  private boolean zeroAttemptsTyped;
   private IntFunction<Duration> backoff;
   private String name;
   private WorkerListener listener;
@@ -237,11 +238,19 @@ public final class WorkerBuilder {
 
   /**
    * For queues without a retry policy, sets the failures that bury a job. The cluster's limit,
-   * 25 by default, always applies too, so 0 removes only the worker's own.
+   * 25 by default, always applies too. 0 means {@link #unlimitedAttempts}, with a warning.
    */
   public WorkerBuilder maxAttempts(int attempts) {
     Checks.range(attempts, 0, Integer.MAX_VALUE, "maxAttempts");
     maxAttempts = attempts;
+    zeroAttemptsTyped = attempts == 0;
+    return this;
+  }
+
+  /** Removes the worker's own limit of attempts. Those of the queue and the cluster still apply. */
+  public WorkerBuilder unlimitedAttempts() {
+    maxAttempts = 0;
+    zeroAttemptsTyped = false;
     return this;
   }
 
@@ -289,13 +298,18 @@ public final class WorkerBuilder {
     }
     checkConcurrencies();
     checkJobsHandlers();
+    if (zeroAttemptsTyped) {
+      client.calls.warnings.rejectOrLog(WarningKind.ZERO_IS_UNLIMITED, "",
+          "The worker has maxAttempts(0), which does the same as unlimitedAttempts().");
+    }
     var shared = new Slots(concurrency);
     var bindings = new LinkedHashMap<String, Binding>();
     handlers.forEach((queue, handler) -> bindings.put(queue, new Binding(
-        handler.type, client.payloads, handler.body.get(),
+        handler.type, client.payloads, client.calls.warnings, handler.body.get(),
         handler.takesMany ? maxJobs.getOrDefault(queue, DEFAULT_MAX_JOBS) : 0,
         maxWaits.getOrDefault(queue, DEFAULT_MAX_WAIT), timeouts.getOrDefault(queue, timeout),
         concurrencies.containsKey(queue) ? new Slots(concurrencies.get(queue)) : shared)));
+    bindings.forEach((queue, binding) -> binding.slots().queues.add(queue));
     var settings = new Settings(subscription.clone().setWorker(identity(name)).build(), bindings,
         prefetch, grace, stopTimeout, new Retries(client.calls, maxAttempts, backoff), listener);
     return new Worker(client, settings, threads);

@@ -36,6 +36,7 @@ final class Conformance {
             job -> say(Map.of("event", "added", "n", task.get("n"), "id", job.id()))));
         case "unique" -> say(hf.enqueue(queue, NewJob.of("").dedupKey("key")));
         case "drive" -> forEachLine(new ConformanceDriver(hf, queue)::answer);
+        case "warn" -> forEachLine(line -> say(ConformanceWarnings.answer(hf, line)));
         case "embedded" -> worker.on(queue, Task.class, Conformance::work).build().run();
         case "work" -> run(worker.on(queue, Task.class, Conformance::work));
         case "hurry" -> run(worker.on(queue, Task.class, Conformance::work)

@@ -21,11 +21,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Runs the examples of docs/java.md. tests/clients/java checks that the page quotes them. */
-class ManualTest extends WithNode {
+class ManualTest extends WithWarnings {
   @RegisterExtension
   static final OpenTelemetryExtension TELEMETRY = OpenTelemetryExtension.create();
 
@@ -38,6 +40,17 @@ class ManualTest extends WithNode {
   record Clip(String video, int size) {}
 
   private final List<Page> inserted = new CopyOnWriteArrayList<>();
+
+  @BeforeEach
+  void rejectWarnings() {
+    hf.close();
+    hf = strict().build();
+  }
+
+  @AfterEach
+  void checkLog() {
+    expectNoWarning();
+  }
 
   @Test
   void addingJobs() {
@@ -130,11 +143,14 @@ class ManualTest extends WithNode {
   }
 
   @Test
-  void pushQueue() {
-    String url = "http://" + node.endpoint() + "/hook";
-    hf.queue("signups")
-        .updatePush(push -> push.subscribers(Subscription.url(url)).concurrency(4));
-    assertEquals(4, hf.queue("signups").getPush().orElseThrow().concurrency());
+  void pushQueue() throws IOException {
+    try (var pushing = TemporaryNode.start("--push-allow=127.0.0.1/32")) {
+      Client hf = pushing.client();
+      String url = "http://" + pushing.endpoint() + "/hook";
+      hf.queue("signups")
+          .updatePush(push -> push.subscribers(Subscription.url(url)).concurrency(4));
+      assertEquals(4, hf.queue("signups").getPush().orElseThrow().concurrency());
+    }
   }
 
   @Test

@@ -1,0 +1,113 @@
+package io.holdfast;
+
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.holdfast.v1.CallWarning;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.helpers.NOPLogger;
+
+/**
+ * Logs a client's warnings once for each code and queue, or rejects them. Thread-safe. It remembers
+ * 200 codes with 100 queues each, and says when it stops showing more.
+ */
+final class Warnings {
+  private static final Logger LOG = LoggerFactory.getLogger(Client.class);
+  private static final Metadata.Key<String> REJECT = Node.header("holdfast-reject-warnings");
+  private static final int CODES_MAX = 200;
+  private static final int QUEUES_MAX = 100;
+
+  private final WarningMode mode;
+  private final Set<String> silenced;
+  private final String rejectedByServer;
+  // The queues by code. One entry above QUEUES_MAX means that the limit has been reported.
+  private final Map<String, Set<String>> shown = new HashMap<>();
+  private boolean codesOverflowed;
+
+  Warnings(WarningMode mode, Collection<String> silencedCodes) {
+    this.mode = mode;
+    silenced = silencedCodes.stream()
+        .map(code -> code.strip().toLowerCase(Locale.ROOT)).collect(Collectors.toSet());
+    rejectedByServer = Stream.of(WarningKind.values())
+        .filter(kind -> kind.fromServer && rejects(kind))
+        .map(kind -> kind.code).collect(Collectors.joining(","));
+  }
+
+  boolean isSilenced(WarningKind kind) {
+    return silenced.contains(kind.code);
+  }
+
+  /** Adds the codes that the server must reject, if any, and returns the same headers. */
+  Metadata withRejections(Metadata headers) {
+    if (!rejectedByServer.isEmpty()) {
+      headers.put(REJECT, rejectedByServer);
+    }
+    return headers;
+  }
+
+  /** For a call that has not been sent. Throws WARNING_REJECTED, or logs the warning. */
+  void rejectOrLog(WarningKind kind, String queue, String detail) {
+    if (rejects(kind)) {
+      throw new HoldfastException(Status.Code.FAILED_PRECONDITION, "WARNING_REJECTED",
+          line(kind.code, queue, detail + " " + kind.text));
+    }
+    log(kind, queue, detail);
+  }
+
+  /** The detail has whole sentences. The queue may be "". */
+  void log(WarningKind kind, String queue, String detail) {
+    log(kind.code, queue, detail + " " + kind.text);
+  }
+
+  void log(List<CallWarning> received) {
+    for (CallWarning warning : received) {
+      log(warning.getCode(), warning.getQueue(), warning.getMessage());
+    }
+  }
+
+  private void log(String code, String queue, String message) {
+    String line = silenced.contains(code) ? null : remember(code, queue, message);
+    if (line == null) {
+      return;
+    }
+    if (LOG instanceof NOPLogger) { // The program has no SLF4J provider.
+      System.err.println("holdfast: warning: " + line);
+    } else {
+      LOG.warn(line);
+    }
+  }
+
+  /** Returns the line to log, or null. */
+  private synchronized String remember(String code, String queue, String message) {
+    if (!shown.containsKey(code) && shown.size() >= CODES_MAX) {
+      boolean first = !codesOverflowed;
+      codesOverflowed = true;
+      return first ? line(code, "", "Warnings with further codes are not shown.") : null;
+    }
+    Set<String> queues = shown.computeIfAbsent(code, unused -> new HashSet<>());
+    if (queues.size() > QUEUES_MAX || !queues.add(queue)) {
+      return null;
+    }
+    return queues.size() > QUEUES_MAX
+        ? line(code, "", "Further warnings with this code are not shown.")
+        : line(code, queue, message);
+  }
+
+  private boolean rejects(WarningKind kind) {
+    return mode == WarningMode.ERROR && kind.rejectable && !isSilenced(kind);
+  }
+
+  private static String line(String code, String queue, String message) {
+    String place = queue.isEmpty() ? "" : "queue " + queue + ": ";
+    return (place + message + " [" + code + "]").replaceAll("\\p{Cntrl}+", " ");
+  }
+}

@@ -1,0 +1,139 @@
+package io.holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.holdfast.v1.CallWarning;
+import io.holdfast.v1.ClusterView;
+import io.holdfast.v1.DedupScope;
+import io.holdfast.v1.Queue;
+import io.holdfast.v1.RetryPolicy;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** The warnings of a client's calls. The conformance suite has the rules for all libraries. */
+class CallWarningsTest extends WithWarnings {
+  private static final NewJob DOOMED =
+      NewJob.of("x").delay(Duration.ofHours(2)).ttl(Duration.ofHours(1));
+
+  /** A program that ends right after a call with a warning. */
+  public static void main(String[] args) {
+    Client.builder(args[0]).build().enqueue("short", DOOMED);
+  }
+
+  @Test
+  void warningIsVisibleWithoutALoggingProvider() throws IOException {
+    Process program = new ProcessBuilder(System.getProperty("java.home") + "/bin/java",
+        "-Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider",
+        "-cp", System.getProperty("java.class.path"), getClass().getName(), node.endpoint())
+        .start();
+    String printed = new String(program.getErrorStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertTrue(printed.contains("holdfast: warning: queue short: "), printed);
+  }
+
+  @Test
+  void rejectionSparesTheOtherCallersOfAMessage() {
+    try (Client client = strict().build()) {
+      var answers = IntStream.range(0, 40)
+          .mapToObj(n -> client.enqueueAsync(queue, n % 10 == 5 ? DOOMED : n)).toList();
+      expectReason("WARNING_REJECTED", () -> client.enqueueAll(queue, List.of(-1, DOOMED, -2)));
+      var error = expectReason("WARNING_REJECTED", () -> Futures.await(answers.get(15)));
+      assertTrue(error.outcomeKnown() && !error.retryable());
+      assertEquals(IntStream.range(0, 40).filter(n -> n % 10 != 5).boxed().toList(),
+          hf.queue(queue, Integer.class).listJobs(JobQuery.ready()).map(Job::data).toList());
+      assertEquals(0, counts().getDelayed());
+    }
+  }
+
+  @Test
+  void settingsTakePrecedenceOverTheVariables() {
+    ClientBuilder builder = Client.fromEnvironment(Map.of("HOLDFAST_ENDPOINT", node.endpoint(),
+        "HOLDFAST_WARNINGS", " Error", "HOLDFAST_SILENCE_WARNINGS", "later, DELAY_BEYOND_TTL,"));
+    try (Client silent = builder.build();
+        Client rejecting = builder.silenceWarnings().build();
+        Client logging = builder.warnings(WarningMode.WARN).build()) {
+      silent.enqueue(queue, DOOMED);
+      expectReason("WARNING_REJECTED", () -> rejecting.enqueue(queue, DOOMED));
+      expectNoWarning();
+      logging.enqueue(queue, DOOMED);
+      expectOneWarning("delay_beyond_ttl", "queue " + queue + ": ");
+    }
+    var error = assertThrows(IllegalArgumentException.class,
+        () -> Client.fromEnvironment(Map.of("HOLDFAST_WARNINGS", "off")).build());
+    assertTrue(error.getMessage().contains("warn or error"), error.getMessage());
+  }
+
+  @Test
+  void logHasBoundsAndShowsUnknownCodes() {
+    for (int n = 0; n < 250; n++) {
+      var warning = CallWarning.newBuilder().setMessage("Two\nlines.").setQueue("q" + n);
+      hf.calls.warnings.log(
+          List.of(warning.setCode("same").build(), warning.setCode("code_" + n).build()));
+    }
+    assertEquals(100, log.with("Two lines. [same]").size());
+    assertEquals(199, log.with("Two lines. [code_").size());
+    assertEquals(2, log.with("not shown").size());
+  }
+
+  @Test
+  void statusTextsAreNoWarningsOfTheCall() {
+    assertEquals(List.of(), ResponseWarnings.of(ClusterView.newBuilder().addWarnings("x").build()));
+  }
+
+  @Test
+  void policyWithoutBackoffWarnsAndLeavesTheQueueValueClean() {
+    hf.updateQueue(queue, options -> options.getRetryPolicyBuilder().setMaxAttempts(3));
+    expectNoWarning();
+    Queue changed = hf.updateQueue(
+        queue, options -> options.setRetryPolicy(RetryPolicy.newBuilder().setMaxAttempts(5)));
+    expectOneWarning("retry_without_backoff", queue);
+    assertEquals(List.of(), changed.getWarningsList());
+  }
+
+  @Test
+  void onlyARetroactiveTtlReachesWaitingJobs() {
+    hf.updateQueue(queue, options -> options.getTtlBuilder().setSeconds(3600));
+    long id = hf.enqueue(queue, "x").id();
+    long first = expiry(id);
+    hf.updateQueue(
+        queue, options -> options.getTtlBuilder().setSeconds(7200), TtlChange.RETROACTIVE);
+    expectNoWarning();
+    hf.updateQueue(queue, options -> options.getTtlBuilder().setSeconds(86400));
+    expectOneWarning("ttl_not_retroactive", queue);
+    assertEquals(3600, expiry(id) - first, 60);
+  }
+
+  @Test
+  void enqueueInAnOpenTransactionIsRejectedBeforeItIsSent() {
+    var open = new AtomicBoolean();
+    try (Client client = strict().transactionCheck(open::get).build()) {
+      client.enqueue(queue, "outside");
+      open.set(true);
+      expectReason("WARNING_REJECTED", () -> client.enqueue(queue, "inside"));
+      assertTrue(client.enqueueAsync(queue, "inside").isCompletedExceptionally());
+      worker(Job::data).build().start();
+      assertEquals("awaited", client.enqueueAndWait(queue, "awaited", String.class, PATIENCE));
+      assertEquals(2, counts().getTotalEnqueued());
+    }
+  }
+
+  @Test
+  void keyHasAScopeOnlyIfTheUserNamedOne() {
+    NewJob job = NewJob.of("x").dedupKey("k").replacing();
+    var specs = hf.payloads.specs(List.of(job, job.dedupScope(DedupScope.DEDUP_SCOPE_WINDOW)));
+    assertEquals(DedupScope.DEDUP_SCOPE_UNSPECIFIED, specs.get(0).getDedupScope());
+    assertEquals(List.of(false, true), specs.stream()
+        .map(spec -> OutboxRows.toJson(queue, List.of(spec)).contains("\"window\"")).toList());
+  }
+
+  private long expiry(long id) {
+    return hf.getJob(id, String.class).info().getExpireTime().getSeconds();
+  }
+}
