@@ -68,6 +68,17 @@ class OutboxTableTest extends NodeCase {
   }
 
   @Test
+  void refusedRowShowsInTheHealthDetails() {
+    withDatabase("holdfast.outbox.table=refusing", "holdfast.outbox.max-lag=1h").run(context -> {
+      await().until(() -> health(context).startsWith("UP"));
+      enqueue(context);
+      assertThat(health(context)).doesNotContain("refusedRows");
+      db.update("UPDATE refusing SET refusal = 'too large'");
+      assertThat(health(context)).startsWith("UP").contains("refusedRows=", "set aside 1 of");
+    });
+  }
+
+  @Test
   void ownStatementsStayOutOfTheTransactionOfAProxy() {
     source = new TransactionAwareDataSourceProxy(source);
     withDatabase("holdfast.outbox.table=proxied").run(context ->

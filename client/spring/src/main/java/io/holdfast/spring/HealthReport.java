@@ -66,6 +66,8 @@ final class HealthReport {
   private void checkOutbox(OutboxTable table) {
     try {
       table.backlog().ifPresent(problem -> down("outbox", problem));
+      // The status stays UP, because a restart cannot repair a row.
+      table.refused().ifPresent(rows -> details.put("refusedRows", rows));
     } catch (SQLException error) {
       if (NO_PRIVILEGE.equals(error.getSQLState())) {
         details.put("outbox", "not checked: " + error.getMessage());

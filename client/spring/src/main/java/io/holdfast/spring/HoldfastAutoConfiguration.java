@@ -66,7 +66,10 @@ public final class HoldfastAutoConfiguration {
   Client holdfastClient(
       Codec codec, Observations observations, ObjectProvider<ClientCustomizer> customizers) {
     ClientBuilder builder = testNode == null ? settings.clientBuilder() : testNode.clientBuilder();
-    builder.timeout(settings.timeout()).codec(codec).instrument(observations);
+    builder.timeout(settings.timeout()).codec(codec).instrument(observations)
+        .warnings(settings.warnings())
+        .silenceWarnings(settings.silenceWarnings().toArray(String[]::new))
+        .transactionCheck(OpenTransactions::isBypassedByMistake);
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
     if (testNode != null) {
       builder.token(null).tls(InsecureChannelCredentials.create());

@@ -2,10 +2,12 @@ package io.holdfast.spring;
 
 import io.holdfast.Client;
 import io.holdfast.ClientBuilder;
+import io.holdfast.WarningMode;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
 import org.springframework.boot.context.properties.ConfigurationProperties;
@@ -27,7 +29,7 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /**
  * The settings below "holdfast". Spring maps HOLDFAST_ENDPOINT and the command line's other
- * variables to the first eight, so those names are fixed.
+ * variables to the first ten, so those names are fixed.
  *
  * @param endpoint HOST:PORT of one or more nodes, separated by commas. The default is ports 7400 to
  *     7402 of this machine.
@@ -38,6 +40,8 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
  * @param cert A PEM file with the client's certificate.
  * @param key A PEM file with the certificate's private key, in PKCS #8.
  * @param serverName The name in the nodes' certificates. The default is the endpoint's host.
+ * @param warnings Whether a call with a warning is logged (warn) or rejected (error).
+ * @param silenceWarnings The codes of warnings that are neither logged nor rejected.
  * @param timeout How long a call may take with its retries.
  */
 @ConfigurationProperties("holdfast")
@@ -50,6 +54,8 @@ record HoldfastProperties(
     String cert,
     String key,
     String serverName,
+    @DefaultValue("warn") WarningMode warnings,
+    @DefaultValue List<String> silenceWarnings,
     @DefaultValue("15s") @DurationUnit(ChronoUnit.SECONDS) Duration timeout,
     @DefaultValue Worker worker,
     @DefaultValue Outbox outbox) {

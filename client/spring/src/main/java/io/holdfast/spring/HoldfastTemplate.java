@@ -16,7 +16,7 @@ import org.springframework.util.ClassUtils;
  * to the outbox table, which holdfast-relay moves to the cluster. Outside, it calls the cluster.
  *
  * <p>Thread-safe. Data can be a {@link io.holdfast.NewJob}. For all other calls, inject the
- * {@link Client}, which ignores transactions.
+ * {@link Client}, which joins no transaction.
  */
 public class HoldfastTemplate {
   static final boolean HAS_JDBC = ClassUtils.isPresent(
@@ -61,7 +61,8 @@ public class HoldfastTemplate {
 
   /** Adds a job at once and returns its id. The job stays even if a transaction rolls back. */
   public Enqueued enqueueNow(String queue, Object data) {
-    return observations.enqueue(queue, false, () -> client.enqueue(queue, data));
+    return observations.enqueue(
+        queue, false, () -> OpenTransactions.bypass(() -> client.enqueue(queue, data)));
   }
 
   private void add(String queue, Runnable direct, Insert insert) {

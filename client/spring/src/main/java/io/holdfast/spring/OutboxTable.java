@@ -92,6 +92,21 @@ final class OutboxTable implements AutoCloseable {
     });
   }
 
+  /** Describes the rows that the relay has set aside. No index has them, but they are old. */
+  Optional<String> refused() throws SQLException {
+    String count = rewrite("SELECT count(refusal) "
+        + "FROM (SELECT refusal FROM holdfast_outbox ORDER BY id LIMIT 1000) AS oldest");
+    return run(statement -> {
+      if (inTest || !exists(statement, "holdfast_outbox")) {
+        return null;
+      }
+      ResultSet row = statement.executeQuery(count);
+      return !row.next() || row.getLong(1) == 0 ? null
+          : "the relay has set aside " + row.getLong(1) + " of the oldest rows in " + outbox.table()
+              + ", and later jobs of their groups overtake them; see the column refusal";
+    });
+  }
+
   /** Logs a warning if rows are still waiting after the longest lag. */
   void watch() {
     if (!inTest && !watching.getAndSet(true)) {
