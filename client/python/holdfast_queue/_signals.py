@@ -25,6 +25,11 @@ class Watch:
         self._numbers = tuple(numbers) if is_main else ()
         self.received = False
 
+    @property
+    def is_active(self) -> bool:
+        """Whether it catches signals. That stays true after the first has restored the handlers."""
+        return bool(self._numbers)
+
     def __enter__(self) -> Watch:
         if self._numbers:
             _watches.append(self)

@@ -355,7 +355,8 @@ class Worker:
         """
         with _signals.Watch((signal.SIGTERM, signal.SIGINT)) as signals:
             engines = self._start(None)
-            engines.check_sigterm_after(self._sigterm_s)  # Only the main thread gets signals.
+            if not signals.is_active:
+                engines.check_sigterm_after(self._sigterm_s)
             try:
                 while not (signals.received or engines.is_over or engines.lacks_slots):
                     time.sleep(_CHECK_S)
@@ -383,7 +384,8 @@ class Worker:
         numbers = [signal.SIGTERM] if _signals.is_unclaimed(signal.SIGTERM) else []
         with _signals.Watch(numbers) as signals:
             engines = self._start(loop)
-            engines.check_sigterm_after(self._sigterm_s)
+            if not signals.is_active:
+                engines.check_sigterm_after(self._sigterm_s)
             try:
                 while not (signals.received or engines.is_over):
                     await asyncio.sleep(_CHECK_S)
