@@ -107,10 +107,7 @@ class QueueCommands(abc.ABC):
         if policy is not None:
             check_zero(self._warnings, name, "The policy's max_attempts", policy.max_attempts)
         if policy is not None and 0 < len(given_parts(policy)) < len(vars(policy)):
-            full = complete(policy, self._followed_policy(name))
-            queue["retry_policy"] = policy_to_proto(full)
-            if not full.backoff_min and "backoff_min" not in given_parts(policy):
-                del queue["retry_policy"]["backoff_min"]  # The server takes a 0 as a choice.
+            queue["retry_policy"] = policy_to_proto(complete(policy, self._followed_policy(name)))
         mask = {"paths": list(options)}
         request: dict[str, Any] = {"queue": {"name": name, **queue}, "update_mask": mask}
         if flag(retroactive_ttl, "retroactive_ttl"):

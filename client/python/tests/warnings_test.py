@@ -98,14 +98,12 @@ class CallsTest(WarningsTest):
         self.expect_codes("retry_without_backoff")
         self.assertFalse(changed.warnings)
 
-    def test_only_a_backoff_that_nobody_chose_is_missed(self) -> None:
+    def test_a_policy_keeps_its_backoff_unless_the_program_removes_it(self) -> None:
         kept = self.hf.update_queue(self.queue, retry_policy=RetryPolicy(3))
         self.assertGreater(kept.retry_policy.backoff_min, 0)
         self.hf.update_queue(self.queue, retry_policy=RetryPolicy(3, 0, 0))
         self.hf.update_queue(self.queue, retry_policy=RetryPolicy())
         self.expect_codes()
-        self.hf.update_queue(self.queue, retry_policy=RetryPolicy(3))
-        self.expect_codes("retry_without_backoff")
 
     def test_a_retroactive_ttl_reaches_waiting_jobs(self) -> None:
         self.hf.update_queue(self.queue, ttl="1h")
