@@ -228,6 +228,9 @@ func newInUpdateQueueRequest(
 	if known < 6 && m.GetExpectedRevision() != 0 {
 		return "ExpectedRevision", 6
 	}
+	if known < 8 && m.RetroactiveTtl {
+		return "RetroactiveTtl", 8
+	}
 	return "", 0
 }
 

@@ -106,6 +106,8 @@ def _in_update_queue_request(m: Any, known: int) -> tuple[str, int] | None:
         return found
     if known < 6 and m.expected_revision:
         return "expected_revision", 6
+    if known < 8 and m.retroactive_ttl:
+        return "retroactive_ttl", 8
     return None
 
 

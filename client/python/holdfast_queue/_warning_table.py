@@ -39,9 +39,9 @@ WARNING_KINDS = {
         " made room."),
     "batch_stays_failed": WarningKind(
         True, True,
-        "The job's batch has already counted it as failed, so no on_success will be sent "
-        "even if the job succeeds now. Enqueue that callback yourself. A strict batch "
-        "counts a retry until the batch ends."),
+        "The job's batch has already counted it as failed. Even if the job succeeds now, "
+        "the batch stays failed and sends no on_success. If work waits for the batch's "
+        "success, start it yourself. A strict batch counts retries until it ends."),
     "cancel_breaks_order": WarningKind(
         True, True,
         "The next job of the ordered group can start while the cancelled handler is still"

@@ -218,6 +218,10 @@ void Router::Split(const Command& whole, const std::vector<uint32_t>& shard_of_i
     if (checked.status.ok() && !is_rejected && !is_dry_run) {
       return SubmitParts(std::move(parts), std::move(done), client);
     }
+    if (absl::IsUnknown(checked.status)) {
+      checked.status =
+          absl::UnavailableError("a shard could not check for warnings; nothing was done");
+    }
     outcome.code = is_rejected ? OutcomeCode::kWarningRejected : OutcomeCode::kOk;
     outcome.count = kWarningCauses;  // a sum names no cause
     outcome.items.clear();

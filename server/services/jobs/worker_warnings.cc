@@ -12,6 +12,9 @@
 namespace holdfast {
 namespace {
 
+// A shard without a leader must not hold up the worker's other queues.
+constexpr int64_t kWorkerCheckMicrosMax = 3'000'000;
+
 void WarnOfWorkerLimit(uint32_t limit, const QueueResult& found, CallWarnings* warnings) {
   if (found.queues.empty()) return;
   const QueueRecord& queue = found.queues.front();
@@ -38,7 +41,10 @@ struct WorkerCheck {
   size_t steps_left = 1;
 
   void EndStep() {
-    if (--steps_left == 0) done(warnings);
+    if (--steps_left == 0) End();
+  }
+  void End() {
+    if (done != nullptr) std::exchange(done, nullptr)(warnings);
   }
 };
 
@@ -73,6 +79,8 @@ void FindWorkerWarnings(Engine* engine, const rpc::Call* call, const v1::Subscri
                 });
   }
   loop->Post([check] { check->EndStep(); });
+  if (!stale)
+    loop->RunAt(loop->MonotonicMicros() + kWorkerCheckMicrosMax, [check] { check->End(); });
 }
 
 }  // namespace holdfast

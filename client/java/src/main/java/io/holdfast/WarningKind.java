@@ -25,9 +25,9 @@ enum WarningKind {
           + "status is 200 although that job is not added. Enqueue it again when workers have"
           + " made room."),
   BATCH_STAYS_FAILED("batch_stays_failed", true, true,
-      "The job's batch has already counted it as failed, so no on_success will be sent "
-          + "even if the job succeeds now. Enqueue that callback yourself. A strict batch "
-          + "counts a retry until the batch ends."),
+      "The job's batch has already counted it as failed. Even if the job succeeds now, "
+          + "the batch stays failed and sends no on_success. If work waits for the batch's "
+          + "success, start it yourself. A strict batch counts retries until it ends."),
   CANCEL_BREAKS_ORDER("cancel_breaks_order", true, true,
       "The next job of the ordered group can start while the cancelled handler is still"
           + " running. Set the queue's cancel mode to wait (--cancel wait)."),
