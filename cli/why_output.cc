@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <nlohmann/json.hpp>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -39,9 +38,13 @@ std::string PrintableCommand(const std::string& command) {
   return text;
 }
 
-// The line below a cause, or "". `command` is printable, and may be empty.
-std::string OutlookLine(const manage::v1::WaitCause& cause, const std::string& command,
-                        const google::protobuf::Timestamp& now) {
+// The lines below a cause, or "".
+std::string OutlookLines(const manage::v1::WaitCause& cause,
+                         const google::protobuf::Timestamp& now) {
+  // Nodes before 0.4.0 set neither `advised` nor `cost`.
+  std::string command =
+      cause.advised() || cause.needs_action() ? PrintableCommand(cause.command()) : "";
+  if (!command.empty() && !cause.cost().empty()) command += "\n  " + Printable(cause.cost());
   // Closing a batch too early would report a success without the jobs that are still to come.
   const char* const lead = cause.kind() == "batch_open" ? "If it has all its jobs: " : "To go on: ";
   if (cause.needs_action()) return command.empty() ? "" : lead + command + "\n";
@@ -59,6 +62,8 @@ nlohmann::json WaitCauseJson(const manage::v1::WaitCause& cause) {
   if (cause.has_since()) out["since"] = TimeText(cause.since());
   if (cause.has_until()) out["until"] = TimeText(cause.until());
   if (!cause.command().empty()) out["command"] = cause.command();
+  if (!cause.cost().empty()) out["cost"] = cause.cost();
+  if (cause.advised()) out["advised"] = true;
   if (cause.job_id() != 0) out["job_id"] = cause.job_id();
   if (!cause.group().empty()) out["group"] = cause.group();
   if (!cause.other_queue().empty()) out["other_queue"] = cause.other_queue();
@@ -87,14 +92,11 @@ nlohmann::json WhyJson(const manage::v1::WhyResponse& answer) {
 std::string WhyText(const manage::v1::WhyResponse& answer) {
   std::string text = Printable(answer.summary());
   if (answer.causes().empty()) return text + ". Nothing is waiting.\n";
-  std::set<std::string> commands;
   const char* opening = ", but ";
   for (const manage::v1::WaitCause& cause : answer.causes()) {
     absl::StrAppend(&text, opening, Printable(cause.message()));
     if (cause.has_since()) text += " (for " + RoughSpanText(cause.since(), answer.time()) + ")";
-    const bool is_new = commands.insert(cause.command()).second || cause.needs_action();
-    text +=
-        ".\n" + OutlookLine(cause, is_new ? PrintableCommand(cause.command()) : "", answer.time());
+    text += ".\n" + OutlookLines(cause, answer.time());
     opening = "Also, ";
   }
   return text;

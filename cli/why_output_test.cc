@@ -35,15 +35,17 @@ TEST(WhyText, NamesTheCauseItsAgeAndTheCommand) {
             "(for 12 min).\nTo go on: holdfast jobs kick 4170\n");
 }
 
-TEST(WhyText, OffersEachShortcutOnce) {
+TEST(WhyText, OffersAShortcutOnlyIfItIsAdvisedAndWithItsCost) {
   manage::v1::WhyResponse answer = AnswerAboutJob();
   AddWaitCause("the queue is paused", &answer)->mutable_until()->set_seconds(kWhyNowSeconds + 30);
   AddWaitCause("a worker has put the queue on hold", &answer);
   for (auto& cause : *answer.mutable_causes()) cause.set_command("holdfast resume mail");
+  for (auto& cause : *answer.mutable_causes()) cause.set_cost("This ends all holds.");
+  answer.mutable_causes(0)->set_advised(true);
   EXPECT_EQ(WhyText(answer),
             "Job 4182 in mail is ready, but the queue is paused.\n"
             "This ends by itself in 30 s, at 2001-09-09T01:47:10.000Z. "
-            "To cut it short: holdfast resume mail\n"
+            "To cut it short: holdfast resume mail\n  This ends all holds.\n"
             "Also, a worker has put the queue on hold.\n");
 }
 

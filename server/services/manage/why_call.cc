@@ -29,7 +29,9 @@ constexpr int kWhyCallsMax = 256;
 void FillWaitCause(const WaitCause& cause, LogDuration shift, manage::v1::WaitCause* out) {
   out->set_kind(std::string(NameOf(cause.kind)));
   out->set_message(cause.message);
-  out->set_command(cause.command);
+  out->set_command(cause.remedy.command);
+  out->set_cost(cause.remedy.cost);
+  out->set_advised(!cause.remedy.command.empty() && (cause.needs_action || cause.is_late));
   if (cause.since != LogTime()) FillTime(cause.since, shift, out->mutable_since());
   if (cause.until != LogTime::Never()) FillTime(cause.until, shift, out->mutable_until());
   out->set_needs_action(cause.needs_action);

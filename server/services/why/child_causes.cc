@@ -46,7 +46,8 @@ WaitCause CauseOfOpenCall(const WaitFacts& facts, const MayInspectFn& may_inspec
   cause.message +=
       ". The child is neither in its queue nor in transit. Unless it was just purged or cancelled, "
       "a failover, recovery or restore has lost it, and a retry of the parent sends it again";
-  cause.command = RetrySuspendedCommand(facts.queue_name, {&job.id, 1});
+  cause.remedy = {RetrySuspendedCommand(facts.queue_name, {&job.id, 1}),
+                  "If only its result was lost, the child runs a second time."};
   return cause;
 }
 
@@ -83,7 +84,8 @@ void AddCausesOfChildren(const WaitFacts& facts, const MayInspectFn& may_inspect
       if (cause.other_queue.empty()) cause.other_queue = awaited.call.queue;
       if (cause.kind == WaitKind::kNoWorker) {
         absl::StrAppend(&cause.message,
-                        ". If it is an approval, answer it with: holdfast jobs finish ",
+                        ". If it is an approval, this ends it as done without running it: holdfast "
+                        "jobs finish ",
                         child.subject.job.value());
       }
     }

@@ -97,7 +97,7 @@ TEST_F(ChildCausesTest, EndsWithTheCauseOfTheDeepestChild) {
   ASSERT_EQ(Why(), "children 2 q2;children 3 q3;no_worker 3 q3;");
   EXPECT_EQ(causes_[2].message,
             "job 3 in q3 is ready, but no worker is taking jobs from the queue. If it is an "
-            "approval, answer it with: holdfast jobs finish 3");
+            "approval, this ends it as done without running it: holdfast jobs finish 3");
   Add(3, JobState::kBuried);
   EXPECT_EQ(Why(), "children 2 q2;children 3 q3;buried 3 q3;");
 }
@@ -117,7 +117,7 @@ TEST_F(ChildCausesTest, ChildIsMissingOnlyIfNoLaneCanHoldIt) {
   EXPECT_EQ(Why(), "children 2 q2;children 0 q3;in_transit 0 ;");
   lanes_ = {{.target = "*other", .source = shard}, {.target = "q3", .source = "q2"}};
   ASSERT_EQ(Why(), "children 2 q2;child_missing 0 q3;");
-  EXPECT_EQ(causes_[1].command, "holdfast jobs retry --queue q2 --state suspended --id 2");
+  EXPECT_EQ(causes_[1].remedy.command, "holdfast jobs retry --queue q2 --state suspended --id 2");
 }
 
 TEST_F(ChildCausesTest, LiveChildDoesNotHideALaterOneThatIsMissing) {

@@ -19,17 +19,22 @@
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"
+#include "server/services/why/wait_remedies.h"
 #include "server/services/why/wait_words.h"
 
 namespace holdfast {
 namespace {
 
+constexpr char kCostOfNoRate[] =
+    "The limit is gone until you set it again, so the jobs may overload the services that they "
+    "call.";
+constexpr char kCostOfMoreJobs[] =
+    "From then on, more jobs run at once and load the services that they call.";
+constexpr char kCostOfLostOrder[] =
+    "From then on, jobs of one group run at the same time, and can finish out of order.";
+
 uint64_t JobsOfQueueIn(JobState state, const WaitFacts& facts) {
   return facts.queue->counts[static_cast<int>(state)];
-}
-
-std::string ResumeCommand(const WaitFacts& facts) {
-  return "holdfast resume " + QuotedWord(facts.queue_name);
 }
 
 std::string RateText(const RateLimit& rate) {
@@ -54,7 +59,7 @@ void AddCausesOfLimits(const WaitFacts& facts, std::vector<WaitCause>* causes) {
     causes->push_back(
         {.kind = WaitKind::kRate,
          .message = "the queue's max_rate allows only " + RateText(options.max_rate),
-         .command = SetOptionCommand(queue.name, "--max-rate none"),
+         .remedy = {SetOptionCommand(queue.name, "--max-rate none"), kCostOfNoRate},
          .since = queue.bucket.time,
          .until = queue.bucket.wake > facts.now ? queue.bucket.wake : LogTime::Never()});
   }
@@ -64,7 +69,10 @@ void AddCausesOfLimits(const WaitFacts& facts, std::vector<WaitCause>* causes) {
         {.kind = WaitKind::kMaxReserved,
          .message = absl::StrCat("the queue has ", CountOf(reserved, "reserved job"),
                                  ", and its max_reserved is ", options.max_reserved),
-         .command = SetOptionCommand(queue.name, absl::StrCat("--max-reserved ", 2 * reserved))});
+         .remedy = {SetOptionCommand(queue.name, absl::StrCat("--max-reserved ", 2 * reserved)),
+                    options.max_reserved == 1
+                        ? "From then on, jobs run at the same time, and can finish out of order."
+                        : kCostOfMoreJobs}});
   }
 }
 
@@ -78,18 +86,46 @@ std::string CommandForGroup(const char* verb, const JobGroupView& group, const W
 }
 
 // Ends this wait for all groups of the queue that have no overrides. Empty for a pause.
-std::string CommandForAllGroups(GroupWait wait, const WaitFacts& facts) {
+WaitRemedy RemedyForAllGroups(GroupWait wait, const WaitFacts& facts) {
   const std::string& queue = facts.queue_name;
-  if (wait == GroupWait::kPaused) return "";
-  if (wait == GroupWait::kBuried || wait == GroupWait::kRetry) {
-    return absl::StrCat("holdfast jobs retry --queue ", QuotedWord(queue), " --state ",
-                        wait == GroupWait::kBuried ? "buried" : "delayed");
+  if (wait == GroupWait::kPaused) return {};
+  if (wait == GroupWait::kBuried) return RetryAllRemedy(queue, JobState::kBuried);
+  if (wait == GroupWait::kRetry) return RetryAllRemedy(queue, JobState::kDelayed);
+  if (wait == GroupWait::kHold) return ResumeRemedy(queue);
+  if (wait == GroupWait::kRate) {
+    return {SetOptionCommand(queue, "--group-max-rate none"), kCostOfNoRate};
   }
-  if (wait == GroupWait::kHold) return ResumeCommand(facts);
-  if (wait == GroupWait::kRate) return SetOptionCommand(queue, "--group-max-rate none");
-  if (wait == GroupWait::kRun) return SetOptionCommand(queue, "--no-group-runs");
+  if (wait == GroupWait::kRun)
+    return {SetOptionCommand(queue, "--no-group-runs"), kCostOfLostOrder};
   const uint64_t limit = facts.queue->options.group_max_reserved;
-  return SetOptionCommand(queue, absl::StrCat("--group-max-reserved ", limit + 1));
+  return {SetOptionCommand(queue, absl::StrCat("--group-max-reserved ", limit + 1)),
+          limit == 1 ? kCostOfLostOrder : kCostOfMoreJobs};
+}
+
+// REQUIRES: the group waits.
+WaitRemedy RemedyForGroup(const JobGroupView& group, const WaitFacts& facts) {
+  const GroupOverrides& own = group.overrides;
+  if (group.wait == GroupWait::kPaused) {
+    return {CommandForGroup("resume", group, facts),
+            "The group's jobs start, even if the reason for its pause still applies."};
+  }
+  if (group.wait == GroupWait::kBuried &&
+      group.counts[static_cast<size_t>(JobState::kBuried)] > 1) {
+    return {absl::StrCat("holdfast jobs retry --queue ", QuotedWord(facts.queue_name),
+                         " --group=", QuotedWord(group.name)),
+            "All buried jobs of the group run again, and may repeat work that they have done."};
+  }
+  if (group.wait == GroupWait::kBuried) return KickRemedy(group.holding_job, JobState::kBuried);
+  if (group.wait == GroupWait::kRetry) return KickRemedy(group.holding_job, JobState::kDelayed);
+  if (group.wait == GroupWait::kRate && own.max_rate.has_value()) {
+    return {CommandForGroup("set", group, facts, " --max-rate none"), kCostOfNoRate};
+  }
+  if (group.wait != GroupWait::kLimit) return RemedyForAllGroups(group.wait, facts);
+  const uint64_t more = group.counts[static_cast<size_t>(JobState::kReserved)] + 1;
+  return {own.max_reserved.has_value()
+              ? CommandForGroup("set", group, facts, absl::StrCat(" --max-reserved ", more))
+              : SetOptionCommand(facts.queue_name, absl::StrCat("--group-max-reserved ", more)),
+          MaxReservedOf(own, facts.queue->options) == 1 ? kCostOfLostOrder : kCostOfMoreJobs};
 }
 
 // REQUIRES: the group waits.
@@ -98,60 +134,49 @@ WaitCause CauseOfGroup(const GroupFacts& group, const WaitFacts& facts) {
   const QueueRecord& queue = *facts.queue;
   const uint64_t holding = view.holding_job.value();
   WaitCause cause = {.message = (facts.job.has_value() ? "its group " : "the group ") + view.name,
+                     .remedy = RemedyForGroup(view, facts),
                      .until = view.wait_end,
                      .job = view.holding_job,
                      .group = view.name};
-  const auto say = [&cause](WaitKind kind, const std::string& text, std::string command) {
+  const auto say = [&cause](WaitKind kind, const std::string& text) {
     cause.kind = kind;
     cause.message += text;
-    cause.command = std::move(command);
   };
-  const std::string kick = absl::StrCat("holdfast jobs kick ", holding);
   const GroupOverrides& own = view.overrides;
   if (view.wait == GroupWait::kPaused) {
-    say(WaitKind::kGroupPaused, " is paused", CommandForGroup("resume", view, facts));
+    say(WaitKind::kGroupPaused, " is paused");
     cause.needs_action = true;
     cause.since = own.paused_since;
   } else if (view.wait == GroupWait::kBuried) {
-    say(WaitKind::kGroupBuried, absl::StrCat(" waits for the buried job ", holding), kick);
+    say(WaitKind::kGroupBuried, absl::StrCat(" waits for the buried job ", holding));
     if (const uint64_t buried = view.counts[static_cast<size_t>(JobState::kBuried)]; buried > 1) {
       absl::StrAppend(&cause.message, " and ", buried - 1, " more");
-      cause.command = absl::StrCat("holdfast jobs retry --queue ", QuotedWord(queue.name),
-                                   " --group=", QuotedWord(view.name));
     }
     cause.needs_action = !group.holding.value_or(Job()).awaits_outbox;
     cause.since = group.holding.value_or(Job()).due;
   } else if (view.wait == GroupWait::kRetry && IsSuspended(group.holding.value_or(Job()))) {
-    say(WaitKind::kGroupSuspended,
-        absl::StrCat(" waits for the suspended job ", holding, " (see holdfast why ", holding, ")"),
-        "");
+    say(WaitKind::kGroupSuspended, absl::StrCat(" waits for the suspended job ", holding,
+                                                " (see holdfast why ", holding, ")"));
+    cause.remedy = {};
     cause.since = SuspendedSince(*group.holding);
     cause.until = LogTime::Never();
   } else if (view.wait == GroupWait::kRetry && IsSleeping(group.holding.value_or(Job()))) {
-    say(WaitKind::kGroupSuspended, absl::StrCat(" waits for the sleeping job ", holding), kick);
+    say(WaitKind::kGroupSuspended, absl::StrCat(" waits for the sleeping job ", holding));
   } else if (view.wait == GroupWait::kRetry) {
-    say(WaitKind::kGroupRetry, absl::StrCat(" waits for the retry of job ", holding), kick);
+    say(WaitKind::kGroupRetry, absl::StrCat(" waits for the retry of job ", holding));
   } else if (view.wait == GroupWait::kHold) {
     say(WaitKind::kGroupHeld,
         queue.push == nullptr ? " was put on hold by a worker"
-                              : " is on hold until its first job can go to all subscribing queues",
-        CommandForAllGroups(view.wait, facts));
+                              : " is on hold until its first job can go to all subscribing queues");
   } else if (view.wait == GroupWait::kRate) {
-    say(WaitKind::kGroupRate, " may run only " + RateText(MaxRateOf(own, queue.options)),
-        own.max_rate.has_value() ? CommandForGroup("set", view, facts, " --max-rate none")
-                                 : CommandForAllGroups(view.wait, facts));
+    say(WaitKind::kGroupRate, " may run only " + RateText(MaxRateOf(own, queue.options)));
   } else if (view.wait == GroupWait::kRun) {
-    say(WaitKind::kGroupRun, absl::StrCat(" waits for the running job ", holding),
-        CommandForAllGroups(view.wait, facts));
+    say(WaitKind::kGroupRun, absl::StrCat(" waits for the running job ", holding));
   } else {
-    const uint64_t more = view.counts[static_cast<size_t>(JobState::kReserved)] + 1;
     say(WaitKind::kGroupLimit,
         absl::StrCat(" is at its ", own.max_reserved.has_value() ? "own " : "", "limit of ",
                      CountOf(MaxReservedOf(own, queue.options), "running job"),
-                     " and waits for job ", holding),
-        own.max_reserved.has_value()
-            ? CommandForGroup("set", view, facts, absl::StrCat(" --max-reserved ", more))
-            : SetOptionCommand(queue.name, absl::StrCat("--group-max-reserved ", more)));
+                     " and waits for job ", holding));
   }
   if (group.holding.has_value() && group.holding->state == JobState::kReserved) {
     cause.since = StartOfLease(*group.holding);
@@ -179,12 +204,12 @@ void AddCauseOfUnseenGroups(const WaitFacts& facts, std::vector<WaitCause>* caus
         {.kind = static_cast<WaitKind>(static_cast<size_t>(WaitKind::kGroupBuried) + wait - 1),
          .message = absl::StrCat(CountOf(waiting[wait], "group"), " must wait (see holdfast ",
                                  "queue groups ", QuotedWord(facts.queue_name), " --waiting)"),
-         .command = may_be_own ? "" : CommandForAllGroups(reason, facts),
+         .remedy = may_be_own ? WaitRemedy() : RemedyForAllGroups(reason, facts),
          .needs_action = reason == GroupWait::kBuried || reason == GroupWait::kPaused});
     if (reason == GroupWait::kRetry &&
         facts.queue->flow->suspended == JobsOfQueueIn(JobState::kDelayed, facts)) {
       causes->back().kind = WaitKind::kGroupSuspended;
-      causes->back().command.clear();
+      causes->back().remedy = {};
     }
   }
 }
@@ -192,7 +217,7 @@ void AddCauseOfUnseenGroups(const WaitFacts& facts, std::vector<WaitCause>* caus
 WaitCause CauseOfSubscriber(const SubscriberWait& subscriber, const WaitFacts& facts) {
   WaitCause cause = {.kind = WaitKind::kSubscriberHeld,
                      .message = "the subscriber " + subscriber.name,
-                     .command = ResumeCommand(facts)};
+                     .remedy = ResumeRemedy(facts.queue_name)};
   if (subscriber.down_for.has_value()) {
     cause.kind = WaitKind::kSubscriberDown;
     cause.message += " is down, and gets only probes until it responds";
@@ -215,17 +240,21 @@ bool LacksSubscribers(const PushRow& push) {
 WaitCause CauseOfWorkers(const WaitFacts& facts) {
   const uint64_t reserved = JobsOfQueueIn(JobState::kReserved, facts);
   const WorkerFacts& workers = facts.workers;
-  WaitCause cause = {.kind = WaitKind::kWorkersBusy,
-                     .command = "holdfast work " + QuotedWord(facts.queue_name) + " -- COMMAND",
-                     .since = ReadyTimeOfSubject(facts)};
+  WaitCause cause = {
+      .kind = WaitKind::kWorkersBusy,
+      .remedy = {"holdfast work " + QuotedWord(facts.queue_name) + " -- COMMAND",
+                 "COMMAND gets the real jobs, and each is done once it exits with 0."},
+      .since = ReadyTimeOfSubject(facts)};
   if (facts.queue->push != nullptr && LacksSubscribers(*facts.queue->push)) {
     cause.kind = WaitKind::kNoWorker;
     cause.message = "the queue pushes its jobs, but has no subscribers";
-    cause.command = "holdfast push subscribe " + QuotedWord(facts.queue_name) + " queue:NAME";
+    cause.remedy = {"holdfast push subscribe " + QuotedWord(facts.queue_name) + " queue:NAME",
+                    "NAME gets all waiting jobs, so later subscribers miss them."};
     cause.needs_action = true;
   } else if (facts.queue->push != nullptr) {
     cause.message = "the subscribers are busy with " + CountOf(reserved, "job");
-    cause.command = SetOptionCommand(facts.queue_name, "--push-concurrency REQUESTS");
+    cause.remedy = {SetOptionCommand(facts.queue_name, "--push-concurrency REQUESTS"),
+                    "From then on, each subscriber gets more requests at once."};
     const auto slowed = std::ranges::find(workers.paces, true, &SubscriberPace::is_slowed);
     if (slowed != workers.paces.end() && slowed->in_flight == 0) {
       absl::StrAppend(&cause.message, ", and ", slowed->name,
@@ -235,7 +264,7 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
                       CountOf(slowed->limit, "request"), " at a time until it responds faster");
     }
     if (!workers.paces.empty() && std::ranges::all_of(workers.paces, &SubscriberPace::is_slowed)) {
-      cause.command.clear();
+      cause.remedy = {};
     }
   } else if (workers.active == 0 && reserved <= workers.abandoned_jobs) {
     cause.kind = WaitKind::kNoWorker;
@@ -265,11 +294,11 @@ std::string ClauseOfBalance(const WaitFacts& facts) {
 }
 
 // The turns of groups give no exact place, so only the job's own group counts there.
-void AddCauseOfJobsAhead(const WaitFacts& facts, const std::string& command,
+void AddCauseOfJobsAhead(const WaitFacts& facts, const WaitRemedy& remedy,
                          std::vector<WaitCause>* causes) {
   const JobId id = facts.job->job.id;
   WaitCause cause = {
-      .kind = WaitKind::kJobsAhead, .command = command, .since = ReadyTimeOfSubject(facts)};
+      .kind = WaitKind::kJobsAhead, .remedy = remedy, .since = ReadyTimeOfSubject(facts)};
   const std::string balance = ClauseOfBalance(facts);
   if (!facts.groups.empty() && facts.groups.front().view.next_job != id) {
     cause.job = facts.groups.front().view.next_job;
@@ -295,6 +324,23 @@ void AddCauseOfJobsAhead(const WaitFacts& facts, const std::string& command,
   causes->push_back(std::move(cause));
 }
 
+// Jobs that no group holds back and that still wait show that the workers are the bottleneck. A
+// higher limit for a group would not help then. A group's pause is deliberate, so it comes last.
+int RankOfReadyCause(const WaitCause& cause) {
+  if (cause.kind == WaitKind::kCompleteWaits || cause.kind == WaitKind::kNoWorker) return 0;
+  if (cause.kind == WaitKind::kGroupBuried) return 1;
+  if (cause.kind == WaitKind::kWorkersBusy) return 2;
+  return cause.kind == WaitKind::kGroupPaused ? 4 : 3;
+}
+
+bool IsSubjectLate(const WaitFacts& facts) {
+  const LogDuration limit = facts.queue->options.alert_age;
+  const LogTime since = ReadyTimeOfSubject(facts);
+  // A queue's first job may be old only because its group is paused.
+  if (!facts.job.has_value() && facts.queue->groups->overridden.paused_jobs > 0) return false;
+  return limit > LogDuration() && since != LogTime() && since + limit < facts.now;
+}
+
 }  // namespace
 
 void AddCausesOfStop(const WaitFacts& facts, std::vector<WaitCause>* causes) {
@@ -303,7 +349,7 @@ void AddCausesOfStop(const WaitFacts& facts, std::vector<WaitCause>* causes) {
     const std::string reason = queue.pause_reason.empty() ? "" : ": " + queue.pause_reason;
     causes->push_back({.kind = WaitKind::kPaused,
                        .message = "the queue is paused" + reason,
-                       .command = ResumeCommand(facts),
+                       .remedy = ResumeRemedy(facts.queue_name),
                        .since = queue.paused_since,
                        .until = queue.paused_until,
                        .needs_action = queue.paused_until == LogTime::Never()});
@@ -311,7 +357,7 @@ void AddCausesOfStop(const WaitFacts& facts, std::vector<WaitCause>* causes) {
   if (facts.now < queue.held_until) {
     causes->push_back({.kind = WaitKind::kHeld,
                        .message = "a worker has put the queue on hold",
-                       .command = ResumeCommand(facts),
+                       .remedy = ResumeRemedy(facts.queue_name),
                        .until = queue.held_until});
   }
   if (AwaitsNewDelay(queue)) {
@@ -346,12 +392,17 @@ void AddCausesOfReady(const WaitFacts& facts, const MayInspectFn& may_inspect,
   for (const CompleteWait& wait : facts.workers.completes) {
     causes->push_back(CauseOfCompletes(wait, facts, may_inspect));
   }
-  if (of_queue > 0 || groups_stop_all) return;
-  WaitCause of_workers = CauseOfWorkers(facts);
-  if (!facts.workers.completes.empty() && of_workers.kind != WaitKind::kNoWorker) return;
-  causes->push_back(std::move(of_workers));
-  if (facts.job.has_value())
-    AddCauseOfJobsAhead(facts, std::string(causes->back().command), causes);
+  if (of_queue == 0 && !groups_stop_all) {
+    const WaitCause of_workers = CauseOfWorkers(facts);
+    if (facts.workers.completes.empty() || of_workers.kind == WaitKind::kNoWorker) {
+      causes->push_back(of_workers);
+      if (facts.job.has_value()) AddCauseOfJobsAhead(facts, of_workers.remedy, causes);
+    }
+  }
+  std::ranges::stable_sort(causes->begin() + static_cast<ptrdiff_t>(of_queue), causes->end(), {},
+                           RankOfReadyCause);
+  // The other causes' commands would not help before the first one has ended.
+  causes->front().is_late = IsSubjectLate(facts);
 }
 
 }  // namespace holdfast

@@ -68,7 +68,10 @@ void DescribeFullTarget(const LaneFacts& lane, const QueueRecord& target, WaitCa
   if (options.max_bytes != 0 && bytes > options.max_bytes) {
     absl::StrAppend(&flags, flags.empty() ? "" : " ", "--max-bytes ", bytes);
   }
-  if (!flags.empty()) cause->command = SetOptionCommand(target.name, flags);
+  if (!flags.empty()) {
+    cause->remedy = {SetOptionCommand(target.name, flags),
+                     "The higher limit stays, and also lets producers add more jobs."};
+  }
   if (!HasRoomForJob(target)) {
     cause->message = absl::StrCat(target.name, " is full at its max_jobs of ", options.max_jobs);
   } else if (IsTooLarge(lane, target, first_bytes)) {
@@ -99,7 +102,7 @@ std::optional<WaitCause> FindCauseAt(std::span<const std::string> targets, const
 void AddCauseOfOutbox(const std::optional<WaitCause>& lane, WaitCause* cause) {
   if (!lane.has_value()) return;
   absl::StrAppend(&cause->message, ": ", lane->message);
-  cause->command = lane->command;
+  cause->remedy = lane->remedy;
   cause->needs_action = lane->needs_action;
   cause->other_queue = lane->other_queue;
 }
@@ -137,8 +140,9 @@ WaitCause CauseOfLane(const LaneFacts& lane, LogTime now, const MayInspectFn& ma
                         : target + " rejects the first of them";
     if (kind == LaneKind::kJobs && sees_target && may_inspect(view.source) &&
         lane.first.has_value()) {
-      cause.command = absl::StrCat("holdfast transit delete ", QuotedWord(view.source), " ",
-                                   QuotedWord(view.target), " ", lane.first->id.value());
+      cause.remedy.command = absl::StrCat("holdfast transit delete ", QuotedWord(view.source), " ",
+                                          QuotedWord(view.target), " ", lane.first->id.value());
+      cause.remedy.cost = "That job is deleted permanently, and never runs.";
     }
   } else if (view.waited > kLaneIsSlowAfter) {
     cause.message =

@@ -20,6 +20,7 @@
 #include "server/services/why/ready_causes.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_facts.h"
+#include "server/services/why/wait_remedies.h"
 #include "server/services/why/wait_words.h"
 
 namespace holdfast {
@@ -43,14 +44,10 @@ constexpr std::string_view kWaitKindNames[] = {
     "group_suspended"};
 static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kGroupSuspended) + 1);
 
-std::string KickCommandOf(const Job& job) {
-  return absl::StrCat("holdfast jobs kick ", job.id.value());
-}
-
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
                      .message = "it becomes ready when its delay ends",
-                     .command = KickCommandOf(job),
+                     .remedy = KickRemedy(job.id, job.state),
                      .until = job.due,
                      .job = job.id};
   if (IsSleeping(job)) {
@@ -65,7 +62,8 @@ WaitCause CauseOfDelay(const Job& job) {
   } else {
     cause.since = job.created;
   }
-  if (job.expires < job.due) cause.message = "its ttl ends before its delay does";
+  cause.is_late = job.expires < job.due;
+  if (cause.is_late) cause.message = "its ttl ends before its delay does";
   return cause;
 }
 
@@ -84,7 +82,7 @@ WaitCause CauseOfBurial(const Job& job, const WaitFacts& facts) {
           .message =
               absl::StrCat("a kick would run it again: ", why,
                            IsChild(job) ? ". Its parent waits until it is kicked or deleted" : ""),
-          .command = KickCommandOf(job),
+          .remedy = KickRemedy(job.id, job.state),
           .since = job.due,
           .needs_action = true,
           .job = job.id};
@@ -94,19 +92,23 @@ WaitCause CauseOfLease(const Job& job) {
   WaitCause cause = {
       .kind = WaitKind::kRunning,
       .message = "its worker has not finished it, and may renew its lease",
-      .command = absl::StrCat("holdfast release ", job.id.value(), ":", job.token.value()),
+      .remedy = {absl::StrCat("holdfast release ", job.id.value(), ":", job.token.value()),
+                 "The job starts a second time, while its handler may still be running."},
       .since = StartOfLease(job),
       .until = job.due,
       .job = job.id};
   if (job.is_cancelled) {
     cause.kind = WaitKind::kCancelling;
     cause.message = "it is cancelled, and ends when its handler has stopped or its lease ends";
+    cause.remedy.cost = "The job ends at once, while its handler may still be running.";
   } else if (AsReserved(job).awaits_ack()) {
     cause.kind = WaitKind::kAwaitsAck;
     cause.message = "a subscriber that accepted it has not acknowledged it yet";
     // The header Holdfast-Ack without a subscriber's mark (push/push_calls.h).
-    cause.command = absl::StrCat("holdfast push ack ", absl::Hex(job.id.value(), absl::kZeroPad16),
-                                 absl::Hex(job.token.value(), absl::kZeroPad16));
+    cause.remedy.command =
+        absl::StrCat("holdfast push ack ", absl::Hex(job.id.value(), absl::kZeroPad16),
+                     absl::Hex(job.token.value(), absl::kZeroPad16));
+    cause.remedy.cost = "The job counts as delivered, even if the subscriber never finishes it.";
   }
   return cause;
 }
@@ -120,7 +122,8 @@ void AddCausesOfBatches(const WaitFacts& facts, std::vector<WaitCause>* causes) 
                        .message = "the batch " + batch.name +
                                   " has no pending jobs but is still open, so its follow-ups wait "
                                   "until its producer has added all jobs and closes it",
-                       .command = CloseBatchCommand(batch),
+                       .remedy = {CloseBatchCommand(batch),
+                                  "The batch sends its follow-ups now, and accepts no more jobs."},
                        .since = batch.created,
                        .needs_action = true,
                        .batch = batch.name});
@@ -183,9 +186,6 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
                       std::vector<WaitCause>* causes) {
   const QueueRecord& queue = *facts.queue;
   const auto count = [&queue](JobState state) { return queue.counts[static_cast<int>(state)]; };
-  const auto retry = [&queue](const char* state) {
-    return absl::StrCat("holdfast jobs retry --queue ", QuotedWord(queue.name), " --state ", state);
-  };
   AddCausesOfStop(facts, causes);
   if (count(JobState::kReady) > 0) {
     AddCausesOfReady(facts, may_inspect, causes);
@@ -199,7 +199,7 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
   if (const uint64_t buried = count(JobState::kBuried) - queue.flow->waiting_letters; buried > 0) {
     causes->push_back({.kind = WaitKind::kBuried,
                        .message = CountOf(buried, "buried job") + " will not run without a retry",
-                       .command = retry("buried"),
+                       .remedy = RetryAllRemedy(queue.name, JobState::kBuried),
                        .since = facts.first_buried.value_or(Job()).due,
                        .needs_action = true,
                        .job = facts.first_buried.value_or(Job()).id});
@@ -212,7 +212,8 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
                                  cause.kind == WaitKind::kSleep ? " is sleeping" : " is delayed");
     if (delayed > 1)
       absl::StrAppend(&cause.message, ", the first of ", delayed, " to become ready");
-    cause.command = retry("delayed");
+    cause.remedy = RetryAllRemedy(queue.name, JobState::kDelayed);
+    cause.is_late = false;  // one job is no reason to run them all
   }
   AddCausesOfBatches(facts, causes);
 }

@@ -56,14 +56,21 @@ enum class WaitKind : uint8_t {
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);
 
+// A command that ends a wait, and sentences on what else it does. Both are set, or neither.
+struct WaitRemedy {
+  std::string command;
+  std::string cost;
+};
+
 // As WaitCause of the API.
 struct WaitCause {
   WaitKind kind = WaitKind::kNoLeader;
   std::string message = {};
-  std::string command = {};
+  WaitRemedy remedy = {};
   LogTime since = {};                // 0: unknown
   LogTime until = LogTime::Never();  // unless it is known
   bool needs_action = false;
+  bool is_late = false;  // it outlasts the queue's alert age, or the job's ttl
   JobId job = {};
   std::string group = {};
   std::string other_queue = {};

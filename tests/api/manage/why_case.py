@@ -84,12 +84,23 @@ class WhyCase(unittest.TestCase):
         return cause
 
     def printed_command(self, subject: Subject, **words: str) -> str:
-        """The first command of the text, with `words` in the place of those in capitals."""
+        """The first command, with `words` in the place of those in capitals.
+
+        It comes from the text if it is advised. Otherwise only the JSON output may have it.
+        """
+        cause = next(each for each in self.ask("why", subject)["causes"] if "command" in each)
+        self.assertRegex(cause["cost"], r"^[A-Z].*\.$")
         text = self.cli("why", subject).stdout
         found = re.search(r"(?:^To go on|^If it has all its jobs|\. To cut it short): (.*)$", text,
                           re.MULTILINE)
-        assert found, text
-        return " ".join(words.get(word, word) for word in found[1].split(" "))
+        command = cause["command"]
+        if cause.get("advised"):
+            assert found, text
+            self.assertIn(f"{found[1]}\n  {cause['cost']}\n", text)
+            command = found[1]
+        else:
+            self.assertNotIn(command, text)
+        return " ".join(words.get(word, word) for word in command.split(" "))
 
     def lift(self, subject: Subject, code: int = 0, **words: str) -> None:
         """Runs the printed command in a shell."""

@@ -80,7 +80,7 @@ class JobsAndQueuesTest(WhyCase):
         self.assertRegex(self.cli("why", job).stdout,
                          rf"^Job {job} in mail is ready, but its group tenant-42 waits for the "
                          rf"buried job {first} \(for .* s\)\.\nTo go on: holdfast jobs kick "
-                         rf"{first}\n$")
+                         rf"{first}\n  The job runs again, .*\n$")
         self.lift(job)
 
         for kind, field in ("group_retry", "delay"), ("group_held", "hold_group"):
@@ -106,8 +106,8 @@ class JobsAndQueuesTest(WhyCase):
         self.node.call("Enqueue", queue="q", jobs=[{"group": f"a{n}"} for n in range(100)])
         (held,) = self.add("q", group="y", priority=0)
         self.node.call("Release", leases=[self.take("q")["lease"]], hold_group="3600s")
-        self.assertIn("1 group must wait", self.expect("q", "group_held")["message"])
-        self.lift("q")
+        self.assertIn("1 group must wait", self.expect("q", "group_held", place=1)["message"])
+        self.assertEqual(self.in_background(self.causes("q")[1]["command"]).wait(), 0)
         self.assert_runs("q", held)
 
         self.node.call("Enqueue", queue="q", jobs=[{"group": "z", "buried": True}, {"group": "z"}])
@@ -152,6 +152,49 @@ class JobsAndQueuesTest(WhyCase):
             self.assert_stands(kind)
             self.lift(job)
             self.assert_runs(kind, job)
+
+    def test_healthy_waits_get_no_command(self) -> None:
+        self.cli("queue", "set", "q", "--group-max-reserved", 1, "--alert-age", "1h")
+        jobs = self.add("q", 2, group="g") + self.add("q", delay="3600s")
+        self.take("q")
+        for subject in "q", *jobs, *self.add("q"):
+            self.assertNotIn("holdfast", self.cli("why", subject).stdout)
+
+    def test_late_or_expiring_job_gets_a_command_with_its_cost(self) -> None:
+        self.cli("queue", "set", "q", "--group-max-reserved", 1, "--alert-age", "1s")
+        _, job = self.add("q", 2, group="g")
+        self.take("q")
+        self.node.wait_until(lambda: self.causes(job)[0]["advised"])
+        self.assertRegex(self.cli("why", job).stdout,
+                         r"To cut it short: .* --group-max-reserved 2\n  .* out of order\.\n$")
+        (job,) = self.add("short", delay="2h", ttl="1h")
+        self.assertIn(f"jobs kick {job}\n  The job runs now", self.cli("why", job).stdout)
+        self.assertNotIn("holdfast", self.cli("why", "short").stdout)
+
+    def test_busy_workers_come_before_limited_and_paused_groups(self) -> None:
+        self.cli("queue", "set", "q", "--group-max-reserved", 1)
+        self.cli("queue", "group", "pause", "q", "a")
+        self.add("q", group="a")
+        self.add("q", 2, group="b")
+        self.take("q")
+        of_groups = ["group_limit", "group_paused"]
+        self.assertEqual([cause["kind"] for cause in self.causes("q")], of_groups)
+        self.add("q", group="c")
+        self.assertEqual([cause["kind"] for cause in self.causes("q")],
+                         ["workers_busy", *of_groups])
+
+    def test_paused_jobs_do_not_hide_a_late_group(self) -> None:
+        for queue in "only-paused", "q":
+            self.cli("queue", "set", queue, "--group-max-reserved", 1, "--alert-age", "1s")
+            self.cli("queue", "group", "pause", queue, "a")
+            self.add(queue, 600, group="a")
+        self.add("q", group="b")
+        self.take("q")
+        self.add("q", group="b")
+        late = self.node.wait_until(
+            lambda: [each["queue"] for each in self.node.manage("GetOverview")["problems"]
+                     if each["kind"] == "queue_late"])
+        self.assertEqual(late, ["q"])
 
     def test_busy_group_is_said_to_yield(self) -> None:
         self.cli("queue", "set", "q", "--group-balance", 1)
@@ -213,7 +256,8 @@ class JobsAndQueuesTest(WhyCase):
         self.assertEqual((answer["queue"], answer["summary"], answer["unreachable_node_ids"]),
                          ("999", "Queue 999 has 1 job (1 ready)", []))
         (cause,) = self.ask("why", job)["causes"]
-        self.assertEqual(sorted(cause), ["command", "kind", "message", "needs_action", "since"])
+        self.assertEqual(sorted(cause),
+                         ["advised", "command", "cost", "kind", "message", "needs_action", "since"])
         self.assertIn("QUEUE_NOT_FOUND", self.cli("why", "missing", codes=[1]).stderr)
         for words in [], [""], ["0"], ["9" * 30], ["1", "--queue", "q"]:
             self.cli("why", *words, codes=[2])
@@ -226,7 +270,7 @@ class SubscribersTest(WhyCase):
         self.may_answer.set()
         self.addCleanup(self.may_answer.set)
         self.receiver = Receiver(self, self.respond)
-        self.cli("queue", "set", "q", "--push", self.receiver.url(), "--max-attempts", 0,
+        self.cli("queue", "set", "q", "--push", self.receiver.url(), "--max-attempts", "unlimited",
                  "--backoff-min", "1ms", "--backoff-max", "1ms", *flags)
 
     def respond(self, _: Push) -> Answer:
