@@ -59,6 +59,19 @@ TEST(MetricsText, LabelCannotForgeASeries) {
   EXPECT_EQ(MetricLabel("queue", "a\"\n\\"), "queue=\"a\\\"\\n\\\\\"");
 }
 
+TEST(QueueMetrics, PausedQueuesWithJobsGetSomePlacesBeforeBusierOnes) {
+  std::vector<QueueSample> queues = {Flowing("a", 0), Flowing("b", 0), Flowing("c", 0),
+                                     Flowing("d", 0)};
+  for (QueueSample& queue : queues) {
+    queue.paused = queue.name >= "c";
+    queue.jobs[static_cast<int>(JobState::kReady)] = queue.paused ? 1 : 1000;
+  }
+  QueueMetrics metrics(2);
+  metrics.Update(queues, {});
+  EXPECT_THAT(TextOf(metrics), HasSubstr("queue_paused{queue=\"a\"} 0\n"));
+  EXPECT_THAT(TextOf(metrics), HasSubstr("queue_paused{queue=\"c\"} 1\n"));
+}
+
 TEST(QueueMetrics, OtherQueuesCountOnlyWhatHappenedWhileTheyWereNotListed) {
   QueueMetrics metrics(1);
   metrics.Update({Flowing("a", 1000), Flowing("b", 1000)}, {});
@@ -229,9 +242,10 @@ TEST_F(Trends, LongHoldOfASubscriberIsAProblemUntilItEnds) {
   };
   EXPECT_EQ(hold_for(2), "");
   EXPECT_EQ(hold_for(600), "subscriber_held");
-  EXPECT_EQ(trends_.Describe(trends_.queues[0], ProblemKind::kSubscriberHeld),
-            "queue 'q' sends nothing to its subscriber 'a' (HTTP 503) for another 600 s, as it "
-            "asked: 'holdfast resume q' ends the hold");
+  EXPECT_EQ(
+      trends_.Describe(trends_.queues[0], ProblemKind::kSubscriberHeld),
+      "queue 'q' sends nothing to its subscriber 'a' (HTTP 503) for another 600 s, as it "
+      "asked: 'holdfast resume q' ends the hold and any pause, but may overload the subscriber");
   EXPECT_EQ(hold_for(2), "subscriber_held");
   MetricsText text;
   WritePushMetrics(shards, 2, &text);

@@ -41,10 +41,16 @@ std::vector<QueueMetrics::Ranked> QueueMetrics::Rank(const std::vector<QueueSamp
   }
   previous_ = std::move(current);
   const auto listed = static_cast<ptrdiff_t>(std::min(listed_max_, ranked.size()));
-  std::nth_element(ranked.begin(), ranked.begin() + listed, ranked.end(),
-                   [](const Ranked& a, const Ranked& b) {
-                     return a.load != b.load ? a.load > b.load : a.queue->name < b.queue->name;
-                   });
+  const auto is_busier = [](const Ranked& a, const Ranked& b) {
+    return a.load != b.load ? a.load > b.load : a.queue->name < b.queue->name;
+  };
+  // The sum of the others cannot show a pause, so paused queues get up to a tenth of the places.
+  const auto paused_end = std::partition(ranked.begin(), ranked.end(), [](const Ranked& each) {
+    return each.queue->paused && each.queue->count(JobState::kReady) > 0;
+  });
+  const auto rest = std::min(paused_end, ranked.begin() + (listed + 9) / 10);
+  std::nth_element(ranked.begin(), rest, paused_end, is_busier);
+  std::nth_element(rest, ranked.begin() + listed, ranked.end(), is_busier);
   return ranked;
 }
 

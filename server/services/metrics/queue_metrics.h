@@ -2,6 +2,7 @@
 //
 // A queue's load is the number of jobs that it holds, plus those enqueued and deleted since the
 // last update. A listed queue's load counts double, so that series do not come and go.
+// Paused queues with ready jobs come first, for up to a tenth of the places.
 //
 // A worker may use a node that does not keep its queue. Only that node counts the hand-outs, so it
 // also lists the busiest of these remote queues, with nothing but their hand-outs.

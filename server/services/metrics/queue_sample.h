@@ -62,6 +62,7 @@ struct QueueSample {
   bool paused = false;
   bool held = false;
   bool pushes = false;
+  std::string dead_letter_queue;
   std::string pause_reason;
   // Those that are down, and why. Only the shard's leader knows them. Empty: none.
   std::string down_subscribers;

@@ -23,6 +23,7 @@ namespace {
 
 constexpr size_t kQueuesPerSlice = 256;
 constexpr size_t kColdReadsMax = 256;
+constexpr size_t kGroupSearchesMax = 16;
 constexpr int kPrioritiesSurveyed = 8;
 constexpr size_t kJobsPerPriority = 4;
 constexpr absl::Duration kSurveyPatience = absl::Seconds(2);
@@ -63,6 +64,8 @@ void QueueSurvey::ReadAge(const Machine& machine, const QueueRecord& queue, LogT
     const GroupQueries::NextJobs next = groups.NextInTurn(queue.id, 1, now);
     std::ranges::for_each(next.jobs, note);
     cold = !next.missing.empty();
+    row->may_hide_groups = WaitingGroups(*queue.groups) >
+                           queue.groups->waiting[static_cast<size_t>(GroupWait::kPaused)];
   }
   if (cold) row->cold_hash = queue.hash_by_state[kReady] + paused_jobs;
   // The oldest jobs soon all belong to paused groups, so look past them.
@@ -110,6 +113,7 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
     sample.paused_jobs = queue.groups->overridden.paused_jobs;
     sample.waits_for_groups = sample.waiting_groups > 0 && OfferedJobs(queue) == 0;
     sample.paused = queue.paused_until > slice.now;
+    sample.dead_letter_queue = queue.options.dead_letter_queue;
     sample.pause_reason = queue.pause_reason;
     sample.held = queue.held_until > slice.now;
     sample.pushes = queue.push != nullptr;
@@ -142,24 +146,52 @@ std::optional<QueueSurvey::Sighting> QueueSurvey::ColdHead(const QueueSample& qu
                                                            uint64_t hash) {
   if (const auto known = memory_.cold_heads.find(hash); known != memory_.cold_heads.end())
     return known->second;
-  if (reads_left_ == 0 || cancelled_) return std::nullopt;
-  --reads_left_;
   JobListQuery query;
   query.queue = queue.name;
   query.in_turn = queue.paused_jobs > 0;
   query.stale = true;
-  const auto answer = std::make_shared<Awaited<JobListResult>>();
-  engine_->router()->Ask(std::move(query), [answer](JobListResult result) {
+  const QueryResult found = Read(std::move(query));
+  if (found.jobs.empty()) return std::nullopt;
+  const Job& job = found.jobs.front().job;
+  return Sighting{{job.id, job.token}, ReadySince(job)};
+}
+
+QueryResult QueueSurvey::Read(Query query) {
+  if (reads_left_ == 0 || cancelled_) return {};
+  --reads_left_;
+  const auto answer = std::make_shared<Awaited<QueryResult>>();
+  engine_->router()->Ask(std::move(query), [answer](QueryResult result) {
     answer->value = std::move(result);
     answer->done.Notify();
   });
-  if (!answer->done.WaitForNotificationWithTimeout(kSurveyPatience)) {
-    reads_left_ = 0;
-    return std::nullopt;
+  if (answer->done.WaitForNotificationWithTimeout(kSurveyPatience)) return std::move(answer->value);
+  reads_left_ = 0;
+  return {};
+}
+
+QueueSurvey::GroupSearch QueueSurvey::SearchWaitingGroups(GroupSearch search, LogTime now,
+                                                          Row* row) {
+  const std::string& queue = row->sample.name;
+  QueryResult page = Read(
+      GroupListQuery{.queue = queue, .after = search.after, .only_waiting = true, .stale = true});
+  search.after = page.more ? page.last_group : "";
+  if (!search.oldest.empty()) {
+    const QueryResult known = Read(
+        GroupListQuery{.queue = queue, .name = std::exchange(search.oldest, {}), .stale = true});
+    page.groups.insert(page.groups.end(), known.groups.begin(), known.groups.end());
   }
-  if (answer->value.jobs.empty()) return std::nullopt;
-  const Job& job = answer->value.jobs.front().job;
-  return Sighting{{job.id, job.token}, ReadySince(job)};
+  std::erase_if(page.groups, [](const JobGroupView& group) {
+    return group.overrides.paused || group.next_job == JobId();
+  });
+  if (page.groups.empty()) return search;
+  search.oldest = std::ranges::min_element(page.groups, {}, &JobGroupView::next_created)->name;
+  // A delay does not count as waiting, and only the job itself has it.
+  const QueryResult first =
+      Read(JobListQuery{.queue = queue, .after = {}, .stale = true, .group = search.oldest});
+  for (const JobView& view : first.jobs) {
+    Note({{view.job.id, view.job.token}, ReadySince(view.job)}, now, row);
+  }
+  return search;
 }
 
 void QueueSurvey::CompleteAge(LogTime now, Row* row, Memory* next) {
@@ -168,6 +200,10 @@ void QueueSurvey::CompleteAge(LogTime now, Row* row, Memory* next) {
       next->cold_heads[*row->cold_hash] = *head;
       Note(*head, now, row);
     }
+  }
+  if (row->may_hide_groups && next->searches.size() < kGroupSearchesMax) {
+    const std::string& queue = row->sample.name;
+    next->searches[queue] = SearchWaitingGroups(memory_.searches[queue], now, row);
   }
   if (!row->came_back.has_value()) return;
   const auto seen = memory_.first_seen.find(*row->came_back);

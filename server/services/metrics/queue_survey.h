@@ -4,11 +4,13 @@
 // No index orders ready jobs by age. The survey looks at the first jobs of a queue's most urgent
 // priorities, and counts a job that came back from the first survey that saw it. The jobs of paused
 // groups are left out. They tend to be the first, so the survey then adds those that are in turn.
+// It also goes through the groups that wait, a page each time, and keeps watching the oldest.
 //
 // Bounds: a slice has 256 queues. A survey reads the disk for at most 256 queues whose next job is
-// not in memory, and remembers the results while these queues do not change.
-// Thread-safety: Cancel from any thread; the rest from one thread that may block and is not the
-// engine's. Ownership: the engine runs until the last Run has returned.
+// not in memory, and remembers the results while these queues do not change. It reads 100 waiting
+// groups each for at most 16 queues. Thread-safety: Cancel from any thread; the rest from one
+// thread that may block and is not the engine's. Ownership: the engine runs until the last Run has
+// returned.
 
 #ifndef HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_SURVEY_H_
 #define HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_SURVEY_H_
@@ -55,6 +57,11 @@ class QueueSurvey {
     QueueSample sample;
     std::optional<Stay> came_back;      // the first job whose record lacks the time
     std::optional<uint64_t> cold_hash;  // of the ready jobs, if the first one is only on disk
+    bool may_hide_groups = false;       // it has paused jobs, and other groups that wait
+  };
+  struct GroupSearch {
+    std::string after;   // where the next page begins
+    std::string oldest;  // the group with the oldest job so far
   };
   struct Slice {
     LogTime now;
@@ -66,7 +73,8 @@ class QueueSurvey {
   struct Memory {
     absl::flat_hash_map<Stay, LogTime> first_seen;
     absl::flat_hash_map<uint64_t, Sighting> cold_heads;
-    std::vector<bool> covered;  // by shard
+    absl::flat_hash_map<std::string, GroupSearch> searches;  // by queue
+    std::vector<bool> covered;                               // by shard
   };
 
   // These two run on the shard's loop.
@@ -75,6 +83,9 @@ class QueueSurvey {
   static void Note(const Sighting& job, LogTime now, Row* row);
   void CompleteAge(LogTime now, Row* row, Memory* next);
   std::optional<Sighting> ColdHead(const QueueSample& queue, uint64_t hash);
+  GroupSearch SearchWaitingGroups(GroupSearch search, LogTime now, Row* row);
+  // The result is empty if the survey has no reads left, or the shard does not respond.
+  QueryResult Read(Query query);
 
   NodeEngine* const engine_;
   std::atomic<bool> cancelled_{false};

@@ -249,7 +249,8 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
     case ProblemKind::kSubscriberHeld:
       return absl::StrCat(name, " sends nothing to its subscriber ", sample.held_subscribers,
                           " for another ", (sample.hold_left.micros() + 999'999) / 1'000'000,
-                          " s, as it asked: 'holdfast resume ", sample.name, "' ends the hold");
+                          " s, as it asked: 'holdfast resume ", sample.name,
+                          "' ends the hold and any pause, but may overload the subscriber");
     case ProblemKind::kQueueNoWorkers:
       return absl::StrCat(name, " has ", ready, ", but no ", TakerOfQueue(sample),
                           " is taking any");
@@ -257,10 +258,10 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
       return absl::StrCat("a job of ", name, " has been ready for ",
                           sample.oldest_ready.micros() / 1'000'000, " s: ", WhyQueueIsLate(queue));
     case ProblemKind::kQueueGroupsStopped:
-      return absl::StrCat(name, " has ", sample.stopped_groups,
-                          sample.stopped_groups == 1 ? " group" : " groups",
-                          " stopped by a buried job: kick or delete the jobs that ",
-                          WaitingGroupsCommand(sample), " names");
+      return absl::StrCat(
+          name, " has ", sample.stopped_groups, sample.stopped_groups == 1 ? " group" : " groups",
+          " stopped by a buried job: kick or delete the jobs that ", WaitingGroupsCommand(sample),
+          " names. A kick runs a job again, and after a delete its group goes on without it");
     case ProblemKind::kQueueFailing:
       return absl::StrCat(recent.failures(), " of the last ",
                           recent.failures() + FinishedJobsIn(recent), " attempts in ", name,
