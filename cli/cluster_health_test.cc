@@ -6,7 +6,8 @@ namespace holdfast {
 namespace {
 
 constexpr char kNextSteps[] =
-    ". Start the missing nodes. If that is impossible, see holdfast cluster recover --help";
+    ". Start the missing nodes. If that is impossible, see holdfast cluster recover --help. A "
+    "recovery can lose or repeat jobs";
 
 // Three voters, two shards, all well.
 v1::ClusterView View() {

@@ -313,7 +313,8 @@ std::string LevelText(const v1::ClusterView& view) {
   }
   if (blocking.empty()) {
     return absl::StrCat(text, "feature level ", newest,
-                        " is supported by every member: holdfast cluster upgrade turns it on\n");
+                        " is supported by every member: holdfast cluster upgrade turns it on\n"
+                        "after that, no node can go back to an older version\n");
   }
   return absl::StrCat(text, "feature level ", newest, " needs a newer version on ",
                       absl::StrJoin(blocking, ", "), "\n");

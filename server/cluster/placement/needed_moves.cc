@@ -85,9 +85,10 @@ std::string WhyRepairWaits(PlacementDraft* draft, ShardId shard, const DraftNode
   }
   const DraftZone& zone = draft->nodes().zones()[node.zone];
   if (zone.is_down) {
-    return absl::StrCat("all of zone ", zone.name, " is down, and a repair would overload the ",
-                        "other zones. If the zone is lost, remove its nodes (holdfast cluster ",
-                        "remove ", node.id.value(), ")");
+    return absl::StrCat(
+        "all of zone ", zone.name, " is down, and a repair would overload the ",
+        "other zones. If the zone is lost, remove its nodes permanently (holdfast cluster ",
+        "remove ", node.id.value(), ")");
   }
   const int64_t left = draft->table().settings.repair_after_micros - node.for_micros;
   return absl::StrCat(absence, "; unless it returns, its replica is rebuilt elsewhere in ",

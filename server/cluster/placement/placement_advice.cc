@@ -109,7 +109,8 @@ void WarnOfOutages(const PlacementDraft& draft, AdviceLines* lines) {
         "all of zone ", zone.name, " is down. ",
         targets < int64_t{draft.table().settings.replicas}
             ? "Too few other nodes are up to rebuild its replicas. Start its nodes, or add nodes"
-            : "Its replicas are rebuilt only if you remove its nodes (holdfast cluster remove)"));
+            : "Its replicas are rebuilt only if you remove its nodes permanently (holdfast cluster "
+              "remove)"));
   }
 }
 
@@ -201,7 +202,8 @@ void WarnOfIdleNodes(const PlacementDraft& draft, AdviceLines* lines) {
   if (idle.empty()) return;
   lines->push_back(absl::StrCat(NodesInWords(idle), OneOrMany(idle.size(), " has", " have"),
                                 " no shards, and none moves there just to even out the load, ",
-                                "because balance is off (holdfast cluster set --balance on)"));
+                                "because balance is off (holdfast cluster set --balance on). Moves "
+                                "use disk and network bandwidth"));
 }
 
 void WarnOfOverriddenPins(const PlacementDraft& draft, AdviceLines* lines) {

@@ -107,15 +107,19 @@ std::string HowToRestartShards(const PlacementDraft& draft,
   const std::string nodes = NodesToStartInWords(stopped);
   std::string text = nodes.empty() ? "Too few of the disks are left for a majority, so "
                                    : absl::StrCat("Start ", nodes, ". If that is impossible, ");
-  if (!draft.table().is_placed()) return text + "recover the cluster (holdfast cluster recover)";
-  if (stopped.size() > 1) return text + "recover each shard (holdfast cluster recover --shard)";
+  const char* const cost = ", which can lose or repeat jobs";
+  if (!draft.table().is_placed())
+    return text + "recover the cluster (holdfast cluster recover)" + cost;
+  if (stopped.size() > 1)
+    return text + "recover each shard (holdfast cluster recover --shard)" + cost;
   const std::vector<NodeId>& copies = stopped.front().copies;
   if (copies.empty()) {
-    return text + "recover it from a backup (holdfast cluster recover --shard with --backup)";
+    return text + "recover it from a backup (holdfast cluster recover --shard with --backup)" +
+           cost;
   }
   return absl::StrCat(text, "recover it from ", OneOrMany(copies.size(), "", "one of "),
                       NodesInWords(copies), " (holdfast cluster recover --shard ",
-                      stopped.front().shard.value(), ")");
+                      stopped.front().shard.value(), ")", cost);
 }
 
 }  // namespace holdfast

@@ -53,7 +53,7 @@ TEST(StoppedShards, GetTheNextStepInsteadOfARepair) {
   KillForASecond(&model, {1, 2});
   const std::string steps =
       "Start at least 1 of nodes 1 and 2. If that is impossible, recover it from node 3 (holdfast "
-      "cluster recover --shard 1)";
+      "cluster recover --shard 1), which can lose or repeat jobs";
   EXPECT_THAT(WaitOfShard(model, 0), HasSubstr("its replica is rebuilt elsewhere in 9m59s"));
   EXPECT_EQ(WaitOfShard(model, 1),
             "it has lost its majority, so it cannot move or be repaired. " + steps);

@@ -47,7 +47,8 @@ std::string WhyUnprotected(const v1::ClusterView& view, const v1::Member& member
   if (member.status().disk_sick()) return "its disk is sick";
   if (LacksALeader(view)) {
     return "a shard has no leader. If the voters' region is lost, stop the standby, and fail over "
-           "to it with holdfast cluster recover --unsafe --fence";
+           "to it with holdfast cluster recover --unsafe --fence. That loses all changes that the "
+           "standby has not received";
   }
   if (!member.standby().has_lag()) return "it has not caught up with the leader of each shard";
   const int64_t lag_micros = TimeUtil::DurationToMicroseconds(member.standby().lag());

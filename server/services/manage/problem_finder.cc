@@ -78,10 +78,10 @@ FoundProblem ProblemOfOpenBatch(const BatchRow& batch, LogDuration age) {
   FoundProblem problem = {
       .kind = ProblemKind::kBatchOpen,
       .queues = {batch.queue},
-      .message =
-          absl::StrCat("batch '", batch.name, "' of queue '", batch.queue,
-                       "' has no pending jobs but is still open. If no more will come, run: ",
-                       CloseBatchCommand(batch))};
+      .message = absl::StrCat("batch '", batch.name, "' of queue '", batch.queue,
+                              "' has no pending jobs but is still open. Closing it sends its "
+                              "follow-ups, and rejects further jobs. If no more will come, run: ",
+                              CloseBatchCommand(batch))};
   FillWallTime(MonotonicTime::Now() - absl::Microseconds(age.micros()), &problem.since);
   return problem;
 }
@@ -130,13 +130,13 @@ FoundProblem ProblemOfStrandedJobs(const StrandedJobs& stranded) {
   FoundProblem problem = {
       .kind = ProblemKind::kWorkflowStranded,
       .queues = {stranded.queue},
-      .message = absl::StrCat("queue '", stranded.queue, "' has ",
-                              stranded.may_be_more ? "at least " : "", stranded.jobs,
-                              is_one ? " suspended job that waits" : " suspended jobs that wait",
-                              " for a child or a result that a failover, recovery or restore has "
-                              "lost. To resume ",
-                              is_one ? "it" : "them", ", run \"",
-                              RetrySuspendedCommand(stranded.queue, stranded.ids), "\"")};
+      .message = absl::StrCat(
+          "queue '", stranded.queue, "' has ", stranded.may_be_more ? "at least " : "",
+          stranded.jobs, is_one ? " suspended job that waits" : " suspended jobs that wait",
+          " for a child or a result that a failover, recovery or restore has "
+          "lost. A child whose result was lost will run a second time. To resume ",
+          is_one ? "the job" : "the jobs", ", run \"",
+          RetrySuspendedCommand(stranded.queue, stranded.ids), "\"")};
   FillWallTime(stranded.since, &problem.since);
   return problem;
 }
@@ -149,7 +149,7 @@ FoundProblem ProblemOfStuckLane(const LaneFacts& facts) {
       WaitKind::kTooLarge) {
     advice = absl::StrCat("the first has ", facts.first->payload_size_bytes,
                           " bytes, more than the target's max_bytes. Raise that, or delete the job "
-                          "with holdfast transit delete");
+                          "with holdfast transit delete, so that it never runs");
   }
   const auto message = [&](const std::string& source, const std::string& target) {
     return absl::StrCat(lane.entries, lane.entries == 1 ? " job" : " jobs", " from ", source,

@@ -171,7 +171,7 @@ TEST(ProblemFinderTest, StuckOutboxNamesTheSizeOfAJobThatCanNeverFit) {
   for (const auto& [bytes, advice] :
        {std::pair(1001u,
                   "the first has 1001 bytes, more than the target's max_bytes. Raise that, or "
-                  "delete the job with holdfast transit delete"),
+                  "delete the job with holdfast transit delete, so that it never runs"),
         {1000u, "the target is full. Add workers to it, or raise its max_bytes"}}) {
     FakeEngine engine;
     engine.on_query = [size = bytes](const Query& query) {
@@ -221,8 +221,9 @@ QueryResult TwoPagesOfBatches(const Query& query) {
 
 TEST(ProblemFinderTest, BatchIsForgottenIfItIsOpenForAnHourAndHasNothingPending) {
   const std::vector<std::string> expected = {
-      "batch_open r: batch '-my rows' of queue 'r' has no pending jobs but is still open. If no "
-      "more will come, run: holdfast batch close -- r '-my rows'"};
+      "batch_open r: batch '-my rows' of queue 'r' has no pending jobs but is still open. Closing "
+      "it sends its follow-ups, and rejects further jobs. If no more will come, run: holdfast "
+      "batch close -- r '-my rows'"};
   FakeEngine engine;
   engine.on_query = TwoPagesOfBatches;
   BlockingEngine blocking(&engine);
