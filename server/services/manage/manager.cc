@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "rpc/service.h"
+#include "server/api/call_warnings.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
 #include "server/cluster/members/membership.h"
@@ -20,6 +21,7 @@
 #include "server/services/manage/call_thread.h"
 #include "server/services/manage/cluster_queues.h"
 #include "server/services/manage/cluster_workers.h"
+#include "server/services/manage/dead_letter_census.h"
 #include "server/services/manage/failure_groups.h"
 #include "server/services/manage/inspector.h"
 #include "server/services/manage/job_scan.h"
@@ -30,6 +32,7 @@
 #include "server/services/manage/task_calls.h"
 #include "server/services/manage/task_runner.h"
 #include "server/services/manage/task_store.h"
+#include "server/services/manage/task_warnings.h"
 #include "server/services/manage/transit_calls.h"
 #include "server/services/manage/why_call.h"
 #include "server/services/manage/worker_demand.h"
@@ -54,6 +57,15 @@ bool RefusesQueue(rpc::Call* call, const std::string& queue) {
       queue.empty() ? std::nullopt : CheckMayInspect(call, queue);
   if (failure.has_value()) call->Finish(failure->ToGrpc());
   return failure.has_value();
+}
+
+manage::v1::TaskSpec TaskAfterCount(const manage::v1::CountJobsRequest& request) {
+  manage::v1::TaskSpec spec;
+  spec.set_action(request.action());
+  spec.set_queue(request.queue());
+  spec.set_state(request.state());
+  *spec.mutable_filter() = request.filter();
+  return spec;
 }
 
 }  // namespace
@@ -215,7 +227,14 @@ class ManageService final : public rpc::Service, public Inspector {
     scan_thread_.Answer(call, [=, this]() -> Result {
       MonitorSnapshot snapshot;
       if (auto failure = request->queue().empty() ? Look(&snapshot) : std::nullopt) return failure;
-      return failures_.Group(auth::CallerOf(call), *snapshot.trends, *request, response);
+      const auth::Caller& caller = auth::CallerOf(call);
+      Result failure = failures_.Group(caller, *snapshot.trends, *request, response);
+      if (failure.has_value() || !request->page_token().empty()) return failure;
+      CallWarnings warnings;
+      request->queue().empty() ? letters_.WarnOfAll(caller, *snapshot.trends, &warnings)
+                               : letters_.WarnOfQueue(caller, request->queue(), &warnings);
+      warnings.Report(response->mutable_warnings());
+      return std::nullopt;
     });
   }
 
@@ -223,8 +242,15 @@ class ManageService final : public rpc::Service, public Inspector {
                  manage::v1::CountJobsResponse* response) {
     if (auto failure = CheckMayInspect(call, request->queue()))
       return call->Finish(failure->ToGrpc());
-    scan_thread_.Answer(call,
-                        [=, this] { return CountMatchingJobs(&engine_, *request, response); });
+    scan_thread_.Answer(call, [=, this, warnings = CallWarnings(call)]() mutable -> Result {
+      Result failure = CountMatchingJobs(&engine_, *request, response);
+      if (failure.has_value() || !request->page_token().empty()) return failure;
+      FindTaskWarnings(&engine_, &letters_, auth::CallerOf(call), TaskAfterCount(*request),
+                       &warnings);
+      if (auto rejection = warnings.Rejection()) return rejection;
+      warnings.Report(response->mutable_warnings());
+      return std::nullopt;
+    });
   }
 
   void GetDemand(rpc::Call* call, const manage::v1::GetDemandRequest* request,
@@ -262,8 +288,8 @@ class ManageService final : public rpc::Service, public Inspector {
   }
 
   void StartTask(rpc::Call* call, const manage::v1::StartTaskRequest* request, Task* task) {
-    task_thread_.Answer(call, [=, this] {
-      return tasks_.Start(auth::CallerOf(call), call->connection().peer, *request, task);
+    task_thread_.Answer(call, [=, this, warnings = CallWarnings(call)] {
+      return tasks_.Start(auth::CallerOf(call), call->connection().peer, *request, warnings, task);
     });
   }
 
@@ -290,6 +316,7 @@ class ManageService final : public rpc::Service, public Inspector {
   BlockingEngine engine_;
   Overviews overviews_{&engine_, node_->leaders()};  // on view_thread_
   FailureGroups failures_{&engine_};                 // on scan_thread_
+  DeadLetterCensus letters_{&engine_};               // on scan_thread_
   ClusterWorkers workers_;
   NodeQueues node_queues_;
   ClusterQueues cluster_queues_;

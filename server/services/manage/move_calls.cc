@@ -78,7 +78,8 @@ void MoveCalls::Start(Requester requester, MoveOrder order, Done done) {
     spec->set_exclusive(true);
     spec->set_strict(true);
     manage::v1::Task task;
-    if (auto failure = tasks_->Start(*requester.caller, requester.peer, request, &task)) {
+    if (auto failure =
+            tasks_->Start(*requester.caller, requester.peer, request, CallWarnings(), &task)) {
       return {.failure = failure};
     }
     return {.tasks = {ToMoveTask(task)}};

@@ -31,11 +31,7 @@ constexpr LogDuration kArrivalIsSlowAfter = LogDuration::Seconds(5);
 
 // Empty: it has none, or is there already.
 std::string_view OriginQueueOf(const manage::v1::TaskSpec& spec, const JobView& view) {
-  const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
-  if (!payload.ok() || payload->provenance.empty()) return {};
-  const absl::StatusOr<Provenance> provenance = DecodeProvenance(payload->provenance);
-  if (!provenance.ok() || !provenance->origin.has_value()) return {};
-  const std::string_view origin = provenance->origin->queue;
+  const std::string_view origin = OriginOfLetter(view);
   return origin == spec.queue() ? std::string_view() : origin;
 }
 
@@ -196,6 +192,14 @@ void NoteLastDeparture(BlockingEngine* engine, const std::string& source, TaskCu
 }
 
 }  // namespace
+
+std::string_view OriginOfLetter(const JobView& view) {
+  const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
+  if (!payload.ok() || payload->provenance.empty()) return {};
+  const absl::StatusOr<Provenance> provenance = DecodeProvenance(payload->provenance);
+  if (!provenance.ok() || !provenance->origin.has_value()) return {};
+  return provenance->origin->queue;
+}
 
 Failure WhyWorkflowJobStays(const JobView& view) {
   return JobStays(view, AnswerFor(Trouble::kInvalidField),

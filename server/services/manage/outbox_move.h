@@ -11,6 +11,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "server/services/manage/blocking_engine.h"
@@ -19,6 +20,9 @@
 #include "server/services/manage/task_cursor.h"
 
 namespace holdfast {
+
+// The queue in which a dead letter failed. Empty for other jobs, and without the payload.
+std::string_view OriginOfLetter(const JobView& view);
 
 // For TaskBatch::left_behind.
 Failure WhyWorkflowJobStays(const JobView& view);

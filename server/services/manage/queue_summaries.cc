@@ -64,6 +64,7 @@ void FillQueueSummary(const QueueTrend& queue, const QueueHistory& history, Mono
   out->set_paused_groups(sample.paused_groups);
   out->set_paused_jobs(sample.paused_jobs);
   out->set_waits_for_groups(sample.waits_for_groups);
+  out->set_dead_letter_queue(sample.dead_letter_queue);
   out->set_paused(sample.paused);
   out->set_pause_reason(sample.pause_reason);
   out->set_held(sample.held);
@@ -170,6 +171,7 @@ std::optional<QueueTrend> ReadQueueSummary(const manage::v1::QueueSummary& summa
   sample.paused_groups = summary.paused_groups();
   sample.paused_jobs = std::min(summary.paused_jobs(), sample.count(JobState::kReady));
   sample.waits_for_groups = summary.waits_for_groups();
+  sample.dead_letter_queue = summary.dead_letter_queue();
   sample.paused = summary.paused();
   sample.pause_reason = summary.pause_reason();
   sample.held = summary.held();

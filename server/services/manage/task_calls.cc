@@ -11,6 +11,7 @@
 #include "server/api/request_identity.h"
 #include "server/cluster/members/membership.h"
 #include "server/services/manage/task_batch.h"
+#include "server/services/manage/task_warnings.h"
 #include "server/services/manage/wall_time.h"
 
 namespace holdfast {
@@ -52,7 +53,8 @@ void HideOriginScope(manage::v1::Task* task) { task->mutable_spec()->clear_origi
 }  // namespace
 
 std::optional<Failure> TaskCalls::Start(const auth::Caller& caller, const std::string& peer,
-                                        const manage::v1::StartTaskRequest& request, Task* task) {
+                                        const manage::v1::StartTaskRequest& request,
+                                        CallWarnings warnings, Task* task) {
   if (auto violation = CheckTaskSpec(request.spec())) return FailureOf(*violation);
   if (auto failure = CheckMayStart(caller, request.spec())) return failure;
   uint64_t number = 0;
@@ -64,7 +66,7 @@ std::optional<Failure> TaskCalls::Start(const auth::Caller& caller, const std::s
   if (!request.request_id().empty())
     failure = store_.FindEarlier(number, request.spec().queue(), task);
   if (failure.has_value() && failure->answer == TaskNotFound().answer)
-    failure = Create(caller, peer, request.spec(), task);
+    failure = Create(caller, peer, request.spec(), &warnings, task);
   HideOriginScope(task);
   if (failure.has_value() || task->spec().queue() == request.spec().queue()) return failure;
   // The digest is not cryptographic, so the id may be that of a task the caller must not see.
@@ -72,7 +74,8 @@ std::optional<Failure> TaskCalls::Start(const auth::Caller& caller, const std::s
 }
 
 std::optional<Failure> TaskCalls::Create(const auth::Caller& caller, const std::string& peer,
-                                         const manage::v1::TaskSpec& spec, Task* task) {
+                                         const manage::v1::TaskSpec& spec, CallWarnings* warnings,
+                                         Task* task) {
   *task->mutable_spec() = spec;
   task->mutable_spec()->set_origin_scope(
       spec.to_origin() ? caller.permissions().ScopeOf(auth::Permission::kEnqueue) : "");
@@ -80,9 +83,13 @@ std::optional<Failure> TaskCalls::Create(const auth::Caller& caller, const std::
   task->set_creator(caller.name().empty() ? peer : caller.name());
   FillWallTime(MonotonicTime::Now(), task->mutable_create_time());
   if (auto failure = PlanTask(engine_, membership_->Get()->level, task)) return failure;
+  FindTaskWarnings(engine_, &letters_, caller, spec, warnings);
+  if (auto failure = warnings->Rejection()) return failure;
   const size_t share =
       caller.MayAll(auth::Permission::kManage) ? SIZE_MAX : kRunningTasksPerTenantMax;
-  return store_.Create(share, task);
+  if (auto failure = store_.Create(share, task)) return failure;
+  warnings->Report(task->mutable_warnings());
+  return std::nullopt;
 }
 
 std::optional<Failure> TaskCalls::Get(const auth::Caller& caller, const std::string& id,

@@ -1,7 +1,7 @@
 // Starts, shows and cancels bulk tasks for a caller, whose permissions it checks. manage.proto has
 // the rules and the errors.
 //
-// Thread-safety: as BlockingEngine.
+// Thread-safety: thread-compatible, on a thread that may block. Any such thread may call List.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_TASK_CALLS_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_TASK_CALLS_H_
@@ -11,9 +11,11 @@
 #include <vector>
 
 #include "proto/holdfast/manage/v1/manage.pb.h"
+#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/auth/caller.h"
 #include "server/services/manage/blocking_engine.h"
+#include "server/services/manage/dead_letter_census.h"
 #include "server/services/manage/task_store.h"
 
 namespace holdfast {
@@ -27,7 +29,8 @@ class TaskCalls {
 
   // `peer` names the creator if the caller is anonymous.
   std::optional<Failure> Start(const auth::Caller& caller, const std::string& peer,
-                               const manage::v1::StartTaskRequest& request, Task* task);
+                               const manage::v1::StartTaskRequest& request, CallWarnings warnings,
+                               Task* task);
   std::optional<Failure> Get(const auth::Caller& caller, const std::string& id, Task* task);
   std::optional<Failure> List(const auth::Caller& caller,
                               const manage::v1::ListTasksRequest& request,
@@ -42,11 +45,13 @@ class TaskCalls {
   std::optional<Failure> Find(const auth::Caller& caller, const std::string& id, Task* task,
                               ShardId* shard);
   std::optional<Failure> Create(const auth::Caller& caller, const std::string& peer,
-                                const manage::v1::TaskSpec& spec, Task* task);
+                                const manage::v1::TaskSpec& spec, CallWarnings* warnings,
+                                Task* task);
 
   BlockingEngine* const engine_;
   const Membership* const membership_;
   TaskStore store_;
+  DeadLetterCensus letters_{engine_};
 };
 
 }  // namespace holdfast

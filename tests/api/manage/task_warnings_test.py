@@ -1,0 +1,104 @@
+"""The warnings of failure groups, counts and bulk tasks, each beside a call that gets none."""
+
+import unittest
+from typing import Any
+
+from tests.api.manage.managed_node import BURIED, READY
+from tests.api.manage.why_case import WhyCase
+
+
+def codes_of(response: Any) -> list[str]:
+    return [warning["code"] for warning in response.get("warnings", [])]
+
+
+class TaskWarningsTest(WhyCase):
+    def setUp(self) -> None:
+        self.start()
+
+    def run_task(self, action: str, queue: str, **spec: Any) -> list[str]:
+        """Returns the codes of its warnings."""
+        task = self.node.manage("StartTask", spec={"action": f"TASK_ACTION_{action}",
+                                                   "queue": queue, "state": BURIED, **spec})
+        self.node.await_task(task["id"])
+        self.assertEqual(codes_of(self.node.task(task["id"])), [])
+        return codes_of(task)
+
+    def assert_rejected(self, code: str, action: str, state: str, **more: Any) -> None:
+        """Also checks that a count announces the warning."""
+        selection = {"action": f"TASK_ACTION_{action}", "queue": "q", "state": state}
+        before = self.counts("q"), self.node.manage("ListTasks")
+        self.assertEqual(codes_of(self.node.manage("CountJobs", **selection)), [code])
+        error = self.node.post("Manage/StartTask?warnings=error", 409, spec=selection | more)
+        self.assertIn(f"[{code}]", error["message"])
+        self.assertEqual((self.counts("q"), self.node.manage("ListTasks")), before)
+
+    def add_letters(self, queue: str, count: int) -> None:
+        self.cli("queue", "set", queue, "--max-attempts", 1, "--dead-letter-queue", "dead$1")
+        for _ in range(count):
+            self.add(queue)
+            self.node.call("Release", leases=[self.take(queue)["lease"]], mode="fail")
+        self.node.wait_until(
+            lambda: not self.counts(queue) and not self.node.manage("ListTransit")["transits"])
+
+    def test_dead_letters_are_counted_and_the_command_sends_them_back(self) -> None:
+        self.add_letters("q", 2)
+        self.add_letters("healthy", 0)
+        self.add("dead$1")
+        for words in ["failures"], ["jobs", "retry"], ["jobs", "retry", "--dry-run"]:
+            self.assertIn("queue q: 2 dead letters wait in dead$1.",
+                          self.cli(*words, "--queue", "q").stderr)
+            self.assertNotIn("warning", self.cli(*words, "--queue", "healthy").stderr)
+        self.assertEqual(codes_of(self.node.manage("CountJobs", queue="q", state=BURIED)), [])
+        self.assertEqual(self.run_task("RETRY", "q", job_ids=[1]), [])
+        (warning,) = self.node.wait_until(lambda: self.node.manage("GroupFailures").get("warnings"))
+        self.assertNotIn("other queues", warning["message"])
+
+        self.add_letters("other", 1)
+        (warning,) = self.node.manage("GroupFailures", queue="q")["warnings"]
+        self.assertRegex(warning["message"], "^2 dead letters .* of other queues")
+        self.assertEqual(self.in_background(warning["message"].split('"')[1] + " --yes").wait(), 0)
+        self.assertEqual(self.counts("q"), {"ready": 2})
+        self.assertEqual(codes_of(self.node.manage("GroupFailures", queue="q")), [])
+
+    def test_dead_letters_are_hidden_unless_both_queues_may_be_inspected(self) -> None:
+        self.add_letters("q", 1)
+        self.node.wait_until(lambda: self.node.manage("GroupFailures").get("warnings"))
+        admin = self.cli("token", "create", "admin", "--data-dir", self.node.data).stdout.strip()
+        for number, queues in enumerate([["q"], ["dead*"], ["q", "dead*"]]):
+            allow = ",".join(["manage:q", *(f"inspect:{queue}" for queue in queues)])
+            token = self.cli("token", "create", f"t{number}", "--allow", allow,
+                             env={"HOLDFAST_TOKEN": admin}).stdout.strip()
+            for words in ["failures"], ["jobs", "retry", "--queue", "q"]:
+                errors = self.cli(*words, env={"HOLDFAST_TOKEN": token}).stderr
+                self.assertEqual("dead" in errors, len(queues) == 2, errors)
+
+    def test_move_warns_only_if_a_selected_job_overtakes_a_failed_one(self) -> None:
+        self.cli("queue", "set", "q", "--group-ordered")
+        _, second, _ = self.add("q", 3, group="a")
+        self.node.call("Release", leases=[self.take("q")["lease"]], mode="fail", delay="1h")
+        free, _ = self.add("q", 2, group="b")
+        self.assert_rejected("move_breaks_order", "MOVE", READY, target_queue="new")
+        move = {"state": READY, "target_queue": "new"}
+        self.assertEqual(self.run_task("MOVE", "q", job_ids=[free], **move), [])
+        self.assertEqual(self.run_task("MOVE", "q", filter={"group": "b"}, **move), [])
+        self.cli("queue", "group", "pause", "q", "a")
+        self.assertEqual(self.run_task("MOVE", "q", job_ids=[second], **move),
+                         ["move_breaks_order"])
+        for state in "JOB_STATE_DELAYED", READY:
+            self.assertEqual(self.run_task("MOVE", "q", state=state, target_queue="new"), [])
+
+    def test_retry_warns_of_a_batch_that_is_not_strict(self) -> None:
+        for name in "strict", "plain":
+            self.node.call("Enqueue", queue="q", jobs=[{}, {}, {"delay": "1h"}], batch={
+                "name": name, "strict": name == "strict",
+                "on_success": {"queue": "summary", "job": {}}})
+        *_, last = self.node.bury_ready("q")
+        self.assert_rejected("batch_stays_failed", "RETRY", BURIED)
+        self.assertEqual(self.run_task("RETRY", "q", filter={"batch": "strict"}), [])
+        self.assertEqual(self.run_task("RETRY", "q", job_ids=[last]), ["batch_stays_failed"])
+        self.assertEqual(self.run_task("RETRY", "q"), ["batch_stays_failed"])
+        self.assertEqual(self.counts("q"), {"ready": 4, "delayed": 2})
+
+
+if __name__ == "__main__":
+    unittest.main()
