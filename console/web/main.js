@@ -9,6 +9,7 @@ import { setClock, updateTimes } from './lib/time.js';
 import { editSettings } from './actions/settings.js';
 import { button } from './parts/buttons.js';
 import { banner, heading, tab } from './parts/elements.js';
+import { notifyOfWarnings } from './parts/notices.js';
 import { batchesView, batchView } from './views/batches.js';
 import { clusterView } from './views/cluster.js';
 import { failuresView } from './views/failures.js';
@@ -143,6 +144,9 @@ show(
 addEventListener('hashchange', drawView);
 addEventListener('keydown', onKey);
 addEventListener('resize', () => revealCurrentTabs(document));
+addEventListener('warnings', (event) =>
+  notifyOfWarnings(/** @type {CustomEvent} */ (event).detail),
+);
 addEventListener('unauthenticated', () => {
   if (loginNeeded) return;
   loginNeeded = true;

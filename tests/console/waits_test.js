@@ -93,13 +93,13 @@ async function jobSaysWhyItWaits() {
   await user.sees(`Its group ${SHOWN} waits for the buried job ${buried}.`, why);
   const [pause, group] = await why.locator('li').allInnerTexts();
   assert(pause.startsWith(`The queue is paused: ${MARKUP}.`), pause);
-  assert.match(pause, /Began .* · Ends in 1h.*holdfast resume mail/s);
-  assert.doesNotMatch(pause, /needs action/);
-  assert.match(group, new RegExp(`needs action.*holdfast jobs kick ${buried}`, 's'));
+  assert.match(pause, /Began .* · Ends in 1h/s);
+  assert.doesNotMatch(pause, /needs action|holdfast/);
+  assert.match(group, new RegExp(`needs action.*holdfast jobs kick ${buried}.*runs again`, 's'));
   await assertTextFitsAPhone();
 
-  await server.shell(await user.copy('Copy'));
-  assert.equal((await server.call('Holdfast/GetQueue', { name: queue })).paused, false);
+  assert.equal(await user.copy('Copy'), `holdfast jobs kick ${buried}`);
+  await server.call('Holdfast/ResumeQueue', { queue });
   await user.click(SHOWN, why);
   await user.sees('second', page.locator('tbody'));
   await page.goBack();
@@ -150,7 +150,7 @@ async function groupGetsItsOwnLimits() {
   await user.click('Continue');
   await user.sees('This group has no jobs yet');
   await user.field('Limit on reserved jobs').selectOption('Custom');
-  await user.field('Rate limit').selectOption('No limit');
+  await user.field('Rate limit').selectOption('Unlimited');
   await user.field('State').selectOption('Paused');
   await user.fill({ 'Max reserved jobs': '0' });
   await user.click('Save group');
@@ -166,7 +166,7 @@ async function groupGetsItsOwnLimits() {
 
   // Someone else resumes the group while the form is open.
   await user.click('Set limits', row);
-  await user.field('Limit on reserved jobs').selectOption('No limit');
+  await user.field('Limit on reserved jobs').selectOption('Unlimited');
   await user.field('Rate limit').selectOption('Custom');
   await user.fill({ Rate: '50/s', Burst: '5' });
   await server.call('Holdfast/UpdateGroup', { queue, group: HOSTILE, update_mask: 'paused' });
@@ -184,7 +184,7 @@ async function groupGetsItsOwnLimits() {
   await user.sees(/^1 group$/);
   await user.click('Set limits', row);
   await user.field('Limit on reserved jobs').selectOption('As the queue (2)');
-  await user.field('Rate limit').selectOption('As the queue (no limit)');
+  await user.field('Rate limit').selectOption('As the queue (unlimited)');
   await user.confirm('Save group');
   await user.sees('No groups with overrides found');
   await user.field('Only groups with overrides').click();

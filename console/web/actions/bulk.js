@@ -8,6 +8,7 @@ import { hasLevel, LEVEL_OF_OUTBOX } from '../lib/level.js';
 import { ask } from '../parts/dialog.js';
 import { banner, facts, groupName, note } from '../parts/elements.js';
 import { field } from '../parts/forms.js';
+import { warningBanners } from '../parts/notices.js';
 import { followTask } from '../parts/task_progress.js';
 
 /** @import { Params } from '../lib/route.js' */
@@ -44,6 +45,11 @@ function actionOf(verb) {
   return verb === 'return' ? 'move' : verb;
 }
 
+/** @param {Verb} verb */
+function apiAction(verb) {
+  return /** @type {Api.TaskAction} */ (`TASK_ACTION_${actionOf(verb).toUpperCase()}`);
+}
+
 /**
  * Adds what a move promises at the cluster's level. If that is unknown, the task's warning tells.
  * @param {Element} effect
@@ -57,21 +63,23 @@ async function explainMove(effect) {
       'warning',
       `Below feature level ${LEVEL_OF_OUTBOX}, a move copies each job and then deletes it, so a job can run twice. Pause the queue first, or run `,
       h('code', {}, 'holdfast cluster upgrade'),
-      '.',
+      '. After that, no node can go back to an older version.',
     ),
   );
 }
 
 /**
  * Yields the running total after each page.
+ * @param {Verb} verb
  * @param {Selection} selection
  */
-async function* count({ queue, state, filter, ids }) {
+async function* count(verb, { queue, state, filter, ids }) {
   if (ids) {
     yield { jobs: ids.length, complete: true };
     return;
   }
   const request = {
+    action: apiAction(verb),
     queue,
     state: apiState(state),
     filter: jobFilter(filter),
@@ -83,7 +91,7 @@ async function* count({ queue, state, filter, ids }) {
     const answer = await call('Manage/CountJobs', request);
     jobs += Number(answer.matching_jobs);
     request.page_token = answer.next_page_token;
-    yield { jobs, complete: !request.page_token };
+    yield { jobs, complete: !request.page_token, warnings: answer.warnings };
     if (!request.page_token) return;
   }
 }
@@ -98,8 +106,9 @@ async function* count({ queue, state, filter, ids }) {
 async function showCount(verb, selection, confirm, status) {
   confirm.disabled = true;
   try {
-    for await (const { jobs, complete } of count(selection)) {
+    for await (const { jobs, complete, warnings } of count(verb, selection)) {
       if (!confirm.isConnected) return;
+      confirm.parentElement?.before(...warningBanners({ warnings }));
       // The count includes the jobs that are no dead letters.
       const limit = complete ? (verb === 'return' ? 'up to ' : '') : 'at least ';
       const amount =
@@ -183,7 +192,7 @@ export function bulk(verb, selection, onStart) {
     command: (values) => command(verb, selection, values),
     async action({ target, rate }, request_id) {
       const spec = {
-        action: /** @type {Api.TaskAction} */ (`TASK_ACTION_${actionOf(verb).toUpperCase()}`),
+        action: apiAction(verb),
         queue,
         state: apiState(state),
         filter: jobFilter(filter),

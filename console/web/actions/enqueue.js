@@ -12,6 +12,7 @@ import { notify } from '../parts/notices.js';
 /** @import { Values } from '../parts/forms.js' */
 
 const SCOPES = {
+  '': 'Default',
   DEDUP_SCOPE_WINDOW: 'For the dedup window',
   DEDUP_SCOPE_WAITING: 'While it waits',
   DEDUP_SCOPE_DONE: 'Until it is done',
@@ -85,7 +86,7 @@ function toJob(values) {
     ...Object.fromEntries(FIELDS.map(({ name, kind }) => [name, PARSERS[kind](values[name])])),
     ...(key && {
       dedup_key: key,
-      dedup_scope: /** @type {Api.DedupScope} */ (scope),
+      dedup_scope: /** @type {Api.DedupScope | undefined} */ (scope || undefined),
       on_repeat: /** @type {Api.OnRepeat} */ (repeat),
     }),
   };

@@ -21,8 +21,8 @@ import { notify } from '../parts/notices.js';
  */
 function limitFields(label, name, { own, ofQueue }, inputs) {
   const options = {
-    queue: `As the queue (${ofQueue || 'no limit'})`,
-    none: 'No limit',
+    queue: `As the queue (${ofQueue || 'unlimited'})`,
+    none: 'Unlimited',
     own: 'Custom',
   };
   const current = own === undefined ? 'queue' : own ? 'own' : 'none';

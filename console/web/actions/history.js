@@ -35,7 +35,10 @@ function turnOn(name) {
 
 /** @param {string} [queue] */
 export function historyCommand(queue = 'QUEUE') {
-  return h('code', {}, commandLine(['queue', 'set', queue, '--keep-finished', '7d']));
+  return [
+    h('code', {}, commandLine(['queue', 'set', queue, '--keep-finished', '7d'])),
+    ". The jobs' data then stays on disk for a week.",
+  ];
 }
 
 /**
@@ -50,7 +53,7 @@ export async function historyOffBanner(name) {
       'warning',
       `History needs feature level ${LEVEL_OF_HISTORY}. When all nodes run this version, run `,
       h('code', {}, 'holdfast cluster upgrade'),
-      '.',
+      '. After that, no node can go back to an older version.',
     );
   }
   return box(

@@ -14,7 +14,7 @@ import {
 import { OPTIONS } from '../lib/option_table.js';
 import { ask } from '../parts/dialog.js';
 import { banner, facts, note, queueLink } from '../parts/elements.js';
-import { changes, choice, field, valuesOf } from '../parts/forms.js';
+import { changes, choice, field, maskOf, valuesOf } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
 /** @import { Option } from '../lib/option_table.js' */
@@ -28,7 +28,18 @@ const HINTS = {
   group_balance: '1 shares the workers evenly. Empty: groups take turns.',
   keep_finished: 'Such as 7d. Empty: no history.',
   keep_finished_max_jobs: 'The oldest records go first.',
+  max_attempts: 'A number, or unlimited.',
 };
+/** The form fields in which 0 means unlimited. */
+const LIMITS = [
+  'max_attempts',
+  'max_bytes',
+  'max_jobs',
+  'max_rate',
+  'max_reserved',
+  'group_max_rate',
+  'group_max_reserved',
+];
 
 /** @param {number | string} [count] */
 const unlessZero = (count) => (Number(count) ? String(count) : '');
@@ -91,7 +102,7 @@ const KINDS = {
       multiplier: 'Backoff multiplier (%)',
     }),
     show: (policy) => ({
-      max_attempts: unlessZero(policy?.max_attempts),
+      max_attempts: policy ? unlessZero(policy.max_attempts) || 'unlimited' : '',
       backoff_min: exactSpan(policy?.backoff_min),
       backoff_max: exactSpan(policy?.backoff_max),
       multiplier: unlessZero(policy?.multiplier_percent),
@@ -103,7 +114,7 @@ const KINDS = {
         backoff_max: parseDuration(values.backoff_max),
         multiplier_percent: Number(parseCount(values.multiplier)),
       };
-      return Object.values(policy).some(Boolean) ? policy : undefined;
+      return values.max_attempts.trim() || Object.values(policy).some(Boolean) ? policy : undefined;
     },
   },
 };
@@ -126,7 +137,9 @@ function toValues(queue) {
 }
 
 /** @param {Values} values */
-function toOptions(values) {
+function toOptions({ ...values }) {
+  for (const name of LIMITS.filter((each) => /^\s*unlimited\s*$/i.test(values[each])))
+    values[name] = name.endsWith('rate') ? '' : '0';
   return Object.fromEntries(
     OPTIONS.map((option) => [option.name, KINDS[option.kind].read(values, option)]),
   );
@@ -149,6 +162,7 @@ function formField(name, value) {
  * @param {string} value
  */
 function optionValue(name, value) {
+  if (!value) return LIMITS.includes(name) ? 'unlimited' : 'not set';
   if (name.endsWith('max_bytes')) return bytes(value);
   return name === 'dead_letter_queue' ? queueLink(value) : value;
 }
@@ -175,7 +189,7 @@ export function optionFacts(queue) {
   const values = toValues({ ...queue });
   const entries = Object.entries(values)
     .filter(([name, value]) => hasGroups || !isGroupOption(name) || value !== defaults[name])
-    .map(([name, value]) => [LABELS[name], value ? optionValue(name, value) : 'not set']);
+    .map(([name, value]) => [LABELS[name], optionValue(name, value)]);
   return [
     facts(Object.fromEntries(entries)),
     stopMissesLetters(values) && stopWarning(),
@@ -186,26 +200,54 @@ export function optionFacts(queue) {
 /** @param {string} name */
 export async function editOptions(name) {
   const before = toValues({ ...(await call('Holdfast/GetQueue', { name })) });
-  const fields = Object.entries(before).map(([option, value]) => formField(option, value));
+  const fields = Object.entries(before).map(([option, value]) => [
+    formField(option, value),
+    option === 'ttl' &&
+      choice(
+        'Apply the time to live to',
+        'retroactive',
+        { '': 'Later jobs', on: 'Existing jobs too' },
+        '',
+        'A shorter time can expire existing jobs at once.',
+      ),
+  ]);
+  const zeros = banner('warning');
   const warning = stopWarning();
   const dialog = ask({
     title: `Options of ${name}`,
     content: [
       box('fields', fields),
       warning,
+      zeros,
       note(
         "Write rates like 100/s and durations like 5m. Empty means the default. Clear the last four fields to use the cluster's retry policy.",
       ),
     ],
     confirm: 'Save options',
     async action(values) {
-      const { changed, update_mask } = changes(toOptions(before), toOptions(values));
+      const after = toOptions(values);
+      const { changed } = changes(toOptions(before), after);
+      const retroactive_ttl = values.retroactive === 'on';
+      if (retroactive_ttl) changed.ttl = after.ttl;
+      const update_mask = maskOf(changed);
       if (!update_mask) return;
-      await call('Holdfast/UpdateQueue', { queue: { name, ...changed }, update_mask });
+      await call('Holdfast/UpdateQueue', {
+        queue: { name, ...changed },
+        update_mask,
+        retroactive_ttl,
+      });
       notify(`Saved the options of ${name}.`);
     },
   });
-  const showWarning = () => (warning.hidden = !stopMissesLetters(valuesOf(dialog)));
+  function showWarning() {
+    const values = valuesOf(dialog);
+    warning.hidden = !stopMissesLetters(values);
+    const labels = LIMITS.filter((each) => /^\s*0+\s*(\/|$)/.test(values[each])).map(
+      (each) => LABELS[each],
+    );
+    zeros.hidden = labels.length === 0;
+    zeros.textContent = `${labels.join(', ')}: 0 means unlimited, so it stops nothing.`;
+  }
   dialog.addEventListener('input', showWarning);
   showWarning();
 }

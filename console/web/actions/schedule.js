@@ -12,7 +12,7 @@ import { button } from '../parts/buttons.js';
 import { ask } from '../parts/dialog.js';
 import { note } from '../parts/elements.js';
 import { afterTyping, choice, field, textArea, valuesOf } from '../parts/forms.js';
-import { notify } from '../parts/notices.js';
+import { notify, warningBanners } from '../parts/notices.js';
 
 /** @import { Values } from '../parts/forms.js' */
 
@@ -53,7 +53,8 @@ export function tickList(ticks) {
 async function nextRuns(values) {
   const timing = toTiming(values);
   if (timing.cron === '') return note('Enter a timing to see the next runs.');
-  return tickList((await call('Schedules/PreviewSchedule', { timing })).ticks);
+  const preview = await call('Schedules/PreviewSchedule', { timing });
+  return [warningBanners(preview), tickList(preview.ticks)];
 }
 
 /**

@@ -1,6 +1,8 @@
 // Calls the node's JSON API (docs/http.md). The types in `Api` come from docs/openapi.json.
 
 const TIMEOUT_MS = 30_000;
+// These change nothing, so their callers show the warnings beside the result.
+const WARN_IN_PLACE = ['Manage/CountJobs', 'Manage/GroupFailures', 'Schedules/PreviewSchedule'];
 
 export class ApiError extends Error {
   /**
@@ -61,16 +63,20 @@ export async function send(path, request, signal) {
 }
 
 /**
- * Throws an ApiError if the call fails as a whole.
+ * Throws an ApiError if the call fails as a whole. Sends its warnings in the event "warnings".
  * @template {keyof Api.Methods} Method
  * @param {Method} method
  * @param {Api.Request<Api.Methods[Method]['request']>} request
  * @param {AbortSignal} [signal] Cancels the call.
  */
-export function call(method, request, signal) {
-  return /** @type {Promise<Api.Methods[Method]['response']>} */ (
-    send(`v1/${method}`, request, signal)
-  );
+export async function call(method, request, signal) {
+  const answer = await send(`v1/${method}`, request, signal);
+  const { warnings = [] } = /** @type {{warnings?: unknown[]}} */ (answer);
+  // Strings describe the cluster, and their views show them.
+  const detail = warnings.filter((warning) => typeof warning === 'object');
+  if (detail.length > 0 && !WARN_IN_PLACE.includes(method))
+    dispatchEvent(new CustomEvent('warnings', { detail }));
+  return /** @type {Api.Methods[Method]['response']} */ (answer);
 }
 
 /**

@@ -50,7 +50,7 @@ export function stoppedBanner({ queues, stopped_shards, stopped_queues, missing_
       link(href('cluster'), 'the cluster page'),
       ' shows as down. No job is lost if they return with their disks. Only if those disks are gone for good, recover the shard with ',
       h('code', {}, 'holdfast cluster recover --shard'),
-      '.',
+      ', which can lose or repeat jobs.',
     ),
   );
 }

@@ -46,7 +46,7 @@ async function drawBatches({ queue, running, page }) {
       'warning',
       `Batches need feature level ${LEVEL_OF_OUTBOX}. When all nodes run this version, run `,
       h('code', {}, 'holdfast cluster upgrade'),
-      '.',
+      '. After that, no node can go back to an older version.',
     );
   }
   const columns = COLUMNS.filter(({ title }) => !queue || title !== 'Queue');

@@ -9,6 +9,7 @@ import { href, reload } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import { link, note, queueLink, scopedHeading } from '../parts/elements.js';
+import { warningBanners } from '../parts/notices.js';
 import { table } from '../parts/table.js';
 
 /** @import { Verb } from '../actions/bulk.js' */
@@ -158,6 +159,7 @@ async function drawGroups(queue) {
   function draw() {
     show(
       element,
+      warningBanners(result),
       box(
         'spread',
         coverage(result),

@@ -53,10 +53,11 @@ function drawMiss(queue, key) {
         "A key works only while the queue remembers it. That depends on the job's dedup scope:",
       ),
       facts({
-        'window (default)':
+        default: 'Until the dedup window has ended and the job has finished.',
+        window:
           'Until the dedup window ends, even if the job still waits. A finished job is found only if it has a record.',
         waiting: 'Until the job is handed out.',
-        done: 'Until the job finishes or is buried. Use this scope to find jobs by their keys.',
+        done: 'Until the job finishes or is buried.',
       }),
       h('p', {}, link(href('find', { queue, text: key }), 'Search the bodies for this text')),
     ),

@@ -58,7 +58,8 @@ function causeLinks(cause, queue, ownJob, ofChild) {
  * @param {boolean} [ofChild]
  */
 function causeItem(cause, queue, ownJob, ofChild) {
-  const { kind, message, since, until, command, needs_action, other_queue, group } = cause;
+  const { kind, message, since, until, cost, needs_action, other_queue, group } = cause;
+  const command = cause.advised ? cause.command : '';
   // A queue's name must keep its case.
   const text = other_queue && message.startsWith(`${other_queue} `) ? message : capitalize(message);
   const details = [
@@ -79,6 +80,7 @@ function causeItem(cause, queue, ownJob, ofChild) {
         h('code', {}, visibleName(command)),
         copyButton('Copy', () => command),
       ),
+    command && h('p', {}, cost),
     kind === 'group_paused' && group && groupPauseButton(queue, group, 'Resume'),
   );
 }
