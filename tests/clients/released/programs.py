@@ -100,7 +100,7 @@ def django(holdfast: str, folder: pathlib.Path) -> None:
     manage = [interpreter, STARTERS / "django/manage.py"]
     steps = (STARTERS / "django/NEXT_STEPS").read_text(encoding="utf-8").splitlines()
     check_starter(holdfast, "django", *([*manage, *shlex.split(step)[2:]] for step in steps[-2:]))
-    # This assertion of 0.2.0 back-dates an internal row, which now stays while its job has a record.
+    # This assertion of 0.2.0 back-dates an internal row, which now lasts as long as the record.
     test = RELEASE / "tests/clients/django_project/outbox_test.py"
     test.write_text(test.read_text().replace("Receipt.objects.get().token, failed.id",
                                              "Receipt.objects.get(pk=failed.id).token, failed.id"))
