@@ -63,7 +63,9 @@ _ARROWS = {
     "server/net/http2": _CALLS,
     "server/net/http_client": ["base/", "replication/transport/name_resolver.h", "server/"],
     "server/services": [*_CALLS, *_REPLICAS],
-    "server/services/jobs": _ABOVE_ENGINE,
+    # A queue's deletion names its subscribers.
+    "server/services/jobs": [*_ABOVE_ENGINE, "server/engine/codec/push_codec.h",
+                             "server/services/push/subscriber_label.h"],
     "storage": ["base/"],
     "tests": ["base/", "cli/", "client/", "proto/", "queue/", "replication/", "server/",
               "storage/"],

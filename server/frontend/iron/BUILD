@@ -11,6 +11,7 @@ holdfast_package(
         "//base",
         "//base:monotonic_time",
         "//base:pure",
+        "//base/warnings",
         "//queue",
         "//rpc",
         "//server/api",

@@ -13,10 +13,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/warnings/warning_table.h"
 #include "queue/model/command.h"
 #include "queue/model/queue_options.h"
 #include "queue/model/records.h"
 #include "server/api/failure.h"
+#include "server/api/setting_warnings.h"
 #include "server/auth/permissions.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/engine.h"
@@ -127,6 +129,15 @@ std::string AuditDetailOf(const Subscribers& subscribers) {
   return detail;
 }
 
+SettingWarnings WarningsOfChange(const QueueChange& change, const QueueOptions& before,
+                                 const QueueDraft& after) {
+  SettingWarnings found = OptionWarnings(after.options, after.fields);
+  const SettingWarnings of_ttl = TtlWarnings(before, after.options, after.jobs_with_ttl);
+  found.insert(found.end(), of_ttl.begin(), of_ttl.end());
+  if (change.has_alerts) found.push_back({.kind = &kWarnIronAlertsIgnored});
+  return found;
+}
+
 void ChangeQueue(const CallPtr& call, Existence existence) {
   absl::StatusOr<QueueChange> change = ParseQueueChange(call->request().body, ContextOf(*call));
   if (!change.ok()) return call->Fail(change.status());
@@ -136,21 +147,26 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
   if (std::string letters = change->dead_letter_queue.value_or(""); !letters.empty()) {
     targets.push_back(std::move(letters));
   }
-  const auto edit = [call, existence, change = *std::move(change)](QueueDraft* draft) {
+  const auto warnings = std::make_shared<SettingWarnings>();
+  const auto edit = [call, existence, warnings, change = *std::move(change)](QueueDraft* draft) {
     if (existence == Existence::kRequire && !draft->exists) {
       return std::optional(FailureOf(OutcomeCode::kQueueNotFound));
     }
+    const QueueOptions before = draft->options;
     TreatUntypedAsNew(draft);
     // A queue that came into being with its first job has no settings yet.
     if (existence == Existence::kCreate && !draft->push && draft->options == QueueOptions()) {
       SetDefaults(draft);
     }
-    return ApplyChange(change, call->target(), draft);
+    std::optional<Failure> failure = ApplyChange(change, call->target(), draft);
+    *warnings = WarningsOfChange(change, before, *draft);
+    return failure;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,
-            [call, targets = std::move(targets)](std::optional<Failure> failure,
-                                                 QueueDraft stored) mutable {
+            [call, warnings, targets = std::move(targets)](std::optional<Failure> failure,
+                                                           QueueDraft stored) mutable {
               if (failure) return call->Fail(*failure);
+              NoteSettingWarnings(*warnings, call->queue());
               CreateTargets(call, std::move(targets), [call, stored = std::move(stored)] {
                 ReplyWithQueue(call.get(), stored.options, stored.push, "");
               });
@@ -231,9 +247,17 @@ void DeleteQueue(const CallPtr& call) {
   if (const absl::Status body = CheckUnusedBody(call->request().body); !body.ok()) {
     return call->Fail(body);
   }
-  call->Execute(DeleteQueueCommand{.queue = call->queue()}, [call](const ExecuteResult& result) {
-    if (const auto failure = WholeFailure(result, 0)) return call->Fail(*failure);
-    call->Confirm("Deleted");
+  // IronMQ's users expect the subscribers to go, but they cannot see schedules.
+  const QueueQuery query = {.queue = call->queue(), .stale = true};
+  call->engine()->Ask(query, [call](const QueueResult& read) {
+    const bool has_schedules = !read.queues.empty() && read.queues.front().schedule_bytes > 0;
+    call->Execute(DeleteQueueCommand{.queue = call->queue()},
+                  [call, has_schedules](const ExecuteResult& result) {
+                    if (const auto failure = WholeFailure(result, 0)) return call->Fail(*failure);
+                    if (has_schedules)
+                      NoteSettingWarnings({{&kWarnQueueDeleteRemovesMore, ""}}, call->queue());
+                    call->Confirm("Deleted");
+                  });
   });
 }
 

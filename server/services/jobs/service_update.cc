@@ -8,11 +8,13 @@
 #include "absl/status/status.h"
 #include "queue/model/command.h"
 #include "queue/model/records.h"
+#include "server/api/call_warnings.h"
 #include "server/api/message_job.h"
 #include "server/api/message_options.h"
 #include "server/api/message_queue.h"
 #include "server/api/sqs_delay.h"
 #include "server/api/visibility_timeout.h"
+#include "server/services/jobs/queue_warnings.h"
 #include "server/services/jobs/service.h"
 #include "server/services/jobs/unary.h"
 
@@ -30,6 +32,7 @@ struct QueueUpdateCall {
   v1::Queue* response = nullptr;
   LogDuration shift = {};
   PutQueueOptionsCommand put = {};
+  CallWarnings warnings = {};
   int conflicts = 0;
   bool adds_first_label = false;  // the command in flight does, although the client did not ask
   bool changes_delay = false;     // the command in flight does
@@ -79,11 +82,14 @@ struct QueueUpdateCall {
     return {.queue = put.queue,
             .options = put.options,
             .fields = put.fields,
-            .revision = QueueRevision(request->expected_revision())};
+            .revision = QueueRevision(request->expected_revision()),
+            .retimes_ttl = request->retroactive_ttl()};
   }
 
   void WriteAsGiven() const {
-    if (request->expected_revision() == 0) return Write({.request = {}, .body = put});
+    if (request->expected_revision() == 0 && !request->retroactive_ttl()) {
+      return Write({.request = {}, .body = put});
+    }
     Write({.request = {}, .body = WithCondition()});
   }
 
@@ -160,6 +166,7 @@ struct QueueUpdateCall {
     if (found.queues.empty()) return call->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
     FillQueue(found.queues.front(), found.default_retry, found.now, shift, engine->Info().shards,
               response);
+    warnings.Report(response->mutable_warnings());
     call->Finish(grpc::Status::OK);
   }
 };
@@ -176,7 +183,12 @@ void HoldfastService::UpdateQueue(rpc::Call* call, const v1::UpdateQueueRequest*
                                   .response = response,
                                   .shift = environment_.wall_shift.Now(),
                                   .put = std::get<PutQueueOptionsCommand>(command.body)};
-  update.Begin();
+  const auto write = [update](const CallWarnings& warnings) {
+    QueueUpdateCall next = update;
+    next.warnings = warnings;
+    next.Begin();
+  };
+  ReviewQueueUpdate(request, update.put, {update.engine, call, write});
 }
 
 }  // namespace holdfast

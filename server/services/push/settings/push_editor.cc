@@ -143,7 +143,10 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
   void Change(const QueueResult& read) {
     if (!read.status.ok()) return End(FailureOf(read.status));
     found_ = {.exists = !read.queues.empty(), .now = read.now};
-    if (found_.exists) found_.options = read.queues[0].options;
+    if (found_.exists) {
+      found_.options = read.queues[0].options;
+      found_.jobs_with_ttl = read.queues[0].ttl_count;
+    }
     if (found_.exists && read.queues[0].push != nullptr) {
       absl::StatusOr<PushSettings> settings = DecodePushSettings(read.queues[0].push->settings);
       if (!settings.ok()) return End(FailureOf(settings.status()));

@@ -54,6 +54,7 @@ struct QueueDraft {
   QueueOptions options = {};
   uint32_t fields = 0;  // the options that the edit has set
   std::optional<PushSettings> push = std::nullopt;
+  uint64_t jobs_with_ttl = 0;  // when it was read
 };
 // Reads the queue, calls `edit`, checks the result, and stores it in one command. If the queue has
 // changed in between, it begins again, up to 200 times. Settings without a secret get a random one,

@@ -1,0 +1,241 @@
+#include "server/services/jobs/queue_warnings.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "base/printable.h"
+#include "base/warnings/warning_table.h"
+#include "server/api/setting_warnings.h"
+#include "server/api/warning_read.h"
+#include "server/auth/caller.h"
+#include "server/engine/codec/push_codec.h"
+#include "server/services/push/subscriber_label.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint32_t kReviewedFields =
+    kFieldOf<&QueueOptions::ttl> | kFieldOf<&QueueOptions::retry> |
+    kFieldOf<&QueueOptions::dead_letter_queue> | kFieldOf<&QueueOptions::group_failure> |
+    kFieldOf<&QueueOptions::group_runs> | kFieldOf<&QueueOptions::group_max_reserved>;
+constexpr uint32_t kReviewedRowsMax = 1000;
+// For each kind of thing. A rejection's message must fit into a gRPC trailer.
+constexpr size_t kDeletedNamesBytesMax = 300;
+// A deletion is final, so a client that rejects its warning waits out an election.
+constexpr absl::Duration kStrictDeleteReadTimeout = absl::Seconds(5);
+
+void EndReview(const ChangeReview& review, std::string_view queue, const SettingWarnings& found) {
+  CallWarnings warnings(review.call);
+  AddSettingWarnings(found, queue, &warnings);
+  if (const auto rejection = warnings.Rejection()) return review.call->Finish(rejection->ToGrpc());
+  review.proceed(warnings);
+}
+
+void AppendFound(const SettingWarnings& more, SettingWarnings* all) {
+  all->insert(all->end(), more.begin(), more.end());
+}
+
+bool MayInspectReviewed(const ChangeReview& review, std::string_view queue) {
+  return auth::CallerOf(review.call).May(auth::Permission::kInspect, queue);
+}
+
+// For a queue that becomes ordered. It warns of the first group with another limit.
+void ReviewOverrides(const std::string& queue, const QueueOptions& after, SettingWarnings found,
+                     const ChangeReview& review) {
+  auto judge = [queue, after, found = std::move(found), review](const QueryResult& read) mutable {
+    for (const JobGroupView& group : read.groups) {
+      AppendFound(GroupLimitWarnings(after, group.name, group.overrides), &found);
+      if (found.empty() || found.back().kind != &kWarnGroupLimitBreaksOrder) continue;
+      if (!MayInspectReviewed(review, queue)) found.back().detail = "A group has its own limit.";
+      break;
+    }
+    EndReview(review, queue, found);
+  };
+  AskForWarning(review.engine, review.call,
+                GroupListQuery{.queue = queue, .limit = kReviewedRowsMax, .only_overridden = true},
+                std::move(judge));
+}
+
+// Lists what a deletion takes besides the jobs: subscribers, then schedules, then batches.
+class DeletionReview : public std::enable_shared_from_this<DeletionReview> {
+ public:
+  DeletionReview(std::string queue, ChangeReview review)
+      : queue_(std::move(queue)), review_(std::move(review)) {}
+
+  void Begin() { Read(QueueQuery{.queue = queue_}, &DeletionReview::OnQueue); }
+
+ private:
+  struct Noun {
+    const char* one;
+    const char* many;
+  };
+
+  void Read(Query query, void (DeletionReview::*next)(const QueryResult&)) {
+    const bool is_strict = CallWarnings(review_.call).Rejects(kWarnQueueDeleteRemovesMore);
+    AskForWarning(
+        review_.engine, review_.call, std::move(query),
+        [self = shared_from_this(), next](const QueryResult& read) { (*self.*next)(read); },
+        is_strict ? kStrictDeleteReadTimeout : kWarningReadTimeout);
+  }
+
+  void OnQueue(const QueryResult& read) {
+    if (read.queues.empty()) return End();
+    record_ = read.queues.front();
+    if (record_.push != nullptr) {
+      const PushSettings push = DecodePushSettings(record_.push->settings).value_or(PushSettings());
+      List({"subscriber", "subscribers"}, push.subscribers, read,
+           [](const PushSubscriber& each) { return SubscriberLabel(each.name); });
+    }
+    if (record_.schedule_bytes == 0) return OnSchedules(QueryResult());
+    Read(ScheduleListQuery{.queue = queue_, .limit = kReviewedRowsMax},
+         &DeletionReview::OnSchedules);
+  }
+
+  void OnSchedules(const QueryResult& read) {
+    List({"schedule", "schedules"}, read.schedules, read,
+         [](const ScheduleView& each) { return each.key.name; });
+    Read(BatchListQuery{.queue = queue_, .only_running = true, .limit = kReviewedRowsMax},
+         &DeletionReview::OnBatches);
+  }
+
+  void OnBatches(const QueryResult& read) {
+    List({"unfinished batch", "unfinished batches"}, read.batches, read,
+         [](const BatchRow& each) { return each.name; });
+    End();
+  }
+
+  void End() {
+    if (parts_.empty()) return EndReview(review_, queue_, {});
+    // These alone surprise nobody.
+    Count({"group's overrides", "groups' overrides"}, record_.groups->overridden.groups);
+    Count({"finished job", "finished jobs"}, record_.finished->jobs);
+    EndReview(review_, queue_,
+              {{&kWarnQueueDeleteRemovesMore,
+                absl::StrCat("The deletion includes ", absl::StrJoin(parts_, " and "), ".")}});
+  }
+
+  void Count(Noun noun, uint64_t count) {
+    if (count > 0) parts_.push_back(absl::StrCat(count, " ", count == 1 ? noun.one : noun.many));
+  }
+
+  // Adds a part such as "2 schedules (hourly, nightly)".
+  template <class Item, class NameOf>
+  void List(Noun noun, const std::vector<Item>& items, const PagePart& page, NameOf name_of) {
+    if (items.empty()) return;
+    Count(noun, items.size());
+    if (page.more) parts_.back().insert(0, "more than ");
+    if (!MayInspectReviewed(review_, queue_)) return;
+    std::string names;
+    for (const Item& item : items) {
+      const std::string name = Printable(name_of(item));
+      const bool fits = names.size() + name.size() <= kDeletedNamesBytesMax;
+      absl::StrAppend(&names, names.empty() ? "" : ", ", fits ? name : "...");
+      if (!fits) break;
+    }
+    absl::StrAppend(&parts_.back(), " (", names, ")");
+  }
+
+  const std::string queue_;
+  const ChangeReview review_;
+  QueueRecord record_;
+  std::vector<std::string> parts_;
+};
+
+}  // namespace
+
+void ReviewQueueUpdate(const v1::UpdateQueueRequest* request, const PutQueueOptionsCommand& put,
+                       const ChangeReview& review) {
+  if ((put.fields & kReviewedFields) == 0) return review.proceed(CallWarnings());
+  const auto judge = [request, put, review](const QueryResult& read) {
+    const bool is_new = read.code == OutcomeCode::kQueueNotFound;
+    if (read.queues.empty() && !is_new) return review.proceed(CallWarnings());
+    const QueueRecord before = is_new ? QueueRecord() : read.queues.front();
+    const QueueOptions after = MergeOptions(before.options, put.options, put.fields);
+    SettingWarnings found = OptionWarnings(after, put.fields);
+    if (!request->retroactive_ttl()) {
+      AppendFound(TtlWarnings(before.options, after, before.ttl_count), &found);
+    }
+    if ((put.fields & kFieldOf<&QueueOptions::retry>) != 0 && after.retry != RetryPolicy()) {
+      // A missing queue's result lacks the defaults, which usually have a backoff.
+      const RetryPolicy in_force = is_new ? RetryPolicy{.backoff_min = LogDuration::Seconds(1)}
+                                          : PolicyOr(before.options.retry, read.default_retry);
+      AppendFound(RetryWarnings(request->queue().retry_policy(), in_force), &found);
+    }
+    if (before.groups->overridden.groups > 0 && IsOrderedByLimit(after) &&
+        !IsOrderedByLimit(before.options)) {
+      return ReviewOverrides(before.name, after, std::move(found), review);
+    }
+    EndReview(review, put.queue, found);
+  };
+  AskForWarning(review.engine, review.call, QueueQuery{.queue = request->queue().name()}, judge);
+}
+
+void ReviewDefaultRetry(const v1::RetryPolicy* policy, const ChangeReview& review) {
+  if (!OmitsBackoff(*policy)) return review.proceed(CallWarnings());
+  AskForWarning(review.engine, review.call, TotalsQuery(),
+                [policy, review](const QueryResult& read) {
+                  EndReview(review, "", RetryWarnings(*policy, read.default_retry));
+                });
+}
+
+void ReviewGroupUpdate(const UpdateGroupCommand& update, const ChangeReview& review) {
+  if ((update.fields & kOverrideMaxReserved) == 0 ||
+      update.overrides.max_reserved.value_or(1) == 1) {
+    return review.proceed(CallWarnings());
+  }
+  const auto judge = [update, review](const QueryResult& read) {
+    if (read.queues.empty()) return review.proceed(CallWarnings());
+    EndReview(review, update.queue,
+              GroupLimitWarnings(read.queues.front().options, update.group, update.overrides));
+  };
+  AskForWarning(review.engine, review.call, QueueQuery{.queue = std::string(update.queue)}, judge);
+}
+
+void ReviewQueueResume(const std::string& queue, const ChangeReview& review) {
+  const auto judge = [queue, review](const QueryResult& read) {
+    const bool ends_both = !read.queues.empty() && read.queues.front().held_until > read.now &&
+                           read.queues.front().paused_until > read.now;
+    CallWarnings warnings;
+    if (ends_both) warnings.Add(kWarnResumeEndsPause, queue);
+    review.proceed(warnings);
+  };
+  AskForWarning(review.engine, review.call, QueueQuery{.queue = queue}, judge);
+}
+
+void ReviewEmptyKick(const std::string& queue, const ChangeReview& review) {
+  const auto judge = [queue, review](const QueryResult& read) {
+    CallWarnings warnings;
+    if (!read.queues.empty() &&
+        read.queues.front().counts[static_cast<int>(JobState::kReady)] > 0) {
+      warnings.Add(kWarnDeadLettersElsewhere, queue,
+                   absl::StrCat("Jobs are waiting in its dead letter queue, ",
+                                read.queues.front().name, "."));
+    }
+    review.proceed(warnings);
+  };
+  const auto read_target = [review, judge](const QueryResult& read) {
+    const QueueRecord source = read.queues.empty() ? QueueRecord() : read.queues.front();
+    const std::string& target = source.options.dead_letter_queue;
+    // Other queues may share the target.
+    const bool has_failed =
+        source.total_failed + source.total_timeouts + source.flow->total_expired > 0;
+    if (target.empty() || !has_failed || !MayInspectReviewed(review, target)) {
+      return review.proceed(CallWarnings());
+    }
+    AskForWarning(review.engine, review.call, QueueQuery{.queue = target, .stale = true}, judge);
+  };
+  AskForWarning(review.engine, review.call, QueueQuery{.queue = queue, .stale = true}, read_target);
+}
+
+void ReviewQueueDelete(const std::string& queue, const ChangeReview& review) {
+  std::make_shared<DeletionReview>(queue, review)->Begin();
+}
+
+}  // namespace holdfast
