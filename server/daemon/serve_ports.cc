@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "server/config/push_allow.h"
 #include "server/daemon/cluster_entry.h"
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_push.h"
@@ -51,10 +52,12 @@ absl::Status StartServices(const ServeConfig& config, ServedNode* node) {
         std::make_unique<OutboxWorks>(host, node->engine->router(), node->engine->enqueue_gate()));
     node->outboxes.back()->Start();
   }
-  node->push_service = MakePushService(
-      node->metered.get(), [node](const std::string& queue, std::function<void(WorkerFacts)> done) {
-        node->manager->AskAbout(queue, std::move(done));
-      });
+  ASSIGN_OR_RETURN(PushAllowList push_allowed, PushAllowList::Parse(config.push_allow));
+  node->push_service =
+      MakePushService(node->metered.get(), std::move(push_allowed),
+                      [node](const std::string& queue, std::function<void(WorkerFacts)> done) {
+                        node->manager->AskAbout(queue, std::move(done));
+                      });
   node->placement_service = MakePlacementService(node->cluster->placement());
   const auto is_placed = [node] { return node->cluster->placement()->table()->is_placed(); };
   node->manager = std::make_unique<Manager>(

@@ -53,7 +53,7 @@ class Service(unittest.TestCase):
         self.assertEqual(node.push("UpdatePush", queue="q", settings={"subscribers": subscribers}),
                          first)
         self.assertEqual(node.push("GetPush", queue="q", show_secrets=True),
-                         first | {"activities": []})
+                         {"settings": settings, "version": first["version"], "activities": []})
         hidden = json.dumps(node.push("GetPush", queue="q"))
         self.assertNotRegex(hidden, "private|whsec|user")
         self.assertIn('"A"', hidden)
@@ -82,6 +82,7 @@ class Service(unittest.TestCase):
         body = json.dumps({"queue": {"name": "q"}, "update_mask": "pushes"}).encode()
         self.assertEqual(node.request("POST", "/v1/Holdfast/UpdateQueue", body, JSON)[0], 400)
         node.restart().wait_ready()
+        del reset["warnings"]
         self.assertEqual(node.push("GetPush", queue="q", show_secrets=True),
                          reset | {"activities": []})
 

@@ -19,6 +19,7 @@ from tests.api.push.push_node import Node, encoded
 from tests.api.push.receiver import OK, Authority, Receiver
 from tests.harness import ports
 from tests.harness.cluster import member_settings
+from tests.harness.no_warnings import STRICT
 from tests.harness.process import Process, run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 from tests.pypi.packages import PACKAGES
@@ -196,12 +197,12 @@ class OneNode(unittest.TestCase):
         self.assertEqual(len([line for line in program.splitlines() if line]), 10)
         subscribe, enqueue = (shlex.split(re.search(rf"^holdfast ({start} .*)", page, re.M)[1])
                               for start in ("queue set", "enqueue"))
-        printed = self.node.cli(*subscribe)
+        printed = self.node.cli(*subscribe, env=STRICT)
         secret = re.search(r"whsec_\S+", printed.stdout + printed.stderr)[0]
         with Process([sys.executable, "-c", program],
                      env={"SECRET": secret, "PYTHONPATH": PACKAGES}) as receiver:
             receiver.wait_until(lambda: ports.accepts(f"{ports.HOST}:{port}"))
-            self.node.cli(*enqueue)
+            self.node.cli(*enqueue, env=STRICT)
             self.node.enqueue(enqueue[1], b"")
             self.node.wait_empty(enqueue[1])
             self.assertIn(enqueue[2], receiver.log.read_text())
@@ -220,9 +221,8 @@ class Operator(unittest.TestCase):
         self.assertIn("--push-allow", node.events("push_refused")[0]["message"])
         self.assertNotIn("No answer: No answer", node.cli("failures").stdout +
                          node.cli("peek", "q", "--state=buried").stdout)
-        for is_new in (True, False):
-            hint = node.cli("queue", "set", "typed", "--push", receiver.url()).stderr
-            self.assertEqual("--push-allow" in hint, is_new, hint)
+        hint = node.cli("queue", "set", "typed", "--push", receiver.url()).stderr
+        self.assertIn("--push-allow", hint)
 
         node.subscribe("down", {"name": "app", "url": receiver.url()}, attempts=1000)
         node.enqueue("down")

@@ -42,6 +42,7 @@ class Push(InFolder):
         self.assertEqual(node.admin.call("ListQueues"), {})
 
         stored = owner.call("Push/UpdatePush", **to(RECEIVER, {"queue": "next.1"}), secret=SECRET)
+        del stored["warnings"]  # the node may not push to the receiver
         self.assertEqual(manager.call("Push/GetPush", queue="a", show_secrets=True), stored)
         self.assertEqual(reader.code("Push/GetPush", queue="a", show_secrets=True), DENIED)
         self.assertEqual(reader.call("Push/GetPush", queue="a")["settings"]["subscribers"][0],

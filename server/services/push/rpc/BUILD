@@ -13,6 +13,7 @@ holdfast_package(
         "//rpc",
         "//server/api",
         "//server/auth",
+        "//server/config",
         "//server/engine",
         "//server/engine/codec",
         "//server/net/http_client:values",

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "proto/holdfast/push/v1/push.pb.h"
+#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
@@ -19,6 +20,7 @@
 #include "server/services/push/push_calls.h"
 #include "server/services/push/rpc/push_activity.h"
 #include "server/services/push/rpc/push_messages.h"
+#include "server/services/push/rpc/subscriber_review.h"
 #include "server/services/push/settings/push_editor.h"
 #include "server/services/push/settings/push_secret.h"
 #include "server/services/push/settings/subscriber_secrets.h"
@@ -60,11 +62,20 @@ Violation ReadPushRotation(const Request& request, PushRotation* out) {
   return nullptr;
 }
 
+// Empty if the request sets none, or is invalid. The edit reports that.
+std::vector<PushSubscriber> SubscribersSetBy(pv1::UpdatePushRequest request) {
+  request.clear_subscriber_secrets();  // their check needs the stored settings
+  PushSettings settings;
+  if (ApplyPushUpdate(request, &settings) != nullptr) return {};
+  return std::move(settings.subscribers);
+}
+
 class PushService final : public rpc::Service {
  public:
-  PushService(Engine* engine, AskSubscribersFn ask_subscribers)
+  PushService(Engine* engine, PushAllowList allowed, AskSubscribersFn ask_subscribers)
       : Service("holdfast.push.v1.Push", rpc::Audience::kClients),
         engine_(engine),
+        review_(engine, std::move(allowed)),
         ask_subscribers_(std::move(ask_subscribers)) {
     Serve("UpdatePush", &PushService::Update);
     Serve("PutSubscriber", &PushService::PutSubscriber);
@@ -95,12 +106,16 @@ class PushService final : public rpc::Service {
       }
       return std::nullopt;
     };
-    Change(call, auth::EngineOf(call, engine_).get(), request->queue(), edit,
-           [this, response](const QueueDraft& stored) {
-             FillPushSettings(stored.push.value_or(PushSettings()), stored.now, Shift(),
-                              response->mutable_settings());
-             response->set_version(stored.push_version);
-           });
+    const auto write = [this, call, request, response, edit](const CallWarnings& warnings) {
+      Change(call, auth::EngineOf(call, engine_).get(), request->queue(), edit,
+             [this, response, warnings](const QueueDraft& stored) {
+               FillPushSettings(stored.push.value_or(PushSettings()), stored.now, Shift(),
+                                response->mutable_settings());
+               response->set_version(stored.push_version);
+               warnings.Report(response->mutable_warnings());
+             });
+    };
+    review_.Run(call, request->queue(), SubscribersSetBy(*request), write);
   }
 
   // Not confined, because the confined engine would check the queues of all subscribers.
@@ -133,7 +148,14 @@ class PushService final : public rpc::Service {
                          stored.now, Shift(), response->mutable_subscriber());
       response->set_version(stored.push_version);
     };
-    Change(call, engine_, request->queue(), edit, fill);
+    const auto write = [this, call, request, response, edit, fill](const CallWarnings& warnings) {
+      Change(call, engine_, request->queue(), edit,
+             [fill, response, warnings](const QueueDraft& stored) {
+               fill(stored);
+               warnings.Report(response->mutable_warnings());
+             });
+    };
+    review_.Run(call, request->queue(), {subscriber}, write);
   }
 
   // Not confined: a removal sends no job anywhere new, so `manage` is enough.
@@ -312,13 +334,15 @@ class PushService final : public rpc::Service {
   }
 
   Engine* const engine_;
+  const SubscriberReview review_;
   const AskSubscribersFn ask_subscribers_;
 };
 
 }  // namespace
 
-std::unique_ptr<rpc::Service> MakePushService(Engine* engine, AskSubscribersFn ask_subscribers) {
-  return std::make_unique<PushService>(engine, std::move(ask_subscribers));
+std::unique_ptr<rpc::Service> MakePushService(Engine* engine, PushAllowList allowed,
+                                              AskSubscribersFn ask_subscribers) {
+  return std::make_unique<PushService>(engine, std::move(allowed), std::move(ask_subscribers));
 }
 
 }  // namespace holdfast

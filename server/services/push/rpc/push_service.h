@@ -10,6 +10,7 @@
 #include <string>
 
 #include "rpc/service.h"
+#include "server/config/push_allow.h"
 #include "server/services/why/wait_facts.h"
 
 namespace holdfast {
@@ -20,7 +21,8 @@ class Engine;
 using AskSubscribersFn =
     std::function<void(const std::string& queue, std::function<void(WorkerFacts)> done)>;
 
-std::unique_ptr<rpc::Service> MakePushService(Engine* engine, AskSubscribersFn ask_subscribers);
+std::unique_ptr<rpc::Service> MakePushService(Engine* engine, PushAllowList allowed,
+                                              AskSubscribersFn ask_subscribers);
 
 }  // namespace holdfast
 

@@ -11,9 +11,12 @@ holdfast_package(
     unit = "services",
     deps = [
         ":secret",
+        "//base",
         "//base:pure",
+        "//base/warnings",
         "//queue",
         "//server/api",
+        "//server/config",
         "//server/engine",
         "//server/engine/codec",
         "//server/net/http_client:values",

@@ -5,6 +5,7 @@ from typing import Any
 
 from tests.compat.sqs.case import Case, binary, bodies, text
 from tests.compat.sqs.sdks import recipes
+from tests.harness.no_warnings import STRICT
 from tests.harness.wait import wait_until
 
 SUBSCRIBERS = ("shop-billing", "shop-shipping")
@@ -19,7 +20,7 @@ class FanOut(Case):
             words = [word + suffix if "shop-" in word else word for word in shlex.split(line)]
             match words:
                 case ["holdfast", *arguments]:
-                    self.node.cli(*arguments)
+                    self.node.cli(*arguments, env=STRICT)
                 case [start, "create-queue", "--queue-name", name, *_]:
                     variables["$" + start.partition("=")[0]] = self.create(name, **attributes)
                 case ["sqs", "send-message", "--queue-url", url, "--message-body", body]:
