@@ -80,7 +80,7 @@ void TestClock::LookAtShard(ShardId shard, Look* look) {
   const TravelQueries travel(machine);
   look->applied += replica->applied().index.value();
   if (machine.NextDeadline() <= now || machine.HasGarbage()) look->has_due = true;
-  if (machine.schedules().Earliest() <= now || !travel.outbox().busy_lanes().empty() ||
+  if (node_->schedules->HasDueTick(shard) || !travel.outbox().busy_lanes().empty() ||
       !travel.outbox().ending_lanes().empty() || !travel.letter_queues().empty() ||
       !travel.batches().ended().empty()) {
     look->has_transfers = true;

@@ -57,6 +57,7 @@ void TickWorkload::Watch() {
                  if (result.schedules.empty()) return;
                  const ScheduleRow& row = result.schedules[0].row;
                  CheckCounts(row);
+                 if (runs_in_turn()) Work([] {});
                  if (client_->random().Chance(1, 3))
                    client_->Think(kWatchWithin, [this, row] { Interfere(row); });
                });
@@ -64,7 +65,7 @@ void TickWorkload::Watch() {
 
 void TickWorkload::Interfere(const ScheduleRow& row) {
   const auto ignore = [](const Outcome&) {};
-  if (client_->random().Chance(1, 3)) {
+  if (runs_in_turn() || client_->random().Chance(1, 3)) {
     return client_->Execute(PutScheduleCommand{key_.queue, key_.name, encoded_, row.next, row.shift,
                                                row.version, row.next},
                             ignore);
@@ -80,6 +81,7 @@ void TickWorkload::Finish() {
     if (!client_->Expect(!result.schedules.empty(), "schedules are kept", "it is gone")) return;
     const ScheduleRow& row = result.schedules[0].row;
     CheckCounts(row);
+    if (runs_in_turn()) return FinishTurns(row);
     if (row.next <= result.now) return client_->Think(kCatchUpWithin, [this] { Finish(); });
     const JobListQuery all = {
         .queue = key_.queue, .after = {}, .limit = 1000, .payload_bytes_max = 1 << 20};
@@ -92,14 +94,54 @@ void TickWorkload::Finish() {
   });
 }
 
+void TickWorkload::Work(const std::function<void()>& then) {
+  const JobListQuery all = {
+      .queue = key_.queue, .after = {}, .limit = 2, .payload_bytes_max = 1 << 20};
+  client_->Ask(all, [this, then](const JobListResult& list) {
+    if (list.jobs.empty()) return then();
+    client_->Expect(list.jobs.size() == 1, "runs do not overlap", "two jobs are ready");
+    const JobId id = list.jobs[0].job.id;
+    worked_.emplace(id, list.jobs[0]);
+    client_->Execute(DeleteJobCommand{.jobs = {id}}, [then](const Outcome&) { then(); });
+  });
+}
+
+// The backlog may be long, so two further runs show that it moves.
+void TickWorkload::FinishTurns(const ScheduleRow& row) {
+  runs_at_finish_ = runs_at_finish_.value_or(row.runs);
+  Work([this, row] {
+    if (row.runs < *runs_at_finish_ + 2)
+      return client_->Think(kCatchUpWithin, [this] { Finish(); });
+    LogTime expected = first_;
+    LogTime previous_created = LogTime::Never();
+    uint64_t runs = 0;
+    for (const auto& [id, view] : worked_) {
+      const LogTime tick = TickOf(view);
+      const std::string story = absl::StrCat("job ", id.value(), " has tick ", tick.micros(),
+                                             "; tick ", expected.micros(), " was next");
+      client_->Expect(tick >= expected, "one job per tick", story);
+      client_->Expect(view.job.created >= tick, "no tick is early", story);
+      client_->Expect(tick <= expected || previous_created < expected, "missed ticks run in turn",
+                      story);
+      if (tick < row.next) ++runs;
+      expected = tick + spec_.every;
+      previous_created = view.job.created;
+    }
+    client_->Expect(runs == row.runs, "one job per tick",
+                    absl::StrCat(runs, " jobs for ", row.runs, " runs"));
+    client_->stats().ticks += row.runs + row.skipped;
+    finished_ = true;
+  });
+}
+
 void TickWorkload::CheckCounts(const ScheduleRow& row) const {
   const auto passed = static_cast<uint64_t>((row.next - first_).micros() / spec_.every.micros());
   const std::string counts = absl::StrCat(passed, " ticks have passed: ", row.runs, " ran, ",
                                           row.missed, " were missed and ", row.skipped, " skipped");
   client_->Expect(row.runs + row.missed + row.skipped == passed, "each tick counts once", counts);
-  // Nobody works, so the first job is never done.
-  client_->Expect(spec_.no_overlap ? row.runs <= 1 : row.skipped == 0, "only overlaps are skipped",
-                  counts);
+  // Each run but the first needs the end of the one before.
+  client_->Expect(spec_.no_overlap ? row.runs <= worked_.size() + 1 : row.skipped == 0,
+                  "only overlaps are skipped", counts);
   if (spec_.outage.missed == MissedTicks::kAll) {
     client_->Expect(row.missed == 0, "all missed ticks run", counts);
   } else if (spec_.outage.missed == MissedTicks::kOne && !spec_.no_overlap && passed > 0) {

@@ -28,6 +28,7 @@ holdfast_package(
         ":time_zones",
         "//base",
         "//base:pure",
+        "//base/warnings",
         "//proto/holdfast/schedule/v1:schedule",
         "//queue",
         "//rpc",

@@ -172,4 +172,20 @@ std::optional<std::string> AwsLineFault(std::string_view expression) {
   return HasAwsQuestionMark(words) ? ExplainAwsWords(words) : std::nullopt;
 }
 
+std::optional<std::string> QuartzWeekdaysOf(std::string_view expression) {
+  const auto words = SplitCronWords({expression.data(), expression.size()});
+  // 1-7 is every day in both dialects, and Quartz has no weekday 0.
+  if (words.size() < 5 || words[words.size() - 3] != "?" || words.back() == "1-7" ||
+      absl::StrContains(words.back(), '0')) {
+    return std::nullopt;
+  }
+  bool has_number = false;
+  std::vector<std::string> names;
+  for (const absl::string_view item : absl::StrSplit(words.back(), ',')) {
+    if (item.find_first_of("1234567") < item.find_first_of("/#")) has_number = true;
+    names.push_back(NameQuartzWeekday(item));
+  }
+  return has_number ? std::optional(absl::StrJoin(names, ",")) : std::nullopt;
+}
+
 }  // namespace holdfast

@@ -26,6 +26,10 @@ absl::StatusOr<CronLine> ReadCronLine(std::string_view text);
 // returns a description that starts with a verb and shows the right expression.
 std::optional<std::string> AwsLineFault(std::string_view expression);
 
+// Quartz requires a '?' as the day of the month beside weekdays, and numbers those from Sunday as
+// 1. If the expression could be such a line, returns the weekdays that Quartz means, as names.
+std::optional<std::string> QuartzWeekdaysOf(std::string_view expression);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_SERVICES_SCHEDULE_CRON_DIALECTS_H_

@@ -21,7 +21,7 @@ void LogUnreadableSchedule(const ScheduleKey& key, const absl::Status& why) {
 }  // namespace
 
 RecurringJobs::RecurringJobs(NodeEngine* node, Engine* engine, size_t body_bytes_max)
-    : node_(node), service_(MakeScheduleService(engine, body_bytes_max)) {}
+    : node_(node), service_(MakeScheduleService(node, engine, body_bytes_max)) {}
 
 RecurringJobs::~RecurringJobs() = default;
 
@@ -29,9 +29,9 @@ void RecurringJobs::Start() {
   for (uint32_t number = 0; number < node_->options().shards; ++number) {
     const ShardId shard(number);
     Executor* const loop = node_->loop(node_->LoopIndexOf(shard));
-    tickers_.push_back(std::make_unique<Ticker>(node_->shard(shard)->works(), node_->enqueue_gate(),
-                                                node_->router()->Info().wall_shift,
-                                                LogUnreadableSchedule));
+    tickers_.push_back(std::make_unique<Ticker>(
+        node_->shard(shard)->works(), node_->shard(shard)->queries(), node_->enqueue_gate(),
+        node_->router()->Info().wall_shift, LogUnreadableSchedule));
     loop->Post([ticker = tickers_.back().get()] { ticker->Start(); });
   }
 }
@@ -45,6 +45,10 @@ void RecurringJobs::ScanNow() {
       ticker->Start();
     });
   }
+}
+
+bool RecurringJobs::HasDueTick(ShardId shard) const {
+  return tickers_[shard.value()]->HasDueTick();
 }
 
 void RecurringJobs::Stop() {

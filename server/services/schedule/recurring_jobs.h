@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/types.h"
 #include "rpc/service.h"
 
 namespace holdfast {
@@ -29,6 +30,8 @@ class RecurringJobs {
   void Start();
   // Looks for due ticks at once, after the test clock has jumped. REQUIRES: between Start and Stop.
   void ScanNow();
+  // As Ticker::HasDueTick. REQUIRES: called on the shard's loop, after Start.
+  bool HasDueTick(ShardId shard) const;
   // Ends the ticks on this node. The next leader continues them.
   // REQUIRES: called at most once, before NodeEngine::Stop.
   void Stop();

@@ -73,17 +73,26 @@ class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
   void Read() {
     engine_->Ask(
         ScheduleQuery{edit_.key.queue, edit_.key.name},
-        [self = shared_from_this()](const ScheduleResult& result) { self->Write(result); });
+        [self = shared_from_this()](const ScheduleResult& result) { self->Draft(result); });
   }
 
  private:
-  void Write(const ScheduleResult& read) {
+  void Draft(const ScheduleResult& read) {
     if (!read.status.ok()) return done_({.failure = FailureOf(read.status)});
     const ScheduleRow old = read.schedules.empty() ? ScheduleRow() : read.schedules[0].row;
     edited_ = {.schedule = {edit_.key, old}, .created = read.schedules.empty()};
     ScheduleRow& row = edited_.schedule.row;
     edited_.failure =
         ApplyScheduleEdit(edit_, old, {read.now, engine_->Info().wall_shift.Now()}, &row);
+    if (edited_.failure.has_value() || edit_.review == nullptr) return Write(old);
+    edit_.review(edited_, [self = shared_from_this(), old](std::optional<Failure> failure) {
+      self->edited_.failure = std::move(failure);
+      self->Write(old);
+    });
+  }
+
+  void Write(const ScheduleRow& old) {
+    const ScheduleRow& row = edited_.schedule.row;
     if (edited_.failure.has_value() || row == old) return done_(edited_);
     const PutScheduleCommand put = {.queue = edit_.key.queue,
                                     .name = edit_.key.name,

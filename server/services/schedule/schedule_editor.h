@@ -18,12 +18,17 @@
 
 namespace holdfast {
 
+struct EditedSchedule;
+using ScheduleVerdict = std::function<void(std::optional<Failure>)>;
+
 struct ScheduleEdit {
   enum class Kind : uint8_t { kPut, kPause, kResume };
 
   Kind kind;
   ScheduleKey key;
   std::string spec = {};  // for kPut
+  // Sees each valid draft before it is written, even an unchanged one. A failure ends the edit.
+  std::function<void(const EditedSchedule&, ScheduleVerdict)> review = nullptr;
 };
 
 struct EditedSchedule {

@@ -12,15 +12,19 @@
 #include "base/executor.h"
 #include "base/skipped_time.h"
 #include "proto/holdfast/schedule/v1/schedule.pb.h"
+#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/api/request_identity.h"
+#include "server/api/setting_warnings.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
 #include "server/engine/engine.h"
 #include "server/services/schedule/cron_dialects.h"
 #include "server/services/schedule/schedule_editor.h"
 #include "server/services/schedule/schedule_messages.h"
+#include "server/services/schedule/schedule_review.h"
 #include "server/services/schedule/schedule_spec.h"
+#include "server/services/schedule/schedule_warnings.h"
 #include "server/services/schedule/time_zones.h"
 #include "spdlog/spdlog.h"
 
@@ -67,8 +71,9 @@ Violation CheckScheduleList(const sv1::ListSchedulesRequest& request, ScheduleLi
 
 class ScheduleService final : public rpc::Service {
  public:
-  ScheduleService(Engine* engine, size_t body_bytes_max)
+  ScheduleService(NodeEngine* node, Engine* engine, size_t body_bytes_max)
       : Service("holdfast.schedule.v1.Schedules", rpc::Audience::kClients),
+        node_(node),
         engine_(engine),
         body_bytes_max_(body_bytes_max) {
     Serve("PutSchedule", &ScheduleService::Put);
@@ -87,12 +92,16 @@ class ScheduleService final : public rpc::Service {
     ScheduleSpec spec;
     if (RefusesScheduleCall(call, CheckScheduleKey(*request))) return;
     if (RefusesScheduleCall(call, CheckScheduleSpec(*request, body_bytes_max_, &spec))) return;
+    const auto review = std::make_shared<ScheduleReview>(node_, engine_, call);
+    ScheduleEdit edit = {.kind = ScheduleEdit::Kind::kPut,
+                         .key = {request->queue(), request->name()},
+                         .spec = EncodeScheduleSpec(spec),
+                         .review = std::bind_front(&ScheduleReview::Run, review)};
     EditSchedule(
-        engine_,
-        {ScheduleEdit::Kind::kPut, {request->queue(), request->name()}, EncodeScheduleSpec(spec)},
-        [this, call, response](const EditedSchedule& edited) {
+        engine_, std::move(edit), [this, call, response, review](const EditedSchedule& edited) {
           if (edited.failure.has_value()) return call->Finish(edited.failure->ToGrpc());
           response->set_created(edited.created);
+          review->warnings().Report(response->mutable_warnings());
           Show(call, edited.schedule, response->mutable_schedule(), response->mutable_ticks());
         });
   }
@@ -187,6 +196,7 @@ class ScheduleService final : public rpc::Service {
            const ScheduledJob job(*spec, key.name,
                                   spec->cron.empty() ? found.now : found.now + Shift());
            EnqueueEncoder command(identity, key.queue, job.payload().size());
+           command.Reject(RejectionsOf(call));
            command.AddEncoded(job.spec(), job.payload());
            auth::EngineOf(call, engine_)
                ->Enqueue(
@@ -210,6 +220,7 @@ class ScheduleService final : public rpc::Service {
     }
     response->set_job_id(item.job.value());
     response->set_skipped(item.deduplicated);
+    FillWarnings(result.outcome.warnings, response->mutable_warnings());
     call->Finish(grpc::Status::OK);
   }
 
@@ -233,7 +244,12 @@ class ScheduleService final : public rpc::Service {
     FillTicks(timetable, FirstTick(timetable, after),
               request->count() == 0 ? kTicksShownByDefault : request->count(), shift,
               response->mutable_ticks());
-    call->Finish(response->ticks().empty() ? NeverTicksFailure().ToGrpc() : grpc::Status::OK);
+    if (response->ticks().empty()) return call->Finish(NeverTicksFailure().ToGrpc());
+    CallWarnings warnings(call);
+    AddSettingWarnings(TimingWarnings(spec), "", &warnings);
+    if (const auto rejection = warnings.Rejection()) return call->Finish(rejection->ToGrpc());
+    warnings.Report(response->mutable_warnings());
+    call->Finish(grpc::Status::OK);
   }
 
   // Ends the call if the schedule cannot be read.
@@ -264,16 +280,18 @@ class ScheduleService final : public rpc::Service {
 
   LogDuration Shift() const { return engine_->Info().wall_shift.Now(); }
 
+  NodeEngine* const node_;
   Engine* const engine_;
   const size_t body_bytes_max_;
 };
 
 }  // namespace
 
-std::unique_ptr<rpc::Service> MakeScheduleService(Engine* engine, size_t body_bytes_max) {
+std::unique_ptr<rpc::Service> MakeScheduleService(NodeEngine* node, Engine* engine,
+                                                  size_t body_bytes_max) {
   // The first use may read files, so it must not happen on an event loop.
   if (const std::string note = SystemZonesNote(); !note.empty()) spdlog::info("{}", note);
-  return std::make_unique<ScheduleService>(engine, body_bytes_max);
+  return std::make_unique<ScheduleService>(node, engine, body_bytes_max);
 }
 
 }  // namespace holdfast

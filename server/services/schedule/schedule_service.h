@@ -1,6 +1,6 @@
 // The service holdfast.schedule.v1.Schedules. Its contract is in schedule.proto.
 //
-// Thread-safety: the service is thread-safe. Ownership: `engine` outlives all calls.
+// Thread-safety: the service is thread-safe. Ownership: the engines outlive all calls.
 
 #ifndef HOLDFAST_SERVER_SERVICES_SCHEDULE_SCHEDULE_SERVICE_H_
 #define HOLDFAST_SERVER_SERVICES_SCHEDULE_SCHEDULE_SERVICE_H_
@@ -13,8 +13,10 @@
 namespace holdfast {
 
 class Engine;
+class NodeEngine;
 
-std::unique_ptr<rpc::Service> MakeScheduleService(Engine* engine, size_t body_bytes_max);
+std::unique_ptr<rpc::Service> MakeScheduleService(NodeEngine* node, Engine* engine,
+                                                  size_t body_bytes_max);
 
 }  // namespace holdfast
 

@@ -66,6 +66,12 @@ TickPlan PlanTick(const Timetable& timetable, const OutagePolicy& policy, Shifte
   return plan;
 }
 
+bool WaitsForTurn(const OutagePolicy& policy, LogTime job_created, ShiftedTime due, LogTime now) {
+  // A backlog's last ticks are within the grace, but they were due before the job existed.
+  return policy.missed == MissedTicks::kAll &&
+         (now - due.log_time > policy.grace || due.log_time <= job_created);
+}
+
 TickPlan PlanRefusedTick(const Timetable& timetable, ShiftedTime due, ShiftedTime now) {
   TickPlan plan = PlanTick(timetable, {MissedTicks::kOne, LogDuration()}, due, now);
   if (plan.missed > 0 && plan.run.has_value()) {

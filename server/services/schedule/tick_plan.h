@@ -56,6 +56,10 @@ ShiftedTime FirstTickAfter(const Timetable& timetable, LogTime last_tick, Shifte
 TickPlan PlanTick(const Timetable& timetable, const OutagePolicy& policy, ShiftedTime due,
                   ShiftedTime now);
 
+// With no_overlap, a due tick finds an earlier job unfinished. True if the tick waits for that job
+// instead of being skipped: it is part of a backlog that `policy` runs in full.
+bool WaitsForTurn(const OutagePolicy& policy, LogTime job_created, ShiftedTime due, LogTime now);
+
 // For a tick that a full queue has refused: only the latest due tick keeps waiting for room.
 TickPlan PlanRefusedTick(const Timetable& timetable, ShiftedTime due, ShiftedTime now);
 

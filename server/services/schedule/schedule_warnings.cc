@@ -1,0 +1,66 @@
+#include "server/services/schedule/schedule_warnings.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "base/warnings/warning_table.h"
+#include "queue/model/command_warning.h"
+#include "server/services/schedule/cron_dialects.h"
+
+namespace holdfast {
+namespace {
+
+std::string ScheduleSpanText(LogDuration span) {
+  return absl::FormatDuration(absl::Microseconds(span.micros()));
+}
+
+// The name's words, with "#" for each number.
+std::vector<std::string> QueueNamePattern(const std::string& name) {
+  std::vector<std::string> words = absl::StrSplit(name, absl::ByAnyChar("-_./"));
+  for (std::string& word : words) {
+    if (word.find_first_not_of("0123456789") == std::string::npos) word = "#";
+  }
+  return words;
+}
+
+}  // namespace
+
+SettingWarnings TimingWarnings(const ScheduleSpec& spec) {
+  const std::optional<std::string> days = QuartzWeekdaysOf(spec.cron);
+  if (!days.has_value()) return {};
+  return {{&kWarnCronWeekdayNumbers, absl::StrCat("In Quartz, these weekdays are ", *days, ".")}};
+}
+
+SettingWarnings ScheduledJobWarnings(const JobSpec& job, const QueueOptions& options) {
+  SettingWarnings found;
+  if (FirstWaitOf(job).OutlastsTtl(options.ttl)) {
+    const LogDuration ttl = job.ttl == LogDuration() ? options.ttl : job.ttl;
+    found.push_back({&kWarnDelayBeyondTtl,
+                     absl::StrCat("The schedule's job has a delay of ", ScheduleSpanText(job.delay),
+                                  " and a ttl of ", ScheduleSpanText(ttl), ".")});
+  }
+  if (job.group.empty() && IsOrdered(options)) found.push_back({.kind = &kWarnJobWithoutGroup});
+  return found;
+}
+
+bool AreSiblingQueues(const std::string& one, const std::string& other) {
+  if (QueueNamePattern(one) == QueueNamePattern(other)) return true;
+  const std::vector<std::string> left = absl::StrSplit(one, absl::ByAnyChar("./"));
+  const std::vector<std::string> right = absl::StrSplit(other, absl::ByAnyChar("./"));
+  if (left.size() < 2 || left.size() != right.size()) return false;
+  size_t differences = 0;
+  for (size_t i = 0; i < left.size(); ++i) differences += left[i] == right[i] ? 0 : 1;
+  return differences == 1;
+}
+
+bool HaveSameJob(const ScheduleSpec& one, const ScheduleSpec& other) {
+  return one.payload.body == other.payload.body && one.payload.group == other.payload.group &&
+         std::ranges::is_permutation(one.payload.attributes, other.payload.attributes);
+}
+
+}  // namespace holdfast
