@@ -1,0 +1,23 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
+[holdfast_python_test(
+    name = name,
+    size = "medium",
+    srcs = [
+        "warning_case.py",
+        "//tests/api/features:feature_node.py",
+        "//tests/api/features:job_times.py",
+        "//tests/api/http:node",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = name + ".py",
+    tags = ["no-tsan"],
+) for name in [
+    "catch_up_test",
+    "jobs_test",
+    "protocols_test",
+    "queues_test",
+    "schedules_test",
+    "subscribers_test",
+]]
