@@ -1,7 +1,8 @@
 """Warns of a handler that leaves asyncio tasks running, or that waits for its own worker.
 
-A task factory sees who creates each task. Only tasks of the program's own code count, because
-libraries such as connection pools start background tasks that are meant to outlive the job.
+A wrapper around the loop's create_task sees who creates each task. It is not a task factory,
+because a loop has only one, which programs set and inspect. Only tasks of the program's own code
+count, because libraries such as connection pools start tasks that are meant to outlive the job.
 """
 
 from __future__ import annotations
@@ -44,9 +45,7 @@ def _is_of_program(frame: FrameType, handler: object) -> bool:
 
 
 def _creator(frame: FrameType | None) -> FrameType | None:
-    """frame: the caller of the task factory."""
-    if frame is not None and frame.f_globals.get("__name__") == "asyncio.base_events":
-        frame = frame.f_back
+    """frame: the caller of the loop's create_task."""
     while frame is not None and frame.f_globals.get("__name__") in _STARTERS:
         frame = frame.f_back
     return frame
@@ -98,7 +97,7 @@ class HandlerWatch:
                 self._warnings.warn(code, self._queue, f"A task from {path}:{line} has not ended.")
                 return
 
-    def note_task(self, task: asyncio.Task[Any], caller: FrameType) -> None:
+    def note_task(self, task: asyncio.Task[Any], caller: FrameType | None) -> None:
         frame = None if self._handler is None else _creator(caller)
         if frame is not None and _is_of_program(frame, self._handler):
             self._tasks[task] = (frame.f_code.co_filename, frame.f_lineno)
@@ -106,7 +105,7 @@ class HandlerWatch:
 
     def note_wait(self, queue: str) -> None:
         if self._handler is not None and self._share_slots(self._queue, queue):
-            self._warnings.warn("wait_for_own_worker", self._queue, f"The job is in {queue}.")
+            self._warnings.warn("wait_for_own_worker", queue, f"A handler of {self._queue} waits.")
 
     def _forget(self, task: asyncio.Task[Any]) -> None:
         del self._tasks[task]
@@ -120,19 +119,29 @@ def note_wait(queue: str) -> None:
         watch.note_wait(queue)
 
 
-def _create_task(loop: asyncio.AbstractEventLoop, work: Any, **options: Any) -> asyncio.Task[Any]:
-    task = asyncio.Task(work, loop=loop, **options)
-    if (watch := _current.get()) is not None:
-        watch.note_task(task, sys._getframe(1))
-    return task
+class _TaskCreator:
+    """Stands in for one loop's create_task, and passes all arguments on to it."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+
+    def __call__(self, *arguments: Any, **options: Any) -> asyncio.Task[Any]:
+        # Looked up each time, because tracers may patch the loop's class later.
+        task: asyncio.Task[Any] = type(self._loop).create_task(self._loop, *arguments, **options)
+        origin = getattr(task, "_source_traceback", None)
+        if origin and origin[-1].filename == __file__:  # Debug mode names the task's creator.
+            del origin[-1]
+        if (watch := _current.get()) is not None:
+            watch.note_task(task, sys._getframe().f_back)
+        return task
 
 
 def watch_tasks(loop: asyncio.AbstractEventLoop) -> None:
-    """Leaves the program's own task factory alone, because libraries such as anyio inspect it."""
-    if loop.get_task_factory() is None:
-        loop.set_task_factory(_create_task)
+    """Does nothing if the program has replaced the loop's create_task, or if that is impossible."""
+    if "create_task" not in (attributes := getattr(loop, "__dict__", {})):
+        attributes["create_task"] = _TaskCreator(loop)
 
 
 def unwatch_tasks(loop: asyncio.AbstractEventLoop) -> None:
-    if loop.get_task_factory() is _create_task:
-        loop.set_task_factory(None)
+    if type(loop.create_task) is _TaskCreator:
+        del vars(loop)["create_task"]

@@ -24,12 +24,20 @@ class Loop:
     """Thread-safe. Survives whatever its coroutines raise."""
 
     def __init__(
-        self, loop: asyncio.AbstractEventLoop | None, tell: Callable[[Event], None] | None = None
+        self,
+        loop: asyncio.AbstractEventLoop | None,
+        tell: Callable[[Event], None] | None = None,
+        *,
+        watches_tasks: bool = False,
     ) -> None:
-        """loop: the program's. None: creates one, on a daemon thread."""
+        """loop: the program's. None: creates one, on a daemon thread.
+
+        watches_tasks: each HandlerWatch sees its handler's tasks, until close().
+        """
         self.is_own = loop is None
         self._loop = loop or asyncio.new_event_loop()
         self._tell = tell
+        self._watches_tasks = watches_tasks
         self._closing = False
         # Only the loop's thread uses these.
         self._tasks: dict[asyncio.Task[Any], int] = {}  # with the ids of their jobs
@@ -50,6 +58,7 @@ class Loop:
 
     def close(self) -> None:
         """Ends a loop that it has created, once its tasks have ended."""
+        self._watches_tasks = False
         with contextlib.suppress(RuntimeError):  # It has ended already.
             if self.is_own:
                 self._loop.call_soon_threadsafe(self._close)
@@ -79,7 +88,8 @@ class Loop:
                 self._close()
             on_result(*outcome_of(task))
 
-        watch_tasks(self._loop)
+        if self._watches_tasks:  # Each time, because another worker on this loop may have closed.
+            watch_tasks(self._loop)
         handle.task = start_task(work)
         handle.task.add_done_callback(ended)
         self._tasks[handle.task] = job_id

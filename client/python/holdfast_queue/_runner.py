@@ -36,7 +36,7 @@ class Runner:
         self._tell = tell
         self._lock = threading.Lock()
         self._threads = Threads()
-        self._loop = None if loop is None else Loop(loop, tell)
+        self._loop = None if loop is None else Loop(loop, tell, watches_tasks=True)
         self._chains: dict[Job, Chain] = {}
 
     def chain(self, job: Job) -> Chain:
@@ -87,5 +87,5 @@ class Runner:
     def _find_loop(self) -> Loop:
         with self._lock:
             if self._loop is None:
-                self._loop = Loop(None, self._tell)
+                self._loop = Loop(None, self._tell, watches_tasks=True)
             return self._loop

@@ -37,7 +37,9 @@ def _database_of(descriptor: int) -> str:
     """The address of the database that a descriptor is connected to, or ""."""
     try:
         # With SOCK_NONBLOCK, Python does not apply its default timeout to the program's socket.
-        borrowed = socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK, fileno=descriptor)
+        kind = socket.SOCK_STREAM | socket.SOCK_NONBLOCK
+        # Not socket.socket, which test tools and proxy libraries replace.
+        borrowed = socket.SocketType(type=kind, fileno=descriptor)
         try:
             peer = borrowed.getpeername()
         finally:

@@ -28,6 +28,7 @@ from holdfast_queue import (
     WaitTimeout,
     Worker,
 )
+from holdfast_queue._worker_checks import check_connections
 
 POOL = """
 import asyncio
@@ -63,6 +64,7 @@ class TasksTest(WarningsTest):
             await asyncio.to_thread(worker.close)
             await running
             self.assertIs(asyncio.get_running_loop().get_task_factory(), factory)
+            self.assertNotIn("create_task", vars(asyncio.get_running_loop()))
 
         asyncio.run(work())
 
@@ -88,6 +90,28 @@ class TasksTest(WarningsTest):
         self.queue += ".in-a-child"
         self.attempt(forgets, processes=True)
         self.expect_codes("work_left_running", "work_left_running")
+
+    def test_the_program_keeps_control_of_its_loop(self) -> None:
+        def plain(loop: Any, work: Any, **options: Any) -> Any:
+            return asyncio.Task(work, loop=loop, **options)
+
+        factory = mock.Mock(wraps=getattr(asyncio, "eager_task_factory", plain))
+        seen: list[Any] = []
+
+        async def sets_a_factory(job: Job) -> None:
+            loop = asyncio.get_running_loop()
+            loop.set_debug(True)
+            await (named := loop.create_task(asyncio.sleep(0), name="named"))
+            seen.extend((loop.get_task_factory(), repr(named)))
+            loop.set_task_factory(factory)
+            self.task = asyncio.create_task(forever())
+            loop.set_task_factory(None)
+
+        self.on_own_loop(sets_a_factory)
+        self.assertIsNone(seen[0])
+        self.assertRegex(seen[1], "name='named'.* created at .*worker_warnings_test.py")
+        factory.assert_called_once()
+        self.expect_codes("work_left_running")
 
     def test_an_installed_package_counts_only_if_it_has_the_handler(self) -> None:
         path = self.folder / "site-packages" / "pool.py"
@@ -160,6 +184,7 @@ class HandlersTest(WarningsTest):
             with worker:
                 self.assertEqual(self.hf.enqueue_and_wait(self.queue, 1), 7)
             self.expect_codes(*codes)
+        self.assertIn(f"queue {inner}:", self.logged.lines[0])
 
     def test_a_wait_by_id_for_the_same_slots(self) -> None:
         inner = self.hf.enqueue(self.queue, "inner", delay="1h")
@@ -264,6 +289,11 @@ class SetupTest(WarningsTest):
                 self.attempt(lambda job: None, processes=True)
                 self.assertTrue(os.get_blocking(client.fileno()))
             self.expect_codes(*codes)
+
+    def test_the_search_for_connections_ignores_a_replaced_socket_class(self) -> None:
+        with mock.patch("socket.socket", side_effect=RuntimeError("tests may not use sockets")):
+            check_connections(self.hf._warnings)
+        self.expect_codes()
 
 
 if __name__ == "__main__":
