@@ -204,7 +204,8 @@ class Client(BatchCommands, TaskCommands):
             job. Default: no deduplication.
         dedup_window: How long the queue remembers the job's dedup key. Default: the queue's.
         dedup_scope: How long the dedup key counts: for the window, while the job waits, or until it
-            is done. One of "window", "waiting", "done". Default: window.
+            is done. One of "window", "waiting", "done". Default: as window, but the key names its
+            job until that has finished.
         on_repeat: Whether to keep or replace a waiting job with the same dedup key. One of "keep",
             "replace". Default: keep.
         group: The job's group, such as a tenant. The groups of a queue take turns. See
@@ -318,9 +319,12 @@ class Client(BatchCommands, TaskCommands):
     def _results(self, queue: str, specs: list[Any], limit: float) -> list[EnqueueResult]:
         futures: list[Submitted] = []
         unsent: list[HoldfastError] = []
+        self._follow_gevent()
         try:
-            for spec in specs:
-                futures.append(self._submit(queue, spec, limit))
+            with self._producer.bulk() as bulk:
+                for spec in specs:
+                    name = _checks.text(queue, "queue")
+                    futures.append(self._producer.submit(name, spec, limit, bulk=bulk))
         except HoldfastError as error:  # The buffer stayed full, or the client was closed.
             unsent = [error] * (len(specs) - len(futures))
         results: list[Any] = [future.exception() or future.outcome() for future in futures]

@@ -42,7 +42,12 @@ class _Direct:
     def __init__(self, server: FakeServer) -> None:
         self._server = server
 
-    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
+    def bulk(self) -> contextlib.AbstractContextManager[None]:
+        return contextlib.nullcontext()
+
+    def submit(
+        self, queue: str, spec: Any, timeout: float, wait: bool = True, bulk: None = None
+    ) -> Submitted:
         future = Submitted()
         request = messages.EnqueueRequest(queue=queue, jobs=[spec])
         try:

@@ -12,7 +12,7 @@ from ._durations import time_of
 from ._errors import HoldfastError, too_old
 from ._option_kinds import Rate, RateLimit
 from ._queue_commands import QueueCommands
-from ._unlimited import UNLIMITED, check_zero
+from ._unlimited import check_zero
 
 # By the number in the API.
 WAITS = (None, "buried", "retry", "hold", "limit", "run", "rate", "paused")
@@ -50,7 +50,7 @@ class GroupInfo:
 
 def _to_info(group: Any) -> GroupInfo:
     own = group.overrides
-    rate = Rate().from_field(own.max_rate) or RateLimit(UNLIMITED)
+    rate = Rate().from_field(own.max_rate) or RateLimit(0)
     return GroupInfo(
         name=group.name,
         ready=group.ready,
@@ -62,7 +62,7 @@ def _to_info(group: Any) -> GroupInfo:
         wait=dict(enumerate(WAITS)).get(group.wait, "unknown"),
         holding_job_id=group.holding_job_id or None,
         wait_ends_at=time_of(group, "wait_end_time"),
-        max_reserved=(own.max_reserved or UNLIMITED) if own.HasField("max_reserved") else None,
+        max_reserved=own.max_reserved if own.HasField("max_reserved") else None,
         max_rate=rate if own.HasField("max_rate") else None,
         paused=own.paused,
         paused_at=time_of(group, "pause_time"),
@@ -75,7 +75,7 @@ def _override(value: object, name: str) -> Any:
         if value == "inherit":
             return None
         if value == "unlimited":
-            return _override(UNLIMITED, name)
+            return _override(0, name)
         limit = "a RateLimit such as RateLimit(50)" if name == "max_rate" else "a whole number"
         raise ValueError(f'{name} must be {limit}, "unlimited" or "inherit", not {value!r}')
     if name == "max_reserved":

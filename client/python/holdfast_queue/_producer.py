@@ -9,10 +9,12 @@ stream first. If that brings no result, a thread repeats the job with the same r
 
 from __future__ import annotations
 
+import contextlib
 import math
 import threading
 import time
 from collections import deque
+from collections.abc import Iterator
 from concurrent.futures import Future, InvalidStateError
 from dataclasses import dataclass
 from typing import Any
@@ -25,6 +27,7 @@ from ._limits import ITEMS_MAX
 from ._protocol import messages
 from ._request_slots import RequestSlot
 from ._specs import EnqueueResult
+from ._warnings import REJECTED
 
 JOBS_MAX = 10_000
 BYTES_MAX = 64 << 20
@@ -46,6 +49,12 @@ class Submitted(Future):  # type: ignore[type-arg]
         return EnqueueResult(self.result(timeout), self.duplicate)
 
 
+class Bulk:
+    """Shared by the jobs of one call, which a warning rejects together."""
+
+    rejection: HoldfastError | None = None
+
+
 @dataclass
 class _Trial:
     """The attempt to add a job on a stream."""
@@ -64,6 +73,7 @@ class _Waiting:
     timeout: float
     id: Submitted
     trial: _Trial | None = None  # With one, it travels alone: its request id stands for one job.
+    bulk: Bulk | None = None  # With one, it travels only with the jobs of its call.
 
     @property
     def maybe_done(self) -> bool:
@@ -78,6 +88,11 @@ def _settle(future: Future[int], job_id: int, error: BaseException | None = None
             future.set_exception(error)
     except InvalidStateError:
         pass  # Its owner has cancelled it.
+
+
+def _fail(batch: list[_Waiting], error: BaseException) -> None:
+    for job in batch:
+        _settle(job.id, 0, error)
 
 
 class Producer:
@@ -126,7 +141,18 @@ class Producer:
                         self._changed.notify_all()
         return result or self.submit(queue, spec, timeout)
 
-    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
+    @contextlib.contextmanager
+    def bulk(self) -> Iterator[Bulk | None]:
+        """Surrounds the submits of one call. None: the server rejects no warning."""
+        if not self._calls.warnings.headers:
+            yield None
+            return
+        with self._changed:  # Otherwise a sender would take the first job alone.
+            yield Bulk()
+
+    def submit(
+        self, queue: str, spec: Any, timeout: float, wait: bool = True, bulk: Bulk | None = None
+    ) -> Submitted:
         """Returns the future id of the job. Waits for room, `timeout` seconds at most.
 
         With wait=False, it raises BlockingIOError instead of waiting.
@@ -149,7 +175,7 @@ class Producer:
                 self._changed.wait(min(left, threading.TIMEOUT_MAX))
             if self._closed:
                 raise closed()
-            job = _Waiting(spec, size, began, timeout, Submitted())
+            job = _Waiting(spec, size, began, timeout, Submitted(), bulk=bulk)
             self._append(queue, job)
         return job.id
 
@@ -244,7 +270,7 @@ class Producer:
         batch = [jobs.popleft()]
         size = batch[0].size
         while jobs and len(batch) < ITEMS_MAX and size + jobs[0].size < MESSAGE_BYTES_MAX:
-            if batch[0].trial or jobs[0].trial:
+            if batch[0].trial or jobs[0].trial or jobs[0].bulk is not batch[0].bulk:
                 break
             batch.append(jobs.popleft())
             size += batch[-1].size
@@ -279,6 +305,9 @@ class Producer:
         self._bytes -= sum(job.size for job in jobs)
 
     def _send(self, queue: str, batch: list[_Waiting]) -> None:
+        if (bulk := batch[0].bulk) is not None and bulk.rejection is not None:
+            _fail(batch, bulk.rejection)
+            return
         request = messages.EnqueueRequest(queue=queue, jobs=[job.spec for job in batch])
         timeout = max(max(job.began + job.timeout for job in batch) - time.monotonic(), 0.05)
         trial, maybe_done, cause = batch[0].trial, batch[0].maybe_done, batch[0].id.cause
@@ -290,7 +319,9 @@ class Producer:
                 "Enqueue", request, timeout, maybe_done=maybe_done, cause=cause
             )
         except HoldfastError as error:
-            if len(batch) > 1 and error.outcome_known and not error.retryable:
+            if bulk is not None and error.reason == REJECTED:
+                bulk.rejection = error
+            elif len(batch) > 1 and error.outcome_known and not error.retryable:
                 # One bad job must not refuse the others.
                 for job in batch:
                     self._send(queue, [job])
@@ -298,8 +329,7 @@ class Producer:
             for job in batch:
                 _settle(job.id, 0, with_wait(error, "Enqueue", time.monotonic() - job.began))
         except BaseException as error:  # whoever waits must hear of it
-            for job in batch:
-                _settle(job.id, 0, error)
+            _fail(batch, error)
         else:
             cause.explanation = ""
             for job, result in zip(batch, answer.results):

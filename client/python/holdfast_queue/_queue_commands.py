@@ -104,9 +104,9 @@ class QueueCommands(abc.ABC):
                 del options["group_failure"]
         queue = {key: OPTIONS[key].to_field(value, key) for key, value in options.items()}
         policy = options.get("retry_policy")
-        if policy is not None:
-            check_zero(self._warnings, name, "The policy's max_attempts", policy.max_attempts)
         if policy is not None and 0 < len(given_parts(policy)) < len(vars(policy)):
+            # A policy with all parts may come from get_queue, which shows no limit as 0.
+            check_zero(self._warnings, name, "The policy's max_attempts", policy.max_attempts)
             queue["retry_policy"] = policy_to_proto(complete(policy, self._followed_policy(name)))
         mask = {"paths": list(options)}
         request: dict[str, Any] = {"queue": {"name": name, **queue}, "update_mask": mask}

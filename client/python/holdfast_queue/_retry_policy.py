@@ -95,7 +95,7 @@ def policy_to_proto(policy: object, name: str = "retry_policy") -> dict[str, Any
 
 def policy_from_proto(policy: Any) -> RetryPolicy:
     return RetryPolicy(
-        policy.max_attempts or UNLIMITED,
+        policy.max_attempts,
         from_proto(policy.backoff_min),
         from_proto(policy.backoff_max),
         (policy.multiplier_percent or 200) / 100,

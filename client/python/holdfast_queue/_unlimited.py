@@ -9,7 +9,7 @@ class MeantZero(int):
     """A 0 that the program did not write as a number."""
 
 
-# Values from the server have it too, so a program can send them back without a warning.
+# Only for arguments. Values from the server are plain ints, because YAML rejects a subclass.
 UNLIMITED = MeantZero(0)
 
 

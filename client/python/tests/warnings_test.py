@@ -85,6 +85,14 @@ class CallsTest(WarningsTest):
         self.assertEqual((error.outcome_known, error.retryable), (True, False))
         self.assertEqual(self.hf.get_queue(self.queue).counts.total_enqueued, 2)
 
+    def test_a_rejected_item_fails_its_whole_call(self) -> None:
+        with self.assertRaisesRegex(HoldfastError, "delay_beyond_ttl") as caught:
+            self.strict.enqueue_many(self.queue, [*range(900), Item(0, **TOO_LATE), *range(900)])
+        self.assertEqual({one.reason for one in caught.exception.results}, {"WARNING_REJECTED"})
+        with mock.patch("holdfast_queue._producer.JOBS_MAX", 2):  # The call has to wait for room.
+            self.strict.enqueue_many(self.queue, range(5))
+        self.assertEqual(self.hf.get_queue(self.queue).counts.total_enqueued, 5)
+
     def test_an_async_client_has_the_settings(self) -> None:
         async def enqueue() -> None:
             async with AsyncClient(self.node.endpoint, warnings="error") as hf:
@@ -133,13 +141,13 @@ class CallsTest(WarningsTest):
             call(self.node.client())
         self.expect_codes(*["zero_is_unlimited"] * len(calls))
 
-    def test_unlimited_is_quiet_and_can_be_sent_back(self) -> None:
+    def test_unlimited_is_quiet_and_reads_back_as_a_plain_zero(self) -> None:
         hf, queue = self.strict, self.queue
         group = hf.update_group(queue, "a", max_reserved="unlimited", max_rate="unlimited")
         self.assertEqual((group.max_reserved, group.max_rate), (0, RateLimit(0)))
-        hf.update_group(queue, "b", max_reserved=group.max_reserved, max_rate=group.max_rate)
         policy = hf.update_queue(queue, retry_policy=RetryPolicy("unlimited")).retry_policy
-        self.assertEqual(policy.max_attempts, 0)
+        for limit in (group.max_reserved, group.max_rate.jobs, policy.max_attempts):
+            self.assertEqual((type(limit), limit), (int, 0))
         hf.update_queue(queue, retry_policy=dataclasses.replace(policy, backoff_min=2))
         self.assertEqual(Worker(hf, max_attempts="unlimited").options.backoff.max_attempts, 0)
 
