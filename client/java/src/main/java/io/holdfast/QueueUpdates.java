@@ -41,9 +41,8 @@ record QueueUpdates(Client client) {
     Queue current = before;
     for (int attempt = 1; ; attempt++) {
       if (current.getRevision() == 0) {
-        // A missing queue has no revision to expect. An update without options creates it.
-        current = client.call(HoldfastGrpc.getUpdateQueueMethod(), UpdateQueueRequest.newBuilder()
-            .setQueue(Queue.newBuilder().setName(before.getName())).build());
+        // A missing queue has no revision to expect.
+        current = create(request.build());
       }
       Queue.Builder queue = request.getQueueBuilder();
       queue.clearLabels().putAllLabels(current.getLabelsMap());
@@ -63,6 +62,16 @@ record QueueUpdates(Client client) {
       }
       current = queueOrDefaults(before.getName());
     }
+  }
+
+  /** If a warning can reject the update's other options, they come along, so no queue is left. */
+  private Queue create(UpdateQueueRequest update) {
+    var request = UpdateQueueRequest.newBuilder();
+    if (client.calls.warnings.serverMayReject()) {
+      request.mergeFrom(update).clearExpectedRevision().clearUpdateMask();
+    }
+    request.getQueueBuilder().setName(update.getQueue().getName()).clearLabels();
+    return client.call(HoldfastGrpc.getUpdateQueueMethod(), request.build());
   }
 
   private Queue queueOrDefaults(String name) {

@@ -46,9 +46,13 @@ final class Warnings {
     return silenced.contains(kind.code);
   }
 
+  boolean serverMayReject() {
+    return !rejectedByServer.isEmpty();
+  }
+
   /** Adds the codes that the server must reject, if any, and returns the same headers. */
   Metadata withRejections(Metadata headers) {
-    if (!rejectedByServer.isEmpty()) {
+    if (serverMayReject()) {
       headers.put(REJECT, rejectedByServer);
     }
     return headers;

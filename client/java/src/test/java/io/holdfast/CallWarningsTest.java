@@ -98,6 +98,19 @@ class CallWarningsTest extends WithWarnings {
   }
 
   @Test
+  void rejectedUpdateWithLabelsCreatesNoQueue() {
+    try (Client client = strict().build()) {
+      expectReason("WARNING_REJECTED", () -> client.updateQueue(queue, options ->
+          options.putLabels("a", "b").setRetryPolicy(RetryPolicy.newBuilder().setMaxAttempts(5))));
+      expectReason("QUEUE_NOT_FOUND", () -> hf.getQueue(queue));
+      Queue created =
+          client.updateQueue(queue, options -> options.putLabels("a", "b").setMaxReserved(3));
+      assertEquals(Map.of("a", "b"), created.getLabelsMap());
+      assertEquals(3, created.getMaxReserved());
+    }
+  }
+
+  @Test
   void onlyARetroactiveTtlReachesWaitingJobs() {
     hf.updateQueue(queue, options -> options.getTtlBuilder().setSeconds(3600));
     long id = hf.enqueue(queue, "x").id();
