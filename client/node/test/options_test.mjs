@@ -136,7 +136,13 @@ const OPTIONS = [
   ...rows('updateQueue', 'retryPolicy maxRate', never, update),
   ...rows(
     'retryPolicy',
-    'maxAttempts backoffMin backoffMax multiplier',
+    'maxAttempts',
+    echoed,
+    async (o) => (await update({ retryPolicy: o })).retryPolicy.maxAttempts || Infinity,
+  ),
+  ...rows(
+    'retryPolicy',
+    'backoffMin backoffMax multiplier',
     echoed,
     async (o, name) => (await update({ retryPolicy: o })).retryPolicy[name],
   ),
@@ -174,7 +180,8 @@ const OPTIONS = [
   ...rows('touch', 'lease', isNumber, async (o) => hf.touch(await leased(), o.lease)),
   ...rows('Retry', 'delay holdQueue', isNumber, (o) => new Retry(o)),
   ...rows('Return', 'delay holdQueue', isNumber, (o) => new Return(o)),
-  ...rows('Worker', 'concurrency prefetch maxAttempts', isWhole, worker),
+  ...rows('Worker', 'concurrency prefetch', isWhole, worker),
+  ...rows('Worker', 'maxAttempts', (v) => isWhole(v) || v === Infinity, worker),
   ...rows('Worker', 'lease timeout stopTimeout', isNumber, worker),
   ...rows('Worker', 'backoff', (v) => isNumber(v) || isFunction(v), worker),
   ...rows('Worker', 'middleware', (v) => Array.isArray(v) && isFunction(v[0]), worker),
@@ -187,7 +194,7 @@ const OPTIONS = [
   ...rows('Client', 'inject onEvent', isFunction, client),
   ...rows('Client', 'token', (v) => typeof v === 'string' || isFunction(v), client),
   ...rows('Client', 'tls followLeaders', isFlag, client),
-  ...rows('Client', 'codec', never, client),
+  ...rows('Client', 'codec warnings', never, client),
   ...rows('tls', 'ca cert key', never, (tls) => client({ tls })),
 ];
 

@@ -114,7 +114,7 @@ test('a worker that may not read groupRuns keeps the order of a group', async (t
   const hf = new Client(cluster.endpoints, { tls, token });
   t.after(() => Promise.all([root.close(), hf.close()]));
   const warn = t.mock.method(console, 'warn', () => {});
-  await root.updateQueue('runs', { groupRuns: true });
+  await root.updateQueue('runs', { groupRuns: true, groupFailure: 'wait' });
   await root.enqueueMany('runs', [1, 2, 3], { group: 'a' });
   const steps = [];
   const worker = new Worker(hf, 'runs', async ({ data }) => {
