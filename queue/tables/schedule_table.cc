@@ -14,6 +14,16 @@ const ScheduleRow* ScheduleTable::Find(const ScheduleKey& key) const {
   return item == by_name_.end() ? nullptr : &item->second;
 }
 
+std::vector<std::string> ScheduleTable::QueuesWith(const std::string& name, size_t limit) const {
+  const ScheduleKey first = {.name = name};
+  std::vector<std::string> queues;
+  for (auto key = namesakes_.lower_bound(&first);
+       key != namesakes_.end() && (*key)->name == name && queues.size() < limit; ++key) {
+    queues.push_back((*key)->queue);
+  }
+  return queues;
+}
+
 void ScheduleTable::Put(const ScheduleKey& key, ScheduleRow row) {
   Restore(key, std::move(row));
   changed_.Mark(key);
@@ -21,7 +31,11 @@ void ScheduleTable::Put(const ScheduleKey& key, ScheduleRow row) {
 
 void ScheduleTable::Restore(const ScheduleKey& key, ScheduleRow row) {
   const auto [item, added] = by_name_.try_emplace(key);
-  if (!added) Unindex(*item);
+  if (added) {
+    namesakes_.insert(&item->first);
+  } else {
+    Unindex(*item);
+  }
   const bool placed = by_time_.emplace(Place(row.next, row.version), &*item).second;
   CHECK(placed);
   bytes_ += BytesOf(key, row.spec);
@@ -51,6 +65,7 @@ void ScheduleTable::Unindex(const Item& item) {
 ScheduleTable::ByName::iterator ScheduleTable::Erase(ByName::iterator item) {
   Unindex(*item);
   changed_.Mark(item->first);
+  namesakes_.erase(&item->first);
   return by_name_.erase(item);
 }
 

@@ -10,6 +10,7 @@
 #define HOLDFAST_QUEUE_TABLES_SCHEDULE_TABLE_H_
 
 #include <cstddef>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "base/types.h"
 #include "queue/model/records.h"
 #include "queue/tables/changed_keys.h"
@@ -40,6 +42,8 @@ class ScheduleTable {
 
   // nullptr if there is none.
   const ScheduleRow* Find(const ScheduleKey& key) const;
+  // The first `limit` queues that have a schedule with this name.
+  std::vector<std::string> QueuesWith(const std::string& name, size_t limit) const;
   const ByName& by_name() const { return by_name_; }
   // Paused schedules come last.
   const ByTime& by_time() const { return by_time_; }
@@ -61,11 +65,18 @@ class ScheduleTable {
   std::vector<ScheduleKey> TakeChanged() { return changed_.Take(); }
 
  private:
+  struct NameFirst {
+    bool operator()(const ScheduleKey* a, const ScheduleKey* b) const {
+      return a->name != b->name ? a->name < b->name : a->queue < b->queue;
+    }
+  };
+
   void Unindex(const Item& item);
   ByName::iterator Erase(ByName::iterator item);
 
   ByName by_name_;
   ByTime by_time_;
+  absl::btree_set<const ScheduleKey*, NameFirst> namesakes_;  // the keys of by_name_
   ChangedKeys<ScheduleKey> changed_;
   uint64_t bytes_ = 0;
   uint64_t hash_ = 0;

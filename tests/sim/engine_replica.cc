@@ -166,7 +166,7 @@ class EngineReplica::WatchedLog final : public ReplicatedLog {
 // The leader work of the shard in this process.
 struct EngineReplica::Run {
   Run(EngineReplica* owner, LeaderWorkHost* works, const EnqueueGate* gate)
-      : ticker(works, gate, WallShift(),
+      : ticker(works, owner->shard().queries(), gate, WallShift(),
                [owner](const ScheduleKey&, const absl::Status& why) { owner->OnFatal(why); }),
         finisher(works, gate) {}
 

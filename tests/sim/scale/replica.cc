@@ -49,7 +49,7 @@ void Replica::Start() {
   shard().RaiseTo(kNewestLevel);
   const EnqueueGate* const gate = process_->shared().gate();
   outbox_.emplace(shard().works(), &process_->engine(), gate).Start();
-  ticker_.emplace(shard().works(), gate, WallShift(), nullptr).Start();
+  ticker_.emplace(shard().works(), shard().queries(), gate, WallShift(), nullptr).Start();
   pusher_.emplace(shard().works(), &process_->engine(), static_cast<PushSender*>(this)).Start();
   if (process_->incarnation() > 1) parts_->AnnounceLoss();
 }
