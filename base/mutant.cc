@@ -288,6 +288,12 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "PlainAcceptedWithKey",
     "InflateUnbounded",
     "OtherKeyLabel",
+    "NameEndsWithWindow",
+    "NameStopsDuplicates",
+    "WindowEndsWithJob",
+    "ReplaceDropsNewest",
+    "EarlierJobLosesName",
+    "RejectedCommandRuns",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

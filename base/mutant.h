@@ -319,6 +319,13 @@ enum class Mutant : uint16_t {
   kPlainAcceptedWithKey,    // a plain backup is read although a key was given
   kInflateUnbounded,        // a frame may inflate to any size
   kOtherKeyLabel,           // the key is derived with another label
+  // --- keys without a scope, and warnings
+  kNameEndsWithWindow,   // a replace misses a waiting job whose window has ended
+  kNameStopsDuplicates,  // a key without a scope drops duplicates beyond its window
+  kWindowEndsWithJob,    // its window ends when its job finishes
+  kReplaceDropsNewest,   // a replace that comes too late counts as a duplicate
+  kEarlierJobLosesName,  // a key forgets its job when a newer one takes it
+  kRejectedCommandRuns,  // a command runs although it rejects one of its warnings
   kCount,
 };
 

@@ -37,8 +37,8 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   if (job.needs_target) CHECK(IsOutboxEntry(job));
   if (job.awaits_outbox) CHECK(IsBuried(job));
   if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
-    CHECK(job.state == JobState::kReserved && (!HoldsKey(job) || IsChild(job)) &&
-          !IsBatchMember(job));
+    CHECK(job.state == JobState::kReserved &&
+          (!HoldsKey(job) || IsChild(job) || IsNamedByKey(job)) && !IsBatchMember(job));
   }
   if (job.tie != BatchTie::kPending) CHECK(IsInBatch(job));
   if (job.travel == Travel::kResult) CHECK(IsChild(job) && job.ending != Ending::kNone);
@@ -125,7 +125,8 @@ void CheckKeyOf(const Job& job, const Tables& tables, FeatureLevel level) {
   const bool has_entry =
       queue->dedup != nullptr && queue->dedup->order().tree().contains(KeyPlaceOf(job.id));
   CHECK_EQ(HoldsKey(job), has_entry);
-  if (job.state == JobState::kBuried && !(IsBuried(job) && IsChild(job))) CHECK(!HoldsKey(job));
+  const bool keeps_key = IsBuried(job) && (IsChild(job) || IsNamedByKey(job));
+  if (job.state == JobState::kBuried && !keeps_key) CHECK(!HoldsKey(job));
   if (level < kLevelOfExactReturns) CHECK(!HoldsKeyInReserve(job));
 }
 

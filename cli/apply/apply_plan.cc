@@ -232,6 +232,13 @@ class ApplyPlanner {
     if (undeclared_[queue].erase(section.key) > 0) {
       ASSIGN_OR_RETURN(before, FetchScheduleSection(queue, client_, section.key));
     }
+    if (wanted.result.job().dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED) {
+      // That is how a key without a scope is stored below feature level 8.
+      schedule::v1::Schedule older = wanted.result;
+      older.mutable_job()->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
+      if (DiffSections(before, WriteScheduleSection(older)).empty())
+        before = WriteScheduleSection(wanted.result);
+    }
     const YamlNode after = WriteScheduleSection(wanted.result);
     // The server has further rules for a new timing.
     const YamlNode* const cron = section.Find("cron");

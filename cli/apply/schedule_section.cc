@@ -71,8 +71,6 @@ absl::StatusOr<DeclaredSchedule> ReadScheduleSection(const YamlNode& section,
   if (violation != nullptr) return FileErrorOf(*violation, section, keys);
   if (spec.start != LogDuration()) PlaceScheduleStart(LogDuration(), &spec);
 
-  // A key without a scope works at every feature level.
-  if (spec.job.dedup_scope == DedupScope::kNaming) spec.job.dedup_scope = DedupScope::kWindow;
   ScheduleView view;
   view.row.spec = EncodeScheduleSpec(spec);
   RETURN_IF_ERROR(
@@ -82,7 +80,8 @@ absl::StatusOr<DeclaredSchedule> ReadScheduleSection(const YamlNode& section,
   put.queue = queue;
   put.name = section.key;
   put.spec = view.row.spec;
-  const std::string encoded = EncodeCommand(command);
+  std::string encoded = EncodeCommand(command);
+  FitToLevel(kFirstLevel, &encoded);  // a key without a scope works at every level
   declared.level = LevelOf(std::string_view(encoded));
   return declared;
 }

@@ -44,7 +44,9 @@ nlohmann::json ScheduledJobJson(const v1::JobSpec& job) {
   // End of generated code.
   if (job.dedup_key().empty()) return out;
   out["dedup_key"] = job.dedup_key();
-  out["dedup_scope"] = EnumWord(DedupScope_Name(job.dedup_scope()), "DEDUP_SCOPE_");
+  out["dedup_scope"] = job.dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED
+                           ? "window"
+                           : EnumWord(DedupScope_Name(job.dedup_scope()), "DEDUP_SCOPE_");
   out["on_repeat"] = EnumWord(OnRepeat_Name(job.on_repeat()), "ON_REPEAT_");
   if (job.has_dedup_window()) out["dedup_window"] = SpanText(job.dedup_window());
   return out;

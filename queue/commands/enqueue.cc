@@ -5,57 +5,15 @@
 
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
+#include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
 #include "queue/model/history.h"
 #include "queue/model/workflow.h"
-#include "queue/tables/dedup_table.h"
 
 namespace holdfast {
 namespace {
 
-// The earlier job that a dedup key stands for.
-struct KeyOwner {
-  JobId id;  // 0: the key is free
-  // Set if the job lives and its state matters: for a unique key, a replace, a record or a
-  // strict batch.
-  JobNode* node = nullptr;
-  // The key is free, but this job holds it in reserve.
-  JobNode* in_reserve = nullptr;
-};
-
 bool IsStrict(const BatchNode* batch) { return batch != nullptr && batch->row.is_strict; }
-
-// Also frees a key that has ended but is not collected yet.
-KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, const BatchNode* batch,
-                      MachineParts* machine) {
-  if (spec.dedup_key.empty() || queue->dedup == nullptr) return {};
-  const DedupTable::Item* const item = queue->dedup->Find(spec.dedup_key);
-  if (item == nullptr) return {};
-  const DedupTable::Entry entry = item->second;
-  if (entry.expires <= machine->now() || IsForgottenKey(queue->record, entry.job, entry.expires)) {
-    machine->dedups.Remove(queue, DedupTable::PlaceOf(entry));
-    return {};
-  }
-  if (!RepeatReadsJob(spec, entry) && !IsStrict(batch)) return {.id = entry.job};
-  JobNode* node = machine->tables.jobs.Find(entry.job);
-  if (node != nullptr && IsHidden(node->job)) node = nullptr;
-  if (node != nullptr && machine->tables.queues.FindOwner(node->job) == nullptr) {
-    machine->lifecycle.DeletePurged(std::exchange(node, nullptr));
-  }
-  node = machine->lifecycle.BringUpToDate(node);
-  // Both steps may have ended the job's unique key.
-  if (queue->dedup->Find(spec.dedup_key) == nullptr) return {};
-  if (node != nullptr && HoldsKeyInReserve(node->job)) return {.id = JobId(), .in_reserve = node};
-  return {.id = entry.job, .node = node};
-}
-
-bool ReplacesOwner(const JobSpec& spec, const KeyOwner& owner) {
-  if (spec.on_repeat != OnRepeat::kReplace || owner.node == nullptr) return false;
-  if (IsInWorkflow(owner.node->job)) return false;
-  const JobState state = owner.node->job.state;
-  if (state == JobState::kReserved) return MutantIs(Mutant::kReplaceTakesReserved);
-  return state != JobState::kBuried;
-}
 
 ItemOutcome RepeatOf(const KeyOwner& owner) {
   ItemOutcome item;
@@ -64,20 +22,6 @@ ItemOutcome RepeatOf(const KeyOwner& owner) {
   item.state_known = owner.node != nullptr;
   if (owner.node != nullptr) item.state = owner.node->job.state;
   return item;
-}
-
-void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine) {
-  // The window of a replaced job ends with it.
-  if (const auto* old = queue->dedup == nullptr ? nullptr : queue->dedup->Find(spec.dedup_key)) {
-    machine->dedups.Remove(queue, DedupTable::PlaceOf(old->second));
-  }
-  if (spec.dedup_scope == DedupScope::kWindow) {
-    const bool own = spec.dedup_window != LogDuration();
-    const LogDuration window = own ? spec.dedup_window : queue->record.options.dedup_window;
-    machine->dedups.Add(queue, spec.dedup_key, job.id, machine->now() + window);
-  } else if (HoldsKey(job)) {
-    machine->dedups.Add(queue, spec.dedup_key, job.id, LogTime::Never());
-  }
 }
 
 // kOk if the caps allow the job, once `replaced` is gone. That may be nullptr.
@@ -128,7 +72,8 @@ Job NewJob(const QueueRecord& queue, const JobSpec& spec, JobId id, LogTime now)
     job.state = JobState::kBuried;
     job.buried_reason = BuriedReason::kByWorker;
     job.due = now;
-  } else if (!spec.dedup_key.empty()) {
+  }
+  if (!spec.dedup_key.empty() && (!spec.buried || spec.dedup_scope == DedupScope::kNaming)) {
     job.key_scope = spec.dedup_scope;
   }
   return job;
@@ -289,8 +234,10 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
     item.code = OutcomeCode::kInvalidArgument;
     return item;
   }
-  const KeyOwner owner = FindKeyOwner(queue, spec, batch, machine);
-  if (owner.id != JobId() && !ReplacesOwner(spec, owner)) {
+  const KeyOwner owner = spec.dedup_key.empty()
+                             ? KeyOwner()
+                             : FindKeyOwner(queue, spec, Joins{IsStrict(batch)}, machine);
+  if (owner.id != JobId() && !owner.is_replaced) {
     return EnqueueRepeat(queue, spec, owner, batch, machine);
   }
   item.code = CheckRoom(queue->record, spec, owner.node, caps);
@@ -317,10 +264,7 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
     job.keep_seconds = std::max<uint32_t>(job.keep_seconds, owner.node->job.keep_seconds);
     FinishReplaced(queue, owner.node, id, batch, machine);
   }
-  if (JobNode* const yields = owner.in_reserve) {
-    machine->lifecycle.ChangeInPlace(queue, yields,
-                                     [&] { machine->lifecycle.FreeKey(queue, &yields->job); });
-  }
+  if (owner.yields != nullptr) YieldKey(queue, spec, owner.yields, machine);
   JobNode* node = machine->lifecycle.Create(queue, job);
   if (!spec.group.empty()) node->job.group = machine->groups.FindOrCreate(queue, spec.group, id);
   if (batch != nullptr) JoinBatch(batch, &node->job, machine);

@@ -148,7 +148,7 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   SetUnreserved(JobState::kBuried, reason, globals_->now(), &node->job);
   ++node->job.buries;
   if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
-  if (!IsChild(node->job)) FreeKey(queue, &node->job);
+  if (!IsChild(node->job) && !IsNamedByKey(node->job)) FreeKey(queue, &node->job);
   if (globals_->level() < kLevelOfBatchTies) {
     LeaveBatch(&node->job, MemberEnd::kFailed);
   } else if (const BatchNode* const batch = tables_->FindBatchOf(node->job)) {
@@ -214,7 +214,7 @@ bool Lifecycle::Cancel(QueueState* queue, JobNode* node, uint32_t keep_seconds) 
     if (keep_seconds > job.keep_seconds) job.keep_seconds = keep_seconds;
     // A new job with its key must not count as a duplicate of this one. A child that is sent again
     // must, because its parent still gets this one's end.
-    if (!IsChild(job)) FreeKey(queue, &job);
+    if (!IsChild(job) && !IsNamedByKey(job)) FreeKey(queue, &job);
     if (!IsBatchMember(job)) return;
     tables_->batches.Retie(&job, IsAwaitedByBatch(job) ? BatchTie::kStopping : BatchTie::kNamed,
                            globals_->now());

@@ -95,10 +95,10 @@ class Lifecycle {
   void TakeOver(QueueState* queue, Job* job, const Arrival& arrival);
   // Replaces the job's note. REQUIRES: the job is unlinked.
   void SetNote(QueueState* queue, Job* job, std::optional<JobNote> note);
-  // Ends the job's unique key, if it holds one. REQUIRES: the job is unlinked.
+  // The job gives up its key, if it holds one. REQUIRES: the job is unlinked.
   void FreeKey(QueueState* queue, Job* job) {
     if (!HoldsKey(*job)) return;
-    dedups_->Remove(queue, KeyPlaceOf(job->id));
+    dedups_->Release(queue, job->id, globals_->now());
     job->key_scope = DedupScope::kWindow;
   }
 

@@ -12,6 +12,7 @@
 #include "base/mutant.h"
 #include "queue/commands/collect.h"
 #include "queue/commands/commands.h"
+#include "queue/commands/key_owners.h"
 #include "queue/commands/letter_order.h"
 #include "queue/commands/reserve.h"
 #include "queue/commands/retiming_pass.h"
@@ -88,23 +89,9 @@ size_t NeedDue(const QueueState& queue, LogTime now, size_t room, const MachineP
   return std::min<uint64_t>(room, std::max({due, wakes, unreviewed}));
 }
 
-// Whether a new job may join a strict batch, which reads the job of any dedup key.
-enum class Joins : bool { kNoBatch, kBatch };
-
-// May take two rounds: the key's entry names the job.
-void NeedKey(const QueueState& queue, const JobSpec& spec, Joins joins, const MachineParts& machine,
-             Needs* needs) {
-  if (spec.dedup_key.empty() || queue.dedup == nullptr) return;
-  if (const DedupTable::Item* item = queue.dedup->Find(spec.dedup_key)) {
-    if (RepeatReadsJob(spec, item->second) || joins == Joins::kBatch) {
-      NeedJob(item->second.job, machine, needs);
-    }
-    return;
-  }
-  const QueueId id = queue.record.id;
-  if (queue.dedup->order().complete() || machine.dedups.IsAbsent(id, spec.dedup_key)) return;
-  if (MutantIs(Mutant::kColdKeyUnseen) && spec.dedup_scope != DedupScope::kWindow) return;
-  needs->dedups.push_back(Needs::Dedup{id, std::string(spec.dedup_key)});
+void NeedKey(const QueueState& queue, const JobSpec& spec, Joins joins, LogTime now,
+             const MachineParts& machine, Needs* needs) {
+  if (!spec.dedup_key.empty()) NeedKeyOwner(queue, spec, joins, now, machine, needs);
 }
 
 void NeedGroup(const QueueState& queue, std::string_view name, const MachineParts& machine,
@@ -129,51 +116,57 @@ bool IsOrBecomesStrict(const EnqueueCommand& command, const MachineParts& machin
   return change.strict || (batch != nullptr && batch->row.is_strict);
 }
 
-void NeedFor(const EnqueueCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+void NeedFor(const EnqueueCommand& command, LogTime now, const MachineParts& machine,
+             Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr || (queue->dedup == nullptr && queue->groups == nullptr)) return;
-  const Joins joins{command.batch.has_value() && IsOrBecomesStrict(command, machine)};
+  // For any batch, warnings.cc reads the job that a duplicate stands for.
+  const Joins joins{command.batch.has_value() && (machine.globals.level() >= kLevelOfWarnings ||
+                                                  IsOrBecomesStrict(command, machine))};
   for (const JobSpec& spec : command.jobs) {
-    NeedKey(*queue, spec, joins, machine, needs);
+    NeedKey(*queue, spec, joins, now, machine, needs);
     NeedGroup(*queue, spec.group, machine, needs);
   }
 }
 
-void NeedFor(const TickCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+void NeedFor(const TickCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr || !command.job.has_value()) return;
-  NeedKey(*queue, *command.job, Joins::kNoBatch, machine, needs);
+  NeedKey(*queue, *command.job, Joins::kNoBatch, now, machine, needs);
   NeedGroup(*queue, command.job->group, machine, needs);
 }
 
 // For a job that may be enqueued in this shard.
-void NeedKeyAndGroup(const AddressedJob& job, const MachineParts& machine, Needs* needs,
-                     BatchId batch = {}) {
+void NeedKeyAndGroup(const AddressedJob& job, LogTime now, const MachineParts& machine,
+                     Needs* needs, BatchId batch = {}) {
   if (job.spec.dedup_key.empty() && job.spec.group.empty()) return;
   const QueueState* queue = machine.tables.queues.Find(job.queue);
   if (queue == nullptr) return;
-  NeedKey(*queue, job.spec, Joins{job.joins_batch || batch != BatchId()}, machine, needs);
+  NeedKey(*queue, job.spec, Joins{job.joins_batch || batch != BatchId()}, now, machine, needs);
   NeedGroup(*queue, job.spec.group, machine, needs);
 }
 
-void NeedFor(const CompleteCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
-  NeedJob(command.held.job, machine, needs);
-  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, machine, needs);
-}
-
-void NeedFor(const SettlePushCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
-  NeedJob(command.held.job, machine, needs);
-  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, machine, needs);
-}
-
-void NeedFor(const FinishBatchCommand& command, LogTime, const MachineParts& machine,
+void NeedFor(const CompleteCommand& command, LogTime now, const MachineParts& machine,
              Needs* needs) {
-  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, machine, needs);
+  NeedJob(command.held.job, machine, needs);
+  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, now, machine, needs);
 }
 
-void NeedFor(const DeliverCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+void NeedFor(const SettlePushCommand& command, LogTime now, const MachineParts& machine,
+             Needs* needs) {
+  NeedJob(command.held.job, machine, needs);
+  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, now, machine, needs);
+}
+
+void NeedFor(const FinishBatchCommand& command, LogTime now, const MachineParts& machine,
+             Needs* needs) {
+  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, now, machine, needs);
+}
+
+void NeedFor(const DeliverCommand& command, LogTime now, const MachineParts& machine,
+             Needs* needs) {
   for (const Arrival& arrival : command.arrivals) {
-    NeedKeyAndGroup(arrival.job, machine, needs, arrival.batch);
+    NeedKeyAndGroup(arrival.job, now, machine, needs, arrival.batch);
     if (arrival.parent != JobId()) NeedJob(arrival.parent, machine, needs);
   }
 }

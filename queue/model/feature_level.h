@@ -143,7 +143,7 @@ inline constexpr FeatureLevel kLevelOfWorkflows(7);
 inline constexpr FeatureLevel kLevelOfStandbys(7);
 // Outcomes have warnings, and a command can reject them (command_warning.h).
 inline constexpr FeatureLevel kLevelOfWarnings(8);
-// A dedup key without a scope names its job until that has finished.
+// A dedup key without a scope names its job until that has finished (naming_keys.h).
 inline constexpr FeatureLevel kLevelOfNamingKeys(8);
 
 }  // namespace holdfast

@@ -40,6 +40,7 @@ enum class DedupScope : uint8_t {
   kWindow = 0,   // for the dedup window, whatever happens to the job
   kWaiting = 1,  // until the job is first handed out, buried or gone
   kDone = 2,     // while the job is ready, delayed or reserved
+  kNaming = 3,   // as kWindow, but it names the job until that leaves its queue (naming_keys.h)
 };
 
 // A node can lose only the incarnations below this one.
@@ -150,7 +151,7 @@ struct Job {
   JobState state = JobState::kReady;
   BuriedReason buried_reason = BuriedReason::kNone;
   bool last_try = false;  // use AsReserved
-  // Not kWindow: the job holds a unique key, a dedup entry that expires Never().
+  // Not kWindow: the job holds a dedup entry that expires Never().
   DedupScope key_scope = DedupScope::kWindow;
   uint32_t priority = 0;
   // The purge epoch of its state's set when it entered the set: an older epoch than the
@@ -277,6 +278,8 @@ inline bool WaitsForRetry(const Job& job) {
 }
 
 inline bool HoldsKey(const Job& job) { return job.key_scope != DedupScope::kWindow; }
+
+inline bool IsNamedByKey(const Job& job) { return job.key_scope == DedupScope::kNaming; }
 
 inline bool HoldsKeyInReserve(const Job& job) {
   return job.key_scope == DedupScope::kWaiting && job.state == JobState::kReserved;

@@ -167,7 +167,9 @@ struct DedupRecord {
   QueueId queue;
   std::string key;
   JobId job;
-  LogTime expires;  // Never(): a unique key, which its job frees
+  LogTime expires;  // Never(): its job holds it, and frees it
+  // Not 0: the job holds it with DedupScope::kNaming, and it stops duplicates only until then.
+  LogTime window_end = {};
 };
 struct DedupRef {
   QueueId queue;

@@ -229,7 +229,7 @@ uint64_t HashOf(const DedupRecord& record) {
   return RecordHash(3)
       .Add(record.key)
       .Add(record.queue.value(), record.job.value())
-      .Add(Bits(record.expires), 0)
+      .Add(Bits(record.expires), Bits(record.window_end))
       .Finish();
 }
 

@@ -3,6 +3,8 @@
 #include <cstddef>
 #include <memory>
 
+#include "base/mutant.h"
+
 namespace holdfast {
 namespace {
 
@@ -10,12 +12,13 @@ constexpr size_t kAbsentKeysMax = 65536;
 
 }  // namespace
 
-void DedupKeys::Add(QueueState* queue, std::string_view key, JobId job, LogTime expires) {
+void DedupKeys::Add(QueueState* queue, std::string_view key, JobId job, LogTime expires,
+                    LogTime window_end) {
   if (queue->dedup == nullptr) queue->dedup = std::make_unique<DedupTable>();
   const Key place(queue->record.id, key);
   MarkChanged(place, nullptr);
   absent_.erase(place);
-  queue->dedup->Add(key, job, expires);
+  queue->dedup->Add(key, job, expires, window_end);
   ++queue->record.dedup_count;
   tables_->queues.LowerDeadline(queue, expires);
 }
@@ -38,13 +41,23 @@ void DedupKeys::RemovePurged(const SetRef& ref, SetKey place) {
   absent_.insert(std::move(key));
 }
 
+void DedupKeys::Release(QueueState* queue, JobId job, LogTime now) {
+  const DedupTable::Item& item = queue->dedup->At(KeyPlaceOf(job));
+  const LogTime window_end = item.second.window_end;
+  if (window_end <= now || MutantIs(Mutant::kWindowEndsWithJob))
+    return Remove(queue, KeyPlaceOf(job));
+  const std::string key = item.first;
+  Remove(queue, KeyPlaceOf(job));
+  Add(queue, key, job, window_end);
+}
+
 void DedupKeys::MarkChanged(const Key& key, const DedupTable::Entry* before) {
   if (!changed_.insert(key).second) return;
   Change change;
   change.key = key;
   change.existed = before != nullptr;
   if (before != nullptr) {
-    change.before = DedupRecord{key.first, key.second, before->job, before->expires};
+    change.before = DedupTable::RecordOf(key.first, key.second, *before);
   }
   changes_.push_back(std::move(change));
 }
@@ -53,7 +66,7 @@ void DedupKeys::Load(const DedupRecord& record) {
   DedupTable* table = tables_->FindDedups(record.queue);
   if (table == nullptr || table->order().complete()) return;
   if (IsAbsent(record.queue, record.key)) return;
-  if (table->Find(record.key) == nullptr) table->Load(record.key, record.job, record.expires);
+  if (table->Find(record.key) == nullptr) table->Load(record);
 }
 
 void DedupKeys::NoteAbsent(QueueId queue, std::string_view key) {
@@ -94,7 +107,7 @@ void DedupKeys::DrainChanges(ChangeSink* sink) {
     const DedupTable* table = tables_->FindDedups(queue);
     const DedupTable::Item* item = table == nullptr ? nullptr : table->Find(key);
     if (item != nullptr) {
-      const DedupRecord after{queue, key, item->second.job, item->second.expires};
+      const DedupRecord after = DedupTable::RecordOf(queue, key, item->second);
       sink->DedupChanged(queue, key, before, &after);
     } else if (before != nullptr) {
       sink->DedupChanged(queue, key, before, nullptr);

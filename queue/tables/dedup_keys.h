@@ -1,6 +1,6 @@
 // Dedup keys as they come and go: which ones have changed, and which are known not to exist.
 //
-// A unique key (DedupScope) is in memory whenever its job is: it is loaded with the job and evicted
+// A key that a job holds is in memory whenever that job is: it is loaded with the job and evicted
 // after it. So any command can end a job and free its key without asking for another row.
 //
 // Thread-safety: thread-compatible.
@@ -24,22 +24,19 @@
 
 namespace holdfast {
 
-// True if an enqueue that meets this entry looks at the entry's job, which must then be loaded.
-inline bool RepeatReadsJob(const JobSpec& spec, const DedupTable::Entry& entry) {
-  return entry.expires == LogTime::Never() || spec.on_repeat == OnRepeat::kReplace ||
-         spec.keep_seconds != 0;
-}
-
 class DedupKeys {
  public:
   explicit DedupKeys(Tables* tables) : tables_(tables) {}
 
   // REQUIRES: the queue has no such key.
-  void Add(QueueState* queue, std::string_view key, JobId job, LogTime expires);
+  void Add(QueueState* queue, std::string_view key, JobId job, LogTime expires,
+           LogTime window_end = {});
   // Removes the entry at a place of the queue's order. REQUIRES: it is in memory.
   void Remove(QueueState* queue, SetKey place);
   // Same for a queue that was deleted; `ref` names its purged set.
   void RemovePurged(const SetRef& ref, SetKey place);
+  // Removes the entry that the job holds. What is left of its window stays.
+  void Release(QueueState* queue, JobId job, LogTime now);
 
   // A durable entry comes into memory, unless it has ended meanwhile.
   void Load(const DedupRecord& record);

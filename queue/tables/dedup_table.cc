@@ -42,15 +42,15 @@ SetKey DedupTable::Erase(std::string_view key) {
   return place;
 }
 
-void DedupTable::Add(std::string_view key, JobId job, LogTime expires) {
-  const Entry entry{job, expires, true};
+void DedupTable::Add(std::string_view key, JobId job, LogTime expires, LogTime window_end) {
+  const Entry entry{job, expires, window_end, true};
   Insert(key, entry);
   order_.Add(PlaceOf(entry));
 }
 
-void DedupTable::Load(std::string_view key, JobId job, LogTime expires) {
-  const Entry entry{job, expires, false};
-  Insert(key, entry);
+void DedupTable::Load(const DedupRecord& record) {
+  const Entry entry{record.job, record.expires, record.window_end, false};
+  Insert(record.key, entry);
   order_.Load(PlaceOf(entry));
 }
 

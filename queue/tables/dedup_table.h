@@ -26,6 +26,7 @@ class DedupTable {
   struct Entry {
     JobId job;
     LogTime expires;
+    LogTime window_end = {};  // as in DedupRecord
     bool unflushed = false;
   };
   using Item = std::pair<const std::string, Entry>;
@@ -38,6 +39,9 @@ class DedupTable {
   static SetKey PlaceOf(const Entry& entry) {
     return SetKey{entry.expires.micros(), entry.job.value()};
   }
+  static DedupRecord RecordOf(QueueId queue, const std::string& key, const Entry& entry) {
+    return {queue, key, entry.job, entry.expires, entry.window_end};
+  }
 
   // nullptr if it is not in memory.
   Item* Find(std::string_view key);
@@ -46,9 +50,9 @@ class DedupTable {
   const Item& At(SetKey place) const;
 
   // A new member. REQUIRES: neither key nor job has an entry.
-  void Add(std::string_view key, JobId job, LogTime expires);
+  void Add(std::string_view key, JobId job, LogTime expires, LogTime window_end);
   // A cold member comes into memory. REQUIRES: not in memory.
-  void Load(std::string_view key, JobId job, LogTime expires);
+  void Load(const DedupRecord& record);
   // REQUIRES: in memory.
   void Remove(std::string_view key);
   void Evict(std::string_view key);

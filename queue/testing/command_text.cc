@@ -646,6 +646,7 @@ JobSpec ReadSpec(CommandWords* words) {
   spec.payload_digest = words->Number("digest", 0);
   const std::optional<std::string> unique = words->Named("unique");
   if (unique == "waiting") spec.dedup_scope = DedupScope::kWaiting;
+  if (unique == "naming") spec.dedup_scope = DedupScope::kNaming;
   if (unique == "done") spec.dedup_scope = DedupScope::kDone;
   if (words->Named("repeat") == "replace") spec.on_repeat = OnRepeat::kReplace;
   return spec;

@@ -472,6 +472,8 @@ MemoryColdStore::FlushedIds MemoryColdStore::CompleteFlush() {
   for (const auto& [slot, record] : done.failures) failures_[slot] = record;
   OverwriteRows(done.notes, &notes_);
   OverwriteRows(done.steps, &steps_);
+  // An alias takes over the place of its key.
+  for (const auto& [key, dedup] : done.dedups) StoreDedup(key, std::nullopt);
   for (const auto& [key, dedup] : done.dedups) {
     StoreDedup(key, dedup);
     if (active_.dedups.count(key) == 0) flushed.dedups.push_back({key.first, key.second});

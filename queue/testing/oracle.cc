@@ -206,7 +206,7 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   job->due = now_;
   ++job->buries;
   QueueOf(*job)->total_buried += level_ >= FeatureLevel(5);
-  if (!IsChild(*job)) FreeKey(job);
+  if (!IsChild(*job) && !IsNamedByKey(*job)) FreeKey(job);
   FailInBatch(job);
   news_.push_back({job->id, JobNews::Kind::kBuried});
   const bool is_letter = job->kin.empty() && reason != BuriedReason::kByWorker;

@@ -323,8 +323,12 @@ class Oracle {
   // Counts the failure of an expired lease.
   void TimeOut(Job* job);
   // The answer to an enqueue whose key is taken. Else nullopt, and the job to replace, if any.
-  std::optional<ItemOutcome> Repeat(const JobSpec& spec, QueueId queue, BatchId batch,
+  std::optional<ItemOutcome> Repeat(const JobSpec& spec, const QueueRecord& queue, BatchId batch,
                                     const Job** replaced);
+  bool IsKeyTaken(const DedupRecord& entry, const QueueRecord& queue) const;
+  // The jobs that have given way to a newer one with this key, up to date, and the oldest first.
+  std::vector<Job*> EarlierNamesakes(QueueId queue, const std::string& key);
+  void TakeKey(const JobSpec& spec, const QueueRecord& queue, Job* job);
   // The job if it is in the command's scope, else no job's id.
   JobId Scoped(JobId id);
 

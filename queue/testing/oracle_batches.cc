@@ -141,7 +141,10 @@ void Oracle::CollectPurgedOwner(const JobSpec& spec, QueueId queue, BatchId batc
   for (PurgedMember& member : purged_members_) {
     const DedupRecord& key = member.key;
     if (key.queue != queue || key.key != spec.dedup_key || key.expires <= now_) continue;
-    if (HoldsKey(member.job) || spec.on_repeat == OnRepeat::kReplace || spec.keep_seconds != 0 ||
+    const bool is_named = IsNamedByKey(member.job);
+    if (is_named && key.window_end == LogTime()) continue;  // see EarlierNamesakes
+    const bool always = is_named ? !IsKeyTaken(key, *QueueOf(member.job)) : HoldsKey(member.job);
+    if (always || spec.on_repeat == OnRepeat::kReplace || spec.keep_seconds != 0 ||
         IsStrict(batch)) {
       CollectPurged(&member);
     }

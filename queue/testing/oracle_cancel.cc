@@ -15,7 +15,7 @@ bool Oracle::Cancel(Job* job) {
   }
   if (job->is_cancelled) return false;
   job->is_cancelled = true;
-  if (job->kin.depth == 0) FreeKey(job);
+  if (job->kin.depth == 0 && !IsNamedByKey(*job)) FreeKey(job);
   EndLease(*job, Machine::EndedLease::Why::kCancelling);
   if (!IsInBatch(*job)) return false;
   const bool is_awaited = job->tie == BatchTie::kPending && FindBatch(job->batch) != nullptr;

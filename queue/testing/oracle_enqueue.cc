@@ -48,14 +48,9 @@ OutcomeCode Oracle::JudgeCaps(const JobSpec& spec, const QueueRecord& queue, con
 
 ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const Entry& entry) {
   if (!IsWellFormed(spec)) return Refused(JobId(), OutcomeCode::kInvalidArgument);
-  const auto known = dedups_.find({queue->id, std::string(spec.dedup_key)});
-  if (known != dedups_.end() && known->second.expires != LogTime::Never() &&
-      known->second.job < queue->keys_from) {
-    dedups_.erase(known);
-  }
   CollectPurgedOwner(spec, queue->id, entry.batch);
   const Job* replaced = nullptr;
-  if (const auto repeat = Repeat(spec, queue->id, entry.batch, &replaced)) return *repeat;
+  if (const auto repeat = Repeat(spec, *queue, entry.batch, &replaced)) return *repeat;
   const OutcomeCode room = JudgeCaps(spec, *queue, replaced, entry.caps);
   if (room != OutcomeCode::kOk) return Refused(JobId(), room);
   Job job;
@@ -131,20 +126,7 @@ const Job& Oracle::AddJob(JobId id, const JobSpec& spec, const Job* replaced, Qu
     MakeReadyOrDelayed(&job, spec.delay);
   }
   ++queue->total_enqueued;
-  if (spec.dedup_key.empty()) return job;
-  const auto dedup_key = std::pair(queue->id, std::string(spec.dedup_key));
-  if (dedups_.contains(dedup_key) && dedups_[dedup_key].expires == LogTime::Never()) {
-    SpendKey(Find(dedups_[dedup_key].job));
-  }
-  dedups_.erase(dedup_key);
-  if (spec.dedup_scope == DedupScope::kWindow) {
-    dedups_[dedup_key] = {
-        queue->id, dedup_key.second, job.id,
-        now_ + (spec.dedup_window > none ? spec.dedup_window : options.dedup_window)};
-  } else if (!spec.buried) {
-    job.key_scope = spec.dedup_scope;
-    dedups_[dedup_key] = {queue->id, dedup_key.second, job.id, LogTime::Never()};
-  }
+  if (!spec.dedup_key.empty()) TakeKey(spec, *queue, &job);
   return job;
 }
 

@@ -65,44 +65,6 @@ void Oracle::Credit(const Job& job) {
            queue);
 }
 
-void Oracle::FreeKey(Job* job) {
-  if (std::exchange(job->key_scope, DedupScope::kWindow) == DedupScope::kWindow) return;
-  std::erase_if(dedups_, [job](const auto& entry) { return entry.second.job == job->id; });
-}
-
-void Oracle::SpendKey(Job* job) {
-  if (job->key_scope == DedupScope::kWaiting) FreeKey(job);
-}
-
-std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, QueueId queue, BatchId batch,
-                                          const Job** replaced) {
-  const auto key = std::pair(queue, std::string(spec.dedup_key));
-  if (!dedups_.contains(key) || dedups_[key].expires <= now_) return std::nullopt;
-  ItemOutcome item;
-  item.job = dedups_[key].job;
-  item.deduplicated = true;
-  const bool replaces = spec.on_repeat == OnRepeat::kReplace;
-  const bool needs_job = replaces || spec.keep_seconds != 0 || IsStrict(batch);
-  if (dedups_[key].expires != LogTime::Never() && !needs_job) return item;
-  Job* const earlier = Refreshed(item.job);
-  if (!dedups_.contains(key)) return std::nullopt;
-  if (earlier == nullptr) return item;
-  if (earlier->state == JobState::kReserved && earlier->key_scope == DedupScope::kWaiting) {
-    return std::nullopt;
-  }
-  item.state = earlier->state;
-  item.state_known = true;
-  if (!replaces || !earlier->kin.empty() ||
-      (item.state != JobState::kReady && item.state != JobState::kDelayed)) {
-    item = JoinBatch(batch, item);
-    if (item.code != OutcomeCode::kOk) return item;
-    if (earlier->keep_seconds < spec.keep_seconds) earlier->keep_seconds = spec.keep_seconds;
-    return item;
-  }
-  *replaced = earlier;
-  return std::nullopt;
-}
-
 JobId Oracle::Scoped(JobId id) {
   const Job* const job = FindJob(id);
   return job != nullptr && IsInScope(QueueOf(*job)->name, scope_) ? id : JobId();

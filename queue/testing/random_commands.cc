@@ -96,6 +96,8 @@ class Generator {
     // Every second run of 16 seeds has workflows. Their jobs travel.
     has_workflows_ = seed % 32 >= 16;
     travels_ = travels_ || has_workflows_;
+    // The half whose requests always find room goes on to level 8.
+    has_level8_ = requests_max_ > 30;
   }
 
   CommandStream Run(size_t length) {
@@ -118,6 +120,10 @@ class Generator {
         level6_ = true;
       }
       if (i == level7_at) RaiseToLevel7();
+      if (i == level7_at + length / 20 && has_level8_) {
+        Emit({{}, RaiseLevelCommand{FeatureLevel(8)}});
+        level8_ = true;
+      }
       CommandBody body = UsesRecords() ? history_.AddedTo(Body()) : Body();
       if (UsesPush()) push_.AddTo(&body);
       if (UsesWorkflows()) workflows_.AddTo(&body);
@@ -475,6 +481,9 @@ class Generator {
     spec->dedup_key = Intern("k" + std::to_string(prng_.Below(prng_.Chance(1, 2) ? 7 : 200)));
     spec->dedup_scope = static_cast<DedupScope>(prng_.Below(3));
     spec->on_repeat = static_cast<OnRepeat>(prng_.Below(2));
+    if (!level8_ || prng_.Chance(1, 2)) return;
+    spec->dedup_scope = DedupScope::kNaming;
+    if (prng_.Chance(1, 2)) spec->dedup_window = Ticks(5);
   }
   CommandBody ScheduleCommand() {
     const std::string_view queue = QueueName();
@@ -702,6 +711,8 @@ class Generator {
   bool upgraded_ = false;  // to feature level 5
   bool level6_ = false;
   bool level7_ = false;
+  bool has_level8_ = false;
+  bool level8_ = false;
   LogDuration linger_;
   uint64_t sessions_max_ = 1;
   uint64_t requests_max_ = 1;

@@ -250,7 +250,7 @@ void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResu
   const Outcome& outcome = result.outcome;
   const std::optional<Failure> failure = WholeFailure(result, message.jobs);
   if (!failure.has_value() && !outcome.replayed && !message.has_batch && outcome.warnings.empty() &&
-      std::ranges::all_of(outcome.items, IsPlainNewJob)) {
+      message.warnings == nullptr && std::ranges::all_of(outcome.items, IsPlainNewJob)) {
     return AppendPlainAcknowledgement(message.sequence, outcome, out);
   }
   StackArena arena;
@@ -262,6 +262,7 @@ void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResu
     FillEnqueueResults(outcome, acknowledgement->mutable_results());
     acknowledgement->set_replayed(outcome.replayed);
     FillWarnings(outcome.warnings, acknowledgement->mutable_warnings());
+    if (message.warnings != nullptr) message.warnings->Report(acknowledgement->mutable_warnings());
     if (message.has_batch) acknowledgement->set_batch_state(BatchStateAfter(outcome));
   }
   AppendMessageField(v1::EnqueueStreamResponse::kAcknowledgementsFieldNumber, *acknowledgement,

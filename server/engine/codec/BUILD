@@ -17,6 +17,7 @@ holdfast_package(
     test_deps = [
         "//queue/testing",
         "//server/engine/testing:golden_level7",
+        "//server/engine/testing:golden_level8",
         "//server/engine/testing:random_values",
     ],
     test_options = {

@@ -1,7 +1,7 @@
 // The stored bytes of fixed values, against testdata/golden_v<level>.txt: lines of a name and hex.
 // Those bytes are in people's logs and stores. A line never changes; a new version of something
 // adds lines to the file of its feature level (FORMAT.md, "Changing the format"). The values of
-// level 7 are in testing/golden_level7.h.
+// levels 7 and 8 are in testing/golden_level*.h.
 //
 // With HOLDFAST_WRITE_GOLDEN=DIRECTORY the test writes what it made there.
 
@@ -26,6 +26,7 @@
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/testing/golden_level7.h"
+#include "server/engine/testing/golden_level8.h"
 
 namespace holdfast {
 namespace {
@@ -671,7 +672,7 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
   for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands,
                           &Level6, &GroupCommands, &HistoryLines, &SeriesLines,
-                          &RevisionAndLateCommands, &GoldenLevel7Commands}) {
+                          &RevisionAndLateCommands, &GoldenLevel7Commands, &GoldenLevel8Commands}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
@@ -679,6 +680,8 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   for (const auto& [name, bytes] : RevisionAndLateRows()) made[FeatureLevel(6)][name] = Hex(bytes);
   for (const auto& [name, bytes] : GoldenLevel7Rows(GoldenJob()))
     made[FeatureLevel(7)][name] = Hex(bytes);
+  for (const auto& [name, bytes] : GoldenLevel8Rows(GoldenJob()))
+    made[FeatureLevel(8)][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxRows()) made[kLevelOfOutbox][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxCommands()) {
     made[name.starts_with("command.") ? LevelOf(bytes) : kLevelOfOutbox][name] = Hex(bytes);
@@ -707,6 +710,16 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
        level = FeatureLevel(level.value() + 1)) {
     EXPECT_EQ(made[level], ReadLines(FileOf(level))) << "level " << level.value();
   }
+}
+
+TEST(Golden, KeysWithoutAScopeGetTheScopeWindowBelowLevel8) {
+  GoldenLines commands = GoldenKeyCommands(DedupScope::kNaming);
+  for (auto& [name, bytes] : commands) {
+    FitToLevel(FeatureLevel(8), &bytes);
+    EXPECT_EQ(LevelOf(bytes), FeatureLevel(8)) << name;
+    FitToLevel(FeatureLevel(7), &bytes);
+  }
+  EXPECT_EQ(commands, GoldenKeyCommands(DedupScope::kWindow));
 }
 
 }  // namespace

@@ -30,8 +30,7 @@ enum MoreJobFlag : uint8_t {
   kHasDedupWindow = 1,
   kBeginsBuried = 2,
   kHasPast = 4,
-  kUniqueWhileWaiting = 8,
-  kUniqueUntilDone = 16,
+  kScopeUnit = 8,  // two bits: the DedupScope
   kReplacesEarlier = 32,
   kHasKeep = 64,
   kHasMaxDelay = 128,
@@ -47,8 +46,7 @@ uint8_t MoreFlagsOf(const JobSpec& spec) {
   return static_cast<uint8_t>((spec.dedup_window == LogDuration() ? 0 : kHasDedupWindow) |
                               (spec.buried ? kBeginsBuried : 0) |
                               (spec.past.has_value() ? kHasPast : 0) |
-                              (spec.dedup_scope == DedupScope::kWaiting ? kUniqueWhileWaiting : 0) |
-                              (spec.dedup_scope == DedupScope::kDone ? kUniqueUntilDone : 0) |
+                              (static_cast<int>(spec.dedup_scope) * kScopeUnit) |
                               (spec.on_repeat == OnRepeat::kReplace ? kReplacesEarlier : 0) |
                               (spec.keep_seconds == 0 ? 0 : kHasKeep) |
                               (spec.max_delay == LogDuration() ? 0 : kHasMaxDelay));
@@ -78,9 +76,7 @@ bool ReadMore(ByteReader* in, JobSpec* job) {
   uint8_t more = 0;
   if (!in->Fixed8(&more) || more == 0) return false;
   job->buried = (more & kBeginsBuried) != 0;
-  if ((more & kUniqueWhileWaiting) != 0 && (more & kUniqueUntilDone) != 0) return false;
-  if ((more & kUniqueWhileWaiting) != 0) job->dedup_scope = DedupScope::kWaiting;
-  if ((more & kUniqueUntilDone) != 0) job->dedup_scope = DedupScope::kDone;
+  job->dedup_scope = static_cast<DedupScope>(more / kScopeUnit % 4);
   if ((more & kReplacesEarlier) != 0) job->on_repeat = OnRepeat::kReplace;
   return ((more & kHasDedupWindow) == 0 || Read(in, &job->dedup_window)) &&
          ((more & kHasKeep) == 0 || (Read(in, &job->keep_seconds) && job->keep_seconds != 0)) &&

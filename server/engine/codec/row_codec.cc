@@ -191,7 +191,7 @@ bool ReadJob(ByteReader* in, Job* job) {
          (version < kJobRowVersion2 || ReadLosses(in, job)) &&
          (version < kJobRowVersion3 || ReadTally(in, &job->failure_records)) &&
          (version < kJobRowVersion4 ||
-          field_codec::ReadEnum(in, DedupScope::kDone, &job->key_scope)) &&
+          field_codec::ReadEnum(in, DedupScope::kNaming, &job->key_scope)) &&
          (version < kJobRowVersion5 || Read(in, &job->charged)) &&
          (version < kJobRowVersion6 || Read(in, &job->group)) &&
          (version < kJobRowVersion7 || ReadTravel(in, job)) &&
@@ -698,42 +698,6 @@ absl::StatusOr<QueueRecord> DecodeQueueRow(QueueId id, std::string_view value) {
   record.id = id;
   if (!ReadQueue(&in, &record)) return Malformed("queue", value, in, kQueueRowVersion2);
   return record;
-}
-
-std::string EncodeDedupRow(const DedupRecord& record) {
-  std::string out;
-  PutFixed8(&out, kRowVersion);
-  Put(&out, record.job);
-  Put(&out, record.expires);
-  return out;
-}
-
-absl::StatusOr<DedupRecord> DecodeDedupRow(QueueId queue, std::string_view key,
-                                           std::string_view value) {
-  ByteReader in(value);
-  DedupRecord record{queue, std::string(key), JobId(), LogTime()};
-  if (!ReadVersion(&in) || !Read(&in, &record.job) || !Read(&in, &record.expires) || !in.Done()) {
-    return Malformed("dedup", value, in);
-  }
-  return record;
-}
-
-std::string EncodeDedupIndexRow(std::string_view key) {
-  std::string out;
-  out.reserve(1 + key.size());
-  PutFixed8(&out, kRowVersion);
-  out.append(key);
-  return out;
-}
-
-absl::StatusOr<DedupRecord> DecodeDedupIndexRow(QueueId queue, SetKey place,
-                                                std::string_view value) {
-  ByteReader in(value);
-  std::string_view key;
-  if (!ReadVersion(&in) || in.remaining() == 0 || !in.Skip(in.remaining(), &key)) {
-    return Malformed("dedup index", value, in);
-  }
-  return DedupRecord{queue, std::string(key), JobId(place.id), LogTime::FromMicros(place.key)};
 }
 
 std::string EncodeSmallRow(const SmallRow& row) {

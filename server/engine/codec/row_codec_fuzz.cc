@@ -110,7 +110,9 @@ void DecodeRow(int kind, std::string_view bytes) {
     case 3:
       return Check(
           bytes, [&](std::string_view row) { return DecodeDedupIndexRow(QueueId(1), place, row); },
-          [](const DedupRecord& record) { return EncodeDedupIndexRow(record.key); });
+          [](const DedupRecord& record) {
+            return EncodeDedupIndexRow(record.key, record.window_end);
+          });
     case 4:
       return Check(bytes, DecodeAppliedRow, EncodeAppliedRow);
     case 5:

@@ -2,6 +2,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -49,10 +50,13 @@ class JobsByKey : public testing::TestWithParam<DedupScope> {
     EXPECT_EQ(node_.Await(answer).status, absl::OkStatus());
     EXPECT_EQ(answer->outcome.code, OutcomeCode::kOk);
   }
-  void MakeCold() {
+  void Restart() {
     node_.Flush();
     node_.Crash();
     node_.Start();
+  }
+  void MakeCold() {
+    Restart();
     EXPECT_EQ(node_.shard().machine().FindHotJob(job_), nullptr);
   }
 
@@ -122,7 +126,33 @@ TEST_P(JobsByKey, KeysOfADeletedQueueAreGone) {
 
 INSTANTIATE_TEST_SUITE_P(Scopes, JobsByKey,
                          testing::Values(DedupScope::kWindow, DedupScope::kWaiting,
-                                         DedupScope::kDone));
+                                         DedupScope::kDone, DedupScope::kNaming));
+
+using JobsByNamingKey = JobsByKey;
+
+TEST_P(JobsByNamingKey, TheNewestUnfinishedJobIsFound) {
+  std::vector<JobId> jobs = {job_};
+  const auto add = [&] {
+    Do(ReserveJobCommand{.job = jobs.back(), .holder = {}, .lease = {}});
+    Restart();
+    jobs.push_back(Put("k"));
+  };
+  add();
+  add();
+  // The third job gets the alias of the first, so the aliases are out of order.
+  Do(DeleteJobCommand{{job_}, ReservedJobs::kCancel});
+  jobs.erase(jobs.begin());
+  add();
+  for (; !jobs.empty(); jobs.pop_back()) {
+    EXPECT_EQ(Find("k"), jobs.back());
+    Restart();
+    EXPECT_EQ(Find("k"), jobs.back());
+    Do(DeleteJobCommand{{jobs.back()}, ReservedJobs::kCancel});
+  }
+  EXPECT_EQ(Find("k"), JobId());
+}
+
+INSTANTIATE_TEST_SUITE_P(Scopes, JobsByNamingKey, testing::Values(DedupScope::kNaming));
 
 }  // namespace
 }  // namespace holdfast

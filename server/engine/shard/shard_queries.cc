@@ -243,23 +243,25 @@ void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
 }
 
 void ShardQueries::Answer(const JobKeyQuery& query, QueryDone done) {
+  FindByKey(query, {}, std::move(done));
+}
+
+void ShardQueries::FindByKey(const JobKeyQuery& query, const Loaded& rows, QueryDone done) {
   const QueueRecord* const queue = FindVisibleQueue(*machine_, query.queue);
-  if (queue == nullptr) {
+  KeySearch search;
+  if (queue != nullptr)
+    search = KeyQueries(*machine_).Search(queue->id, query.dedup_key,
+                                          DoneFirst{query.with_finished}, TimeNow(), rows);
+  if (!search.needs.empty()) {
+    RowsRead again = [this, query](std::optional<Loaded> read, QueryDone then) {
+      FindByKey(query, std::move(read).value_or(Loaded()), std::move(then));
+    };
+    return ReadCold(std::move(search.needs), std::move(done), std::move(again));
+  }
+  if (search.job == nullptr) {
     return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
   }
-  const KeyQueries keys(*machine_);
-  if (const std::optional<DedupRecord> entry = keys.FindHotEntry(queue->id, query.dedup_key)) {
-    return FindJob(query, keys.JobOf(*entry, TimeNow()), std::move(done));
-  }
-  Needs needs;
-  needs.dedups.push_back({queue->id, query.dedup_key});
-  RowsRead answer = [this, query](std::optional<Loaded> rows, QueryDone then) {
-    // The entry is left out if it has changed meanwhile.
-    if (!rows.has_value() || rows->dedups.empty()) return Answer(query, std::move(then));
-    const JobId job = KeyQueries(*machine_).JobOf(rows->dedups.front().record, TimeNow());
-    FindJob(query, job, std::move(then));
-  };
-  ReadCold(std::move(needs), std::move(done), std::move(answer));
+  AnswerJob(query, lists_.ViewOf(*search.job, rows.groups), std::move(done));
 }
 
 void ShardQueries::AnswerJob(const JobKeyQuery& query, JobView job, QueryDone done) {

@@ -106,6 +106,8 @@ class ShardQueries {
   // Starts `query` again if the job changes while its stored row is read.
   template <class Asked>
   void FindJob(const Asked& query, JobId id, QueryDone done);
+  // Answers with the newest job that the key names. `rows`: the stored rows that were just read.
+  void FindByKey(const JobKeyQuery& query, const Loaded& rows, QueryDone done);
   // Reads stored rows without loading them. Unless that fails, `then` runs on the loop, and gets
   // what FilterLoaded makes of them.
   using RowsRead = absl::AnyInvocable<void(std::optional<Loaded>, QueryDone) &&>;

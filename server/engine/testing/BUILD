@@ -27,6 +27,18 @@ holdfast_library(
 )
 
 holdfast_library(
+    name = "golden_level8",
+    srcs = ["golden_level8.cc"],
+    hdrs = ["golden_level8.h"],
+    deps = [
+        ":golden_level7",
+        "//base:pure",
+        "//queue",
+        "//server/engine/codec",
+    ],
+)
+
+holdfast_library(
     name = "random_values",
     srcs = [
         "random_values.cc",

@@ -72,7 +72,7 @@ Job RandomValues::AnyJob(JobId id) {
   job.current_lease = Duration();
   if (prng_.Chance(1, 2)) job.losses = Number32();
   job.last_try = prng_.Chance(1, 4);
-  job.key_scope = static_cast<DedupScope>(prng_.Below(3));
+  job.key_scope = static_cast<DedupScope>(prng_.Below(4));
   if (prng_.Chance(1, 4)) job.charged = LogTime::FromMicros(Number());
   if (prng_.Chance(1, 4)) job.group = GroupId(Number());
   if (prng_.Chance(1, 4)) job.batch = BatchId(Number());
@@ -427,7 +427,7 @@ JobSpec RandomValues::Spec(std::string_view payload) {
   if (prng_.Chance(1, 8)) job.max_delay = Duration();
   // End of generated code.
   job.buried = prng_.Chance(1, 4);
-  if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(3));
+  if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(4));
   if (prng_.Chance(1, 8)) job.on_repeat = OnRepeat::kReplace;
   if (prng_.Chance(1, 4)) {
     job.past = {JobId(Number()), LogTime::FromMicros(Number()),

@@ -41,7 +41,9 @@ auto Fields(const ItemOutcome& v) {
   return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known,
                   v.is_outbox_entry, v.is_cancelled);
 }
-auto Fields(const DedupRecord& v) { return std::tie(v.queue, v.key, v.job, v.expires); }
+auto Fields(const DedupRecord& v) {
+  return std::tie(v.queue, v.key, v.job, v.expires, v.window_end);
+}
 auto Fields(const PushRow& v) { return std::tie(v.version, v.settings, v.hash); }
 auto Fields(const CatalogWrite& v) { return std::tie(v.key, v.value, v.version); }
 auto Fields(const PutScheduleCommand& v) {

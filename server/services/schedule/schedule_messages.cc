@@ -134,7 +134,9 @@ void FillScheduledJob(const ScheduleSpec& spec, v1::JobSpec* out) {
   if (job.dedup_key.empty()) return;
   out->set_dedup_key(std::string(job.dedup_key));
   if (job.dedup_window != LogDuration()) FillSpan(job.dedup_window, out->mutable_dedup_window());
-  out->set_dedup_scope(WireEnumOf<v1::DedupScope>(job.dedup_scope));
+  if (job.dedup_scope != DedupScope::kNaming) {
+    out->set_dedup_scope(WireEnumOf<v1::DedupScope>(job.dedup_scope));
+  }
   out->set_on_repeat(WireEnumOf<v1::OnRepeat>(job.on_repeat));
 }
 

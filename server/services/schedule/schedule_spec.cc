@@ -8,6 +8,7 @@
 #include "base/coding.h"
 #include "base/status_macros.h"
 #include "queue/model/queue_options.h"
+#include "server/engine/codec/naming_key_levels.h"
 #include "server/services/schedule/cron.h"
 #include "server/services/schedule/time_zones.h"
 
@@ -99,7 +100,8 @@ bool HasExtendedCron(const ScheduleSpec& spec) {
 
 std::string EncodeScheduleSpec(const ScheduleSpec& spec) {
   const JobSpec& job = spec.job;
-  std::string out;
+  const bool is_naming = job.dedup_scope == DedupScope::kNaming;
+  std::string out(is_naming ? kNamingSchedulePrefix : std::string_view());
   const bool has_extras = HasScheduleExtras(spec);
   const bool is_extended = has_extras || HasExtendedCron(spec) || !spec.payload.group.empty();
   PutFixed8(&out, is_extended ? kExtendedSpecVersion : kPlainSpecVersion);
@@ -114,7 +116,7 @@ std::string EncodeScheduleSpec(const ScheduleSpec& spec) {
   PutFixed8(&out, static_cast<uint8_t>(spec.outage.missed));
   PutFixed8(&out, static_cast<uint8_t>(spec.no_overlap));
   PutFixed8(&out, static_cast<uint8_t>(job.buried));
-  PutFixed8(&out, static_cast<uint8_t>(job.dedup_scope));
+  PutFixed8(&out, static_cast<uint8_t>(is_naming ? DedupScope::kWindow : job.dedup_scope));
   PutFixed8(&out, static_cast<uint8_t>(static_cast<int>(job.on_repeat) +
                                        (has_extras ? kScheduleHasExtras : 0)));
   if (has_extras) PutScheduleExtras(spec, &out);
@@ -123,6 +125,8 @@ std::string EncodeScheduleSpec(const ScheduleSpec& spec) {
 }
 
 absl::StatusOr<ScheduleSpec> DecodeScheduleSpec(std::string_view bytes) {
+  const bool is_naming = bytes.starts_with(kNamingSchedulePrefix);
+  if (is_naming) bytes.remove_prefix(kNamingSchedulePrefix.size());
   ByteReader reader(bytes);
   ScheduleSpec spec;
   JobSpec& job = spec.job;
@@ -151,6 +155,7 @@ absl::StatusOr<ScheduleSpec> DecodeScheduleSpec(std::string_view bytes) {
     return absl::DataLossError("the schedule's stored job has too many attributes");
   }
   job.dedup_key = spec.payload.dedup_key;
+  if (is_naming) job.dedup_scope = DedupScope::kNaming;
   job.group = spec.payload.group;
   return spec;
 }

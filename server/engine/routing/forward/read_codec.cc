@@ -32,7 +32,7 @@ constexpr uint64_t kReadDurationMicrosMax = uint64_t{1} << 50;
 
 constexpr auto LastOnWire(JobState) { return JobState::kBuried; }
 constexpr auto LastOnWire(BuriedReason) { return BuriedReason::kExpired; }
-constexpr auto LastOnWire(DedupScope) { return DedupScope::kDone; }
+constexpr auto LastOnWire(DedupScope) { return DedupScope::kNaming; }
 constexpr auto LastOnWire(Travel) { return Travel::kEnding; }
 constexpr auto LastOnWire(SetOrder) { return SetOrder::kDescending; }
 constexpr auto LastOnWire(FailureCause) { return FailureCause::kWorkerLost; }

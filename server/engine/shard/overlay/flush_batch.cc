@@ -26,8 +26,8 @@ class IndexChanges {
  public:
   explicit IndexChanges(ShardId shard) : shard_(shard) {}
 
-  void Put(const SetRef& set, SetKey place, std::string_view dedup_key) {
-    ChangesOf(set).push_back({place, dedup_key, {}, false});
+  void Put(const SetRef& set, SetKey place, std::string_view dedup_key, LogTime window_end) {
+    ChangesOf(set).push_back({place, dedup_key, window_end.micros(), false});
   }
   void Put(const SetRef& set, SetKey place, GroupId group) {
     ChangesOf(set).push_back({place, {}, group.value(), false, true});
@@ -40,7 +40,8 @@ class IndexChanges {
   void AddTo(StateBatch* batch) {
     std::string key;
     for (auto& [prefix, changes] : sets_) {
-      // The turn that one group has left may be another's now, so the delete comes first.
+      // The turn that one group has left may be another's now, and a job's key may have become an
+      // alias. So the delete comes first.
       const auto before = [](const Change& a, const Change& b) {
         return a.place != b.place ? a.place < b.place : a.is_delete && !b.is_delete;
       };
@@ -58,7 +59,8 @@ class IndexChanges {
         } else if (change.dedup_key.empty()) {
           batch->Put(Table::kIndex, key, EncodeJobIndexRow(change.place, JobId(change.member)));
         } else {
-          batch->Put(Table::kIndex, key, EncodeDedupIndexRow(change.dedup_key));
+          batch->Put(Table::kIndex, key,
+                     EncodeDedupIndexRow(change.dedup_key, LogTime::FromMicros(change.member)));
         }
       }
     }
@@ -68,7 +70,7 @@ class IndexChanges {
   struct Change {
     SetKey place;
     std::string_view dedup_key;
-    uint64_t member;  // the id of a job or a group
+    uint64_t member;  // the id of a job or a group, or the end of a key's window
     bool is_delete;
     bool is_group = false;
   };
@@ -162,9 +164,9 @@ void AddDedup(const Generation& generation, std::string_view whole_key, const Di
     index->Delete(set, dirty.start);
   }
   if (!dirty.present) return batch->Delete(Table::kMeta, key);
-  index->Put(set, dirty.place, dedup_key);
+  index->Put(set, dirty.place, dedup_key, dirty.window_end);
   const DedupRecord record = {queue, std::string(dedup_key), JobId(dirty.place.id),
-                              LogTime::FromMicros(dirty.place.key)};
+                              LogTime::FromMicros(dirty.place.key), dirty.window_end};
   batch->Put(Table::kMeta, key, EncodeDedupRow(record));
 }
 

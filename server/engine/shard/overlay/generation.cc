@@ -173,7 +173,10 @@ void Generation::DedupChanged(QueueId queue, std::string_view key, const DedupRe
   }
   DirtyDedup& dirty = slot->second;
   dirty.present = after != nullptr;
-  if (after != nullptr) dirty.place = ExpiryKeyOf(*after);
+  if (after != nullptr) {
+    dirty.place = ExpiryKeyOf(*after);
+    dirty.window_end = after->window_end;
+  }
   if (dirty.present || dirty.at_start) return;
   small_bytes_ -= kSlotBytes<Dedups::value_type> + HeapBytes(slot->first);
   dedups_.erase(slot);

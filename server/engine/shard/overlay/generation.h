@@ -61,6 +61,7 @@ struct DirtyDedup {
   bool present = false;   // there is one now, at `place`
   SetKey start;           // (expires, job id)
   SetKey place;
+  LogTime window_end;  // as in DedupRecord
 };
 
 class Generation {

@@ -1,0 +1,226 @@
+#include "queue/commands/key_owners.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
+#include "base/mutant.h"
+#include "queue/commands/commands.h"
+#include "queue/model/naming_keys.h"
+#include "queue/model/retiming.h"
+#include "queue/model/workflow.h"
+#include "queue/tables/dedup_table.h"
+
+namespace holdfast {
+namespace {
+
+using KeyEntry = DedupTable::Entry;
+using AliasedJobs = absl::InlinedVector<JobId, kAliasesMax>;
+// Returns the job if it is still in its queue, and nullptr otherwise.
+using VisitKeyJob = absl::FunctionRef<JobNode*(JobId)>;
+
+bool IsNamingEntry(const KeyEntry& entry) { return entry.window_end != LogTime(); }
+bool IsUniqueEntry(const KeyEntry& entry) {
+  return entry.expires == LogTime::Never() && !IsNamingEntry(entry);
+}
+
+bool StopsDuplicates(const KeyEntry& entry, const QueueRecord& queue, LogTime now) {
+  const bool has_window = IsNamingEntry(entry) && !MutantIs(Mutant::kNameStopsDuplicates);
+  const LogTime end = has_window ? entry.window_end : entry.expires;
+  return end > now && !IsForgottenKey(queue, entry.job, end);
+}
+
+bool RepeatReadsJob(const JobSpec& spec, const KeyEntry& entry, Joins joins) {
+  return IsUniqueEntry(entry) || spec.on_repeat == OnRepeat::kReplace || spec.keep_seconds != 0 ||
+         joins == Joins::kBatch;
+}
+
+bool ReplacesByName(const JobSpec& spec) {
+  return spec.dedup_scope == DedupScope::kNaming && spec.on_repeat == OnRepeat::kReplace;
+}
+
+bool CanBeReplaced(const JobNode* node) {
+  if (node == nullptr || IsInWorkflow(node->job)) return false;
+  if (node->job.state == JobState::kReserved) return MutantIs(Mutant::kReplaceTakesReserved);
+  return node->job.state != JobState::kBuried;
+}
+
+// Oldest first.
+AliasedJobs JobsWithAlias(const QueueState& queue, std::string_view key,
+                          const MachineParts& machine) {
+  AliasedJobs jobs;
+  for (size_t number = 0; number < kAliasesMax; ++number) {
+    const DedupTable::Item* const item = queue.dedup->Find(AliasOfKey(key, number));
+    if (item == nullptr) continue;
+    const JobNode* const node = machine.tables.jobs.Find(item->second.job);
+    if (node != nullptr && IsNamedByKey(node->job)) jobs.push_back(node->job.id);
+  }
+  std::ranges::sort(jobs);
+  return jobs;
+}
+
+// Returns the newest that is left, if any.
+JobNode* VisitAliases(const QueueState& queue, std::string_view key, const MachineParts& machine,
+                      VisitKeyJob visit) {
+  JobNode* newest = nullptr;
+  for (const JobId id : JobsWithAlias(queue, key, machine)) {
+    if (JobNode* const node = visit(id)) newest = node;
+  }
+  return newest;
+}
+
+// The owner by the key's own entry.
+KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins, LogTime now,
+                      VisitKeyJob visit) {
+  const DedupTable::Item* const item = queue.dedup->Find(spec.dedup_key);
+  if (item == nullptr) return {};
+  const KeyEntry entry = item->second;  // a visit may remove it
+  if (!StopsDuplicates(entry, queue.record, now)) {
+    return {.yields = IsNamingEntry(entry) ? visit(entry.job) : nullptr};
+  }
+  if (!RepeatReadsJob(spec, entry, joins)) return {.id = entry.job};
+  JobNode* const node = visit(entry.job);
+  // Only a defect lets a unique key outlast its job.
+  const bool may_outlast =
+      MutantIs(Mutant::kKeyKeptAfterDelete) || MutantIs(Mutant::kKeyKeptAfterPurge);
+  if (IsUniqueEntry(entry) && (node == nullptr ? !may_outlast : !HoldsKey(node->job))) return {};
+  if (node != nullptr && HoldsKeyInReserve(node->job)) return {.yields = node};
+  return {.id = entry.job,
+          .node = node,
+          .is_replaced = spec.on_repeat == OnRepeat::kReplace && CanBeReplaced(node)};
+}
+
+KeyOwner ChooseKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins,
+                        const MachineParts& machine, VisitKeyJob visit) {
+  const KeyOwner owner = OwnerOfEntry(queue, spec, joins, machine.now(), visit);
+  if (owner.is_replaced || !ReplacesByName(spec)) return owner;
+  JobNode* const last = owner.node != nullptr ? owner.node : owner.yields;
+  JobNode* const newest =
+      last != nullptr ? last : VisitAliases(queue, spec.dedup_key, machine, visit);
+  if (CanBeReplaced(newest) && !MutantIs(Mutant::kNameEndsWithWindow)) {
+    return {.id = newest->job.id, .node = newest, .is_replaced = true};
+  }
+  // A window of its own asks for at most one job in that time. A child needs its key.
+  if (spec.dedup_window != LogDuration() || (last != nullptr && IsChild(last->job)) ||
+      MutantIs(Mutant::kReplaceDropsNewest)) {
+    return owner;
+  }
+  return {.yields = last != nullptr && HoldsKey(last->job) ? last : nullptr};
+}
+
+// The entry if it is in memory. Otherwise asks for it, unless it is known not to exist.
+const KeyEntry* NeedKeyEntry(const QueueState& queue, std::string_view key,
+                             const MachineParts& machine, Needs* needs) {
+  if (const DedupTable::Item* const item = queue.dedup->Find(key)) return &item->second;
+  if (!queue.dedup->order().complete() && !machine.dedups.IsAbsent(queue.record.id, key)) {
+    needs->dedups.push_back({queue.record.id, std::string(key)});
+  }
+  return nullptr;
+}
+
+void FreeKeyInPlace(QueueState* queue, JobNode* node, MachineParts* machine) {
+  machine->lifecycle.ChangeInPlace(queue, node,
+                                   [&] { machine->lifecycle.FreeKey(queue, &node->job); });
+}
+
+}  // namespace
+
+void NeedKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins, LogTime now,
+                  const MachineParts& machine, Needs* needs) {
+  if (queue.dedup == nullptr) return;
+  if (MutantIs(Mutant::kColdKeyUnseen) && spec.dedup_scope != DedupScope::kWindow &&
+      queue.dedup->Find(spec.dedup_key) == nullptr) {
+    return;
+  }
+  const auto need_job = [&](const KeyEntry* of) {
+    if (of != nullptr && !machine.IsJobKnown(of->job)) needs->jobs.push_back(of->job);
+  };
+  const KeyEntry* const entry = NeedKeyEntry(queue, spec.dedup_key, machine, needs);
+  const bool yields =
+      entry != nullptr && IsNamingEntry(*entry) && !StopsDuplicates(*entry, queue.record, now);
+  if (yields || (entry != nullptr && RepeatReadsJob(spec, *entry, joins))) need_job(entry);
+  if (!yields && !ReplacesByName(spec)) return;
+  for (size_t number = 0; number < kAliasesMax; ++number) {
+    need_job(NeedKeyEntry(queue, AliasOfKey(spec.dedup_key, number), machine, needs));
+  }
+}
+
+KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, Joins joins, MachineParts* machine) {
+  if (queue->dedup == nullptr) return {};
+  if (!ReplacesByName(spec) && queue->dedup->Find(spec.dedup_key) == nullptr) return {};
+  const auto visit = [machine](JobId id) -> JobNode* {
+    JobNode* const node = machine->tables.jobs.Find(id);
+    if (node == nullptr || IsHidden(node->job)) return nullptr;
+    if (machine->tables.queues.FindOwner(node->job) != nullptr)
+      return machine->lifecycle.BringUpToDate(node);
+    machine->lifecycle.DeletePurged(node);
+    return nullptr;
+  };
+  const KeyOwner owner = ChooseKeyOwner(*queue, spec, joins, *machine, visit);
+  // Jobs that have ended must not use up the aliases.
+  if (owner.yields != nullptr && IsNamedByKey(owner.yields->job)) {
+    VisitAliases(*queue, spec.dedup_key, *machine, visit);
+  }
+  const DedupTable::Item* const item = queue->dedup->Find(spec.dedup_key);
+  if (item != nullptr && !IsNamingEntry(item->second) &&
+      !StopsDuplicates(item->second, queue->record, machine->now())) {
+    machine->dedups.Remove(queue, DedupTable::PlaceOf(item->second));
+  }
+  return owner;
+}
+
+KeyForecast ForecastKey(const QueueState& queue, const JobSpec& spec, const MachineParts& machine) {
+  if (spec.dedup_key.empty() || queue.dedup == nullptr) return {};
+  const auto visit = [&](JobId id) -> JobNode* {
+    JobNode* const node = machine.tables.jobs.Find(id);
+    if (node == nullptr || IsHidden(node->job) ||
+        machine.tables.queues.FindOwner(node->job) == nullptr) {
+      return nullptr;
+    }
+    const bool waits = node->job.state == JobState::kReady || node->job.state == JobState::kDelayed;
+    return waits && ExpiryOf(node->job, queue.record) <= machine.now() ? nullptr : node;
+  };
+  const KeyOwner owner = ChooseKeyOwner(queue, spec, Joins::kNoBatch, machine, visit);
+  return {.owner = owner.id,
+          .job = owner.node == nullptr ? nullptr : &owner.node->job,
+          .replaces = owner.is_replaced};
+}
+
+void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachineParts* machine) {
+  if (IsNamedByKey(node->job) && !MutantIs(Mutant::kEarlierJobLosesName)) {
+    const AliasedJobs earlier = JobsWithAlias(*queue, spec.dedup_key, *machine);
+    if (earlier.size() == kAliasesMax)
+      FreeKeyInPlace(queue, machine->tables.jobs.Find(earlier.front()), machine);
+    for (size_t number = 0; number < kAliasesMax; ++number) {
+      const std::string alias = AliasOfKey(spec.dedup_key, number);
+      if (queue->dedup->Find(alias) != nullptr) continue;
+      // The job counts as changed, so that no row of it is loaded with its former entry.
+      return machine->lifecycle.ChangeInPlace(queue, node, [&] {
+        machine->dedups.Remove(queue, KeyPlaceOf(node->job.id));
+        machine->dedups.Add(queue, alias, node->job.id, LogTime::Never());
+      });
+    }
+  }
+  FreeKeyInPlace(queue, node, machine);
+}
+
+void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine) {
+  // The window of an earlier job ends here.
+  if (const auto* old = queue->dedup == nullptr ? nullptr : queue->dedup->Find(spec.dedup_key)) {
+    machine->dedups.Remove(queue, DedupTable::PlaceOf(old->second));
+  }
+  const bool own = spec.dedup_window != LogDuration();
+  const LogTime end =
+      machine->now() + (own ? spec.dedup_window : queue->record.options.dedup_window);
+  if (spec.dedup_scope == DedupScope::kWindow) {
+    machine->dedups.Add(queue, spec.dedup_key, job.id, end);
+  } else if (HoldsKey(job)) {
+    machine->dedups.Add(queue, spec.dedup_key, job.id, LogTime::Never(),
+                        IsNamedByKey(job) ? end : LogTime());
+  }
+}
+
+}  // namespace holdfast

@@ -1,0 +1,45 @@
+// What a new job's dedup key means: the job is a duplicate, replaces another, or takes the key.
+//
+// All functions require that the job has a dedup key.
+
+#ifndef HOLDFAST_QUEUE_COMMANDS_KEY_OWNERS_H_
+#define HOLDFAST_QUEUE_COMMANDS_KEY_OWNERS_H_
+
+#include "base/types.h"
+#include "queue/machine_parts.h"
+#include "queue/model/command.h"
+#include "queue/model/job.h"
+#include "queue/paging/cold_rows.h"
+#include "queue/tables/queue_state.h"
+
+namespace holdfast {
+
+// Whether a new job may join a strict batch, which reads the job of any dedup key.
+enum class Joins : bool { kNoBatch, kBatch };
+
+// The earlier job that a dedup key stands for.
+struct KeyOwner {
+  JobId id = {};  // 0: the key is free
+  // Set if the job lives and its state matters: for a unique key, a replace, a record or a
+  // strict batch.
+  JobNode* node = nullptr;
+  bool is_replaced = false;
+  // The key is free, but this job still holds its entry.
+  JobNode* yields = nullptr;
+};
+
+// The rows that the functions below read at `now`. May take three rounds: the key's entry, its
+// aliases, and their jobs.
+void NeedKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins, LogTime now,
+                  const MachineParts& machine, Needs* needs);
+// Brings the jobs that it reads up to date, and frees a key that has ended but is not collected
+// yet.
+KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, Joins joins, MachineParts* machine);
+// Takes the key away from KeyOwner::yields.
+void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachineParts* machine);
+// Gives the key to the new job. REQUIRES: no other job holds it.
+void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_COMMANDS_KEY_OWNERS_H_

@@ -1,0 +1,37 @@
+// Dedup keys without a scope (DedupScope::kNaming), which name their unfinished jobs.
+//
+// The newest job holds the key's entry, as it would a unique key, but also while it is buried. The
+// entry stops duplicates only until its `window_end`. If the job leaves before that, a plain entry
+// stays for the rest of the window.
+//
+// When a newer job takes the key, an unfinished one gets an *alias*: an entry under one of a few
+// keys that are derived from the real one. So every job holds one entry, and can end without
+// another row being read.
+//
+// Bounds: kAliasesMax aliases for each key. For one more, the oldest job loses its name.
+// Pure.
+
+#ifndef HOLDFAST_QUEUE_MODEL_NAMING_KEYS_H_
+#define HOLDFAST_QUEUE_MODEL_NAMING_KEYS_H_
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+namespace holdfast {
+
+inline constexpr size_t kAliasesMax = 7;
+// No user's key has this byte, because it is not UTF-8.
+inline constexpr char kAliasMark = '\xfe';
+inline constexpr size_t kAliasPrefixBytes = 2;
+
+// REQUIRES: number < kAliasesMax. The numbers say nothing about the order of the jobs.
+inline std::string AliasOfKey(std::string_view key, size_t number) {
+  std::string alias = {kAliasMark, static_cast<char>(number)};
+  alias.append(key);
+  return alias;
+}
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_MODEL_NAMING_KEYS_H_

@@ -1,0 +1,73 @@
+#include "server/engine/testing/golden_level8.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/types.h"
+#include "queue/model/command.h"
+#include "queue/model/naming_keys.h"
+#include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/row_keys.h"
+
+namespace holdfast {
+
+GoldenLines GoldenKeyCommands(DedupScope scope) {
+  JobSpec spec;
+  spec.dedup_key = "order-7";
+  spec.dedup_scope = scope;
+  const std::string addressed = EncodeAddressedJob("q", spec, {}, JoinsBatch::kNo);
+  const AddressedJob job = *DecodeAddressedJob(addressed);
+  const std::string_view schedule = scope == DedupScope::kNaming ? "\x03\x08\x01" : "\x01";
+  const auto bytes = [](CommandBody body) { return EncodeCommand({{}, std::move(body)}); };
+  return {
+      {"command.enqueue_naming",
+       EncodeCommand({{}, EnqueueCommand{"mail", {job.spec}}}, {job.payload})},
+      {"command.on_success_naming",
+       bytes(EnqueueCommand{"mail", {}, BatchChange{.name = "june", .on_success = addressed}})},
+      {"command.on_end_naming",
+       bytes(EnqueueCommand{"mail", {}, BatchChange{.name = "june", .on_end = addressed}})},
+      {"command.complete_naming", bytes(CompleteCommand{.follow_ups = {job}})},
+      {"command.settle_push_naming", bytes(SettlePushCommand{.follow_ups = {job}})},
+      {"command.finish_batch_naming", bytes(FinishBatchCommand{.follow_ups = {job}})},
+      {"command.deliver_naming",
+       bytes(DeliverCommand{ShardId(2), ShardId(3), 300, {Arrival{.job = job}}})},
+      {"command.put_schedule_naming",
+       bytes(PutScheduleCommand{.queue = "mail", .name = "daily", .spec = schedule})},
+      {"command.tick_naming",
+       bytes(
+           TickCommand{.queue = "mail", .name = "daily", .job = job.spec, .payload = job.payload})},
+  };
+}
+
+GoldenLines GoldenLevel8Commands() {
+  GoldenLines lines = GoldenKeyCommands(DedupScope::kNaming);
+  lines.emplace_back("command.raise_level_to_8",
+                     EncodeCommand({{}, RaiseLevelCommand{FeatureLevel(8)}}));
+  lines.emplace_back(
+      "command.enqueue_rejecting",
+      EncodeCommand({.request = {}, .body = EnqueueCommand{"mail", {}}, .rejects = {.causes = 5}}));
+  lines.emplace_back("command.kick_jobs_dry_run",
+                     EncodeCommand({.request = {},
+                                    .body = KickJobsCommand{{JobId(35)}},
+                                    .rejects = {.causes = 64, .is_dry_run = true}}));
+  return lines;
+}
+
+GoldenLines GoldenLevel8Rows(const Job& plain) {
+  Job named = plain;
+  named.key_scope = DedupScope::kNaming;
+  const DedupRecord key = {QueueId(2), "order-7", JobId(35), LogTime::Never(),
+                           LogTime::FromMicros(1'764'000'000'000'000)};
+  return {
+      {"row.job_named", EncodeJobRow(named)},
+      {"row.dedup_naming", EncodeDedupRow(key)},
+      {"row.dedup_index_naming", EncodeDedupIndexRow(key.key, key.window_end)},
+      {"key.dedup_last_alias",
+       DedupRowKey(ShardId(3), key.queue, AliasOfKey(key.key, kAliasesMax - 1))},
+  };
+}
+
+}  // namespace holdfast
