@@ -295,6 +295,19 @@ class Features(Case):
 
         self.for_each_level("features", check, "level6")
 
+    def test_keys_name_their_jobs_from_level_8(self):
+        def check(folder, known):
+            node = self.start(folder / "node", known)
+            early, late = (FEATURES["NamingKeys"](node, name, self.receiver) for name in "ab")
+            self.assertEqual(len(set(early.fill()["jobs"])), 1)
+            with mock.patch.dict(os.environ, HOLDFAST_TOKEN=known["admin_token"]):
+                node.cli("cluster", "upgrade")
+            notes = late.fill()
+            node.restart().wait_ready()
+            late.check(notes)
+
+        self.for_each_level("features", check, "level7")
+
     def test_extended_cron_needs_level_6_and_survives_a_restore(self):
         level = DATA / "level5"
         known = json.loads((level / "features.json").read_text(encoding="utf-8"))

@@ -11,6 +11,7 @@
 
 #include "tests/sim/group_wake_probe.h"
 #include "tests/sim/group_workload.h"
+#include "tests/sim/naming_workload.h"
 #include "tests/sim/order_workload.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/rate_workload.h"
@@ -26,6 +27,7 @@ class FeatureWorkloads {
       : order_(seed + 1, around),
         series_(SeriesWorkload::Kind::kSeries, seed + (uint64_t{1} << 61), around),
         slot_(SeriesWorkload::Kind::kSlot, seed + (uint64_t{1} << 60), around),
+        naming_(seed + (uint64_t{1} << 57), around),
         group_client_(seed + (uint64_t{1} << 62), around),
         client_(~seed, std::move(around)) {}
 
@@ -34,6 +36,7 @@ class FeatureWorkloads {
     order_.Finish();
     series_.Finish();
     slot_.Finish();
+    naming_.Finish();
     rates_.Finish();
     unique_.Finish();
     ticks_.Finish();
@@ -51,6 +54,7 @@ class FeatureWorkloads {
   OrderWorkload order_;
   SeriesWorkload series_;
   SeriesWorkload slot_;
+  NamingWorkload naming_;
   PatientClient group_client_;
   PatientClient client_;
   RateWorkload rates_{&client_};

@@ -91,6 +91,15 @@ class ApplyTest(ApplyCase):
         self.assertEqual(json.loads(first[1])["schedule"] | {"queue": "b"},
                          json.loads(second[1])["schedule"])
 
+    def test_a_schedule_keeps_a_key_without_a_scope(self) -> None:
+        self.start()
+        for scope in ({}, {"dedup-scope": "window"}):
+            queues = {"a": scheduled("s", **{"dedup-key": "k"}, **scope)}
+            self.apply(queues)
+            self.assert_matches(queues)
+            self.assertEqual(self.exported()["a"]["schedules"]["s"].get("dedup-scope"),
+                             scope.get("dedup-scope"))
+
     def test_export_has_the_settings_of_an_sqs_queue(self) -> None:
         self.start(listen_sqs=ANY_PORT)
         wanted = {"FifoQueue": "true", "DelaySeconds": "5", "MessageRetentionPeriod": "600"}
@@ -193,7 +202,7 @@ class ApplyTest(ApplyCase):
             self.assertRegex(self.apply({"a": {}, "b": newer}, code=1).stderr,
                              r"yaml:\d: the change needs feature level 6")
         self.assertEqual(self.exported(), {})
-        older = {"a": {"max-rate": "1/s", "schedules": {"s": {"every": "366d"}}}}
+        older = {"a": {"max-rate": "1/s", "schedules": {"s": {"every": "366d", "dedup-key": "k"}}}}
         self.apply(older)
         self.assert_matches(older)
 

@@ -72,7 +72,8 @@ class Keys(HistoryContract):
         self.assertEqual(self.find().id, lease.job_id)
         self.settle("Bury", lease)
         self.assert_unknown()
-        (job_id,) = self.enqueue(dedup_key="k", dedup_window=span(0.000001))
+        (job_id,) = self.enqueue(dedup_key="k", dedup_window=span(0.000001),
+                                 dedup_scope=v1.DEDUP_SCOPE_WINDOW)
         self.eventually(lambda: not self.found_id())
         self.assert_unknown()
         self.assertEqual(self.peek(job_id).state, v1.JOB_STATE_READY)
@@ -80,7 +81,31 @@ class Keys(HistoryContract):
         self.call("PurgeQueue", queue=self.queue)
         self.assert_unknown()
 
-    @promise("JobKey", "can outlast its job, and then names the job's record")
+    @promise("DEDUP_SCOPE_UNSPECIFIED", "names its newest unfinished job also after")
+    def test_a_key_without_a_scope_outlasts_its_window(self) -> None:
+        self.key["dedup_key"] = key = "k" * 255
+        self.set_queue(dedup_window=span(0.000001))
+        (buried,) = self.enqueue(dedup_key=key, buried=True)
+        self.eventually(lambda: self.enqueue(dedup_key=key, delay=KEEP) != [buried])
+        (newest,) = self.enqueue(dedup_key=key, on_repeat=v1.ON_REPEAT_REPLACE)
+        for job_id in (newest, buried):
+            self.assertEqual(self.find().id, job_id)
+            self.assertEqual(self.cancel(), v1.JobResult(job_id=job_id))
+        self.assert_unknown()
+
+    @promise("DEDUP_SCOPE_UNSPECIFIED", "adds a job if it finds none to replace")
+    def test_a_late_replace_keeps_the_newest_data(self) -> None:
+        spec = {"dedup_key": "k", "on_repeat": v1.ON_REPEAT_REPLACE}
+        running = self.lease(**spec).job_id
+        done = self.finish(b"result", keep_finished=KEEP, **spec)
+        self.assertEqual((self.find().id, self.find("WaitForJob").id), (running, done))
+        self.assertEqual(self.enqueue(dedup_key="k"), [done])
+        self.assertEqual(self.enqueue(dedup_scope=v1.DEDUP_SCOPE_WINDOW, **spec), [done])
+        self.assertEqual(self.enqueue(dedup_window=KEEP, **spec), [done])
+        self.enqueue(b"last", **spec)
+        self.assertEqual(self.find().body, b"last")
+
+    @promise("JobKey", "then names the last job's record")
     @promise("PeekRequest.with_finished", "With job_id or key.")
     def test_a_window_names_the_record_until_a_purge_forgets_it(self) -> None:
         value = bytes(100_000)

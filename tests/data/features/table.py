@@ -3,6 +3,7 @@
 from tests.data.features import (
     groups,
     history,
+    keys,
     limits,
     overrides,
     protocols,
@@ -23,7 +24,7 @@ FEATURES: dict[str, type[Feature]] = {feature.__name__: feature for feature in (
     requests.LargeRequests, requests.QueueTurns, ties.FailedMembers, ties.FollowUpLists,
     ties.StrictBatches, ties.WaitingCancels, limits.Limits, yielding.Yielding, requests.Slots,
     overrides.GroupOverrides, protocols.EarlierHandles, protocols.Retiming, pushes.PushOptions,
-    steps.Workflows, workflows.OrderedLetters)}
+    steps.Workflows, workflows.OrderedLetters, keys.NamingKeys)}
 
 # Unfinished work that level 6 can store too.
 BACKLOG = ("Batches", "DeadLetters", "FailedMembers", "FollowUps", "LargeRequests")
