@@ -15,6 +15,7 @@ holdfast_package(
         "//proto/holdfast/backup/v1:backup",
         "//proto/holdfast/manage/v1:manage",
         "//proto/holdfast/push/v1:push",
+        "//proto/holdfast/schedule/v1:schedule",
         "//proto/holdfast/v1",
         "//queue",
         "//server/api",

@@ -364,6 +364,7 @@ absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context
   RETURN_IF_ERROR(CheckChosenQueues(arguments, &catalog));
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path, arguments.access));
   WarnIfNoCut(reader.header());
+  context->NeverRejectWarnings();  // it copies what was there, and must not stop halfway
   PushRestorer pushes(&context->client(), arguments.pushes());
   QueueRestorer restorer(
       &context->client(), &catalog, &pushes, reader.header().cluster_id(),
@@ -375,6 +376,9 @@ absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context
   const QueueRestorer::Counts& counts = restorer.counts();
   WarnOfLosses(counts);
   WarnOfPushLosses(counts, pushes);
+  for (const std::string& line : restorer.omissions().Describe(&context->client())) {
+    WarnOfBackup(line);
+  }
   for (const std::string& name : arguments.queues) {
     if (catalog.FinishedIn(name) == 0) continue;
     WarnOfBackup(

@@ -48,6 +48,9 @@ v1::UpdateQueueRequest OptionsRequest(const QueueRecord& record) {
   request.mutable_update_mask()->add_paths("*");
   request.mutable_queue()->set_name(record.name);
   FillQueueOptions(record.options, request.mutable_queue());
+  // A backoff that is present, even as 0, counts as intended and gets no warning.
+  if (record.options.retry.max_attempts > 1)
+    request.mutable_queue()->mutable_retry_policy()->mutable_backoff_min();
   return request;
 }
 
@@ -151,6 +154,9 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   ASSIGN_OR_RETURN(const bool exists, OpenTarget(queue.name));
   Target& target = targets_[queue.name];
   shard_targets_[queue.id] = &target;
+  if (!exists || LogTimeOf(target.queue.create_time(), wall_shift_) != queue.created) {
+    omissions_.NoteLostQueue(queue);
+  }
   if (has_overrides) RETURN_IF_ERROR(FindOverriddenGroups(&target));
   // Producers recreate a deleted queue at once, but without its options.
   const bool is_blank = !exists || HasDefaultOptions(target.queue);
@@ -163,6 +169,11 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (queue.has_options && is_blank) {
     ASSIGN_OR_RETURN(target.queue, client_->Call(&JobStub::UpdateQueue, OptionsRequest(queue)));
   }
+  return absl::OkStatus();
+}
+
+absl::Status QueueRestorer::OnSchedule(const ScheduleKey& key) {
+  if (names_.contains(key.queue)) omissions_.NoteSchedule(key);
   return absl::OkStatus();
 }
 
@@ -387,6 +398,7 @@ absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Targ
   *target->request.add_jobs() = std::move(spec);
   const Provenance provenance = ProvenanceOfSaved(view);
   losses.origin = provenance.origin.has_value() || provenance.ended_batch.has_value();
+  losses.key = !view.dedup_key.empty();
   target->losses.push_back(losses);
   largest_unsent_bytes_ = std::max(unsent_jobs_ == 0 ? 0 : largest_unsent_bytes_, payload.size());
   ++unsent_jobs_;
@@ -414,6 +426,7 @@ absl::Status QueueRestorer::Send(Target* target) {
     } else {
       ++counts_.restored;
       if (losses[i].origin) ++counts_.origins_lost;
+      if (losses[i].key) omissions_.NoteJobWithoutItsKey(request.queue());
       if (losses[i].steps) ++counts_.restarted_roots;
       if (losses[i].letter) ++counts_.letters_buried;
       if (batch != nullptr) batch->NoteAdded();

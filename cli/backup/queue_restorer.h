@@ -39,6 +39,7 @@
 #include "absl/time/time.h"
 #include "base/types.h"
 #include "cli/backup/push_restorer.h"
+#include "cli/backup/restore_omissions.h"
 #include "cli/backup/restored_batch.h"
 #include "client/client.h"
 #include "queue/model/batch_record.h"
@@ -94,6 +95,7 @@ class QueueRestorer final : public BackupVisitor {
         roots_(roots) {}
 
   absl::Status OnQueue(const QueueRecord& queue) override;
+  absl::Status OnSchedule(const ScheduleKey& key) override;
   absl::Status OnBatch(BatchId id, const BatchRow& row) override;
   absl::Status OnGroup(const GroupRecord& group) override;
   absl::Status OnJob(const Job& stored, const QueueRecord* queue) override;
@@ -104,12 +106,14 @@ class QueueRestorer final : public BackupVisitor {
   absl::Status Finish();
 
   const Counts& counts() const { return counts_; }
+  const RestoreOmissions& omissions() const { return omissions_; }
 
  private:
   struct Losses {
     bool origin = false;
     bool letter = false;
     bool steps = false;
+    bool key = false;
   };
   struct Target {
     v1::Queue queue;  // as the running cluster has it
@@ -179,6 +183,7 @@ class QueueRestorer final : public BackupVisitor {
   const std::set<std::string> names_;
   const RestoredRoots roots_;
   Counts counts_;
+  RestoreOmissions omissions_;
   std::map<std::string, Target> targets_;
   std::deque<RestoredBatch> batches_;
   std::map<JobId, SavedOutboxEntry> outbox_entries_;

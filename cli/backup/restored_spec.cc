@@ -50,7 +50,8 @@ v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload) {
   if (job.dedup_key.empty()) return spec;
   spec.set_dedup_key(std::string(job.dedup_key));
   if (job.on_repeat == OnRepeat::kReplace) spec.set_on_repeat(v1::ON_REPEAT_REPLACE);
-  if (job.dedup_scope != DedupScope::kWindow) {
+  if (job.dedup_scope == DedupScope::kWindow) spec.set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
+  if (job.dedup_scope == DedupScope::kDone || job.dedup_scope == DedupScope::kWaiting) {
     spec.set_dedup_scope(job.dedup_scope == DedupScope::kDone ? v1::DEDUP_SCOPE_DONE
                                                               : v1::DEDUP_SCOPE_WAITING);
   } else if (job.dedup_window != LogDuration()) {
@@ -62,7 +63,7 @@ v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload) {
 void SetRestoreKey(std::string_view cluster_id, std::string_view name, v1::JobSpec* spec) {
   spec->set_dedup_key(absl::StrCat("backup:", std::string(cluster_id), ":", std::string(name)));
   *spec->mutable_dedup_window() = ToProto(SpanOf(kDedupWindowMax));
-  spec->clear_dedup_scope();
+  spec->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
   spec->clear_on_repeat();
 }
 

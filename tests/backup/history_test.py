@@ -85,6 +85,23 @@ class History(unittest.TestCase):
         counts = new.call("GetQueue", name="mail").counts
         self.assertEqual((counts.ready, counts.buried, counts.finished), (1, 0, 0))
 
+    def test_restore_by_queue_names_the_schedules_and_keys_that_it_leaves_out(self):
+        lab = self.lab
+        old = lab.start("old", "--shards", "2").wait_ready()
+        new = lab.start("new", "--shards", "1").wait_ready()
+        gone, *_ = old.enqueue("mail", {"dedup_key": "a"}, {"dedup_key": "b"}, {})
+        old.call("DeleteJobs", job_ids=[gone])
+        old.enqueue("plain", {})
+        for server, name in ((old, "daily"), (old, "kept"), (old, "weekly"), (new, "kept")):
+            lab.run("schedule", "set", name, "--queue", "mail", "--every", "7d",
+                    "--endpoint", server.address)
+        lab.back_up(old, "backup")
+        restore = ("backup", "restore", "backup", "--endpoint")
+        self.assertEqual(lab.run(*restore, old.address, "--queue", "mail")[1], "")
+        self.assertEqual(lab.run(*restore, new.address, "--queue", "plain")[1], "")
+        self.assertRegex(lab.run(*restore, new.address, "--queue", "mail")[1],
+                         r"\(schedules: daily, weekly\)\n.*\(keys: 2\)\n.*by key.*\(jobs: 1\)")
+
     def test_forced_recovery_keeps_records(self):
         survivor, lost = self.lab.cluster(2, "--shards", "2")
         expected = self.fill(survivor)

@@ -31,7 +31,8 @@ class BackupVisitor {
   // Also for the outbox's lanes (queue/tables/outbox.h), whose jobs are outbox entries, and for
   // histories (queue/model/history.h), whose jobs are finished.
   virtual absl::Status OnQueue(const QueueRecord&) { return absl::OkStatus(); }
-  // These three rows also go to OnOtherRow.
+  // These four rows also go to OnOtherRow.
+  virtual absl::Status OnSchedule(const ScheduleKey&) { return absl::OkStatus(); }
   virtual absl::Status OnChannel(const ChannelRow&) { return absl::OkStatus(); }
   virtual absl::Status OnBatch(BatchId, const BatchRow&) { return absl::OkStatus(); }
   virtual absl::Status OnGroup(const GroupRecord&) { return absl::OkStatus(); }

@@ -119,6 +119,10 @@ absl::Status ShardAudit::Add(Table table, std::string_view key, std::string_view
       if (kind == static_cast<uint8_t>(MetaKind::kGroup)) RETURN_IF_ERROR(AddGroup(key, value));
       if (kind == static_cast<uint8_t>(MetaKind::kGroupByName)) groups_.AddIdRow(key, value);
       if (kind == static_cast<uint8_t>(MetaKind::kStep)) RETURN_IF_ERROR(steps_.AddRow(key, value));
+      if (kind == static_cast<uint8_t>(MetaKind::kSchedule)) {
+        ASSIGN_OR_RETURN(const SmallRowKey parsed, ParseSmallRowKey(shard_, key));
+        RETURN_IF_ERROR(visitor_->OnSchedule(std::get<ScheduleKey>(parsed)));
+      }
       if (IsTravelRow(static_cast<MetaKind>(kind))) RETURN_IF_ERROR(AddTravelRow(key, value));
       break;
     case Table::kJob:
