@@ -32,9 +32,9 @@ void AskForWarning(Engine* engine, const rpc::Call* call, Query query, QueryDone
   // In one task, so that the timeout cannot end the call and its confined engine during Ask.
   loop->Post([engine, loop, read, timeout, query = std::move(query)] {
     loop->RunAt(loop->MonotonicMicros() + absl::ToInt64Microseconds(timeout),
-                [read] { read->End(QueryResult()); });
+                [read] { read->End(FailedQuery(absl::UnavailableError("timed out"))); });
     engine->Ask(query, [read](QueryResult result) {
-      read->End(result.status.ok() ? std::move(result) : QueryResult());
+      read->End(result.status.ok() ? std::move(result) : FailedQuery(result.status));
     });
   });
 }

@@ -13,7 +13,7 @@ namespace holdfast {
 
 inline constexpr absl::Duration kWarningReadTimeout = absl::Seconds(1);
 
-// Calls `done` once, on any thread. After an error or the timeout, the result is empty.
+// Calls `done` once, on any thread. After an error or the timeout, the result has only a status.
 void AskForWarning(Engine* engine, const rpc::Call* call, Query query, QueryDone done,
                    absl::Duration timeout = kWarningReadTimeout);
 

@@ -28,8 +28,24 @@ constexpr uint32_t kReviewedFields =
 constexpr uint32_t kReviewedRowsMax = 1000;
 // For each kind of thing. A rejection's message must fit into a gRPC trailer.
 constexpr size_t kDeletedNamesBytesMax = 300;
-// A deletion is final, so a client that rejects its warning waits out an election.
-constexpr absl::Duration kStrictDeleteReadTimeout = absl::Seconds(5);
+// Long enough for an election.
+constexpr absl::Duration kStrictReviewTimeout = absl::Seconds(5);
+
+// Reads from the shard that the call will change. If the client rejects warnings, an unchecked
+// change must not go ahead, so a failed read ends the call instead of reaching `done`.
+void ReadForReview(const ChangeReview& review, Query query, QueryDone done) {
+  rpc::Call* const call = review.call;
+  if (call->Metadata(kRejectWarningsHeader).empty()) {
+    return AskForWarning(review.engine, call, std::move(query), std::move(done));
+  }
+  auto insist = [call, done = std::move(done)](QueryResult read) mutable {
+    if (read.status.ok()) return std::move(done)(std::move(read));
+    const absl::Status why = absl::UnavailableError(absl::StrCat(
+        "could not check the change for warnings (", read.status.message(), "); nothing was done"));
+    call->Finish(FailureOf(why).ToGrpc());
+  };
+  AskForWarning(review.engine, call, std::move(query), std::move(insist), kStrictReviewTimeout);
+}
 
 void EndReview(const ChangeReview& review, std::string_view queue, const SettingWarnings& found) {
   CallWarnings warnings(review.call);
@@ -58,7 +74,7 @@ void ReviewOverrides(const std::string& queue, const QueueOptions& after, Settin
     }
     EndReview(review, queue, found);
   };
-  AskForWarning(review.engine, review.call,
+  ReadForReview(review,
                 GroupListQuery{.queue = queue, .limit = kReviewedRowsMax, .only_overridden = true},
                 std::move(judge));
 }
@@ -78,11 +94,9 @@ class DeletionReview : public std::enable_shared_from_this<DeletionReview> {
   };
 
   void Read(Query query, void (DeletionReview::*next)(const QueryResult&)) {
-    const bool is_strict = CallWarnings(review_.call).Rejects(kWarnQueueDeleteRemovesMore);
-    AskForWarning(
-        review_.engine, review_.call, std::move(query),
-        [self = shared_from_this(), next](const QueryResult& read) { (*self.*next)(read); },
-        is_strict ? kStrictDeleteReadTimeout : kWarningReadTimeout);
+    ReadForReview(
+        review_, std::move(query),
+        [self = shared_from_this(), next](const QueryResult& read) { (*self.*next)(read); });
   }
 
   void OnQueue(const QueryResult& read) {
@@ -174,15 +188,14 @@ void ReviewQueueUpdate(const v1::UpdateQueueRequest* request, const PutQueueOpti
     }
     EndReview(review, put.queue, found);
   };
-  AskForWarning(review.engine, review.call, QueueQuery{.queue = request->queue().name()}, judge);
+  ReadForReview(review, QueueQuery{.queue = request->queue().name()}, judge);
 }
 
 void ReviewDefaultRetry(const v1::RetryPolicy* policy, const ChangeReview& review) {
   if (!OmitsBackoff(*policy)) return review.proceed(CallWarnings());
-  AskForWarning(review.engine, review.call, TotalsQuery(),
-                [policy, review](const QueryResult& read) {
-                  EndReview(review, "", RetryWarnings(*policy, read.default_retry));
-                });
+  ReadForReview(review, TotalsQuery(), [policy, review](const QueryResult& read) {
+    EndReview(review, "", RetryWarnings(*policy, read.default_retry));
+  });
 }
 
 void ReviewGroupUpdate(const UpdateGroupCommand& update, const ChangeReview& review) {
@@ -195,7 +208,7 @@ void ReviewGroupUpdate(const UpdateGroupCommand& update, const ChangeReview& rev
     EndReview(review, update.queue,
               GroupLimitWarnings(read.queues.front().options, update.group, update.overrides));
   };
-  AskForWarning(review.engine, review.call, QueueQuery{.queue = std::string(update.queue)}, judge);
+  ReadForReview(review, QueueQuery{.queue = std::string(update.queue)}, judge);
 }
 
 void ReviewQueueResume(const std::string& queue, const ChangeReview& review) {
