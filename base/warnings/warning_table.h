@@ -30,6 +30,11 @@ inline constexpr WarningKind kWarnFollowUpDropped = {
     "A follow-up has the dedup key of the job that added it, so it was dropped as a "
     "duplicate, and the chain ends here. Give each follow-up a new key, or use the "
     "dedup scope done."};
+inline constexpr WarningKind kWarnDuplicateOfCancelledJob = {
+    "duplicate_of_cancelled_job", "0.4.0", true, false,
+    "The job was dropped as a duplicate of a cancelled job, whose dedup key stays "
+    "taken until its window ends. Neither job will run. To reschedule a job, enqueue "
+    "it with on_repeat replace, or use the dedup scope done."};
 inline constexpr WarningKind kWarnJobRefused = {
     "job_refused", "0.4.0", false, true,
     "The queue has no room for at least one job. Without warnings=error, the HTTP "
@@ -189,6 +194,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDelayedJobOvertaken,
     &kWarnBatchSkipsDuplicate,
     &kWarnFollowUpDropped,
+    &kWarnDuplicateOfCancelledJob,
     &kWarnJobRefused,
     &kWarnBatchStaysFailed,
     &kWarnCancelBreaksOrder,

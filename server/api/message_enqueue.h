@@ -14,6 +14,7 @@
 
 #include "proto/holdfast/v1/enqueue.pb.h"
 #include "queue/model/outcome.h"
+#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
@@ -45,6 +46,7 @@ struct AcknowledgedMessage {
   uint64_t sequence = 0;
   size_t jobs = 0;
   bool has_batch = false;
+  const CallWarnings* warnings = nullptr;  // besides those of the outcome
 };
 // Appends the message's acknowledgement to the encoded EnqueueStreamResponse in `out`.
 void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResult& result,

@@ -34,6 +34,13 @@ export const WARNING_KINDS = {
       "duplicate, and the chain ends here. Give each follow-up a new key, or use the " +
       "dedup scope done.",
   },
+  duplicate_of_cancelled_job: {
+    fromServer: true,
+    rejectable: false,
+    text: "The job was dropped as a duplicate of a cancelled job, whose dedup key stays " +
+      "taken until its window ends. Neither job will run. To reschedule a job, enqueue " +
+      "it with on_repeat replace, or use the dedup scope done.",
+  },
   job_refused: {
     fromServer: false,
     rejectable: true,

@@ -32,6 +32,11 @@ WARNING_KINDS = {
         "A follow-up has the dedup key of the job that added it, so it was dropped as a "
         "duplicate, and the chain ends here. Give each follow-up a new key, or use the "
         "dedup scope done."),
+    "duplicate_of_cancelled_job": WarningKind(
+        True, False,
+        "The job was dropped as a duplicate of a cancelled job, whose dedup key stays "
+        "taken until its window ends. Neither job will run. To reschedule a job, enqueue "
+        "it with on_repeat replace, or use the dedup scope done."),
     "job_refused": WarningKind(
         False, True,
         "The queue has no room for at least one job. Without warnings=error, the HTTP "

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/warnings/warning_table.h"
 #include "server/api/message_enqueue.h"
 #include "server/api/message_fault.h"
 #include "server/api/request_gate.h"
@@ -150,15 +151,25 @@ bool EnqueueStreamCall::Take(const rpc::Received& received) {
   command->Reject(rejects_);
   environment_.engine->Enqueue(
       request->queue(), *std::move(command),
-      [this, message](const ExecuteResult& result) {
-        std::string encoded;
-        AppendAcknowledgement(
-            {.sequence = message.sequence, .jobs = message.jobs, .has_batch = message.has_batch},
-            result, &encoded);
-        Complete(message, std::move(encoded));
+      [this, message, queue = request->queue()](const ExecuteResult& result) {
+        Complete(message, Acknowledge(message, queue, result));
       },
       ClientOf(call_));
   return true;
+}
+
+std::string EnqueueStreamCall::Acknowledge(const Message& message, const std::string& queue,
+                                           const ExecuteResult& result) const {
+  std::string encoded;
+  AcknowledgedMessage acknowledged = {
+      .sequence = message.sequence, .jobs = message.jobs, .has_batch = message.has_batch};
+  std::optional<CallWarnings> warnings;
+  if (environment_.cancels != nullptr && environment_.cancels->HasDuplicateIn(result.outcome)) {
+    warnings.emplace().Add(kWarnDuplicateOfCancelledJob, queue);
+    acknowledged.warnings = &*warnings;
+  }
+  AppendAcknowledgement(acknowledged, result, &encoded);
+  return encoded;
 }
 
 void EnqueueStreamCall::Complete(const Message& message, std::string&& acknowledgement) {

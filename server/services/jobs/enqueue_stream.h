@@ -70,6 +70,8 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   // Parses a message, and submits or refuses it. False: the stream is finished. True: it has
   // raised acting_.
   bool Take(const rpc::Received& received);
+  std::string Acknowledge(const Message& message, const std::string& queue,
+                          const ExecuteResult& result) const;
   void Complete(const Message& message, std::string&& acknowledgement);
   // Whatever happens: lock, ++acting_, change, Decide, unlock, Act.
   Next Decide() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

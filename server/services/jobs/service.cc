@@ -36,6 +36,7 @@ CallEnvironment HoldfastService::EnvironmentOf(rpc::Call* call) const {
   CallEnvironment environment = environment_;
   environment.engine = EngineOf(call);
   environment.follow_ups = follow_ups_.get();
+  environment.cancels = &cancels_;
   return environment;
 }
 

@@ -18,6 +18,7 @@
 #include "rpc/service.h"
 #include "server/engine/engine.h"
 #include "server/services/jobs/call_registry.h"
+#include "server/services/jobs/recent_cancels.h"
 
 namespace holdfast {
 
@@ -35,7 +36,9 @@ struct CallEnvironment {
   WorkerRegistry* workers = nullptr;  // may be nullptr
   Inspector* inspector = nullptr;     // may be nullptr
   WallShift wall_shift = engine == nullptr ? WallShift() : engine->Info().wall_shift;
-  FollowUpWarnings* follow_ups = nullptr;  // set by HoldfastService
+  // HoldfastService sets these for its calls.
+  FollowUpWarnings* follow_ups = nullptr;
+  const RecentCancels* cancels = nullptr;
 };
 
 class HoldfastService final : public rpc::Service {
@@ -83,6 +86,7 @@ class HoldfastService final : public rpc::Service {
 
   const CallEnvironment environment_;
   const std::shared_ptr<FollowUpWarnings> follow_ups_;
+  RecentCancels cancels_;
 };
 
 }  // namespace holdfast

@@ -1,6 +1,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/warnings/warning_table.h"
 #include "server/api/call_warnings.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_enqueue.h"
@@ -18,7 +19,7 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
   command->Reject(RejectionsOf(call));
   EngineOf(call)->Enqueue(
       request->queue(), *std::move(command),
-      [call, request, response](const ExecuteResult& result) {
+      [this, call, request, response](const ExecuteResult& result) {
         // In a series, a call without jobs asks for the earlier answer, whatever its size.
         const bool asks = request->jobs().empty() && request->request_sequence() != 0;
         const size_t items =
@@ -31,6 +32,11 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
         FillEnqueueResults(result.outcome, response->mutable_results());
         response->set_replayed(result.outcome.replayed);
         FillWarnings(result.outcome.warnings, response->mutable_warnings());
+        if (cancels_.HasDuplicateIn(result.outcome)) {
+          CallWarnings warnings;
+          warnings.Add(kWarnDuplicateOfCancelledJob, request->queue());
+          warnings.Report(response->mutable_warnings());
+        }
         if (request->has_batch()) response->set_batch_state(BatchStateAfter(result.outcome));
         call->Finish(grpc::Status::OK);
       },

@@ -33,12 +33,14 @@ void Settle(Engine* engine, const WallShift& wall_shift, rpc::Call* call, const 
 
 // KickJobs and DeleteJobs.
 template <class Request, class Response>
-void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response* response) {
+void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response* response,
+               RecentCancels* cancels = nullptr) {
   Command command;
   if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
   command.rejects = RejectionsOf(call);
   return ExecuteUnary(engine, call, command, static_cast<size_t>(request.job_ids_size()),
-                      [response](const Outcome& outcome) {
+                      [response, cancels](const Outcome& outcome) {
+                        if (cancels != nullptr) cancels->Note(outcome);
                         for (const ItemOutcome& item : outcome.items) {
                           v1::JobResult* result = response->add_results();
                           result->set_lease_continues(item.is_cancelled);
@@ -162,13 +164,14 @@ void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* reque
 
 void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* request,
                                  v1::DeleteJobsResponse* response) {
-  if (!request->has_key()) return ActOnJobs(EngineOf(call), call, *request, response);
+  if (!request->has_key()) return ActOnJobs(EngineOf(call), call, *request, response, &cancels_);
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
   command.rejects = RejectionsOf(call);
   DeleteByKey(
       EngineOf(call), {"DeleteJobs", &request->key(), request->request_id()}, std::move(command),
-      [call, request, response](const ExecuteResult& result) {
+      [this, call, request, response](const ExecuteResult& result) {
+        cancels_.Note(result.outcome);
         FinishKeyDelete(call, request->key(), result, response);
       },
       ClientOf(call));

@@ -81,6 +81,20 @@ class Producers(WarningCase):
         self.assert_trap("batch_skips_duplicate", "Enqueue", batch={"name": "a"}, **add)
         self.assert_quiet("Enqueue", batch={"name": "b", "strict": True}, **add)
 
+    @promise("EnqueueResponse.warnings", "Warnings about this call.")
+    def test_cancelled_job_keeps_its_key(self):
+        node, code = self.nodes[0].stubs[0], "duplicate_of_cancelled_job"
+        again = {"queue": self.queue, "jobs": [{"dedup_key": "k"}]}
+        for _ in range(2):
+            self.assertEqual(codes(node.Enqueue(v1.EnqueueRequest(**again)).warnings), [])
+        node.DeleteJobs(v1.DeleteJobsRequest(key={"queue": self.queue, "dedup_key": "k"}))
+        self.assertEqual(codes(node.Enqueue(v1.EnqueueRequest(**again)).warnings), [code])
+        with Stream(node.EnqueueStream, v1.EnqueueStreamRequest(**again)) as stream:
+            self.assertEqual(codes(stream.until_parts("acknowledgements", 1)[0].warnings), [code])
+        again["jobs"][0]["on_repeat"] = "ON_REPEAT_REPLACE"
+        self.assertEqual(codes(node.Enqueue(v1.EnqueueRequest(**again)).warnings), [])
+        self.assertEqual(self.counts().ready, 1)
+
     @promise("holdfast.proto", "On an EnqueueStream, the header applies to each message.")
     def test_stream_rejects_one_message_and_goes_on(self):
         self.set_queue(**ORDERED)

@@ -29,6 +29,10 @@ var (
 		"A follow-up has the dedup key of the job that added it, so it was dropped as a " +
 			"duplicate, and the chain ends here. Give each follow-up a new key, or use the " +
 			"dedup scope done."}
+	DuplicateOfCancelledJob = Kind{"duplicate_of_cancelled_job", true, false,
+		"The job was dropped as a duplicate of a cancelled job, whose dedup key stays " +
+			"taken until its window ends. Neither job will run. To reschedule a job, enqueue " +
+			"it with on_repeat replace, or use the dedup scope done."}
 	JobRefused = Kind{"job_refused", false, true,
 		"The queue has no room for at least one job. Without warnings=error, the HTTP " +
 			"status is 200 although that job is not added. Enqueue it again when workers have" +
@@ -155,6 +159,7 @@ var Kinds = []Kind{
 	DelayedJobOvertaken,
 	BatchSkipsDuplicate,
 	FollowUpDropped,
+	DuplicateOfCancelledJob,
 	JobRefused,
 	BatchStaysFailed,
 	CancelBreaksOrder,
