@@ -138,6 +138,7 @@ cc_binary(
         ":library",
         ":profiles",
         ":runs",
+        "//base:logging",
         "//base/testing",
         "//tests/sim/scale",
         "//tests/sim/scale/standby",

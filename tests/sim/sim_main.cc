@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "CLI/CLI.hpp"
+#include "base/logging.h"
 #include "base/testing/choose_mutant.h"
 #include "tests/sim/child_process.h"
 #include "tests/sim/profile.h"
@@ -193,4 +194,8 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace holdfast::sim
 
-int main(int argc, char** argv) { return holdfast::sim::Main(argc, argv); }
+int main(int argc, char** argv) {
+  // The workloads cause warnings on purpose.
+  holdfast::SetUpLogging("error", holdfast::LogStyle::kText);
+  return holdfast::sim::Main(argc, argv);
+}

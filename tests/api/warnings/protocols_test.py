@@ -25,7 +25,7 @@ class ProtocolsTest(WarningCase):
     def sqs(self, action: str, **fields: Any) -> Any:
         headers = {"Content-Type": "application/x-amz-json-1.0",
                    "X-Amz-Target": f"AmazonSQS.{action}",
-                   # An SDK's placeholder key, which makes the caller anonymous.
+                   # Any key that is no token makes the caller anonymous.
                    "Authorization": "AWS4-HMAC-SHA256 Credential=x/20300101/r/sqs/aws4_request, "
                                     f"SignedHeaders=host, Signature={'0' * 64}"}
         status, text = self.node.request("POST", "/", json.dumps(fields), headers, port="sqs")

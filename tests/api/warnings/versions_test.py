@@ -1,0 +1,53 @@
+"""Warnings and keys in a cluster of two versions: versions_test.py HOLDFAST RELEASED
+
+RELEASED is a binary of feature level 6 or 7. tools/upgrade-test builds one and runs this.
+"""
+
+import os
+import sys
+import unittest
+
+from tests.api.contract.nodes import Nodes
+from tests.harness.wait import wait_until
+
+HOLDFAST, RELEASED = os.path.abspath(sys.argv.pop(1)), os.path.abspath(sys.argv.pop(1))
+QUEUES = [f"q{number}" for number in range(12)]
+DOOMED = ("x", "--delay=2h", "--ttl=1h", "--warnings=error")
+
+
+def switch(node, binary):
+    node.binary = binary
+    node.restart().wait_ready()
+
+
+class TwoVersions(unittest.TestCase):
+    def check_upgrade(self, nodes):
+        new, old = nodes[0], nodes[1]
+        switch(new, HOLDFAST)
+        jobs = [new.cli("enqueue", queue, "--dedup-key=k", *DOOMED).stdout.strip()
+                for queue in QUEUES]
+        for queue, job in zip(QUEUES, jobs, strict=True):
+            self.assertEqual(old.cli("enqueue", queue, "x", "--dedup-key=k").stdout.split()[0], job)
+        # If its dry run deleted the jobs, this would not find them.
+        new.cli("jobs", "cancel", *jobs, "--warnings=error")
+        switch(new, RELEASED)
+
+        for node in nodes:
+            switch(node, HOLDFAST)
+        wait_until(lambda: new.cli("cluster", "upgrade"), ignore=AssertionError)
+        for queue in QUEUES:
+            wait_until(lambda queue=queue: "Nothing was done" in new.cli(
+                "enqueue", queue, *DOOMED, codes=range(10)).stderr)
+
+    def test_strict_calls_work_before_the_upgrade(self):
+        self.check_upgrade(self.enterContext(Nodes(RELEASED, 3, "--shards=4")))
+
+    def test_older_leader_of_a_placed_shard_gets_commands_that_it_knows(self):
+        nodes = self.enterContext(Nodes(RELEASED, 4, "--shards=4", "--replicas=3"))
+        nodes[0].cli("cluster", "placement", "--wait")
+        nodes[0].cli("cluster", "drain", 1, "--wait")
+        self.check_upgrade(nodes)
+
+
+if __name__ == "__main__":
+    unittest.main()
