@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
-#include "absl/functional/function_ref.h"
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
 #include "queue/model/naming_keys.h"
@@ -20,7 +20,7 @@ namespace {
 using KeyEntry = DedupTable::Entry;
 using AliasedJobs = absl::InlinedVector<JobId, kAliasesMax>;
 // Returns the job if it is still in its queue, and nullptr otherwise.
-using VisitKeyJob = absl::FunctionRef<JobNode*(JobId)>;
+using VisitKeyJob = std::function<JobNode*(JobId)>;
 
 bool IsNamingEntry(const KeyEntry& entry) { return entry.window_end != LogTime(); }
 bool IsUniqueEntry(const KeyEntry& entry) {
@@ -64,7 +64,7 @@ AliasedJobs JobsWithAlias(const QueueState& queue, std::string_view key,
 
 // Returns the newest that is left, if any.
 JobNode* VisitAliases(const QueueState& queue, std::string_view key, const MachineParts& machine,
-                      VisitKeyJob visit) {
+                      const VisitKeyJob& visit) {
   JobNode* newest = nullptr;
   for (const JobId id : JobsWithAlias(queue, key, machine)) {
     if (JobNode* const node = visit(id)) newest = node;
@@ -74,7 +74,7 @@ JobNode* VisitAliases(const QueueState& queue, std::string_view key, const Machi
 
 // The owner by the key's own entry.
 KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins, LogTime now,
-                      VisitKeyJob visit) {
+                      const VisitKeyJob& visit) {
   const DedupTable::Item* const item = queue.dedup->Find(spec.dedup_key);
   if (item == nullptr) return {};
   const KeyEntry entry = item->second;  // a visit may remove it
@@ -94,7 +94,7 @@ KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins,
 }
 
 KeyOwner ChooseKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins,
-                        const MachineParts& machine, VisitKeyJob visit) {
+                        const MachineParts& machine, const VisitKeyJob& visit) {
   const KeyOwner owner = OwnerOfEntry(queue, spec, joins, machine.now(), visit);
   if (owner.is_replaced || !ReplacesByName(spec)) return owner;
   JobNode* const last = owner.node != nullptr ? owner.node : owner.yields;

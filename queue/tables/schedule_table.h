@@ -10,7 +10,6 @@
 #define HOLDFAST_QUEUE_TABLES_SCHEDULE_TABLE_H_
 
 #include <cstddef>
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string_view>

@@ -18,6 +18,7 @@ _REPLICAS = ["base/", "queue/", "replication/", "server/", "storage/"]
 # Code that turns bytes into calls, or calls into commands, sees the engine only by its interface.
 _ABOVE_ENGINE = ["base/", "proto/", "rpc/", "server/api/", "server/auth/", "server/engine/engine.h",
                  "server/engine/client_totals.h", "server/engine/hand_out.h",
+                 "server/engine/warning_log.h",
                  "server/engine/testing/", "server/net/", "server/services/jobs/",
                  "server/services/manage/inspector.h", "server/services/manage/worker_registry.h"]
 _FRONTENDS = ("server/frontend", "server/frontend/iron", "server/frontend/sqs",

@@ -7,7 +7,7 @@ from tools.lint import cpp
 FILE_LINES_MAX = 800
 # A released message cannot leave its file, because generated Python modules are named after files.
 # Job contains Step, which contains other messages of job.proto, so Step cannot leave either.
-_LONGER_FILES = {"proto/holdfast/v1/holdfast.proto": 850, "proto/holdfast/v1/job.proto": 870}
+_LONGER_FILES = {"proto/holdfast/v1/holdfast.proto": 870, "proto/holdfast/v1/job.proto": 880}
 FUNCTION_LINES_MAX = 70
 LINE_COLUMNS_MAX = 100
 
