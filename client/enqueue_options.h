@@ -42,7 +42,7 @@ struct EnqueueOptions {
   // How long the queue remembers the job's dedup key. Default: the queue's.
   absl::Duration dedup_window = {};
   // How long the dedup key counts: for the window, while the job waits, or until it is done.
-  // Default: window.
+  // Default: as window, but the key names its job until that has finished.
   v1::DedupScope dedup_scope = v1::DEDUP_SCOPE_UNSPECIFIED;
   // Whether to keep or replace a waiting job with the same dedup key. Default: keep.
   v1::OnRepeat on_repeat = v1::ON_REPEAT_UNSPECIFIED;

@@ -26,7 +26,7 @@ export interface EnqueueOptions {
   dedupWindow?: Span;
   /**
    * How long the dedup key counts: for the window, while the job waits, or until it is done.
-   * Default: window.
+   * Default: as window, but the key names its job until that has finished.
    */
   dedupScope?: 'window' | 'waiting' | 'done';
   /** Whether to keep or replace a waiting job with the same dedup key. Default: keep. */
