@@ -178,8 +178,9 @@ void ReviewQueueUpdate(const v1::UpdateQueueRequest* request, const PutQueueOpti
     }
     if ((put.fields & kFieldOf<&QueueOptions::retry>) != 0 && after.retry != RetryPolicy()) {
       // A missing queue's result lacks the defaults, which usually have a backoff.
-      const RetryPolicy in_force = is_new ? RetryPolicy{.backoff_min = LogDuration::Seconds(1)}
-                                          : PolicyOr(before.options.retry, read.default_retry);
+      const RetryPolicy in_force =
+          is_new ? RetryPolicy{.backoff_min = LogDuration::Seconds(1), .backoff_max = {}}
+                 : PolicyOr(before.options.retry, read.default_retry);
       AppendFound(RetryWarnings(request->queue().retry_policy(), in_force), &found);
     }
     if (before.groups->overridden.groups > 0 && IsOrderedByLimit(after) &&
