@@ -30,6 +30,7 @@ QueueState* QueueTable::Insert(const QueueRecord& record) {
 }
 
 void QueueTable::Remove(QueueState* queue) {
+  last_found_ = nullptr;
   const std::string_view name = queue->record.name;
   if (IsHistory(queue->record)) {
     histories_.erase(OwnerNameOf(queue->record));

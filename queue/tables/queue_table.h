@@ -2,8 +2,8 @@
 // FindLane, their ids and ForEach show them. A history is found through its queue instead.
 //
 // Bounds: about 130 bytes a queue beyond its QueueState.
-// Thread-safety: thread-compatible. Ownership: owns the states; one stays where it is until it is
-// removed.
+// Thread-safety: one thread at a time, also for lookups. Ownership: owns the states; one stays
+// where it is until it is removed.
 
 #ifndef HOLDFAST_QUEUE_TABLES_QUEUE_TABLE_H_
 #define HOLDFAST_QUEUE_TABLES_QUEUE_TABLE_H_
@@ -29,8 +29,10 @@ class QueueTable {
     return it == lanes_.end() ? nullptr : it->second;
   }
   QueueState* Find(std::string_view name) const {
+    if (last_found_ != nullptr && last_found_->record.name == name) return last_found_;
     const auto it = by_name_.find(name);
-    return it == by_name_.end() ? nullptr : it->second;
+    last_found_ = it == by_name_.end() ? nullptr : it->second;
+    return last_found_;
   }
   QueueState* Find(QueueId id) const {
     const auto it = by_id_.find(id);
@@ -57,6 +59,8 @@ class QueueTable {
   // By the names of their queues, which a restore may bring later.
   absl::flat_hash_map<std::string_view, QueueState*, StringHash, StringEqual> histories_;
   absl::btree_set<std::string_view> names_;
+  // One command looks its queue up several times.
+  mutable QueueState* last_found_ = nullptr;
 };
 
 }  // namespace holdfast

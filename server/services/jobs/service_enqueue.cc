@@ -31,7 +31,9 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
         }
         FillEnqueueResults(result.outcome, response->mutable_results());
         response->set_replayed(result.outcome.replayed);
-        FillWarnings(result.outcome.warnings, response->mutable_warnings());
+        if (!result.outcome.warnings.empty()) {
+          FillWarnings(result.outcome.warnings, response->mutable_warnings());
+        }
         if (cancels_.HasDuplicateIn(result.outcome)) {
           CallWarnings warnings;
           warnings.Add(kWarnDuplicateOfCancelledJob, request->queue());
