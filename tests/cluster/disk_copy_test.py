@@ -18,8 +18,8 @@ HOLDFAST = sys.argv.pop(1)
 
 
 class DiskCopy(unittest.TestCase):
-    def setUp(self):
-        self.nodes = self.enterContext(Cluster(HOLDFAST, shards=4))
+    def start_cluster(self, shards):
+        self.nodes = self.enterContext(Cluster(HOLDFAST, shards=shards))
         self.original, self.copy = self.nodes[2], self.nodes.folder / "copy"
         # After its first start, a node has the members in its directory.
         self.original.settings["initial_cluster"] = None
@@ -31,6 +31,7 @@ class DiskCopy(unittest.TestCase):
         return node.log.read_text()
 
     def test_a_copy_of_a_running_node_ends(self):
+        self.start_cluster(shards=4)
         self.original.signal(signal.SIGSTOP)
         shutil.copytree(self.original.data, self.copy)
         self.original.signal(signal.SIGCONT)
@@ -46,10 +47,12 @@ class DiskCopy(unittest.TestCase):
         self.assertEqual(identity["incarnation"], 3)
 
     def test_an_old_copy_that_is_put_back_ends(self):
+        # With several shards, the copy can acknowledge entries to one's new leader before another
+        # shard notices it. The newest disk then lacks those entries, and is rightly refused too.
+        self.start_cluster(shards=1)
         self.original.kill()
         shutil.copytree(self.original.data, self.copy)
         self.original.start().wait_ready()
-        # Into every shard, so into some that others lead.
         self.nodes[0].cli("bench", "enqueue", "--queues", 40, "--jobs", 400, "--seconds", 0)
         self.original.wait_ready().kill()
         said = self.refusal_of_the_copy(listen=self.original.address)
