@@ -550,7 +550,20 @@ TEST_F(GrpcServerTest, AnEmptyRetryPolicyIsAPolicy) {
   EXPECT_TRUE(update().retry_policy_is_default());
 }
 
+TEST_F(GrpcServerTest, StrictDeletionFailsIfItCannotBeChecked) {
+  engine_.on_query = [](const Query&) { return FailedQuery(absl::UnavailableError("no leader")); };
+  v1::DeleteQueueRequest request;
+  request.set_name("q");
+  v1::DeleteQueueResponse response;
+  grpc::ClientContext context;
+  context.AddMetadata("holdfast-reject-warnings", "queue_delete_removes_more");
+  EXPECT_EQ(Reason(stub_->DeleteQueue(&context, request, &response)), "NODE_UNAVAILABLE");
+  EXPECT_TRUE(engine_.WaitForCommands(0).empty());
+}
+
 TEST_F(GrpcServerTest, QueueCommandsReachTheEngine) {
+  // A failed read for warnings does not stop them.
+  engine_.on_query = [](const Query&) { return FailedQuery(absl::UnavailableError("no leader")); };
   engine_.on_command = [](const DecodedCommand& decoded) {
     ExecuteResult result;
     if (const auto* purge = std::get_if<PurgeQueueCommand>(&decoded.command.body)) {
