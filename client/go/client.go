@@ -25,6 +25,7 @@ type Client struct {
 	settings
 	cluster  *cluster
 	enqueues share.Calls[*pb.JobSpec, sharedResult]
+	zeros    readZeros
 }
 
 // Connect returns a client for endpoints such as "node-1:7400,node-2:7400". It fails only for

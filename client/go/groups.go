@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"math"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -85,6 +86,46 @@ func zeroLimit(option string, jobs int) *warning {
 		"%s got 0 or NoLimit, rather than holdfast.Unlimited.", option)
 }
 
+const readZerosMax = 10_000
+
+type groupLimit struct{ queue, group, name string }
+
+// readZeros holds the limits that the program has read as 0, and may send back without a warning.
+// It starts over when it is full.
+type readZeros struct {
+	mu     sync.Mutex
+	limits map[groupLimit]bool
+}
+
+// note returns its group, which may be nil.
+func (z *readZeros) note(queue string, group *pb.JobGroup) *pb.JobGroup {
+	own := group.GetOverrides()
+	if own == nil {
+		return group
+	}
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	if z.limits == nil || len(z.limits) >= readZerosMax {
+		z.limits = map[groupLimit]bool{}
+	}
+	if own.MaxReserved != nil && *own.MaxReserved == 0 {
+		z.limits[groupLimit{queue, group.Name, "max_reserved"}] = true
+	}
+	if own.MaxRate != nil && own.MaxRate.Jobs == 0 {
+		z.limits[groupLimit{queue, group.Name, "max_rate"}] = true
+	}
+	return group
+}
+
+func (z *readZeros) unlessRead(limit groupLimit, found *warning) *warning {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	if z.limits[limit] {
+		return nil
+	}
+	return found
+}
+
 func groupPaused(paused bool) GroupOption {
 	return func(g *groupChange) error {
 		g.overrides.Paused, g.mask.Paths = paused, append(g.mask.Paths, "paused")
@@ -112,12 +153,16 @@ func (c *Client) UpdateGroup(
 	if change.mask.Normalize(); len(change.mask.Paths) == 0 {
 		return nil, invalid("options", "are missing; pass GroupMaxReserved or GroupMaxRate")
 	}
-	if err := c.warnOrReject(ctx, queue, cmp.Or(change.zeroReserved, change.zeroRate)); err != nil {
+	zero := cmp.Or(
+		c.zeros.unlessRead(groupLimit{queue, group, "max_reserved"}, change.zeroReserved),
+		c.zeros.unlessRead(groupLimit{queue, group, "max_rate"}, change.zeroRate))
+	if err := c.warnOrReject(ctx, queue, zero); err != nil {
 		return nil, err
 	}
-	return c.API().UpdateGroup(ctx, &pb.UpdateGroupRequest{
+	updated, err := c.API().UpdateGroup(ctx, &pb.UpdateGroupRequest{
 		Queue: queue, Group: group, Overrides: &change.overrides, UpdateMask: &change.mask,
 	})
+	return c.zeros.note(queue, updated), err
 }
 
 // PauseGroup stops the hand-outs of one group until [Client.ResumeGroup]. Its running jobs go on,
@@ -147,6 +192,6 @@ func (c *Client) Groups(
 		Queue: queue, Name: filter.Name, Prefix: filter.Prefix,
 		OnlyWaiting: filter.OnlyWaiting, OnlyOverridden: filter.OnlyOverridden,
 	})
-	unchanged := func(group *pb.JobGroup) *pb.JobGroup { return group }
-	return itemsOf(pages, (*pb.ListGroupsResponse).GetGroups, unchanged)
+	noted := func(group *pb.JobGroup) *pb.JobGroup { return c.zeros.note(queue, group) }
+	return itemsOf(pages, (*pb.ListGroupsResponse).GetGroups, noted)
 }

@@ -140,10 +140,24 @@ func TestGroupLimitOfZeroWarnsAndUnlimitedDoesNot(t *testing.T) {
 		f, log := rejecting.logged()
 		unlimited := must(f.hf.UpdateGroup(f.ctx, "q", "g", limit(holdfast.Unlimited)))
 		equal(t, log.count("WARN"), 0)
-		zero := must(f.hf.UpdateGroup(f.ctx, "q", "g", limit(0)))
+		zero := must(f.hf.UpdateGroup(f.ctx, "q", "other", limit(0)))
 		equal(t, log.count("[zero_is_unlimited]"), 1)
 		equal(t, unlimited.Overrides.String(), zero.Overrides.String())
 	}
+}
+
+func TestGroupLimitThatWasReadCanBeSentBack(t *testing.T) {
+	first := start(t)
+	must(first.hf.UpdateGroup(first.ctx, "q", "g", holdfast.GroupMaxReserved(holdfast.Unlimited),
+		holdfast.GroupMaxRate(holdfast.Rate{Jobs: holdfast.Unlimited})))
+	f, _ := first.logged(strict)
+	var saved *pb.GroupOverrides
+	for group, err := range f.hf.Groups(f.ctx, "q", holdfast.GroupFilter{}) {
+		saved = must(group, err).Overrides
+	}
+	must(f.hf.UpdateGroup(f.ctx, "q", "g", holdfast.GroupMaxReserved(1)))
+	must(f.hf.UpdateGroup(f.ctx, "q", "g", holdfast.GroupMaxReserved(int(*saved.MaxReserved)),
+		holdfast.GroupMaxRate(holdfast.Rate{Jobs: int(saved.MaxRate.Jobs)})))
 }
 
 // Version 0.3.0 rejected these values, which programs for 0.2.0 enqueue.

@@ -110,7 +110,7 @@ class GroupCommands(QueueCommands):
         token = ""
         while True:
             page = self.call("ListGroups", page_token=token, page_size=1000, **fields)
-            yield from map(_to_info, page.groups)
+            yield from (self._read_group(fields["queue"], group) for group in page.groups)
             token = page.next_page_token
             if not token:
                 return
@@ -140,9 +140,12 @@ class GroupCommands(QueueCommands):
                 'pass max_reserved or max_rate: a limit, "unlimited", or "inherit" to follow '
                 "the queue's option again"
             )
+        queue = text(queue, "queue")
         for name, limit in limits.items():
+            if self._warnings.has_read_zero(queue, group_name(group, "group"), name):
+                continue
             number = limit.jobs if isinstance(limit, RateLimit) else limit
-            check_zero(self._warnings, text(queue, "queue"), f"The group's {name}", number)
+            check_zero(self._warnings, queue, f"The group's {name}", number)
         return self._update_group(queue, group, **given)
 
     def pause_group(self, queue: str, group: Group) -> GroupInfo:
@@ -169,4 +172,13 @@ class GroupCommands(QueueCommands):
             if error.code == "UNIMPLEMENTED":
                 raise too_old("the limits and the pause of one group") from None
             raise
-        return _to_info(answer)
+        return self._read_group(text(queue, "queue"), answer)
+
+    def _read_group(self, queue: str, group: Any) -> GroupInfo:
+        """Converts a group, and lets the program send its limits back without a warning."""
+        info = _to_info(group)
+        if info.max_reserved == 0:
+            self._warnings.note_zero(queue, info.name, "max_reserved")
+        if info.max_rate is not None and info.max_rate.jobs == 0:
+            self._warnings.note_zero(queue, info.name, "max_rate")
+        return info

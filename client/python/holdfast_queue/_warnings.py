@@ -16,6 +16,7 @@ log = logging.getLogger("holdfast_queue")
 REJECTED = "WARNING_REJECTED"
 CODES_MAX = 200
 QUEUES_PER_CODE_MAX = 100
+ZEROS_MAX = 10_000
 
 
 def _rejects(mode: str | None) -> bool:
@@ -76,6 +77,16 @@ class Warnings:
         self.forward: Callable[[str, str, str], bool] | None = None
         self._queues: dict[str, dict[str, object]] = {}  # by code
         self._full: dict[str, object] = {}  # codes at their bound; "" for the bound of codes
+        self._zeros: set[tuple[str, str, str]] = set()
+
+    def note_zero(self, queue: str, group: str, limit: str) -> None:
+        """Notes that the program has read a group's limit as 0. Starts over when it is full."""
+        if len(self._zeros) >= ZEROS_MAX:
+            self._zeros.clear()
+        self._zeros.add((queue, group, limit))
+
+    def has_read_zero(self, queue: str, group: str, limit: str) -> bool:
+        return (queue, group, limit) in self._zeros
 
     def receive(self, warnings: Iterable[Any]) -> None:
         """Logs the CallWarnings of a response."""

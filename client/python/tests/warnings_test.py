@@ -151,6 +151,18 @@ class CallsTest(WarningsTest):
         hf.update_queue(queue, retry_policy=dataclasses.replace(policy, backoff_min=2))
         self.assertEqual(Worker(hf, max_attempts="unlimited").options.backoff.max_attempts, 0)
 
+    def test_a_group_limit_that_was_read_can_be_sent_back(self) -> None:
+        hf, queue = self.strict, self.queue
+        self.hf.update_group(queue, "a", max_reserved="unlimited", max_rate="unlimited")
+        (saved,) = hf.list_groups(queue)
+        hf.update_group(queue, "a", max_reserved=1, max_rate=RateLimit(1))
+        group = hf.update_group(
+            queue, "a", max_reserved=saved.max_reserved, max_rate=saved.max_rate
+        )
+        self.assertEqual((group.max_reserved, group.max_rate), (0, RateLimit(0)))
+        with self.assertRaisesRegex(HoldfastError, "zero_is_unlimited"):
+            hf.update_group(queue, "b", max_reserved=0)
+
     def test_a_delete_warns_of_a_lost_result(self) -> None:
         for result, codes in ((1, ()), ({1}, ("result_lost",))):
             self.hf.enqueue(self.queue, 1)
