@@ -21,3 +21,20 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "schedules_test",
     "subscribers_test",
 ]]
+
+holdfast_python_test(
+    name = "crossings_test",
+    size = "large",
+    srcs = [
+        "warning_case.py",
+        "//tests/api/contract:helpers",
+        "//tests/api/contract:streams",
+        "//tests/api/features:feature_node.py",
+        "//tests/api/features:job_times.py",
+        "//tests/api/http:node",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "crossings_test.py",
+    tags = ["no-tsan"],
+)
