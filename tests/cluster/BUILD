@@ -317,6 +317,7 @@ holdfast_python_test(
     srcs = ["//tests/harness:python"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
+        "//base/warnings:table.toml",
         "//docs:clients.md",
         "//proto/google/rpc:sources",
         "//proto/holdfast/v1:sources",

@@ -4,6 +4,7 @@
 """
 
 import concurrent.futures
+import functools
 import os
 import pathlib
 import re
@@ -19,6 +20,7 @@ import uuid
 import grpc
 
 from tests.harness.cluster import Cluster
+from tests.harness.no_warnings import strict_header
 from tests.harness.wait import PATIENCE_S, wait_until
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
@@ -56,6 +58,14 @@ page = types.SimpleNamespace()
 exec("\n".join(fenced("python")), page.__dict__)  # as one program, in the page's order
 
 
+def strict_stub(channel):
+    """A stub whose calls fail if they would get a warning."""
+    metadata = [strict_header()]
+    return types.SimpleNamespace(**{
+        name: functools.partial(method, metadata=metadata)
+        for name, method in vars(holdfast_pb2_grpc.HoldfastStub(channel)).items()})
+
+
 def stub_of(node):
     """A plain client of one node."""
     channel = grpc.insecure_channel(node.address, options=[
@@ -72,7 +82,7 @@ class ClientsPage(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(HOLDFAST, shards=4, max_body_bytes=8 << 20))
         channel = page.open_channel(self.cluster.endpoints, SERVICE_CONFIG)
-        self.stub = holdfast_pb2_grpc.HoldfastStub(channel)
+        self.stub = strict_stub(channel)
 
     def enqueue(self, queue, body):
         request = enqueue_pb2.EnqueueRequest(queue=queue, jobs=[job_pb2.JobSpec(body=body)],

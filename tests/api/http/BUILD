@@ -22,6 +22,7 @@ filegroup(
     tags = ["no-tsan"],
 ) for name, data in {
     "api_test": [
+        "//base/warnings:table.toml",
         "//docs:http.md",
         "//docs:openapi.json",
     ],

@@ -12,6 +12,7 @@ from typing import Any
 import jsonschema
 
 from tests.api.http.http_node import JSON, Node, read_response
+from tests.harness.no_warnings import strict_curl
 from tests.harness.wait import PATIENCE_S
 
 OPENAPI = json.loads(pathlib.Path("docs/openapi.json").read_text(encoding="utf-8"))
@@ -46,7 +47,8 @@ class ApiTest(unittest.TestCase):
         script = page.split("```sh\n")[1].split("```")[0]
         self.assertIn("127.0.0.1:7480", script)
         script = script.replace("127.0.0.1:7480", self.node.ports()["http"])
-        subprocess.run(["bash", "-ec", script.replace("curl ", "curl -fsS --noproxy '*' ")],
+        script = strict_curl() + script.replace("curl ", "curl -fsS --noproxy '*' ")
+        subprocess.run(["bash", "-ec", script],
                        check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE_S)
         queue = self.node.call("GetQueue", name="mail")
         self.assertEqual((queue["max_jobs"], queue["counts"]["total_deleted"]), ("5000", "1"))

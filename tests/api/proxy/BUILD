@@ -24,6 +24,7 @@ holdfast_python_test(
     ],
     args = ["$(rootpath //server:holdfast)"] + cases,
     data = [
+        "//base/warnings:table.toml",
         "//docs:proxies.md",
         "//server:holdfast",
     ],

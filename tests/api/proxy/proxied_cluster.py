@@ -15,6 +15,7 @@ import grpc
 
 from tests.api.contract.stubs import v1
 from tests.harness.cluster import member_settings
+from tests.harness.no_warnings import STRICT, strict_header
 from tests.harness.node import Node
 from tests.harness.ports import accepts, reserve_address, split_address
 from tests.harness.process import Process, run, temporary_folder
@@ -22,6 +23,7 @@ from tests.harness.wait import PATIENCE_S, wait_until
 
 PAGE = pathlib.Path("docs/proxies.md").read_text(encoding="utf-8")
 BODY_BYTES_MAX = 5 << 20
+STRICT_HEADERS = (strict_header(),)
 
 
 def block(language: str) -> str:
@@ -38,7 +40,7 @@ class ProxiedCluster(contextlib.ExitStack):
         self.folder = pathlib.Path(self.enter_context(temporary_folder()))
         self.certs = self.folder / "certs"
         words = shlex.split(block("sh"))[1:]
-        run(binary, *(self.certs if word == "certs" else word for word in words))
+        run(binary, *(self.certs if word == "certs" else word for word in words), env=STRICT)
         self.ca = self.certs / "ca.pem"
         (self.certs / "proxy.pem").write_bytes(
             b"".join((self.certs / name).read_bytes() for name in ("node-1.pem", "node-1.key")))
@@ -52,7 +54,7 @@ class ProxiedCluster(contextlib.ExitStack):
         first, *_ = [node.wait_ready() for node in self.nodes]
         admin = first.cli("token", "create", "admin", "--data-dir", first.data).stdout.strip()
         for node in self.nodes:
-            node.client_env["HOLDFAST_TOKEN"] = admin
+            node.client_env |= {"HOLDFAST_TOKEN": admin, **STRICT}
         self.token = admin
         self._await_token(admin)
 
@@ -68,6 +70,7 @@ class ProxiedCluster(contextlib.ExitStack):
     def channel(self, address: str) -> Any:
         credentials = grpc.composite_channel_credentials(
             grpc.ssl_channel_credentials(self.ca.read_bytes()),
+            grpc.metadata_call_credentials(lambda _, send: send(STRICT_HEADERS, None), "strict"),
             grpc.access_token_call_credentials(self.token))
         return self.enter_context(grpc.secure_channel(
             address, credentials, options=[("grpc.max_receive_message_length", 16 << 20),
@@ -136,7 +139,7 @@ class Proxy(Process):
         headers = headers or {"Authorization": f"Bearer {self.cluster.token}"}
         connection.request("GET" if body is None else "POST", path,
                            None if body is None else json.dumps(body),
-                           {"Content-Type": "application/json", **headers})
+                           {"Content-Type": "application/json", **dict(STRICT_HEADERS), **headers})
         return connection
 
 

@@ -67,6 +67,14 @@ class Nginx(Case):
                                     env={"HOLDFAST_TOKEN": "hf_" + "X" * 14_990})
         self.assertIn("NOT_AUTHENTICATED", done.stderr)
 
+    def test_header_that_rejects_warnings_reaches_the_node(self) -> None:
+        with self.assertRaisesRegex(grpc.RpcError, "delay_beyond_ttl"):
+            self.proxy.call("Enqueue", queue=self.queue,
+                            jobs=[{"delay": {"seconds": 2}, "ttl": {"seconds": 1}}])
+        post = self.proxy.send("/v1/Holdfast/Enqueue",
+                               {"queue": self.queue, "jobs": [{"delay": "2s", "ttl": "1s"}]})
+        self.assertIn(b"WARNING_REJECTED", post.getresponse().read())
+
     def test_streams_carry_large_jobs_in_both_directions(self) -> None:
         responses, send = self.subscribe(self.proxy, self.queue)
         bodies = [os.urandom(BODY_BYTES_MAX), b"small"]
