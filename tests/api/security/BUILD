@@ -66,6 +66,7 @@ holdfast_python_test(
     srcs = ["//tests/api/http:node"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
+        "//base/warnings:table.toml",
         "//client/node:sources",
         "//client/python:sources",
         "//docs:security.md",

@@ -10,6 +10,7 @@ import tempfile
 import unittest
 
 from tests.api.http.http_node import HOLDFAST
+from tests.harness.no_warnings import STRICT, check_no_warnings, strict_curl
 from tests.harness.ports import reserve_port
 from tests.harness.wait import PATIENCE_S
 
@@ -49,7 +50,7 @@ class Walkthrough(unittest.TestCase):
         install_packages(root)
         page = with_free_ports(pathlib.Path("docs/security.md").read_text())
         walkthrough = page[:page.index("\n## Permissions\n")]
-        script = "".join(re.findall(r"```sh\n(.*?)```", walkthrough, re.S))
+        script = strict_curl() + "".join(re.findall(r"```sh\n(.*?)```", walkthrough, re.S))
         for program, name, code in re.findall(PROGRAM, page, re.S):
             (root / name).write_text(code)
             script += f"{program} {name}\n"
@@ -58,11 +59,13 @@ class Walkthrough(unittest.TestCase):
         with (root / "output").open("w") as output:
             shell = subprocess.Popen(
                 ["bash", "-euo", "pipefail", "-c", script], cwd=root, stdout=output,
-                env={"PATH": f"{root}:{os.environ['PATH']}", "PYTHONPATH": str(root)},
-                start_new_session=True)
+                env={"PATH": f"{root}:{os.environ['PATH']}", "PYTHONPATH": str(root), **STRICT},
+                stderr=subprocess.STDOUT, start_new_session=True)
         self.addCleanup(os.killpg, shell.pid, signal.SIGKILL)
-        self.assertEqual(shell.wait(2 * PATIENCE_S), 0)
+        exit_code = shell.wait(2 * PATIENCE_S)
         printed = (root / "output").read_text()
+        self.assertEqual(exit_code, 0, printed)
+        check_no_warnings(printed)
         for client in ("curl", "Python", "Node", "beanstalkd"):
             self.assertIn(f"hello from {client}", printed)
         self.assertIn('"total_enqueued":"4"', printed)
