@@ -30,13 +30,15 @@ void AskForWarning(Engine* engine, const rpc::Call* call, Query query, QueryDone
   const auto read = std::make_shared<WarningRead>(std::move(done));
   Executor* const loop = call->loop();
   // In one task, so that the timeout cannot end the call and its confined engine during Ask.
-  loop->Post([engine, loop, read, timeout, query = std::move(query)] {
+  auto ask = [engine, loop, read, timeout, query = std::move(query)] {
     loop->RunAt(loop->MonotonicMicros() + absl::ToInt64Microseconds(timeout),
                 [read] { read->End(FailedQuery(absl::UnavailableError("timed out"))); });
     engine->Ask(query, [read](QueryResult result) {
       read->End(result.status.ok() ? std::move(result) : FailedQuery(result.status));
     });
-  });
+  };
+  if (loop->IsCurrent()) return ask();
+  loop->Post(std::move(ask));
 }
 
 }  // namespace holdfast

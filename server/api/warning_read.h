@@ -14,6 +14,7 @@ namespace holdfast {
 inline constexpr absl::Duration kWarningReadTimeout = absl::Seconds(1);
 
 // Calls `done` once, on any thread. After an error or the timeout, the result has only a status.
+// REQUIRES: this runs on the call's loop, or the call stays open until `done`.
 void AskForWarning(Engine* engine, const rpc::Call* call, Query query, QueryDone done,
                    absl::Duration timeout = kWarningReadTimeout);
 

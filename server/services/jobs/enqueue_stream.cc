@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/warnings/warning_table.h"
 #include "server/api/message_enqueue.h"
 #include "server/api/message_fault.h"
 #include "server/api/request_gate.h"
@@ -163,11 +162,10 @@ std::string EnqueueStreamCall::Acknowledge(const Message& message, const std::st
   std::string encoded;
   AcknowledgedMessage acknowledged = {
       .sequence = message.sequence, .jobs = message.jobs, .has_batch = message.has_batch};
-  std::optional<CallWarnings> warnings;
-  if (environment_.cancels != nullptr && environment_.cancels->HasDuplicateIn(result.outcome)) {
-    warnings.emplace().Add(kWarnDuplicateOfCancelledJob, queue);
-    acknowledged.warnings = &*warnings;
-  }
+  const std::optional<CallWarnings> warnings =
+      environment_.cancels == nullptr ? std::nullopt
+                                      : environment_.cancels->WarningsOf(result.outcome, queue);
+  if (warnings.has_value()) acknowledged.warnings = &*warnings;
   AppendAcknowledgement(acknowledged, result, &encoded);
   return encoded;
 }

@@ -1,5 +1,6 @@
 #include "server/services/jobs/queue_warnings.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -16,6 +17,7 @@
 #include "server/api/warning_read.h"
 #include "server/auth/caller.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/services/manage/outbox_move.h"
 #include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
@@ -26,6 +28,7 @@ constexpr uint32_t kReviewedFields =
     kFieldOf<&QueueOptions::dead_letter_queue> | kFieldOf<&QueueOptions::group_failure> |
     kFieldOf<&QueueOptions::group_runs> | kFieldOf<&QueueOptions::group_max_reserved>;
 constexpr uint32_t kReviewedRowsMax = 1000;
+constexpr uint64_t kReviewedLetterBytesMax = 1 << 20;
 // For each kind of thing. A rejection's message must fit into a gRPC trailer.
 constexpr size_t kDeletedNamesBytesMax = 300;
 // Long enough for an election.
@@ -77,6 +80,28 @@ void ReviewOverrides(const std::string& queue, const QueueOptions& after, Settin
   ReadForReview(review,
                 GroupListQuery{.queue = queue, .limit = kReviewedRowsMax, .only_overridden = true},
                 std::move(judge));
+}
+
+// Other queues may share the dead letter queue, so this checks the origin of its last jobs. It
+// reads one page, because DeadLetterCensus needs a thread that may block.
+void ReviewDeadLettersOf(const QueueRecord& source, const ChangeReview& review) {
+  const std::string& target = source.options.dead_letter_queue;
+  const auto judge = [queue = source.name, target, review](const QueryResult& read) {
+    CallWarnings warnings;
+    const auto failed_here = [&queue](const JobView& job) { return OriginOfLetter(job) == queue; };
+    if (std::ranges::any_of(read.jobs, failed_here)) {
+      warnings.Add(kWarnDeadLettersElsewhere, queue,
+                   absl::StrCat("Jobs are waiting in its dead letter queue, ", target, "."));
+    }
+    review.proceed(warnings);
+  };
+  const JobListQuery last_jobs = {.queue = target,
+                                  .after = {},
+                                  .limit = kReviewedRowsMax,
+                                  .payload_bytes_max = kReviewedLetterBytesMax,
+                                  .stale = true,
+                                  .order = SetOrder::kDescending};
+  AskForWarning(review.engine, review.call, last_jobs, judge);
 }
 
 // Lists what a deletion takes besides the jobs: subscribers, then schedules, then batches.
@@ -224,26 +249,12 @@ void ReviewQueueResume(const std::string& queue, const ChangeReview& review) {
 }
 
 void ReviewEmptyKick(const std::string& queue, const ChangeReview& review) {
-  const auto judge = [queue, review](const QueryResult& read) {
-    CallWarnings warnings;
-    if (!read.queues.empty() &&
-        read.queues.front().counts[static_cast<int>(JobState::kReady)] > 0) {
-      warnings.Add(kWarnDeadLettersElsewhere, queue,
-                   absl::StrCat("Jobs are waiting in its dead letter queue, ",
-                                read.queues.front().name, "."));
-    }
-    review.proceed(warnings);
-  };
-  const auto read_target = [review, judge](const QueryResult& read) {
+  const auto read_target = [review](const QueryResult& read) {
     const QueueRecord source = read.queues.empty() ? QueueRecord() : read.queues.front();
     const std::string& target = source.options.dead_letter_queue;
-    // Other queues may share the target.
-    const bool has_failed =
-        source.total_failed + source.total_timeouts + source.flow->total_expired > 0;
-    if (target.empty() || !has_failed || !MayInspectReviewed(review, target)) {
+    if (target.empty() || !MayInspectReviewed(review, target))
       return review.proceed(CallWarnings());
-    }
-    AskForWarning(review.engine, review.call, QueueQuery{.queue = target, .stale = true}, judge);
+    ReviewDeadLettersOf(source, review);
   };
   AskForWarning(review.engine, review.call, QueueQuery{.queue = queue, .stale = true}, read_target);
 }

@@ -7,13 +7,15 @@
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_RECENT_CANCELS_H_
 #define HOLDFAST_SERVER_SERVICES_JOBS_RECENT_CANCELS_H_
 
-#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string_view>
 
 #include "queue/model/outcome.h"
+#include "server/api/call_warnings.h"
 
 namespace holdfast {
 
@@ -26,12 +28,8 @@ class RecentCancels {
     }
   }
 
-  // `outcome`: of an enqueue.
-  bool HasDuplicateIn(const Outcome& outcome) const {
-    return std::ranges::any_of(outcome.items, [this](const ItemOutcome& item) {
-      return item.deduplicated && jobs_[item.job.value() % kSlots] == item.job.value();
-    });
-  }
+  // The warning for an enqueue that was dropped as the duplicate of a cancelled job, if it was.
+  std::optional<CallWarnings> WarningsOf(const Outcome& enqueued, std::string_view queue) const;
 
  private:
   // A prime, because the ids of one shard are evenly spaced.

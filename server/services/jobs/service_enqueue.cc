@@ -1,7 +1,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/warnings/warning_table.h"
 #include "server/api/call_warnings.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_enqueue.h"
@@ -34,10 +33,8 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
         if (!result.outcome.warnings.empty()) {
           FillWarnings(result.outcome.warnings, response->mutable_warnings());
         }
-        if (cancels_.HasDuplicateIn(result.outcome)) {
-          CallWarnings warnings;
-          warnings.Add(kWarnDuplicateOfCancelledJob, request->queue());
-          warnings.Report(response->mutable_warnings());
+        if (const auto warnings = cancels_.WarningsOf(result.outcome, request->queue())) {
+          warnings->Report(response->mutable_warnings());
         }
         if (request->has_batch()) response->set_batch_state(BatchStateAfter(result.outcome));
         call->Finish(grpc::Status::OK);

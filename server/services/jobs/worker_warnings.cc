@@ -5,17 +5,19 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "base/executor.h"
 #include "base/warnings/warning_table.h"
+#include "server/api/warning_read.h"
 #include "server/auth/caller.h"
 
 namespace holdfast {
 namespace {
 
 // A shard without a leader must not hold up the worker's other queues.
-constexpr int64_t kWorkerCheckMicrosMax = 3'000'000;
+constexpr absl::Duration kWorkerCheckTimeout = absl::Seconds(3);
 
-void WarnOfWorkerLimit(uint32_t limit, const QueueResult& found, CallWarnings* warnings) {
+void WarnOfWorkerLimit(uint32_t limit, const QueryResult& found, CallWarnings* warnings) {
   if (found.queues.empty()) return;
   const QueueRecord& queue = found.queues.front();
   const RetryPolicy& own = queue.options.retry;
@@ -41,10 +43,7 @@ struct WorkerCheck {
   size_t steps_left = 1;
 
   void EndStep() {
-    if (--steps_left == 0) End();
-  }
-  void End() {
-    if (done != nullptr) std::exchange(done, nullptr)(warnings);
+    if (--steps_left == 0) std::exchange(done, nullptr)(warnings);
   }
 };
 
@@ -70,17 +69,16 @@ void FindWorkerWarnings(Engine* engine, const rpc::Call* call, const v1::Subscri
       continue;
     }
     ++check->steps_left;
-    engine->Ask(QueueQuery{.queue = queue, .stale = stale},
-                [check, loop, limit = given->second](QueueResult&& found) {
-                  loop->Post([check, limit, found = std::move(found)] {
-                    WarnOfWorkerLimit(limit, found, &check->warnings);
-                    check->EndStep();
-                  });
-                });
+    const auto judge = [check, loop, limit = given->second](QueryResult found) {
+      loop->Post([check, limit, found = std::move(found)] {
+        WarnOfWorkerLimit(limit, found, &check->warnings);
+        check->EndStep();
+      });
+    };
+    AskForWarning(engine, call, QueueQuery{.queue = queue, .stale = stale}, judge,
+                  kWorkerCheckTimeout);
   }
   loop->Post([check] { check->EndStep(); });
-  if (!stale)
-    loop->RunAt(loop->MonotonicMicros() + kWorkerCheckMicrosMax, [check] { check->End(); });
 }
 
 }  // namespace holdfast

@@ -128,6 +128,11 @@ class QueuesTest(WarningCase):
         self.assertIn("graveyard",
                       self.warned("dead_letters_elsewhere", "Kick", queue="q", max_jobs=5))
         self.quiet("Kick", queue="healthy", max_jobs=5)
+        self.set_queue("healthy", retry_policy={"max_attempts": 5, "backoff_min": "0s"})
+        self.enqueue("healthy")
+        self.quiet("Release", leases=[self.node.reserve("healthy")[0]["lease"]],
+                   mode="RELEASE_MODE_FAIL")
+        self.quiet("Kick", queue="healthy", max_jobs=5)
 
 
 if __name__ == "__main__":
