@@ -232,10 +232,10 @@ class ApplyPlanner {
     if (undeclared_[queue].erase(section.key) > 0) {
       ASSIGN_OR_RETURN(before, FetchScheduleSection(queue, client_, section.key));
     }
-    if (wanted.result.job().dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED) {
+    if (wanted.result.dedup_scope_omitted()) {
       // That is how a key without a scope is stored below feature level 8.
       schedule::v1::Schedule older = wanted.result;
-      older.mutable_job()->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
+      older.clear_dedup_scope_omitted();
       if (DiffSections(before, WriteScheduleSection(older)).empty())
         before = WriteScheduleSection(wanted.result);
     }

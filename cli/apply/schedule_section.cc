@@ -92,6 +92,7 @@ YamlNode WriteScheduleSection(const schedule::v1::Schedule& stored) {
   defaults.mutable_job()->set_priority(1024);
   defaults.mutable_grace()->set_seconds(OutagePolicy().grace.micros() / 1'000'000);
   defaults.set_missed(schedule::v1::MISSED_TICKS_ONE);
+  if (stored.dedup_scope_omitted()) defaults.mutable_job()->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
   YamlNode section = WriteFileKeys(stored, ScheduleFileKeys(), defaults);
 
   std::map<std::string, std::string> sorted;

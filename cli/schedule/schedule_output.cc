@@ -4,6 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "base/printable.h"
 #include "base/utf8.h"
 #include "cli/span_text.h"
@@ -44,12 +45,16 @@ nlohmann::json ScheduledJobJson(const v1::JobSpec& job) {
   // End of generated code.
   if (job.dedup_key().empty()) return out;
   out["dedup_key"] = job.dedup_key();
-  out["dedup_scope"] = job.dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED
-                           ? "window"
-                           : EnumWord(DedupScope_Name(job.dedup_scope()), "DEDUP_SCOPE_");
+  out["dedup_scope"] = EnumWord(DedupScope_Name(job.dedup_scope()), "DEDUP_SCOPE_");
   out["on_repeat"] = EnumWord(OnRepeat_Name(job.on_repeat()), "ON_REPEAT_");
   if (job.has_dedup_window()) out["dedup_window"] = SpanText(job.dedup_window());
   return out;
+}
+
+bool IsCatchingUpInTurn(const schedule::v1::Schedule& schedule) {
+  return schedule.no_overlap() && schedule.missed() == schedule::v1::MISSED_TICKS_ALL &&
+         schedule.has_next_time() && schedule.has_last_time() &&
+         schedule.next_time().seconds() + 1 < absl::ToUnixSeconds(absl::Now());
 }
 
 }  // namespace
@@ -109,6 +114,11 @@ std::string ScheduleText(const schedule::v1::Schedule& schedule,
   if (schedule.has_last_time()) {
     rows.push_back({"last run:", absl::StrCat(TimeText(schedule.last_time()), ", job ",
                                               schedule.last_job_id())});
+  }
+  if (IsCatchingUpInTurn(schedule)) {
+    rows.push_back(
+        {"waiting:", absl::StrCat("the tick of ", TimeText(schedule.next_time()), " runs once job ",
+                                  schedule.last_job_id(), " has ended and the queue has room")});
   }
   if (ticks.empty())
     rows.push_back({"next run:", schedule.paused() ? "paused" : TimeText(schedule.next_time())});

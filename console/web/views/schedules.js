@@ -103,11 +103,12 @@ export function scheduleView({ queue, name }) {
   return live(async () => {
     const { schedule, ticks } = await call('Schedules/GetSchedule', { queue, name });
     if (!schedule) return undefined;
+    const inTurn = schedule.missed === 'MISSED_TICKS_ALL' ? '. Missed ticks wait for it' : '';
     const details = facts({
       ...Object.fromEntries(FACTS.map(({ title, cell }) => [title, cell(schedule)])),
       Group: groupLink(schedule.queue, 'ready', schedule.job?.group),
       'Missed ticks': MISSED[schedule.missed],
-      Overlap: schedule.no_overlap ? 'Skips a tick until the last job is done' : 'Allowed',
+      Overlap: schedule.no_overlap ? `Skips a tick until the last job is done${inTurn}` : 'Allowed',
     });
     return [
       heading(

@@ -134,9 +134,10 @@ void FillScheduledJob(const ScheduleSpec& spec, v1::JobSpec* out) {
   if (job.dedup_key.empty()) return;
   out->set_dedup_key(std::string(job.dedup_key));
   if (job.dedup_window != LogDuration()) FillSpan(job.dedup_window, out->mutable_dedup_window());
-  if (job.dedup_scope != DedupScope::kNaming) {
-    out->set_dedup_scope(WireEnumOf<v1::DedupScope>(job.dedup_scope));
-  }
+  // Released programs expect a scope. Their `apply` would otherwise see a change on every run.
+  out->set_dedup_scope(job.dedup_scope == DedupScope::kNaming
+                           ? v1::DEDUP_SCOPE_WINDOW
+                           : WireEnumOf<v1::DedupScope>(job.dedup_scope));
   out->set_on_repeat(WireEnumOf<v1::OnRepeat>(job.on_repeat));
 }
 
@@ -186,6 +187,7 @@ absl::Status FillSchedule(const ScheduleView& view, ScheduleParts parts, LogDura
   out->set_missed(WireEnumOf<schedule::v1::MissedTicks>(spec.outage.missed));
   FillSpan(spec.outage.grace, out->mutable_grace());
   out->set_no_overlap(spec.no_overlap);
+  out->set_dedup_scope_omitted(spec.job.dedup_scope == DedupScope::kNaming);
   out->set_paused(row.next == LogTime::Never());
   if (!out->paused()) FillTime(row.next + row.shift, shift, out->mutable_next_time());
   if (row.last_job != JobId()) FillTime(row.last_tick, shift, out->mutable_last_time());

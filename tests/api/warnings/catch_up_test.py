@@ -30,6 +30,7 @@ class CatchUpTest(unittest.TestCase):
         stopped = time.time()
         wait_until(lambda: time.time() > stopped + 5)
         node.start().wait_ready()
+        self.assertIn(f"runs once job {job['id']} has ended", node.text("schedule get q --queue q"))
         ticks = []
         for ending in ("Delete", "Bury", "Delete", "Delete", "Delete"):
             self.assertEqual(node.reserve("q"), [])

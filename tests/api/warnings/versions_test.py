@@ -5,6 +5,7 @@ RELEASED is a binary of feature level 6 or 7. tools/upgrade-test builds one and 
 
 import os
 import sys
+import tempfile
 import unittest
 
 from tests.api.contract.nodes import Nodes
@@ -41,6 +42,14 @@ class TwoVersions(unittest.TestCase):
 
     def test_strict_calls_work_before_the_upgrade(self):
         self.check_upgrade(self.enterContext(Nodes(RELEASED, 3, "--shards=4")))
+
+    def test_older_apply_sees_no_change_in_a_key_without_a_scope(self):
+        node = self.enterContext(Nodes(HOLDFAST, 1))[0]
+        node.binary = RELEASED  # only for cli()
+        file = self.enterContext(tempfile.NamedTemporaryFile("w", suffix=".yaml"))
+        print("queues: {q: {schedules: {s: {every: 1h, dedup-key: k}}}}", file=file, flush=True)
+        self.assertIn("dedup-key", node.cli("apply", "-f", file.name).stdout)
+        self.assertNotIn("schedule", node.cli("apply", "-f", file.name).stdout)
 
     def test_older_leader_of_a_placed_shard_gets_commands_that_it_knows(self):
         nodes = self.enterContext(Nodes(RELEASED, 4, "--shards=4", "--replicas=3"))

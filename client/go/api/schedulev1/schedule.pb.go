@@ -188,9 +188,13 @@ type Schedule struct {
 	// Ticks that enqueued nothing because of no_overlap or the job's dedup_key.
 	SkippedCount uint64 `protobuf:"varint,13,opt,name=skipped_count,json=skippedCount,proto3" json:"skipped_count,omitempty"`
 	// As in PutScheduleRequest. Always set.
-	Grace         *durationpb.Duration `protobuf:"bytes,14,opt,name=grace,proto3" json:"grace,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Grace *durationpb.Duration `protobuf:"bytes,14,opt,name=grace,proto3" json:"grace,omitempty"`
+	// True if the job's dedup_key was saved without a scope, at feature level 8 or later. Its
+	// dedup_scope then reads as WINDOW. Clear that before you save the job again, so that the key
+	// still names each job until it has finished.
+	DedupScopeOmitted bool `protobuf:"varint,15,opt,name=dedup_scope_omitted,json=dedupScopeOmitted,proto3" json:"dedup_scope_omitted,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -319,6 +323,13 @@ func (x *Schedule) GetGrace() *durationpb.Duration {
 		return x.Grace
 	}
 	return nil
+}
+
+func (x *Schedule) GetDedupScopeOmitted() bool {
+	if x != nil {
+		return x.DedupScopeOmitted
+	}
+	return false
 }
 
 // A future tick.
@@ -1361,7 +1372,7 @@ const file_holdfast_schedule_v1_schedule_proto_rawDesc = "" +
 	"\ttime_zone\x18\x02 \x01(\tR\btimeZone\x12/\n" +
 	"\x05every\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05every\x129\n" +
 	"\n" +
-	"start_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\"\xac\x04\n" +
+	"start_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\"\xdc\x04\n" +
 	"\bSchedule\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x124\n" +
@@ -1378,7 +1389,8 @@ const file_holdfast_schedule_v1_schedule_proto_rawDesc = "" +
 	"\trun_count\x18\v \x01(\x04R\brunCount\x12!\n" +
 	"\fmissed_count\x18\f \x01(\x04R\vmissedCount\x12#\n" +
 	"\rskipped_count\x18\r \x01(\x04R\fskippedCount\x12/\n" +
-	"\x05grace\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\x05grace\"U\n" +
+	"\x05grace\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12.\n" +
+	"\x13dedup_scope_omitted\x18\x0f \x01(\bR\x11dedupScopeOmitted\"U\n" +
 	"\x04Tick\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x1d\n" +
 	"\n" +
