@@ -127,6 +127,16 @@ inline constexpr WarningKind kWarnWorkerSkipsDeadLetters = {
     "worker_skips_dead_letters", "0.4.0", true, true,
     "A job that reaches the worker's max_attempts is buried, and does not go to the "
     "dead letter queue. Set the limit on the queue instead (--max-attempts)."};
+inline constexpr WarningKind kWarnBulkRunsAlone = {
+    "bulk_runs_alone", "0.4.0", false, false,
+    "Jobs have only one attempt, so the handler for many jobs will get them one at a "
+    "time. Otherwise, one bad job would bury the others. Allow more attempts, or use "
+    "a handler for single jobs."};
+inline constexpr WarningKind kWarnBulkAttemptsUnknown = {
+    "bulk_attempts_unknown", "0.4.0", false, false,
+    "The worker may not read the retry policy. After a failed call it will run each "
+    "job again alone, so a job can run more often than max_attempts allows. Give the "
+    "worker's token the permission inspect."};
 inline constexpr WarningKind kWarnNoSignalHandler = {
     "no_signal_handler", "0.4.0", false, false,
     "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
@@ -216,6 +226,8 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnIronAlertsIgnored,
     &kWarnWorkerRetriesIgnored,
     &kWarnWorkerSkipsDeadLetters,
+    &kWarnBulkRunsAlone,
+    &kWarnBulkAttemptsUnknown,
     &kWarnNoSignalHandler,
     &kWarnWorkLeftRunning,
     &kWarnErrorSwallowed,

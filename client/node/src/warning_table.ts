@@ -175,6 +175,20 @@ export const WARNING_KINDS = {
     text: "A job that reaches the worker's max_attempts is buried, and does not go to the " +
       "dead letter queue. Set the limit on the queue instead (--max-attempts).",
   },
+  bulk_runs_alone: {
+    fromServer: false,
+    rejectable: false,
+    text: "Jobs have only one attempt, so the handler for many jobs will get them one at a " +
+      "time. Otherwise, one bad job would bury the others. Allow more attempts, or use " +
+      "a handler for single jobs.",
+  },
+  bulk_attempts_unknown: {
+    fromServer: false,
+    rejectable: false,
+    text: "The worker may not read the retry policy. After a failed call it will run each " +
+      "job again alone, so a job can run more often than max_attempts allows. Give the " +
+      "worker's token the permission inspect.",
+  },
   no_signal_handler: {
     fromServer: false,
     rejectable: false,

@@ -129,6 +129,16 @@ WARNING_KINDS = {
         True, True,
         "A job that reaches the worker's max_attempts is buried, and does not go to the "
         "dead letter queue. Set the limit on the queue instead (--max-attempts)."),
+    "bulk_runs_alone": WarningKind(
+        False, False,
+        "Jobs have only one attempt, so the handler for many jobs will get them one at a "
+        "time. Otherwise, one bad job would bury the others. Allow more attempts, or use "
+        "a handler for single jobs."),
+    "bulk_attempts_unknown": WarningKind(
+        False, False,
+        "The worker may not read the retry policy. After a failed call it will run each "
+        "job again alone, so a job can run more often than max_attempts allows. Give the "
+        "worker's token the permission inspect."),
     "no_signal_handler": WarningKind(
         False, False,
         "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "

@@ -104,6 +104,14 @@ var (
 	WorkerSkipsDeadLetters = Kind{"worker_skips_dead_letters", true, true,
 		"A job that reaches the worker's max_attempts is buried, and does not go to the " +
 			"dead letter queue. Set the limit on the queue instead (--max-attempts)."}
+	BulkRunsAlone = Kind{"bulk_runs_alone", false, false,
+		"Jobs have only one attempt, so the handler for many jobs will get them one at a " +
+			"time. Otherwise, one bad job would bury the others. Allow more attempts, or use " +
+			"a handler for single jobs."}
+	BulkAttemptsUnknown = Kind{"bulk_attempts_unknown", false, false,
+		"The worker may not read the retry policy. After a failed call it will run each " +
+			"job again alone, so a job can run more often than max_attempts allows. Give the " +
+			"worker's token the permission inspect."}
 	NoSignalHandler = Kind{"no_signal_handler", false, false,
 		"Nothing in this process handles SIGTERM, so a deploy will kill its handlers in " +
 			"the middle of their jobs. Stop the worker when the signal arrives."}
@@ -181,6 +189,8 @@ var Kinds = []Kind{
 	IronAlertsIgnored,
 	WorkerRetriesIgnored,
 	WorkerSkipsDeadLetters,
+	BulkRunsAlone,
+	BulkAttemptsUnknown,
 	NoSignalHandler,
 	WorkLeftRunning,
 	ErrorSwallowed,

@@ -95,6 +95,14 @@ enum WarningKind {
   WORKER_SKIPS_DEAD_LETTERS("worker_skips_dead_letters", true, true,
       "A job that reaches the worker's max_attempts is buried, and does not go to the "
           + "dead letter queue. Set the limit on the queue instead (--max-attempts)."),
+  BULK_RUNS_ALONE("bulk_runs_alone", false, false,
+      "Jobs have only one attempt, so the handler for many jobs will get them one at a "
+          + "time. Otherwise, one bad job would bury the others. Allow more attempts, or use "
+          + "a handler for single jobs."),
+  BULK_ATTEMPTS_UNKNOWN("bulk_attempts_unknown", false, false,
+      "The worker may not read the retry policy. After a failed call it will run each "
+          + "job again alone, so a job can run more often than max_attempts allows. Give the "
+          + "worker's token the permission inspect."),
   NO_SIGNAL_HANDLER("no_signal_handler", false, false,
       "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
           + "the middle of their jobs. Stop the worker when the signal arrives."),
