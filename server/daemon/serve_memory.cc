@@ -9,13 +9,18 @@
 #include <string>
 #include <thread>
 
-#include "server/config/cgroup_memory.h"
+#include "server/config/cgroup_limits.h"
+#include "server/config/usable_cores.h"
 
 namespace holdfast {
 
 MemoryBudget PlanNodeMemory(const ServeConfig& config) {
-  MemoryBudget budget = PlanMemory(
-      config, {.cgroup_bytes = CgroupMemoryBytes(), .cores = std::thread::hardware_concurrency()});
+  const uint32_t cores = UsableCores();
+  MemoryBudget budget = PlanMemory(config, {.cgroup_bytes = CgroupMemoryBytes(), .cores = cores});
+  if (const uint32_t all = std::thread::hardware_concurrency(); cores < all) {
+    spdlog::info("sized for {} of the machine's {} cores (the CPU affinity and the cgroup's quota)",
+                 cores, all);
+  }
   if (budget.total_bytes == 0) return budget;
   spdlog::info(
       "sized for {} MiB of memory ({}): {} MiB of cache, {} hot jobs, {} MiB unflushed, {} MiB and "

@@ -1,4 +1,4 @@
-#include "server/config/cgroup_memory.h"
+#include "server/config/cgroup_limits.h"
 
 #include <filesystem>
 #include <fstream>
@@ -14,7 +14,8 @@ namespace {
 constexpr char kUnifiedMount[] = "30 23 0:26 / /cg rw,nosuid shared:4 - cgroup2 cgroup2 rw\n";
 
 uint64_t LimitOfTree(const std::string& mounts, const std::string& groups,
-                     std::map<std::string, std::string> files) {
+                     std::map<std::string, std::string> files,
+                     decltype(&CgroupCores) read = CgroupMemoryBytes) {
   const std::string root = ::testing::TempDir() + "/cgroup_tree";
   std::filesystem::remove_all(root);
   files["/proc/self/mountinfo"] = "22 1 8:1 / / rw - ext4 /dev/sda1 rw\n" + mounts;
@@ -23,7 +24,7 @@ uint64_t LimitOfTree(const std::string& mounts, const std::string& groups,
     std::filesystem::create_directories(std::filesystem::path(root + path).parent_path());
     std::ofstream(root + path) << text << "\n";
   }
-  return CgroupMemoryBytes(root);
+  return read(root);
 }
 
 TEST(CgroupMemory, TheLowestLimitOfTheAncestorsCounts) {
@@ -88,6 +89,28 @@ TEST(CgroupMemory, DamagedTablesGiveTheLimitOrNone) {
   }
   EXPECT_GT(seen[300], 0);
   EXPECT_EQ(seen[0] + seen[300], 500);
+}
+
+TEST(CgroupCpu, TheLowestQuotaIsRoundedUp) {
+  const std::map<std::string, uint64_t> cores_by_quota = {
+      {"1000 100000", 1},    {"200000 100000", 2}, {"125000 50000", 3},
+      {"9000000 100000", 8}, {"max 100000", 8},    {"100000 0", 8},
+      {"0 100000", 8},       {"100000", 8},        {"", 8}};
+  for (const auto& [quota, cores] : cores_by_quota) {
+    const std::map<std::string, std::string> files = {{"/cg/a/cpu.max", "800000 100000"},
+                                                      {"/cg/a/b/cpu.max", quota}};
+    EXPECT_EQ(LimitOfTree(kUnifiedMount, "0::/a/b", files, CgroupCores), cores) << quota;
+  }
+}
+
+TEST(CgroupCpu, Version1HasAQuotaAndAPeriod) {
+  const std::string mount = "31 23 0:27 / /c rw - cgroup cgroup rw,cpu,cpuacct";
+  const std::map<std::string, std::string> files = {{"/c/cpu.cfs_quota_us", "-1"},
+                                                    {"/c/cpu.cfs_period_us", "100000"},
+                                                    {"/c/a/cpu.cfs_quota_us", "350000"},
+                                                    {"/c/a/cpu.cfs_period_us", "100000"}};
+  EXPECT_EQ(LimitOfTree(mount, "4:cpu,cpuacct:/a", files, CgroupCores), 4u);
+  EXPECT_EQ(LimitOfTree(mount, "5:cpuset:/a\n4:cpu,cpuacct:/", files, CgroupCores), 0u);
 }
 
 }  // namespace
