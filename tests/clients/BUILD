@@ -10,10 +10,12 @@ filegroup(
         "conformance.py",
         "direct.py",
         "endings.py",
+        "faulty_proxy.py",
         "features.py",
         "handler_endings.py",
         "handler_endings.txt",
         "library.py",
+        "outages.py",
         "pages.py",
         "programs.py",
         "request_ids.py",
@@ -96,10 +98,12 @@ holdfast_python_test(
 holdfast_python_test(
     name = "commands_test",
     size = "medium",
+    timeout = "long",
     srcs = [":suite"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "endings_command.sh",
+        "outages_command.sh",
         "//server:holdfast",
     ],
     main = "commands_test.py",
@@ -130,6 +134,7 @@ cc_binary(
 holdfast_python_test(
     name = "cpp_test",
     size = "medium",
+    timeout = "long",
     srcs = [":suite"],
     args = [
         "$(rootpath //server:holdfast)",

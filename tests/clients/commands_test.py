@@ -8,7 +8,7 @@ import subprocess
 import sys
 import unittest
 
-from tests.clients import handler_endings
+from tests.clients import handler_endings, outages
 from tests.clients.cluster import Cluster
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
@@ -140,6 +140,11 @@ class Work(CommandTest):
     def test_agrees_with_the_table_of_endings(self):
         command = ["bash", "tests/clients/endings_command.sh", HOLDFAST]
         handler_endings.check(HOLDFAST, handler_endings.Subject("work", command, stop_signals=2))
+
+    def test_goes_on_after_outages(self) -> None:
+        # Each `holdfast enqueue` is a new client, which cannot know that the cluster is slow.
+        names = [name for name in outages.SCENARIOS if name != "slow_producer"]
+        outages.check(HOLDFAST, ["bash", "tests/clients/outages_command.sh", HOLDFAST], names)
 
     def test_children_that_are_left_running_cause_one_warning(self):
         child = "(while kill -0 $PPID; do sleep 0.1; done) >/dev/null 2>&1 &"

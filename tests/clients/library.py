@@ -12,13 +12,14 @@ from tests.clients import (
     endings,
     features,
     handler_endings,
+    outages,
     request_ids,
     stage,
     values,
 )
 
 PARTS = ("features", "abilities", "handler_endings", "endings", "direct", "request_ids",
-         "warnings", "conformance")
+         "warnings", "outages", "conformance")
 
 
 def check(holdfast: str, language: str, command: Sequence[str], long: bool = False,
@@ -41,6 +42,7 @@ def check(holdfast: str, language: str, command: Sequence[str], long: bool = Fal
         "direct": lambda: direct.check(holdfast, command),
         "request_ids": lambda: request_ids.check(holdfast, command),
         "warnings": lambda: call_warnings.check(holdfast, language, command),
+        "outages": lambda: outages.check(holdfast, command),
         "conformance": lambda: conformance.check(holdfast, {language: command}, short=not long),
     }
     for part in parts:
