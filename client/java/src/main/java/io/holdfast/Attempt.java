@@ -3,7 +3,6 @@ package io.holdfast;
 import io.holdfast.v1.Lease;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 
 /** One hand-out of a job. Bound to the loop, except for its volatile fields. */
 final class Attempt {
@@ -35,11 +34,13 @@ final class Attempt {
   }
 
   final Binding binding;
+  /** Null in a handler for single jobs. */
+  final Sharing sharing;
   final Deadline arrived = Deadline.after(Duration.ZERO);
   volatile Job<?> job;
   /** Whether {@link Runs} keeps the job in order with the others of its group. */
   volatile boolean ordered;
-  /** Whether it must not share a call, because it may be the job that fails. */
+  /** Whether it must not share a call, whatever the retry policy is. */
   boolean alone;
   /** Whether the server has reported that the job no longer exists. */
   boolean gone;
@@ -51,11 +52,12 @@ final class Attempt {
   private final Tally tally;
   private State state = State.IN_LINE;
 
-  Attempt(io.holdfast.v1.Job message, Binding binding, Tally tally) {
+  Attempt(io.holdfast.v1.Job message, Binding binding, Tally tally, Sharing sharing) {
+    this.sharing = sharing;
     this.binding = binding;
     this.tally = tally;
     job = binding.newJob(message);
-    alone = message.getFailures() != 0 || message.getLosses() != 0;
+    alone = message.getLosses() != 0;
     tally.jobs[state.ordinal()]++;
   }
 
@@ -69,10 +71,8 @@ final class Attempt {
         .minus(Times.fromProto(job.info().getLeaseRemaining()));
   }
 
+  /** Requires a job with a ttl. */
   Duration ttlLeft() {
-    if (!job.info().hasExpireTime()) {
-      return ChronoUnit.FOREVER.getDuration();
-    }
     Instant expiry = Times.fromProto(job.info().getExpireTime());
     return Duration.between(handedOut(), expiry).minus(arrived.since());
   }
@@ -100,7 +100,8 @@ final class Attempt {
 
   /** Returns whether this job can be collected for the same call as an earlier one. */
   boolean canJoin(Attempt earlier) {
-    return is(State.IN_LINE) && !alone && earlier.is(State.READY) && earlier.call.open;
+    return is(State.IN_LINE) && earlier.is(State.READY) && earlier.call.open
+        && earlier.call.kind == sharing.kindOf(this);
   }
 
   /** Starts over with a new object, because an abandoned handler may still use the old one. */

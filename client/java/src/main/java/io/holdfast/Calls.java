@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,7 +26,8 @@ final class Calls {
    * The limits of a call.
    *
    * @param total the time for all attempts, in addition to the request's own wait
-   * @param attempt how long a node may take before the next one is asked; doubles with each round
+   * @param attempt how long a node may take before the next one is asked. It doubles with each
+   *     round, and {@link Pace} may raise it
    * @param connection its number; see {@link Node}
    * @param endsAtLimit whether the caller waits for room itself, so that it can report the wait
    */
@@ -44,6 +46,7 @@ final class Calls {
   final Nodes nodes;
   final Duration timeout;
   final Warnings warnings;
+  final Pace pace = new Pace(System::nanoTime);
 
   private volatile boolean closed;
 
@@ -89,6 +92,14 @@ final class Calls {
     });
   }
 
+  /** Repeats a call that has ended without a definite response, until the deadline. */
+  static <R> CompletableFuture<R> outlast(Deadline end, Supplier<CompletableFuture<R>> call) {
+    return call.get().exceptionallyCompose(thrown ->
+        HoldfastException.of(thrown).isUndecided() && !end.passed()
+            ? Futures.pause(PAUSE_MAX).thenCompose(ok -> outlast(end, call))
+            : CompletableFuture.failedFuture(thrown));
+  }
+
   boolean isClosed() {
     return closed;
   }
@@ -96,6 +107,11 @@ final class Calls {
   void close() {
     closed = true;
     nodes.close();
+  }
+
+  /** A node or a proxy may end a call just before its deadline, and with any code. */
+  private static boolean hasUsedUp(Duration took, Duration limit) {
+    return took.toNanos() >= 0.9 * limit.toNanos();
   }
 
   /** One call. Its attempts run one after another, so it needs no lock. */
@@ -135,10 +151,19 @@ final class Calls {
       Node node = nodes.pick(key);
       Q sent = tries == 0 ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
       Metadata headers = warnings.withRejections(new Metadata());
+      Duration wait = waitEnd.left();
+      Duration limit = limitAt(node);
+      Deadline sentAt = Deadline.after(Duration.ZERO);
       OldServers.check(node, request, () -> limitAt(node))
           .thenCompose(ok ->
               node.call(method, sent, limits.connection, limitAt(node), headers, replies))
           .whenComplete((reply, thrown) -> {
+            Duration took = sentAt.since();
+            if (thrown == null && wait.isZero()) {
+              pace.responded(took);
+            } else if (thrown != null && hasUsedUp(took.minus(wait), limit.minus(wait))) {
+              pace.timedOut(limit.minus(wait));
+            }
             if (thrown == null) {
               nodes.routes.learn(key, reply.headers());
               succeed(reply.message());
@@ -166,7 +191,8 @@ final class Calls {
     }
 
     private Duration limitAt(Node node) {
-      Duration share = Times.doubled(limits.attempt, rounds, limits.total).plus(waitEnd.left());
+      Duration share =
+          pace.limit(Times.doubled(limits.attempt, rounds, limits.total)).plus(waitEnd.left());
       return repeatable && nodes.canLeave(node)
           ? Times.clamp(share, Duration.ZERO, deadline.left()) : deadline.left();
     }
@@ -179,7 +205,7 @@ final class Calls {
       if (!nodes.isAbsentGuess(node, error) && !(silentGuess && last != null)) {
         last = new Failure(node, error);
       }
-      lastRefusal = error.isNodesRefusal() ? last : lastRefusal;
+      lastRefusal = error.isNodesRefusal() || error.isForeign() ? last : lastRefusal;
       // Other nodes would only forward the call to the busy one. A full disk may be local, though.
       boolean busy =
           error.code() == Status.Code.RESOURCE_EXHAUSTED && !error.is(ErrorReason.DISK_FULL);

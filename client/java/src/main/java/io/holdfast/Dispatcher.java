@@ -9,7 +9,6 @@ import io.holdfast.v1.Subscribe;
 import io.holdfast.v1.WorkerHealth;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -83,7 +82,7 @@ final class Dispatcher implements Feed.Receiver {
     settings.bindings().forEach((queue, binding) -> {
       runs.put(queue, new Runs(calls, loop, this::advance, this::giveBack));
       if (binding.takesMany()) {
-        var collector = new Collector(binding, settings, loop, this::onDue);
+        var collector = new Collector(queue, settings, loop, runs.get(queue), this::onDue);
         collectors.put(queue, collector);
         addFeed(calls, collector, settings.subscription().toBuilder().addQueues(queue));
       } else {
@@ -99,6 +98,7 @@ final class Dispatcher implements Feed.Receiver {
 
   void start() {
     feeds.forEach(Feed::start);
+    collectors.values().forEach(collector -> collector.sharing.read());
   }
 
   /** Makes each call due as soon as it has a job. Any thread may call this before the start. */
@@ -147,7 +147,7 @@ final class Dispatcher implements Feed.Receiver {
   @Override
   public void fail(Throwable error) {
     fatal = fatal == null ? error : fatal;
-    LOG.error("the worker cannot go on", error);
+    events.failed(error);
     stop();
   }
 
@@ -170,8 +170,9 @@ final class Dispatcher implements Feed.Receiver {
   private Attempt hold(io.holdfast.v1.Job job) {
     Collector collector = collectors.get(job.getQueue());
     Binding binding = settings.bindings().get(job.getQueue());
-    var attempt = new Attempt(job, binding,
-        collector == null ? places.get(binding.slots()).tally : collector.tally);
+    var attempt = collector == null
+        ? new Attempt(job, binding, places.get(binding.slots()).tally, null)
+        : new Attempt(job, binding, collector.tally, collector.sharing);
     attempt.job.settler = settler;
     held.add(attempt);
     leases.add(attempt);
@@ -214,8 +215,10 @@ final class Dispatcher implements Feed.Receiver {
 
   private void run(Invocation call) {
     running.add(call);
+    if (call.binding.takesMany()) {
+      collectors.get(call.attempts.get(0).job.queue()).callStarts(call);
+    }
     call.start();
-    countRunning(call, 1);
     if (!call.binding.timeout().isZero()) {
       call.timer = loop.after(call.binding.timeout(), () -> cancel(call, Cancel.TIMEOUT));
     }
@@ -225,52 +228,53 @@ final class Dispatcher implements Feed.Receiver {
     });
   }
 
-  private void countRunning(Invocation call, int change) {
-    if (call.binding.takesMany()) {
-      collectors.get(call.whole.queue()).running += change;
-    }
-  }
-
   private void freeSlot(Invocation call, Invocation.Result result) {
     call.timer.cancel(false);
     if (running.remove(call)) {
       call.binding.slots().free();
-      countRunning(call, -1);
       call.attempts.forEach(attempt -> leaveCall(attempt, State.RAN));
-      Outcome shared = result.shared();
-      if (shared != null && shared.ending() == Ending.FAILED) {
-        Duration ttlLeft = Collections.min(call.attempts.stream().map(Attempt::ttlLeft).toList());
-        loop.when(settings.retries().mayEndAtFirstFailure(call.whole, shared, ttlLeft),
-            (ends, unknown) -> conclude(call, result, unknown != null || ends));
+      Collector collector = collectors.get(call.whole.queue());
+      if (collector != null) {
+        collector.callEnded(call, result);
+      }
+      if (result.mayBlameWrongJob()) {
+        loop.when(collector.sharing.toRepeat(call, result.shared()), (repeated, error) ->
+            conclude(call, result, error == null ? repeated : Set.copyOf(call.attempts)));
       } else {
-        conclude(call, result, shared != null && shared.ending() != Ending.RETURNED);
+        conclude(call, result, Set.of());
       }
     }
     fillSlots();
   }
 
   /**
-   * Settles the jobs of a call. If the shared outcome would end them for good, they run again.
+   * Settles the jobs of a call. A shared outcome ends none of them for good: the repeated ones run
+   * again at once, and the others count a failure.
    *
    * <p>The deletes of a run are sent together. After any other outcome, the later jobs wait until
    * the server has accepted it, and {@link Runs} then advances them or gives them back.
    */
-  private void conclude(Invocation call, Invocation.Result result, boolean sharedIsFinal) {
+  private void conclude(Invocation call, Invocation.Result result, Set<Attempt> repeated) {
+    Outcome failure = result.mayBlameWrongJob() ? result.shared().asFailure() : result.shared();
     var waitingGroups = new HashSet<String>();
     for (int i = 0; i < call.jobs.length; i++) {
       Attempt attempt = call.attempts.get(i);
       Outcome outcome = result.outcomes().get(i);
       boolean shared = outcome == result.shared();
+      boolean repeats = shared && repeated.contains(attempt);
       if (!attempt.is(State.RAN)) {
         continue;
       } else if (!leases.holds(attempt)) {
         end(attempt, outcome.isSettled() ? outcome : Outcome.plain(Ending.LOST, null));
         continue;
-      } else if (attempt.job.cancelRequested || shared && sharedIsFinal && stoppedAt != null) {
+      } else if (attempt.job.cancelRequested || repeats && stoppedAt != null) {
         giveBack(attempt);
-      } else if (shared && sharedIsFinal) {
+      } else if (repeats) {
         attempt.repeatAlone();
-        runs.get(attempt.job.queue()).advanceIfFirst(attempt);
+        runs.get(attempt.job.queue()).resume(attempt);
+      } else if (shared && outcome != failure) {
+        attempt.sharing.suspect(attempt);
+        settle(attempt, failure);
       } else if (!shared && waitingGroups.contains(attempt.job.group())) {
         attempt.outcome = outcome;
       } else {
@@ -345,8 +349,12 @@ final class Dispatcher implements Feed.Receiver {
       return;
     }
     leaveCall(attempt, State.SETTLING);
+    attempt.outcome = null;
+    attempt.job.ownOutcome = null;
+    attempt.job.result = null;
+    Outcome kept = settings.listener() == null ? outcome.withoutError() : outcome;
     var settled =
-        settler.settle(attempt.job, outcome, limit -> loop.execute(() -> onLimit(attempt, limit)));
+        settler.settle(attempt.job, kept, limit -> loop.execute(() -> onLimit(attempt, limit)));
     loop.when(settled, (accepted, error) -> {
       boolean gone = error != null && error.is(ErrorReason.JOB_NOT_FOUND);
       attempt.gone |= gone;
@@ -367,6 +375,9 @@ final class Dispatcher implements Feed.Receiver {
     leaveCall(attempt, State.ENDED);
     blocked.remove(attempt);
     leases.remove(attempt);
+    if (attempt.binding.takesMany()) {
+      collectors.get(attempt.job.queue()).jobEnded(attempt, outcome.ending());
+    }
     events.ended(attempt, outcome);
     runs.get(attempt.job.queue()).end(attempt, outcome.ending());
     fillSlots();

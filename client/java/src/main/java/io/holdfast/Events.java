@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -9,15 +10,18 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.helpers.NOPLogger;
 
 /** Logs and counts what happens in a worker, and passes it to the listener. Thread-safe. */
 final class Events {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final int BACKLOG_MAX = 10_000;
+  private static final Duration FOREIGN_INTERVAL = Duration.ofSeconds(30);
 
   private final Map<Ending, Long> counts = new ConcurrentHashMap<>();
   private final WorkerListener listener;
   private final ThreadPoolExecutor thread;
+  private Deadline showForeignAt = Deadline.after(Duration.ZERO);
 
   /** The listener may be null. */
   Events(WorkerListener listener, ThreadFactory threads) {
@@ -37,8 +41,23 @@ final class Events {
   }
 
   void disconnected(String node, HoldfastException error) {
-    LOG.warn("{} sends no jobs, so the worker reconnects: {}", node, error.getMessage());
+    LOG.warn("{} sends no jobs, so the worker reconnects{}",
+        node, error.isForeign() ? "" : ": " + error.getMessage());
     tell(() -> listener.onDisconnected(node, error));
+  }
+
+  synchronized void foreignResponse(HoldfastException error) {
+    if (showForeignAt.passed()) {
+      showForeignAt = Deadline.after(FOREIGN_INTERVAL);
+      Warnings.show(LOG, error.text());
+    }
+  }
+
+  void failed(Throwable error) {
+    LOG.error("the worker cannot go on", error);
+    if (LOG instanceof NOPLogger) {
+      System.err.println("holdfast: the worker cannot go on: " + Failures.message(error));
+    }
   }
 
   void stuck(Invocation call) {

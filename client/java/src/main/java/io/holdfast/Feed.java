@@ -32,6 +32,7 @@ final class Feed {
   private static final Duration QUIET = Duration.ofSeconds(3);
   private static final Duration ASK_LEADER = Duration.ofSeconds(1);
   private static final Duration LINGER = Duration.ofSeconds(30);
+  private static final Duration STALL_MAX = Duration.ofMinutes(2);
 
   /** How many more jobs fit, and the queues from which none must come. */
   record Demand(int jobs, List<String> skipped) {}
@@ -61,6 +62,7 @@ final class Feed {
   volatile boolean connected;
 
   private final Nodes nodes;
+  private final Pace pace;
   private final Warnings warnings;
   private final Loop loop;
   private final Receiver receiver;
@@ -72,6 +74,7 @@ final class Feed {
   private final Set<Link> links = new HashSet<>();
   private Link current;
   private int failures;
+  private int stalls; // Subscriptions in a row that got no response, although a probe did.
   private boolean outageReported;
   private boolean subscribedOnce;
   private boolean stopping;
@@ -79,6 +82,7 @@ final class Feed {
   Feed(Calls calls, Loop loop, Receiver receiver, Room room, Events events,
       Subscribe subscription) {
     nodes = calls.nodes;
+    pace = calls.pace;
     warnings = calls.warnings;
     this.loop = loop;
     this.receiver = receiver;
@@ -157,6 +161,7 @@ final class Feed {
       link.answered = true;
       link.canSkip = response.getWindow().getSkipsQueues();
       failures = 0;
+      stalls = 0;
       outageReported = false;
       connected = true;
       events.connected(link.node.address);
@@ -198,6 +203,9 @@ final class Feed {
 
   private void leave(Link link, HoldfastException error) {
     failures++;
+    if (error.isForeign()) {
+      events.foreignResponse(error);
+    }
     if (!outageReported && !nodes.isAbsentGuess(link.node, error)) {
       outageReported = true;
       connected = false;
@@ -229,7 +237,7 @@ final class Feed {
     if (link.answered && !leader.address.equals(link.node.address)) {
       link.stopPushing();
     }
-    if (link.quietAt.passed() && nodes.canLeave(link.node)
+    if (link.quietAt.passed() && (nodes.canLeave(link.node) || !link.answered)
         || link.givesHints && link.busy && link.askAt.passed()) {
       probe(link);
     }
@@ -238,25 +246,51 @@ final class Feed {
   private void probe(Link link) {
     link.probing = true;
     link.busy = false;
-    loop.when(link.node.probe(routeKey), (reply, error) -> {
+    Duration limit = pace.limit(Node.PROBE_TIMEOUT);
+    loop.when(link.node.probe(routeKey, limit), (reply, error) -> {
       boolean quiet = link.quietAt.passed();
       link.probing = false;
       link.quietAt = Deadline.after(QUIET);
       link.askAt = Deadline.after(ASK_LEADER);
       if (error == null) {
         nodes.routes.learn(routeKey, reply.headers());
-      } else if (quiet && link == current && error.code() == Status.Code.DEADLINE_EXCEEDED) {
-        link.silent = true;
-        leave(link, error);
-        replace();
+      }
+      if (quiet && link == current) {
+        judgeQuiet(link, error, limit);
       }
     });
+  }
+
+  /**
+   * Acts on the probe of a quiet stream. A proxy may leave a subscription open that it will never
+   * pass on. Such a stream has no jobs, so replacing it costs nothing.
+   */
+  private void judgeQuiet(Link link, HoldfastException error, Duration limit) {
+    if (error == null) {
+      Duration patience = Times.doubled(limit, stalls, STALL_MAX);
+      if (!link.answered && link.openedAt.plus(patience).passed()) {
+        stalls++;
+        giveUp(link, HoldfastException.unavailable("the subscription got no response"));
+      }
+    } else if (error.code() == Status.Code.DEADLINE_EXCEEDED && nodes.canLeave(link.node)) {
+      pace.timedOut(limit);
+      giveUp(link, error);
+    } else if (error.isForeign() && !link.answered) {
+      giveUp(link, error);
+    }
+  }
+
+  private void giveUp(Link link, HoldfastException error) {
+    link.silent = true;
+    leave(link, error);
+    replace();
   }
 
   /** One stream. gRPC calls its listener methods, which post to the loop. */
   private final class Link extends ClientCall.Listener<WorkResponse> {
     final Node node;
     final ClientCall<WorkRequest, WorkResponse> call;
+    final Deadline openedAt = Deadline.after(Duration.ZERO);
     WorkerHealth health = WorkerHealth.getDefaultInstance();
     Deadline quietAt = Deadline.after(QUIET);
     Deadline askAt = Deadline.after(ASK_LEADER);
@@ -305,7 +339,7 @@ final class Feed {
 
     @Override
     public void onClose(Status status, Metadata trailers) {
-      loop.execute(() -> onEnd(this, HoldfastException.from(status, trailers)));
+      loop.execute(() -> onEnd(this, node.failure(status, trailers)));
     }
   }
 }

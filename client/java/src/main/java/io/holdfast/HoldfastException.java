@@ -5,9 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.BadRequest;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
-import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.protobuf.StatusProto;
 import io.holdfast.v1.ErrorReason;
 import java.net.ConnectException;
 import java.net.UnknownHostException;
@@ -30,6 +28,8 @@ public class HoldfastException extends RuntimeException {
   private boolean outcomeKnown = true;
   private Duration retryAfter = Duration.ZERO;
   private String field = "";
+  private boolean bare;
+  private boolean foreign;
 
   HoldfastException(Status.Code code, String reason, String message) {
     super(message);
@@ -46,6 +46,8 @@ public class HoldfastException extends RuntimeException {
     outcomeKnown = original.outcomeKnown;
     retryAfter = original.retryAfter;
     field = original.field;
+    bare = original.bare;
+    foreign = original.foreign;
   }
 
   /** Converts an error in a response, such as that of one job among several. */
@@ -54,11 +56,10 @@ public class HoldfastException extends RuntimeException {
     var error = new HoldfastException(code, "", status.getMessage());
     status.getDetailsList().forEach(error::read);
     if (error.reason.isEmpty()) {
-      // It comes from gRPC or a proxy, perhaps after the server has done the work.
+      // It comes from a transport, perhaps after the server has done the work.
+      error.bare = true;
       error.reason = "OUTCOME_UNKNOWN";
-      error.retryable =
-          status.getMessage().contains("RST_STREAM")
-              || !LASTING.contains(code) && code != Status.Code.RESOURCE_EXHAUSTED;
+      error.retryable = !LASTING.contains(code) && code != Status.Code.RESOURCE_EXHAUSTED;
     } else {
       error.retryable = Reasons.NOT_NOW.contains(error.reason)
           || Reasons.UNSURE.contains(error.reason) || error.isQueueFull();
@@ -68,23 +69,14 @@ public class HoldfastException extends RuntimeException {
     return error;
   }
 
-  static HoldfastException from(Status status, Metadata trailers) {
-    Throwable cause = status.getCause();
-    if (cause instanceof LinkageError clash && GrpcTransport.isMixed()) {
-      return clash(clash);
-    }
-    Status described = cause == null ? status
-        : status.withDescription(status.getDescription() + ": " + cause.getMessage());
-    HoldfastException error;
-    try {
-      error = from(StatusProto.fromStatusAndTrailers(described, trailers));
-    } catch (IllegalArgumentException malformedTrailers) {
-      error = from(StatusProto.fromStatusAndTrailers(described, null));
-    }
-    if (isConnectFailure(cause)) {
-      error = unavailable(described.getDescription()); // Nothing was sent.
-    }
-    error.initCause(cause);
+  /** Drops the status's own code, so that nothing takes it for a decision of the server. */
+  static HoldfastException foreign(String address, String response) {
+    var error = new HoldfastException(Status.Code.UNAVAILABLE, "OUTCOME_UNKNOWN",
+        address + " responded, but not as Holdfast (" + response
+            + "). Check the address, and any proxy in front of it.");
+    error.foreign = true;
+    error.retryable = true;
+    error.outcomeKnown = false;
     return error;
   }
 
@@ -195,6 +187,20 @@ public class HoldfastException extends RuntimeException {
     return copy;
   }
 
+  /** Returns whether the status lacks Holdfast's ErrorInfo. */
+  boolean isBare() {
+    return bare;
+  }
+
+  boolean isForeign() {
+    return foreign;
+  }
+
+  /** Returns whether a call has run out of time without a definite response from Holdfast. */
+  boolean isUndecided() {
+    return retryable && !outcomeKnown;
+  }
+
   boolean isLasting() {
     return !retryable && (LASTING.contains(code) || getCause() instanceof LinkageError);
   }
@@ -229,7 +235,7 @@ public class HoldfastException extends RuntimeException {
     return retryable && outcomeKnown && !isUnreachable();
   }
 
-  private static boolean isConnectFailure(Throwable cause) {
+  static boolean isConnectFailure(Throwable cause) {
     return cause instanceof ConnectException || cause instanceof UnknownHostException;
   }
 

@@ -30,13 +30,19 @@ final class Invocation {
    * @param outcomes one for each attempt
    * @param shared the same object as those outcomes for which another job may be to blame, or null
    */
-  record Result(List<Outcome> outcomes, Outcome shared) {}
+  record Result(List<Outcome> outcomes, Outcome shared) {
+    /** Returns whether the handler has failed, buried or skipped several jobs at once. */
+    boolean mayBlameWrongJob() {
+      return shared != null && shared.ending() != Ending.RETURNED;
+    }
+  }
 
   final Binding binding;
   /** In the order of arrival. It does not change once the call has started. */
   final List<Attempt> attempts = new ArrayList<>(1);
   /** Whether more jobs may join. */
   boolean open;
+  Sharing.Kind kind = Sharing.Kind.ALONE;
   /** The end of the collection, then the timeout, and after a cancellation the end of the grace. */
   Future<?> timer = Loop.NO_TIMER;
   /** The attempts' jobs at the start. */

@@ -17,7 +17,10 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** Renews each lease when a third of it has passed, and sends progress. Bound to the loop. */
+/**
+ * Renews each lease when a third of it has passed, or sooner in a slow cluster, and sends progress.
+ * Bound to the loop.
+ */
 final class Leases {
   private static final Duration RETRY = Duration.ofMillis(200);
   private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(1);
@@ -53,6 +56,12 @@ final class Leases {
         .min(Comparator.naturalOrder())
         .orElseThrow();
     return Times.clamp(shortest.dividedBy(6), Duration.ofMillis(500), Duration.ofSeconds(3));
+  }
+
+  /** Returns for how long an outage may leave the job's lease intact, up to an hour. */
+  static Duration outageLimit(Job<?> job) {
+    Duration lease = Times.fromProto(job.info().getLeaseDuration());
+    return Times.clamp(lease, Duration.ZERO, Duration.ofHours(1));
   }
 
   void add(Attempt attempt) {
@@ -93,7 +102,7 @@ final class Leases {
 
   private void granted(Held one, com.google.protobuf.Duration remaining) {
     one.end = Deadline.after(Times.fromProto(remaining));
-    renewAfter(one, one.end.left().dividedBy(3));
+    renewAfter(one, calls.pace.renewalDelay(one.end.left()));
   }
 
   private void renewAfter(Held one, Duration delay) {

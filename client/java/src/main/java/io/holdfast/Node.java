@@ -31,7 +31,10 @@ import org.slf4j.LoggerFactory;
  * the others. Each connects at its first call.
  */
 final class Node {
+  static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
   private static final Metadata.Key<String> QUEUE = header("holdfast-queue");
+  private static final int FOREIGN_STATUSES_MAX = 3;
+  private static final Duration REPLACE_INTERVAL = Duration.ofSeconds(2);
 
   static {
     if (GrpcTransport.isMixed()) {
@@ -52,6 +55,8 @@ final class Node {
   private final CallOptions options;
   private final Map<Integer, ManagedChannel> connections = new HashMap<>();
   private boolean closed;
+  private int foreignStatuses; // Since the connections were last replaced.
+  private Deadline replaceAt = Deadline.after(Duration.ZERO);
 
   /** All but the address may be null. */
   Node(String address, ChannelCredentials tls, String serverName, CallCredentials token) {
@@ -112,26 +117,22 @@ final class Node {
       Duration timeout,
       Metadata headers,
       Executor replies) {
-    var listener = new ReplyListener<R>();
-    try {
-      ClientCall<Q, R> call = open(method, connection, timeout, options.withExecutor(replies));
-      call.start(listener, headers);
-      call.request(2);
-      call.sendMessage(request);
-      call.halfClose();
-    } catch (RuntimeException error) {
-      listener.reply.completeExceptionally(error);
-    } catch (LinkageError clash) {
-      listener.reply.completeExceptionally(HoldfastException.clash(clash));
-    }
-    return listener.reply;
+    return new Unary<>(method, request, connection, timeout, headers, replies).send();
   }
 
   /** Asks whether the node is there, and who leads the queue. */
-  CompletableFuture<Reply<NodeInfo>> probe(String queue) {
+  CompletableFuture<Reply<NodeInfo>> probe(String queue, Duration timeout) {
     var request = GetNodeInfoRequest.getDefaultInstance();
-    Duration timeout = Duration.ofSeconds(5);
     return call(AdminGrpc.getGetNodeInfoMethod(), request, 0, timeout, askingFor(queue));
+  }
+
+  /** Converts the status that has ended a call to this node. */
+  HoldfastException failure(Status status, Metadata trailers) {
+    HoldfastException error = Statuses.classify(address, status, trailers);
+    if (error.isForeign()) {
+      countForeignStatus();
+    }
+    return error;
   }
 
   /** Without this, gRPC waits up to two minutes before it tries a node again. */
@@ -142,6 +143,15 @@ final class Node {
   synchronized void close() {
     closed = true;
     connections.values().forEach(ManagedChannel::shutdownNow);
+  }
+
+  /** A new connection may reach a proxy with a route. Open calls go on over the old one. */
+  private synchronized void countForeignStatus() {
+    if (++foreignStatuses >= FOREIGN_STATUSES_MAX && replaceAt.passed()) {
+      foreignStatuses = 0;
+      replaceAt = Deadline.after(REPLACE_INTERVAL);
+      connections.values().forEach(ManagedChannel::enterIdle);
+    }
   }
 
   private synchronized ManagedChannel channel(int connection) {
@@ -167,10 +177,45 @@ final class Node {
         .build();
   }
 
-  private static final class ReplyListener<R> extends ClientCall.Listener<R> {
-    final CompletableFuture<Reply<R>> reply = new CompletableFuture<>();
+  /** One attempt. It sends its request again only to confirm that the node lacks the method. */
+  private final class Unary<Q, R> extends ClientCall.Listener<R> {
+    private final CompletableFuture<Reply<R>> reply = new CompletableFuture<>();
+    private final MethodDescriptor<Q, R> method;
+    private final Q request;
+    private final int connection;
+    private final Deadline deadline;
+    private final Metadata requestHeaders;
+    private final Executor replies;
+    private boolean nodeIsHoldfast;
     private Metadata headers;
     private R message;
+
+    Unary(MethodDescriptor<Q, R> method, Q request, int connection, Duration timeout,
+        Metadata requestHeaders, Executor replies) {
+      this.method = method;
+      this.request = request;
+      this.connection = connection;
+      this.requestHeaders = requestHeaders;
+      this.replies = replies;
+      deadline = Deadline.after(timeout);
+    }
+
+    CompletableFuture<Reply<R>> send() {
+      try {
+        var call = open(method, connection, deadline.left(), options.withExecutor(replies));
+        var copy = new Metadata(); // gRPC adds the token to it.
+        copy.merge(requestHeaders);
+        call.start(this, copy);
+        call.request(2);
+        call.sendMessage(request);
+        call.halfClose();
+      } catch (RuntimeException error) {
+        reply.completeExceptionally(error);
+      } catch (LinkageError clash) {
+        reply.completeExceptionally(HoldfastException.clash(clash));
+      }
+      return reply;
+    }
 
     @Override
     public void onHeaders(Metadata received) {
@@ -188,8 +233,26 @@ final class Node {
         reply.complete(new Reply<>(message, headers));
       } else {
         // Retries and logging must stay off the transport's thread.
-        Futures.CALLBACKS.execute(
-            () -> reply.completeExceptionally(HoldfastException.from(status, trailers)));
+        Futures.CALLBACKS.execute(() -> onError(status, trailers));
+      }
+    }
+
+    private void onError(Status status, Metadata trailers) {
+      if (!Statuses.mayMeanUnknownMethod(status) || OldServers.allHave(method)) {
+        reply.completeExceptionally(failure(status, trailers));
+      } else if (nodeIsHoldfast) {
+        reply.completeExceptionally(Statuses.unknownMethod());
+      } else {
+        // Another connection might lead to another proxy.
+        call(AdminGrpc.getGetNodeInfoMethod(), GetNodeInfoRequest.getDefaultInstance(), connection,
+            deadline.left(), new Metadata()).whenComplete((info, error) -> {
+              nodeIsHoldfast = error == null;
+              if (nodeIsHoldfast) {
+                send();
+              } else {
+                reply.completeExceptionally(error);
+              }
+            });
       }
     }
   }

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import holdfast.push.v1.DeleteSubscriberRequest;
 import holdfast.push.v1.PutSubscriberRequest;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.holdfast.manage.v1.StartTaskRequest;
 import io.holdfast.v1.AddStepsRequest;
@@ -20,6 +21,7 @@ import io.holdfast.v1.UpdateGroupRequest;
 import io.holdfast.v1.WaitForJobRequest;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -27,8 +29,17 @@ import java.util.regex.Pattern;
 /** A server ignores the fields that it does not know, so the client first checks a node's level. */
 final class OldServers {
   private static final Pattern NUMBER = Pattern.compile("\\d{1,9}");
+  private static final Set<String> FIRST_METHODS = Set.of(
+      "GetNodeInfo", "Enqueue", "Reserve", "Delete", "Release", "Touch", "Bury", "Kick", "KickJobs",
+      "Peek", "ListJobs", "DeleteJobs", "PurgeQueue", "PauseQueue", "ResumeQueue", "GetQueue",
+      "UpdateQueue", "ListQueues", "DeleteQueue");
 
   private OldServers() {}
+
+  /** Returns whether every release has this unary method. */
+  static boolean allHave(MethodDescriptor<?, ?> method) {
+    return FIRST_METHODS.contains(method.getBareMethodName());
+  }
 
   /** Fails if the node would ignore a part of the request. */
   static CompletableFuture<Void> check(Node node, Message request, Supplier<Duration> limit) {

@@ -65,6 +65,25 @@ record Outcome(
     return ending == Ending.DONE && followUps.isEmpty();
   }
 
+  /** Turns the bury or skip of a shared call into a failure without a delay. */
+  Outcome asFailure() {
+    if (ending == Ending.FAILED) {
+      return this;
+    }
+    Throwable cause = ending == Ending.BURIED ? error
+        : Verdict.retry("a call with several jobs was skipped, so each runs again alone");
+    var failure = ReleaseRequest.newBuilder().setMode(ReleaseMode.RELEASE_MODE_FAIL)
+        .setFailure(release.hasFailure() ? release.getFailure() : Failures.report(cause))
+        .setDelay(Times.toProto(Duration.ZERO));
+    return new Outcome(Ending.FAILED, failure.build(), null, List.of(), cause);
+  }
+
+  /** The report has all that the server needs, and the exception may refer to much more. */
+  Outcome withoutError() {
+    return error == null || isSettled()
+        ? this : new Outcome(ending, release, result, followUps, null, complete);
+  }
+
   Outcome buried() {
     return new Outcome(Ending.BURIED, release, result, followUps, error);
   }

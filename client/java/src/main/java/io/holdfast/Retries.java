@@ -8,8 +8,11 @@ import io.holdfast.v1.RetryPolicy;
 import io.holdfast.v1.Subscribe;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import org.slf4j.Logger;
@@ -22,9 +25,7 @@ final class Retries {
   private static final IntFunction<Duration> DEFAULT_BACKOFF = doubling(Duration.ofSeconds(2));
   private static final Duration REMEMBER = Duration.ofMinutes(1);
 
-  private record Rules(boolean serverDecides, String deadLetterQueue) {}
-
-  private record Known(CompletableFuture<Rules> rules, Deadline until) {}
+  private record Known(CompletableFuture<RetryRules> rules, Deadline until) {}
 
   private final Calls calls;
   private final boolean chosen;
@@ -55,12 +56,15 @@ final class Retries {
 
   CompletableFuture<Outcome> apply(Job<?> job, Outcome failure) {
     int failures = job.info().getFailures() + 1;
-    return rules(job.queue()).exceptionally(unknown -> unseenRules()).thenApplyAsync(rules -> {
-      boolean server = rules.serverDecides;
+    Deadline leaseEnd = Deadline.after(Leases.outageLimit(job));
+    var known = Calls.outlast(leaseEnd, () -> rules(job.queue())).exceptionally(this::withoutRules);
+    return known.thenApplyAsync(rules -> {
+      boolean server = rules.serverDecides();
       if (!server && maxAttempts > 0 && failures >= maxAttempts) {
-        if (!rules.deadLetterQueue.isEmpty()) {
+        String deadLetters = rules.queue().getDeadLetterQueue();
+        if (!deadLetters.isEmpty()) {
           job.warn(WarningKind.WORKER_SKIPS_DEAD_LETTERS,
-              "Job " + job.id() + " will not move to " + rules.deadLetterQueue + ".");
+              "Job " + job.id() + " will not move to " + deadLetters + ".");
         }
         return failure.buried();
       }
@@ -69,23 +73,46 @@ final class Retries {
   }
 
   /**
-   * Returns whether the failure may bury the job, or let its ttl end before the retry. It reads the
-   * policy each time, because an outdated one could bury jobs that are not to blame.
+   * Returns the jobs that must run again alone, in the same attempt, after their call has failed as
+   * a whole. That may exceed their limit, so a job counts a failure instead if it safely can. The
+   * jobs of a run stay together. This may call the user's backoff function.
    */
-  CompletableFuture<Boolean> mayEndAtFirstFailure(Job<?> job, Outcome failure, Duration ttlLeft) {
-    if (maxAttempts == 1) {
-      return CompletableFuture.completedFuture(true);
+  Set<Attempt> toRepeat(List<Attempt> attempts, Outcome shared, RetryRules rules) {
+    boolean isFinal = shared.ending() != Ending.FAILED;
+    if (!rules.isSeen() || isFinal && rules.limit() == 0) {
+      return Set.copyOf(attempts);
     }
-    var request = GetQueueRequest.newBuilder().setName(job.queue()).build();
-    CompletableFuture<Queue> options = calls.call(HoldfastGrpc.getGetQueueMethod(), request);
-    return options.thenCombine(apply(job, failure), (queue, decided) -> {
-      RetryPolicy policy = queue.getRetryPolicy();
-      Duration wait = Times.fromProto(
-          decided.release().hasDelay() ? decided.release().getDelay() : policy.getBackoffMin());
-      // The margin covers the jitter, the release and the next hand-out.
-      Duration needed = wait.multipliedBy(2).plusSeconds(1);
-      return policy.getMaxAttempts() == 1 || ttlLeft.compareTo(needed) < 0;
+    Outcome failure = shared.asFailure();
+    var repeated = new HashSet<Attempt>();
+    var groups = new HashSet<String>();
+    for (Attempt attempt : attempts) {
+      if (rules.isLastAttempt(attempt.job) || mayExpire(attempt, failure, rules)) {
+        repeated.add(attempt);
+        groups.add(attempt.job.group());
+      }
+    }
+    attempts.stream().filter(one -> one.ordered && groups.contains(one.job.group()))
+        .forEach(repeated::add);
+    return repeated;
+  }
+
+  /** Reads a queue's current rules, which then also apply to its failures. */
+  CompletableFuture<RetryRules> read(String queue) {
+    return ask(queue).thenApply(rules -> {
+      remember(queue, CompletableFuture.completedFuture(rules));
+      return rules;
     });
+  }
+
+  private boolean mayExpire(Attempt attempt, Outcome failure, RetryRules rules) {
+    if (!attempt.job.info().hasExpireTime()) {
+      return false;
+    }
+    int failures = attempt.job.info().getFailures() + 1;
+    Duration wait = failure.release().hasDelay() ? Times.fromProto(failure.release().getDelay())
+        : rules.serverDecides() ? rules.serversBackoff(failures) : delay(failures);
+    // The margin covers the jitter, the release and the next hand-out.
+    return attempt.ttlLeft().compareTo(wait.multipliedBy(2).plusSeconds(1)) < 0;
   }
 
   private Duration delay(int failures) {
@@ -97,18 +124,24 @@ final class Retries {
     }
   }
 
-  private synchronized CompletableFuture<Rules> rules(String queue) {
+  private synchronized CompletableFuture<RetryRules> rules(String queue) {
     Known known = queues.get(queue);
     if (known == null || known.until.passed() || known.rules.isCompletedExceptionally()) {
-      var request = GetQueueRequest.newBuilder().setName(queue).build();
-      var answer = calls.call(HoldfastGrpc.getGetQueueMethod(), request).handle(this::rulesOf);
-      known = new Known(answer, Deadline.after(REMEMBER));
-      queues.put(queue, known);
+      remember(queue, ask(queue));
     }
-    return known.rules;
+    return queues.get(queue).rules;
   }
 
-  private Rules rulesOf(Queue queue, Throwable error) {
+  private synchronized void remember(String queue, CompletableFuture<RetryRules> rules) {
+    queues.put(queue, new Known(rules, Deadline.after(REMEMBER)));
+  }
+
+  private CompletableFuture<RetryRules> ask(String queue) {
+    var request = GetQueueRequest.newBuilder().setName(queue).build();
+    return calls.call(HoldfastGrpc.getGetQueueMethod(), request).handle(this::rulesOf);
+  }
+
+  private RetryRules rulesOf(Queue queue, Throwable error) {
     if (error == null) {
       RetryPolicy policy = queue.getRetryPolicy();
       boolean waits = !Times.fromProto(policy.getBackoffMin()).isZero()
@@ -118,16 +151,20 @@ final class Retries {
       if (serverDecides) {
         warnOfIgnoredSettings(queue);
       }
-      return new Rules(serverDecides, queue.getDeadLetterQueue());
+      return new RetryRules(queue, serverDecides, maxAttempts);
     } else if (HoldfastException.of(error).is(ErrorReason.NOT_PERMITTED)) {
-      return unseenRules();
+      return withoutRules(error);
     }
     throw HoldfastException.of(error);
   }
 
-  /** Our defaults must not override a policy that the worker cannot see. */
-  private Rules unseenRules() {
-    return new Rules(!chosen, "");
+  /**
+   * Our defaults must not override a policy that the worker cannot see. Neither must the user's
+   * settings, if only an outage hides the policy.
+   */
+  private RetryRules withoutRules(Throwable error) {
+    boolean serverDecides = !chosen || HoldfastException.of(error).isUndecided();
+    return new RetryRules(Queue.getDefaultInstance(), serverDecides, maxAttempts);
   }
 
   private void warnOfIgnoredSettings(Queue queue) {

@@ -114,7 +114,7 @@ final class Routes {
   private void check(Node node, String key, String cluster) {
     avoid(node);
     node.reconnect();
-    node.probe(key).thenAccept(reply -> {
+    node.probe(key, Node.PROBE_TIMEOUT).thenAccept(reply -> {
       if (cluster.equals(reply.headers().get(CLUSTER)) && !reply.message().getDraining()) {
         synchronized (this) {
           unusable.remove(node);

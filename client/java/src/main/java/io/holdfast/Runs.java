@@ -71,11 +71,14 @@ final class Runs {
     }
   }
 
-  /** Starts a job that has to run again, unless it has to wait for an earlier one. */
-  void advanceIfFirst(Attempt attempt) {
-    if (!attempt.ordered || lines.get(attempt.job.group()).get(0) == attempt) {
+  /** Starts a job that was put back in line, unless it has to wait for an earlier one. */
+  void resume(Attempt attempt) {
+    if (!attempt.ordered) {
       start.accept(attempt);
+      return;
     }
+    List<Attempt> line = lines.get(attempt.job.group());
+    startFrom(line, line.indexOf(attempt));
   }
 
   /** Takes a job that is settled or lost out of its line. */
@@ -102,16 +105,19 @@ final class Runs {
     if (line.isEmpty()) {
       lines.remove(group);
     } else if (place == 0) {
-      start.accept(line.get(0));
-      for (int i = 1; i < line.size() && line.get(i).canJoin(line.get(i - 1)); i++) {
-        start.accept(line.get(i));
-      }
+      startFrom(line, 0);
     }
   }
 
   /** Returns how many jobs wait for an earlier one of their line. */
   int waiting() {
     return lines.values().stream().mapToInt(line -> line.size() - 1).sum();
+  }
+
+  private void startFrom(List<Attempt> line, int place) {
+    for (int i = place; i < line.size() && (i == 0 || line.get(i).canJoin(line.get(i - 1))); i++) {
+      start.accept(line.get(i));
+    }
   }
 
   private void dissolveLines() {

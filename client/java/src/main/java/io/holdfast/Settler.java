@@ -21,6 +21,8 @@ import io.holdfast.v1.ReleaseResponse;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.WorkResult;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -94,12 +96,15 @@ final class Settler {
   private void addStep(
       Job<?> job, AddStepsRequest request, boolean isFirst, CompletableFuture<Void> stored) {
     var sent = send(HoldfastGrpc.getAddStepsMethod(), request,
-        AddStepsResponse::getResultsList, Stream.of(job));
+        AddStepsResponse::getResultsList, job);
     sent.thenAccept(list -> check(list.get(0))).whenComplete((ok, thrown) -> {
       HoldfastException error = thrown == null ? null : HoldfastException.of(thrown);
       if (error == null) {
         stored.complete(null);
-      } else if (!error.retryable() || !error.outcomeKnown()) {
+      } else if (error.isUndecided()) {
+        LOG.warn("{} goes back, because a step could not be stored: {}", job, error.getMessage());
+        stored.completeExceptionally(error);
+      } else if (!error.retryable()) {
         stored.completeExceptionally(error);
       } else if (job.isCancelled()) {
         stored.completeExceptionally(new CancellationException(
@@ -119,8 +124,10 @@ final class Settler {
     if (all.stream().anyMatch(one -> one.result != Payloads.NO_RESULT)) {
       all.forEach(one -> request.addResults(one.result));
     }
+    Job<?> mostUrgent =
+        Collections.min(all, Comparator.comparing(one -> Leases.outageLimit(one.job))).job;
     var results = send(HoldfastGrpc.getDeleteMethod(), request.build(),
-        DeleteResponse::getResultsList, all.stream().map(Deletion::job));
+        DeleteResponse::getResultsList, mostUrgent);
     return results
         .thenAccept(list ->
             IntStream.range(0, all.size()).forEach(i -> all.get(i).answer.complete(list.get(i))))
@@ -141,10 +148,10 @@ final class Settler {
     if (outcome.ending() == Ending.BURIED) {
       var bury = BuryRequest.newBuilder().addLeases(lease).setFailure(release.getFailure());
       results = send(HoldfastGrpc.getBuryMethod(), bury.build(),
-          BuryResponse::getResultsList, Stream.of(job));
+          BuryResponse::getResultsList, job);
     } else {
       results = send(HoldfastGrpc.getReleaseMethod(), release.build(),
-          ReleaseResponse::getResultsList, Stream.of(job));
+          ReleaseResponse::getResultsList, job);
     }
     return results.thenApply(list -> accepted(list.get(0), outcome));
   }
@@ -167,12 +174,12 @@ final class Settler {
       request.setResult(outcome.result());
     }
     var sent = send(HoldfastGrpc.getCompleteMethod(), request.build(),
-            CompleteResponse::getResultsList, Stream.of(job))
+            CompleteResponse::getResultsList, job)
         .thenApply(list -> accepted(list.get(0), outcome));
     sent.whenComplete((done, thrown) -> {
       HoldfastException error = thrown == null ? null : HoldfastException.of(thrown);
       if (error == null || error.isLeaseEnd() || error.is(ErrorReason.NOT_AUTHENTICATED)
-          || error.retryable() && !error.outcomeKnown()) {
+          || error.isUndecided()) {
         decided.complete(sent);
       } else if (error.hasBuriedJob()) {
         decided.complete(settle(job, Outcome.buriedByServer(job, error), atLimit));
@@ -197,11 +204,14 @@ final class Settler {
 
   private <Q extends Message, R> CompletableFuture<List<LeaseResult>> send(
       MethodDescriptor<Q, R> method, Q request, Function<R, List<LeaseResult>> results,
-      Stream<Job<?>> jobs) {
-    var limits = new Calls.Limits(PATIENCE, Leases.attemptLimit(jobs), 0,
+      Job<?> job) {
+    Deadline leaseEnd = Deadline.after(Leases.outageLimit(job));
+    var limits = new Calls.Limits(PATIENCE, Leases.attemptLimit(Stream.of(job)), 0,
         request instanceof CompleteRequest || request instanceof AddStepsRequest);
     return Requests.sendWithId(request, PATIENCE, identified -> untilDefinite(
-        () -> calls.call(method, identified, limits).thenApply(results), Deadline.after(PATIENCE)));
+        () -> Calls.outlast(leaseEnd, () -> calls.call(method, identified, limits))
+            .thenApply(results),
+        Deadline.after(PATIENCE)));
   }
 
   /** A call can succeed although the shard of some leases did not answer. */

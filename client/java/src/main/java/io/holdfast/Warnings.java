@@ -80,13 +80,17 @@ final class Warnings {
 
   private void log(String code, String queue, String message) {
     String line = silenced.contains(code) ? null : remember(code, queue, message);
-    if (line == null) {
-      return;
+    if (line != null) {
+      show(LOG, line);
     }
-    if (LOG instanceof NOPLogger) { // The program has no SLF4J provider.
+  }
+
+  /** Logs a line, or writes it to standard error if the program has no SLF4J provider. */
+  static void show(Logger log, String line) {
+    if (log instanceof NOPLogger) {
       System.err.println("holdfast: warning: " + line);
     } else {
-      LOG.warn(line);
+      log.warn(line);
     }
   }
 

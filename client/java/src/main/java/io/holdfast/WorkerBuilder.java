@@ -122,10 +122,10 @@ public final class WorkerBuilder {
    * call takes one slot of {@link #concurrency}, and the timeout covers the whole call.
    *
    * <p>Returning completes all jobs, and throwing fails them all. {@link Job#fail} fails only one.
-   * A job that has failed or was lost before runs alone, in a list of one. If an exception would
-   * bury or skip several jobs, the worker runs each of them again alone, at once. It also does so
-   * if its token may not inspect the queue's retry policy. A job that cannot be decoded fails, and
-   * does not reach the handler.
+   * A job runs alone, in a list of one, on its last attempt and after it was lost with its worker.
+   * Other jobs that have failed before share calls, which grow while they succeed. If the handler
+   * buries or skips several jobs at once, each of them runs again alone. A job that cannot be
+   * decoded fails, and does not reach the handler.
    *
    * <p>With group_runs, the list has each group's jobs in order. If one of them fails, the later
    * ones of its group go back to the queue without a failure.

@@ -163,6 +163,8 @@ final class Workflow {
     }
     if (error instanceof HoldfastException refusal && refusal.isLeaseEnd()) {
       return Outcome.RETURNED; // The response to the release reports the loss.
+    } else if (error instanceof HoldfastException outage && outage.isUndecided()) {
+      return Outcome.RETURNED;
     } else if (error instanceof HoldfastException refusal && refusal.hasBuriedJob()) {
       return Outcome.buriedByServer(job, refusal);
     }

@@ -7,10 +7,12 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
@@ -56,6 +58,7 @@ final class Conformance {
             .on(queue + ".one", Task.class, Conformance::serve).concurrency(queue + ".one", 1)
             .on(queue + ".three", Task.class, Conformance::serve).concurrency(queue + ".three", 3)
             .build().run();
+        case "hoard" -> run(worker.on(queue, Task.class, Conformance::hoard).concurrency(1));
         case "endings" -> run(ConformanceEndings.worker(hf, queue));
         default -> throw new IllegalArgumentException("unknown role " + args[0]);
       }
@@ -121,6 +124,22 @@ final class Conformance {
       }
       case "exit_process" -> System.exit(3);
       default -> { }
+    }
+  }
+
+  private static void hoard(Job<Task> job) throws IOException {
+    var held = new byte[20 << 20];
+    Arrays.fill(held, (byte) 1);
+    say(Map.of("event", "held", "n", job.data().n));
+    try {
+      switch (job.data().kind) {
+        case "fail" -> throw new IOException("fail");
+        case "snooze" -> throw Verdict.snooze(Duration.ofHours(1));
+        case "suspend" -> job.call(job.queue() + ".children", job.data().n, Object.class).result();
+        default -> { }
+      }
+    } finally {
+      Reference.reachabilityFence(held);
     }
   }
 

@@ -10,8 +10,13 @@ import com.google.protobuf.Any;
 import com.google.protobuf.Timestamp;
 import com.google.rpc.BadRequest;
 import com.google.rpc.ErrorInfo;
+import holdfast.push.v1.PushGrpc;
+import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.ServerBuilder;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
 import io.grpc.Status;
 import io.grpc.protobuf.StatusProto;
 import io.grpc.stub.StreamObserver;
@@ -45,7 +50,9 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
 
   @BeforeEach
   void start() throws IOException {
-    server = ServerBuilder.forPort(0).addService(this).build().start();
+    var push = new PushGrpc.PushImplBase() {};
+    server = ServerBuilder.forPort(0).addService(this).addService(push)
+        .intercept(new UnknownMethods()).build().start();
     hf = Client.builder("127.0.0.1:" + server.getPort()).timeout(PATIENCE).build();
   }
 
@@ -144,6 +151,20 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
 
   private void await() {
     Futures.await(hf.resultByKey("q", "k", String.class, PATIENCE));
+  }
+
+  /** Rejects the methods that the script lacks in the words of a node. */
+  private static final class UnknownMethods implements ServerInterceptor {
+    @Override
+    public <Q, R> ServerCall.Listener<Q> interceptCall(
+        ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+      if (!call.getMethodDescriptor().getBareMethodName().matches("UpdateGroup|.*Subscriber")) {
+        return next.startCall(call, headers);
+      }
+      call.close(
+          Status.UNIMPLEMENTED.withDescription("This node has no such method."), new Metadata());
+      return new ServerCall.Listener<>() {};
+    }
   }
 
   private static WaitForJobResponse job(long id, JobEnd.Builder end) {

@@ -122,7 +122,7 @@ class ProducerTest {
 
   @Test
   void bulkOutcomeIsUnknownIfAnyItemsIs() {
-    lostAnswers.add(Status.RESOURCE_EXHAUSTED);
+    lostAnswers.add(Status.RESOURCE_EXHAUSTED.withDescription("The node is overloaded."));
     var error = expectReason("SERVER_TOO_OLD", () -> hf.enqueueAll("q", List.of(GROUPED, 1)));
     assertFalse(error.outcomeKnown());
   }

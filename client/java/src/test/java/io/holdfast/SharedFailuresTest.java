@@ -20,9 +20,10 @@ import org.junit.jupiter.api.Test;
 class SharedFailuresTest extends WithJobsHandler {
   @Test
   void eachJobHasItsOwnOutcome() {
-    allowAttempts(1);
+    allowAttempts(2);
     List<Long> ids = add(Stream.of("a", "b", "c", "d", "e", "f", Map.of("no", "text")));
     Worker worker = many(7, jobs -> {
+      allowAttempts(1);
       jobs.forEach(job -> job.followUp(queue + ".next", job.data()));
       jobs.get(0).setResult(CompletableFuture.supplyAsync(() -> "A"));
       jobs.get(1).setResult(CompletableFuture.failedFuture(new IOException("late")));
@@ -57,9 +58,9 @@ class SharedFailuresTest extends WithJobsHandler {
   }
 
   @Test
-  void errorInTheLastAttemptBuriesOnlyTheBadJob() {
-    allowAttempts(1);
-    expectOnlyTheBadJobIsBuried(many(3, jobs -> {
+  void policyThatBecomesStricterDuringTheCallBuriesOnlyTheBadJob() {
+    expectOnlyTheBadJobIsBuried(1, many(3, jobs -> {
+      allowAttempts(1);
       jobs.forEach(job -> job.followUp(queue + ".next", job.data()));
       failIf(has(jobs, "b"));
     }));
@@ -67,8 +68,14 @@ class SharedFailuresTest extends WithJobsHandler {
   }
 
   @Test
-  void workersOwnLimitBuriesOnlyTheBadJob() {
-    expectOnlyTheBadJobIsBuried(many(3, jobs -> failIf(has(jobs, "b"))).maxAttempts(1));
+  void queueWithOneAttemptRunsEachJobOnce() {
+    allowAttempts(1);
+    expectSingleRuns(many(3, jobs -> failIf(has(jobs, "b"))));
+  }
+
+  @Test
+  void workerWithOneAttemptRunsEachJobOnce() {
+    expectSingleRuns(many(3, jobs -> failIf(has(jobs, "b"))).maxAttempts(1));
   }
 
   @Test
@@ -83,14 +90,23 @@ class SharedFailuresTest extends WithJobsHandler {
 
   @Test
   void buryingVerdictHitsOnlyTheBadJob() {
-    expectOnlyTheBadJobIsBuried(many(3, throwing(Verdict.bury("bad"))));
+    var policy = RetryPolicy.newBuilder().setBackoffMin(Times.toProto(Duration.ofHours(1)));
+    hf.updateQueue(queue, q -> q.setRetryPolicy(policy.setMaxAttempts(5)));
+    expectOnlyTheBadJobIsBuried(2, many(3, throwing(Verdict.bury("bad"))));
+  }
+
+  @Test
+  void withoutLimitBuryingVerdictCostsNoAttempt() {
+    allowAttempts(0);
+    expectOnlyTheBadJobIsBuried(1, many(3, throwing(Verdict.bury("bad"))).unlimitedAttempts());
   }
 
   @Test
   void skipDiscardsOnlyTheBadJob() {
     add("abc");
     awaitEnded(many(3, throwing(Verdict.skip())).build().start(), Ending.DONE, 3);
-    assertEquals(List.of("abc", "a", "b", "c"), calls);
+    assertEquals(List.of("a", "abc", "b", "c"), calls.stream().sorted().toList());
+    assertEquals(3, counts().getTotalFailed());
   }
 
   @Test
@@ -104,8 +120,8 @@ class SharedFailuresTest extends WithJobsHandler {
 
   @Test
   void abandonedCallCostsOnlyTheJobThatHangs() {
-    allowAttempts(1);
-    List<Long> ids = expectOnlyTheBadJobIsBuried(many(3, jobs -> {
+    allowAttempts(2);
+    List<Long> ids = expectOnlyTheBadJobIsBuried(2, many(3, jobs -> {
       if (has(jobs, "b")) {
         gate.acquireUninterruptibly();
       }
@@ -137,7 +153,7 @@ class SharedFailuresTest extends WithJobsHandler {
         .maxWait(queue, Duration.ZERO).build().start();
     awaitEnded(worker, Ending.DONE, 2);
     assertEquals(List.of("abc", "a", "b", "c"), calls);
-    assertEquals(1, worker.status().ended().get(Ending.RETURNED));
+    assertEquals(1, counts().getBuried());
   }
 
   @Test
@@ -154,7 +170,7 @@ class SharedFailuresTest extends WithJobsHandler {
   @Test
   void undecodableJobKeepsTheRestOfItsRunFromTheHandler() {
     useRuns();
-    allowAttempts(1);
+    allowAttempts(2);
     add(Stream.of("a", Map.of("no", "text"), "c").map(data -> NewJob.of(data).group("g")));
     Worker worker = many(3, jobs -> {}).maxWait(queue, Duration.ZERO).build().start();
     awaitEnded(worker, Ending.DONE, 2);
@@ -203,9 +219,8 @@ class SharedFailuresTest extends WithJobsHandler {
 
   @Test
   void groupWithoutRunsCompletesTheJobsAfterFailure() {
-    allowAttempts(1);
     add(Stream.of("a", "b", "c").map(data -> NewJob.of(data).group("g")));
-    Worker worker = many(3, jobs -> jobs.get(0).fail(new IOException("mine"))).build().start();
+    Worker worker = many(3, jobs -> jobs.get(0).fail(Verdict.bury("mine"))).build().start();
     awaitEnded(worker, Ending.DONE, 2);
     assertEquals(List.of("abc"), calls);
   }
@@ -220,13 +235,24 @@ class SharedFailuresTest extends WithJobsHandler {
     assertThrows(IllegalStateException.class, () -> read.setResult(1));
   }
 
-  private List<Long> expectOnlyTheBadJobIsBuried(WorkerBuilder builder) {
+  private void expectSingleRuns(WorkerBuilder builder) {
+    add("abc");
+    try (var log = new Log()) {
+      Worker worker = builder.build().start();
+      awaitEnded(worker, Ending.DONE, 2);
+      awaitEnded(worker, Ending.BURIED, 1);
+      assertEquals(List.of("a", "b", "c"), calls);
+      assertEquals(1, log.with("[bulk_runs_alone]").size());
+    }
+  }
+
+  private List<Long> expectOnlyTheBadJobIsBuried(int attempt, WorkerBuilder builder) {
     List<Long> ids = add("abc");
     Worker worker = builder.build().start();
     awaitEnded(worker, Ending.DONE, 2);
     awaitEnded(worker, Ending.BURIED, 1);
-    assertEquals(List.of("abc", "a", "b", "c"), calls);
-    assertEquals(1, hf.getJob(ids.get(1), String.class).attempt());
+    assertEquals(List.of("a", "abc", "b", "c"), calls.stream().sorted().toList());
+    assertEquals(attempt, hf.getJob(ids.get(1), String.class).attempt());
     return ids;
   }
 

@@ -1,0 +1,40 @@
+package io.holdfast;
+
+import io.holdfast.v1.Queue;
+import io.holdfast.v1.RetryPolicy;
+import java.time.Duration;
+
+/**
+ * The rules by which a worker's failed jobs of one queue are retried.
+ *
+ * @param queue its options, or the default instance if the worker cannot read them
+ * @param serverDecides whether the worker's own limit and backoff are out of force
+ * @param workersLimit 0 for none
+ */
+record RetryRules(Queue queue, boolean serverDecides, int workersLimit) {
+  private static final Duration BACKOFF_MAX = Duration.ofDays(1);
+
+  boolean isSeen() {
+    return !queue.getName().isEmpty();
+  }
+
+  /** Returns the lowest known limit of attempts, or 0 for none. */
+  long limit() {
+    long servers = Integer.toUnsignedLong(queue.getRetryPolicy().getMaxAttempts());
+    long own = serverDecides ? 0 : workersLimit;
+    return servers == 0 || own == 0 ? servers + own : Math.min(servers, own);
+  }
+
+  boolean isLastAttempt(Job<?> job) {
+    return limit() != 0 && job.info().getFailures() + job.info().getLosses() + 1L >= limit();
+  }
+
+  /** Returns the server's wait after this many failures, without the jitter. */
+  Duration serversBackoff(int failures) {
+    RetryPolicy policy = queue.getRetryPolicy();
+    double factor = policy.getMultiplierPercent() == 0 ? 2 : policy.getMultiplierPercent() / 100.0;
+    double ms = Times.fromProto(policy.getBackoffMin()).toMillis() * Math.pow(factor, failures - 1);
+    Duration max = Times.fromProto(policy.getBackoffMax());
+    return Duration.ofMillis(Math.min((long) ms, (max.isZero() ? BACKOFF_MAX : max).toMillis()));
+  }
+}

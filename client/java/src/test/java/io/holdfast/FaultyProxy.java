@@ -1,0 +1,103 @@
+package io.holdfast;
+
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Server;
+import io.grpc.ServerCall;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.holdfast.v1.AdminGrpc;
+import io.holdfast.v1.HoldfastGrpc;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
+
+/** Forwards calls to a node, or ends them itself with a gRPC status, as Envoy does. */
+final class FaultyProxy implements AutoCloseable {
+  /** Leaves the call open without a response. */
+  static final Status HANG = Status.UNKNOWN.withDescription("hang");
+
+  /** Gets a method's name and the number of its call, from 1. Null forwards the call. */
+  volatile BiFunction<String, Integer, Status> fault = (method, number) -> null;
+
+  private final Map<String, Integer> calls = new ConcurrentHashMap<>();
+  private final ManagedChannel node;
+  private final Server server;
+
+  FaultyProxy(String endpoint) throws IOException {
+    node = Grpc.newChannelBuilder(endpoint, InsecureChannelCredentials.create())
+        .proxyDetector(target -> null).build();
+    var builder = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0));
+    for (var api : List.of(HoldfastGrpc.getServiceDescriptor(), AdminGrpc.getServiceDescriptor())) {
+      var service = ServerServiceDefinition.builder(api);
+      for (MethodDescriptor<?, ?> method : api.getMethods()) {
+        service.addMethod(method, this::start);
+      }
+      builder.addService(service.build());
+    }
+    server = builder.build().start();
+  }
+
+  String endpoint() {
+    return "127.0.0.1:" + server.getPort();
+  }
+
+  int calls(String method) {
+    return calls.getOrDefault(method, 0);
+  }
+
+  @Override
+  public void close() {
+    server.shutdownNow();
+    node.shutdownNow();
+  }
+
+  private <Q, R> ServerCall.Listener<Q> start(ServerCall<Q, R> call, Metadata headers) {
+    String method = call.getMethodDescriptor().getBareMethodName();
+    Status status = fault.apply(method, calls.merge(method, 1, Integer::sum));
+    if (status == null) {
+      return forward(call);
+    } else if (status != HANG) {
+      call.close(status, new Metadata());
+    }
+    return new ServerCall.Listener<>() {};
+  }
+
+  private <Q, R> ServerCall.Listener<Q> forward(ServerCall<Q, R> call) {
+    ClientCall<Q, R> upstream = node.newCall(call.getMethodDescriptor(), CallOptions.DEFAULT);
+    call.sendHeaders(new Metadata());
+    upstream.start(new ClientCall.Listener<>() {
+      @Override
+      public void onMessage(R response) {
+        call.sendMessage(response);
+      }
+
+      @Override
+      public void onClose(Status status, Metadata trailers) {
+        call.close(status, trailers);
+      }
+    }, new Metadata());
+    upstream.request(Integer.MAX_VALUE);
+    call.request(Integer.MAX_VALUE);
+    return new ServerCall.Listener<>() {
+      @Override
+      public void onMessage(Q request) {
+        upstream.sendMessage(request);
+      }
+
+      @Override
+      public void onHalfClose() {
+        upstream.halfClose();
+      }
+    };
+  }
+}

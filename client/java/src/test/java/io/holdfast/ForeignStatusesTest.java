@@ -1,0 +1,136 @@
+package io.holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A status that is not Holdfast's ends no worker, and fails no job. */
+class ForeignStatusesTest extends WithJobsHandler {
+  private static final List<Status> OF_ENVOY = List.of(Status.UNIMPLEMENTED,
+      Status.UNAUTHENTICATED.withDescription("Jwt is missing"),
+      Status.PERMISSION_DENIED.withDescription("RBAC: access denied"), Status.RESOURCE_EXHAUSTED);
+
+  private FaultyProxy proxy;
+
+  @BeforeEach
+  void startProxy() throws IOException {
+    proxy = new FaultyProxy(node.endpoint());
+  }
+
+  @AfterEach
+  void stopProxy() {
+    proxy.close();
+  }
+
+  @Test
+  void everyMethodOutlastsThem() {
+    proxy.fault = (method, number) -> number > OF_ENVOY.size() ? null : OF_ENVOY.get(number - 1);
+    try (var log = new Log(); Client client = behindProxy(PATIENCE)) {
+      Worker.builder(client).handleWithResult(queue, String.class, job -> {
+        calls.add(job.data());
+        job.followUp(queue + ".next", 1);
+        return job.step("upper", String.class, job.data()::toUpperCase);
+      }).build().start();
+      assertEquals("A", client.enqueueAndWait(queue, "a", String.class, PATIENCE));
+      assertEquals(List.of("a"), calls);
+      assertEquals(1, log.with(proxy.endpoint() + " responded, but not as Holdfast").size());
+    }
+  }
+
+  @Test
+  void unreadPolicyDoesNotLetTheWorkersLimitBuryTheJob() {
+    allowAttempts(5);
+    add("a");
+    proxy.fault = (method, number) ->
+        method.equals("GetQueue") && number < 10 ? Status.PERMISSION_DENIED : null;
+    try (Client client = behindProxy(Duration.ofSeconds(1))) {
+      Worker worker = Worker.builder(client).maxAttempts(1).on(queue, String.class, job -> {
+        assertTrue(job.attempt() > 1);
+      }).build().start();
+      awaitEnded(worker, Ending.DONE, 1);
+    }
+  }
+
+  @Test
+  void subscriptionThatTheProxyLeavesOpenIsReplaced() {
+    proxy.fault =
+        (method, number) -> method.equals("Work") && number == 1 ? FaultyProxy.HANG : null;
+    try (Client client = behindProxy(PATIENCE)) {
+      Worker.builder(client).on(queue, String.class, Job::data).build().start();
+      assertEquals("a", call("a"));
+    }
+  }
+
+  @Test
+  void unknownMethodIsBelievedOnlyAfterNodeInfoAndRepeat() {
+    try (Client client = behindProxy(PATIENCE)) {
+      proxy.fault = (method, number) ->
+          method.equals("GetNodeInfo") && number > 2 ? null : Status.UNIMPLEMENTED;
+      expectReason("SERVER_TOO_OLD", () -> client.enqueue(queue, NewJob.of(1).group("g")));
+      assertTrue(proxy.calls("WaitForJob") >= 4);
+      int next = proxy.calls("WaitForJob") + 1;
+      proxy.fault = (method, number) -> number == next ? Status.UNIMPLEMENTED : null;
+      client.enqueue(queue, NewJob.of(1).group("g"));
+      assertEquals(1, counts().getReady());
+    }
+  }
+
+  @Test
+  void webServerIsNamedAsTheWrongAddress() throws IOException {
+    try (var web = new ServerSocket(0, 0, InetAddress.getByName("127.0.0.1"))) {
+      var wrong = new Node("127.0.0.1:" + web.getLocalPort(), null, null, null);
+      var reply = wrong.probe("", PATIENCE);
+      try (Socket socket = web.accept()) {
+        socket.getOutputStream()
+            .write("HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+        String text = expectReason("OUTCOME_UNKNOWN", () -> Futures.await(reply)).getMessage();
+        assertTrue(text.startsWith(wrong.address + " responded, but not as Holdfast"), text);
+      } finally {
+        wrong.close();
+      }
+    }
+  }
+
+  @Test
+  void callNamesThemBrieflyEvenIfItsLastAttemptTimesOut() {
+    try (Client client = behindProxy(Duration.ofSeconds(2))) {
+      Futures.await(client.calls.nodes.pick("").probe("", PATIENCE)); // Connects.
+      proxy.fault = (method, number) -> number > 1 ? FaultyProxy.HANG
+          : Status.INVALID_ARGUMENT.withDescription("\u001b\n<p>".repeat(200));
+      var error = expectReason("OUTCOME_UNKNOWN", () -> client.enqueue(queue, 1));
+      assertTrue(error.retryable() && !error.outcomeKnown());
+      assertTrue(error.getMessage().matches(".*not as Holdfast \\([ -~]{1,150}\\)\\. Check.*"),
+          error.getMessage());
+    }
+  }
+
+  @Test
+  void bareRejectionsOfHoldfastAndGrpcStayFinal() {
+    for (Status status : List.of(
+        Status.UNIMPLEMENTED.withDescription("This node has no such method."),
+        Status.INVALID_ARGUMENT.withDescription("The metadata has 99999 bytes, more than 16384"),
+        Status.RESOURCE_EXHAUSTED.withDescription("Received message larger than max (9 vs. 8)"),
+        Status.RESOURCE_EXHAUSTED.withDescription("gRPC message exceeds maximum size 8: 9"))) {
+      assertFalse(Statuses.classify("a:1", status, new Metadata()).retryable(), status.toString());
+    }
+    Status lost = Status.UNAVAILABLE.withDescription("Network closed for unknown reason");
+    assertFalse(Statuses.classify("a:1", lost, new Metadata()).isForeign());
+  }
+
+  private Client behindProxy(Duration timeout) {
+    return Client.builder(proxy.endpoint()).timeout(timeout).build();
+  }
+}
