@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, FakeHoldfast, Worker } from 'holdfast';
 import { endings } from './conformance_endings.mjs';
-import { drive, pair, plain, say, serve } from './conformance_features.mjs';
+import { drive, hoard, pair, plain, say, serve } from './conformance_features.mjs';
 import { warn } from './conformance_warnings.mjs';
 
 const SLOW_MS = 3_000; // longer than the suite's lease
@@ -112,7 +112,7 @@ if (role === 'fake') {
 } else {
   const limits = role === 'hurry' ? { timeout: '2s', timeoutGrace: '500ms' } : {};
   const work = () => new Worker(client, queue, handle, { concurrency: 8, ...limits });
-  const worker = ({ serve, endings, plain, pair }[role] ?? work)(client, queue);
+  const worker = ({ serve, endings, plain, pair, hoard }[role] ?? work)(client, queue);
   const running = worker.run({ handleSignals: true });
   if (role === 'plain') say('defaults', { timeout_s: worker.lanes[0].timeoutMs / 1_000 });
   await running;

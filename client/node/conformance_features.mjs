@@ -1,4 +1,4 @@
-// The roles `serve`, `plain`, `pair` and `drive` of tests/clients/CONTRACT.md.
+// The roles `serve`, `plain`, `pair`, `hoard` and `drive` of tests/clients/CONTRACT.md.
 
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -56,6 +56,20 @@ export function pair(client, queue) {
   const queueConcurrency = { [`${queue}.one`]: 1, [`${queue}.three`]: 3 };
   const queues = [queue, ...Object.keys(queueConcurrency)];
   return new Worker(client, queues, handle, { concurrency: 2, queueConcurrency, onEvent });
+}
+
+async function holdMemory(job) {
+  const { n, kind } = job.data;
+  const memory = Buffer.alloc(20 << 20, 1);
+  say('held', { n });
+  if (kind === 'fail') throw new Error(`failed with ${memory.length} bytes`);
+  if (kind === 'snooze') throw new Snooze('1h');
+  if (kind === 'suspend') await job.call(`${job.queue}.children`, { n });
+  return memory.at(-1);
+}
+
+export function hoard(client, queue) {
+  return new Worker(client, queue, holdMemory, { concurrency: 1, onEvent });
 }
 
 function toJob({ data, hex, priority, group, attributes, delay_ms: delay, dedup_key: dedupKey }) {

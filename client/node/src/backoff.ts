@@ -1,9 +1,10 @@
 // When a failed job is tried again, where its queue has no retry policy: the server would try it
 // again at once, without end.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import { type Span, describe, fromDuration, toMs, toWaitMs } from './duration';
 import type { HoldfastError } from './errors';
-import type { RetryPolicy } from './generated/holdfast/v1/queue';
+import type { Queue, RetryPolicy } from './generated/holdfast/v1/queue';
 import type { Job } from './job';
 import type { Service } from './nodes';
 import type { Verdict } from './verdicts';
@@ -20,9 +21,16 @@ export interface BackoffOptions {
   backoff: Backoff | undefined;
 }
 
-interface Policy {
+/** @internal */
+export interface Policy {
   serverDecides: boolean;
-  deadLetterQueue?: string | undefined;
+  /** The lowest limit in force that the worker knows of. Infinity: none. */
+  attemptsMax: number;
+  /** The worker may not read the queue's options. */
+  isHidden: boolean;
+  retryPolicy: RetryPolicy;
+  deadLetterQueue: string | undefined;
+  readAt: number;
 }
 
 const DEFAULT_BACKOFF = '2s';
@@ -30,6 +38,12 @@ const DEFAULT_MAX_ATTEMPTS = 25;
 const WAIT_MS_MAX = 86_400_000;
 const JITTER = 0.25;
 const POLICY_KNOWN_MS = 60_000;
+const READ_AGAIN_MS = 250;
+/**
+ * Each read lasts for the client's timeout. Then work goes on without the policy.
+ * @internal
+ */
+export const READS_MAX = 4;
 
 /**
  * 2 s, 4 s, 8 s and so on up to a day, each up to a quarter more or less.
@@ -43,8 +57,9 @@ export function waitMs(backoff: Backoff, failures: number, random: () => number)
 
 /** @internal */
 export class RetryRules {
-  /** By queue, whether the server decides, and since when that is known. */
-  private readonly policies = new Map<string, { known: number; policy: Promise<Policy> }>();
+  /** By queue, like `reads`, which has those in flight. */
+  private readonly policies = new Map<string, Policy>();
+  private readonly reads = new Map<string, Promise<Policy | undefined>>();
 
   constructor(
     private readonly service: Service,
@@ -58,70 +73,85 @@ export class RetryRules {
     return maxAttempts ? Object.fromEntries(queues.map((queue) => [queue, maxAttempts])) : {};
   }
 
-  /** Completes a failure: with the wait, or as a burial after the last attempt. */
-  async apply(job: Job, verdict: Verdict): Promise<Verdict> {
+  /**
+   * Completes a failure: with the wait, or as a burial after the last attempt. In an outage, it
+   * waits for the queue's policy while it `mayWait`. Without the policy, it buries nothing.
+   */
+  async apply(job: Job, verdict: Verdict, mayWait = (): boolean => false): Promise<Verdict> {
     if (verdict.kind !== 'fail') return verdict;
-    const { serverDecides, deadLetterQueue } = await this.policyOf(job);
-    if (serverDecides) return verdict;
-    const failures = job.failures + 1;
-    const { maxAttempts = DEFAULT_MAX_ATTEMPTS, backoff = DEFAULT_BACKOFF } = this.options;
-    if (maxAttempts > 0 && failures >= maxAttempts) {
+    let policy = await this.policyOf(job.queue);
+    for (let reads = 1; !policy && reads < READS_MAX && mayWait(); ++reads) {
+      await pause(READ_AGAIN_MS);
+      policy = await this.policyOf(job.queue);
+    }
+    if (policy?.serverDecides) {
+      if (!policy.isHidden) this.warnIfIgnored(job, policy.retryPolicy);
+      return verdict;
+    }
+    const { maxAttempts = DEFAULT_MAX_ATTEMPTS } = this.options;
+    if (policy !== undefined && maxAttempts > 0 && job.failures + 1 >= maxAttempts) {
       const detail = `The worker's maxAttempts is ${maxAttempts}.`;
-      if (deadLetterQueue) job.logWarning('worker_skips_dead_letters', detail);
+      if (policy.deadLetterQueue) job.logWarning('worker_skips_dead_letters', detail);
       return { kind: 'bury', error: verdict.error };
     }
-    if (verdict.delayMs !== undefined) return verdict;
+    return verdict.delayMs === undefined ? { ...verdict, ...this.ownWait(job) } : verdict;
+  }
+
+  /** About how long the job would wait if it failed now. */
+  backoffMs(job: Job, { serverDecides, retryPolicy }: Policy): number {
+    if (!serverDecides) return this.ownWait(job).delayMs;
+    const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
+    const growth = ((multiplierPercent || 200) / 100) ** Math.min(job.failures, 60);
+    return Math.min(fromDuration(backoffMin) * growth, fromDuration(backoffMax) || Infinity);
+  }
+
+  /** The queue's policy as it is now. Undefined: a later read may find it. Never rejects. */
+  read(queue: string): Promise<Policy | undefined> {
+    const read = this.reads.get(queue) ?? this.fetch(queue).finally(() => this.reads.delete(queue));
+    this.reads.set(queue, read);
+    return read;
+  }
+
+  private async policyOf(queue: string): Promise<Policy | undefined> {
+    const known = this.policies.get(queue);
+    if (known !== undefined && performance.now() - known.readAt < POLICY_KNOWN_MS) return known;
+    return (await this.read(queue)) ?? known;
+  }
+
+  private async fetch(name: string): Promise<Policy | undefined> {
     try {
-      return { ...verdict, delayMs: waitMs(backoff, failures, this.random) };
+      this.policies.set(name, this.toPolicy(await this.service.call('getQueue', { name })));
+    } catch (error) {
+      if ((error as HoldfastError).reason !== 'NOT_PERMITTED') return undefined;
+      this.policies.set(name, this.toPolicy(undefined));
+    }
+    return this.policies.get(name);
+  }
+
+  private toPolicy(queue: Queue | undefined): Policy {
+    const { retryPolicy = {}, retryPolicyIsDefault, deadLetterQueue } = queue ?? {};
+    const { maxAttempts, backoff } = this.options;
+    // The worker's defaults give way to the cluster's default policy, and to one that it cannot see.
+    const chosen = maxAttempts !== undefined || backoff !== undefined;
+    const isHidden = queue === undefined;
+    // A policy of defaults is none: retry at once, without end.
+    const waits = fromDuration(retryPolicy.backoffMin) + fromDuration(retryPolicy.backoffMax);
+    const isEmpty = !retryPolicy.maxAttempts && waits === 0;
+    const serverDecides = isHidden ? !chosen : !isEmpty && (!retryPolicyIsDefault || !chosen);
+    const own = serverDecides ? 0 : (maxAttempts ?? DEFAULT_MAX_ATTEMPTS);
+    const attemptsMax = Math.min(retryPolicy.maxAttempts || Infinity, own || Infinity);
+    const readAt = performance.now();
+    return { serverDecides, attemptsMax, isHidden, retryPolicy, deadLetterQueue, readAt };
+  }
+
+  private ownWait({ failures }: Job): { delayMs: number; error?: unknown } {
+    const { backoff = DEFAULT_BACKOFF } = this.options;
+    try {
+      return { delayMs: waitMs(backoff, failures + 1, this.random) };
     } catch (error) {
       // A function of the program's own threw, or returned no length of time.
-      return { ...verdict, error, delayMs: waitMs(DEFAULT_BACKOFF, failures, this.random) };
+      return { error, delayMs: waitMs(DEFAULT_BACKOFF, failures + 1, this.random) };
     }
-  }
-
-  /**
-   * Whether the failure may bury the job, or let a ttl end before the retry. Reads the queue's
-   * policy as it is now. True also if that fails.
-   */
-  async firstFailureMayEnd(job: Job, failure: Verdict, ttlLeftMs: number): Promise<boolean> {
-    const decided = await this.apply(job, failure);
-    if (decided.kind !== 'fail') return true;
-    return this.service.call('getQueue', { name: job.queue }).then(
-      ({ retryPolicy }) => {
-        const delayMs = decided.delayMs ?? fromDuration(retryPolicy?.backoffMin);
-        // The margin covers the jitter, the release and the next hand-out.
-        return retryPolicy?.maxAttempts === 1 || ttlLeftMs < 2 * delayMs + 1_000;
-      },
-      () => true,
-    );
-  }
-
-  private policyOf(job: Job): Promise<Policy> {
-    const { queue: name } = job;
-    const now = performance.now();
-    const known = this.policies.get(name);
-    if (known !== undefined && now - known.known < POLICY_KNOWN_MS) return known.policy;
-    // The worker's defaults give way to the cluster's default policy.
-    const chosen = this.options.maxAttempts !== undefined || this.options.backoff !== undefined;
-    const policy = this.service.call('getQueue', { name }).then(
-      ({ retryPolicy = {}, retryPolicyIsDefault, deadLetterQueue }): Policy => {
-        // A policy of defaults is none: retry at once, without end.
-        const waits = fromDuration(retryPolicy.backoffMin) + fromDuration(retryPolicy.backoffMax);
-        const isEmpty = !retryPolicy.maxAttempts && waits === 0;
-        const serverDecides = !isEmpty && (!retryPolicyIsDefault || !chosen);
-        if (serverDecides) this.warnIfIgnored(job, retryPolicy);
-        return { serverDecides, deadLetterQueue };
-      },
-      (error: unknown): Policy => {
-        // A token without `inspect` cannot see the policy. Our defaults must not override it.
-        if ((error as HoldfastError).reason === 'NOT_PERMITTED') return { serverDecides: !chosen };
-        // Unknown. With a wait, the policy of the queue still limits the attempts.
-        this.policies.delete(name);
-        return { serverDecides: false };
-      },
-    );
-    this.policies.set(name, { known: now, policy });
-    return policy;
   }
 
   private warnIfIgnored(job: Job, { maxAttempts: limit = 0, backoffMin }: RetryPolicy): void {

@@ -95,6 +95,12 @@ function stepsOf({ keeper }: Job): readonly Step[] | string {
   }
 }
 
+/** When a child is replaced. Infinity: never. */
+export interface ChildLimits {
+  jobsMax: number;
+  residentBytesMax: number;
+}
+
 export class Child {
   /** Resolves when the module is loaded. */
   readonly ready: Promise<unknown>;
@@ -102,6 +108,10 @@ export class Child {
   readonly ended: Promise<void>;
   /** False once the process is ending. */
   usable = true;
+  /** A signal may have cut the work of its last job short. */
+  wasInterrupted = false;
+  private jobs = 0;
+  private residentBytes = 0;
   private readonly process: ChildProcess;
   private waiter: { resolve(result: unknown): void; reject(error: Error): void } | undefined;
   private killedBecause: string | undefined;
@@ -114,7 +124,10 @@ export class Child {
   private crash: Error | undefined;
   private killer: NodeJS.Timeout | undefined;
 
-  constructor(url: string) {
+  constructor(
+    url: string,
+    private readonly limits: ChildLimits,
+  ) {
     this.process = spawn(process.execPath, [...inheritedFlags(), '-e', BOOTSTRAP], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc', 'pipe'],
       serialization: 'advanced',
@@ -127,6 +140,7 @@ export class Child {
     this.ended = new Promise((resolve) => {
       this.process.once('close', (code, signal) => {
         this.usable = false;
+        this.wasInterrupted ||= signal === 'SIGTERM' || signal === 'SIGINT';
         this.take()?.reject(this.ending(code, signal));
         resolve();
       });
@@ -139,10 +153,16 @@ export class Child {
     this.killAfter(LOAD_MS_MAX, `${url} did not load within ${describe(LOAD_MS_MAX)}`);
   }
 
+  get isSpent(): boolean {
+    return this.jobs >= this.limits.jobsMax || this.residentBytes > this.limits.residentBytesMax;
+  }
+
   /** Ends as the handler does. Rejects with Unfinished if the process ends first. */
   async run(job: Job): Promise<unknown> {
     const { signal } = job;
     this.job = job;
+    this.jobs += 1;
+    this.wasInterrupted = false;
     this.warn = job.encoder.giveWarning;
     job.encoded = undefined;
     const cancel = (): void => {
@@ -156,6 +176,7 @@ export class Child {
       codec: kindOf(job.encoder.codec),
       decoded: decode(job),
       steps: stepsOf(job),
+      measures: this.limits.residentBytesMax < Infinity,
     });
     signal.addEventListener('abort', cancel);
     try {
@@ -166,7 +187,7 @@ export class Child {
       this.job = undefined;
       signal.removeEventListener('abort', cancel);
       const { followUps, suspension } = this;
-      this.followUps = this.suspension = undefined;
+      this.followUps = this.suspension = this.encoded = undefined;
       if (suspension !== undefined) adoptSuspension(job, suspension);
       else if (followUps !== undefined) adopt(job, followUps);
     }
@@ -200,6 +221,8 @@ export class Child {
   private receive(message: FromChild | null): void {
     if (message?.holdfast === 'returned') this.encoded = message.encoded;
     if (message?.holdfast === 'ready') this.take()?.resolve(undefined);
+    else if (message?.holdfast === 'memory') this.residentBytes = message.residentBytes;
+    else if (message?.holdfast === 'interrupted') this.wasInterrupted = true;
     else if (message?.holdfast === 'followUps') this.followUps = message;
     else if (message?.holdfast === 'suspended') this.suspension = message.suspension;
     else if (message?.holdfast === 'step') this.store(message.id, message.step);

@@ -12,6 +12,7 @@ import {
   packError,
   unpackError,
 } from './child_messages';
+import { ChildSignals } from './child_signals';
 import { type Codec, PLAIN_JSON, TypedJson } from './codec';
 import type { StepKeeper } from './durable';
 import { type Report, logEvent } from './events';
@@ -88,7 +89,8 @@ function encode({ needsResult, encoder }: Job, result: unknown): WorkResult | un
   }
 }
 
-async function run(handler: Handler, job: Job): Promise<void> {
+/** Returns the message that ends the job. */
+async function run(handler: Handler, job: Job): Promise<FromChild> {
   const end = (): void => {
     job.ended = true;
     const { followUps, encoder, notes } = job;
@@ -103,20 +105,24 @@ async function run(handler: Handler, job: Job): Promise<void> {
   try {
     result = await inNewContext(() => callHandler(handler, job)).finally(end);
   } catch (error) {
-    send({ holdfast: 'threw', error: packError(error) });
-    return;
+    return { holdfast: 'threw', error: packError(error) };
   }
-  if (verdictIn(result) !== undefined) {
-    send({ holdfast: 'threw', error: packError(result) });
-    return;
-  }
+  if (verdictIn(result) !== undefined) return { holdfast: 'threw', error: packError(result) };
   if (!job.suspended) checkEnd(job, { kind: 'done' });
-  const encoded = encode(job, result);
+  return { holdfast: 'returned', result, encoded: encode(job, result) };
+}
+
+const signals = new ChildSignals(() => send({ holdfast: 'interrupted' }));
+
+async function finish(ending: FromChild, { measures }: { measures: boolean }): Promise<void> {
+  await signals.catchUp();
+  if (measures) send({ holdfast: 'memory', residentBytes: process.memoryUsage.rss() });
   try {
-    send({ holdfast: 'returned', result, encoded });
-  } catch {
+    send(ending);
+  } catch (error) {
+    if (ending.holdfast !== 'returned') throw error;
     // The result cannot be cloned, so middleware gets none.
-    send({ holdfast: 'returned', result: undefined, encoded });
+    send({ ...ending, result: undefined });
   }
 }
 
@@ -128,7 +134,7 @@ const report: Report = (event) => {
 const log: Warn = (...warning) => send({ holdfast: 'warning', warning });
 
 function serve(handler: Handler, codec: Codec | undefined): void {
-  let cancellation = new Cancellation();
+  let cancellation: Cancellation | undefined;
   process.on('message', (message: ToChild) => {
     if (message.holdfast === 'stop') process.exit(0);
     if (message.holdfast === 'job') {
@@ -142,12 +148,17 @@ function serve(handler: Handler, codec: Codec | undefined): void {
         if (!job.ended) send({ holdfast: 'report', relayed });
       });
       job.keeper = keeperFor(job, message);
-      void run(handler, Object.assign(job, message.facts));
+      signals.startJob();
+      void run(handler, Object.assign(job, message.facts)).then((ending) => {
+        // The signal's listeners may hold the handler's variables.
+        cancellation = undefined;
+        return finish(ending, message);
+      });
     } else if (message.holdfast === 'stored') {
       storing.get(message.id)?.(message.error && unpackError(message.error));
       storing.delete(message.id);
     } else {
-      cancellation.cancel(Object.assign(new Error(), message.reason.fields));
+      cancellation?.cancel(Object.assign(new Error(), message.reason.fields));
     }
   });
 }
@@ -155,8 +166,6 @@ function serve(handler: Handler, codec: Codec | undefined): void {
 /** `load` imports a module. */
 export async function main(url: string, load: (url: string) => Promise<unknown>): Promise<void> {
   new Thread(WATCHDOG, { eval: true, execArgv: [] }).unref();
-  // Supervisors signal every process of a service. The worker decides when its children stop.
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined);
   process.on('uncaughtExceptionMonitor', (error) => {
     send({ holdfast: 'crashing', error: packError(error) });
   });

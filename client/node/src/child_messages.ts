@@ -50,6 +50,8 @@ export type ToChild =
       decoded: { data: unknown } | { body: Buffer } | { error: PackedError } | undefined;
       /** A text: why workflows cannot run. */
       steps: readonly Step[] | string;
+      /** The child is to report its `memory` before the handler's result. */
+      measures: boolean;
     }
   | { holdfast: 'stored'; id: number; error: PackedError | undefined }
   | { holdfast: 'cancel'; reason: PackedError }
@@ -57,6 +59,9 @@ export type ToChild =
 
 export type FromChild =
   | { holdfast: 'ready' }
+  | { holdfast: 'memory'; residentBytes: number }
+  /** A signal may have cut the job's work short. */
+  | { holdfast: 'interrupted' }
   | {
       /** Comes before the handler's result. */
       holdfast: 'followUps';

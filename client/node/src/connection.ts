@@ -9,11 +9,12 @@
 // The stream of a single queue moves to the leader that a node names. It stops pushing first, so
 // the next one keeps the order and the number of the jobs.
 
-import type { HoldfastError } from './errors';
+import { type HoldfastError, isForeign, noAnswer } from './errors';
 import type { Report } from './events';
 import type { Follower } from './follower';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Nodes } from './nodes';
+import { StreamWatch } from './stream_watch';
 import { type StreamOwner, WorkStream } from './work_stream';
 
 export interface Conversation {
@@ -21,21 +22,20 @@ export interface Conversation {
   received(stream: WorkStream, response: WorkResponse): void;
   /** Results that the stream owes will not come. */
   left(stream: WorkStream): void;
-  /** Whether the stream owes results for longer than it should. */
-  isLate(stream: WorkStream): boolean;
+  /** Counts a tick. Returns how long the stream has owed its oldest result. */
+  owedMs(stream: WorkStream): number;
   /** Connecting again cannot help. */
   refused(error: HoldfastError): void;
 }
 
-/** All other errors pass. */
+/** All other errors pass. A foreign status never has one of these codes. */
 const FINAL_CODES = new Set([
   'INVALID_ARGUMENT',
   'UNAUTHENTICATED',
   'PERMISSION_DENIED',
   'UNIMPLEMENTED',
 ]);
-/** A subscription is answered at once. Ticks, not time: a blocked event loop makes none. */
-const ANSWER_TICKS = 20;
+const FOREIGN_LOG_MS = 60_000;
 const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1_000;
 
@@ -43,8 +43,8 @@ export class Connection implements StreamOwner {
   private inUse: WorkStream | undefined;
   private readonly retired = new Set<WorkStream>();
   private failures = 0;
-  private ticks = 0;
   private told = false;
+  private toldForeignAt = -Infinity;
   /** A warning never rejects a reconnection. */
   private hasSubscribed = false;
   private timer: NodeJS.Timeout | undefined;
@@ -67,9 +67,9 @@ export class Connection implements StreamOwner {
   connect(): void {
     this.timer = undefined;
     if (this.closed || this.inUse !== undefined) return;
-    const stream = new WorkStream(this.follower?.leader ?? this.nodes.current, this);
+    const node = this.follower?.leader ?? this.nodes.current;
+    const stream = new WorkStream(node, this, new StreamWatch(node, this.nodes.patience));
     this.inUse = stream;
-    this.ticks = 0;
     stream
       .open(this.follower?.queue, this.hasSubscribed ? '' : this.nodes.warnings.rejected)
       .catch((error: unknown) => this.ended(stream, error as HoldfastError));
@@ -89,11 +89,11 @@ export class Connection implements StreamOwner {
   tick(): void {
     const stream = this.inUse;
     if (stream === undefined) return;
-    this.ticks += 1;
-    const unanswered = !stream.answered && this.ticks > ANSWER_TICKS;
     this.follower?.tick(stream);
-    const late = this.nodes.canLeave(stream.node) && this.conversation.isLate(stream);
-    if (unanswered || late) stream.cancel();
+    const { node, watch } = stream;
+    const resultsMs = this.nodes.canLeave(node) ? this.conversation.owedMs(stream) : 0;
+    const owedMs = stream.answered ? resultsMs : watch.ageMs;
+    if (watch.tick(owedMs)) stream.cancel(noAnswer(node.name, owedMs));
     else stream.flush();
   }
 
@@ -126,6 +126,7 @@ export class Connection implements StreamOwner {
     if (stream === this.inUse && response.window !== undefined) {
       this.failures = 0;
       this.told = false;
+      this.toldForeignAt = -Infinity;
       const { name } = stream.node;
       this.report({ kind: 'connected', message: `${name} sends jobs`, node: name });
     }
@@ -154,15 +155,23 @@ export class Connection implements StreamOwner {
 
   private connectAgain(stream: WorkStream, error: HoldfastError | undefined): void {
     this.failures += 1;
-    if (!this.told && error !== undefined) {
-      this.told = true;
-      const { name } = stream.node;
-      const message = `lost the connection to ${name}: ${error.message}; connecting again`;
-      this.report({ kind: 'disconnected', message, node: name, error });
-    }
+    if (error !== undefined) this.tell(stream.node.name, error);
     const rounds = Math.floor(this.failures / this.nodes.size);
     const wait = rounds === 0 ? 0 : Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** Math.min(rounds, 9));
     this.timer = setTimeout(() => this.connect(), wait * (0.5 + Math.random() / 2));
+  }
+
+  /** Reports the first error of an outage, and a foreign response once a minute. */
+  private tell(node: string, error: HoldfastError): void {
+    let message = `lost the connection to ${node}: ${error.message}; connecting again`;
+    if (isForeign(error) && performance.now() > this.toldForeignAt + FOREIGN_LOG_MS) {
+      this.toldForeignAt = performance.now();
+      message = `${error.message} The worker keeps trying.`;
+    } else if (this.told) {
+      return;
+    }
+    this.told = true;
+    this.report({ kind: 'disconnected', message, node, error });
   }
 
   /** The node is about to stop. The only node keeps the stream for the jobs in hand. */

@@ -1,7 +1,8 @@
 // What can go wrong, as errors that say whether to try again and whether something was done.
 
 import { type ServiceError, status as grpcStatus } from '@grpc/grpc-js';
-import { fromDuration } from './duration';
+import { NOT_HOLDFAST, describeForeign, kindOfStatus } from './bare_status';
+import { describe, fromDuration } from './duration';
 import { BadRequest, ErrorInfo, RetryInfo } from './generated/google/rpc/error_details';
 import { Status } from './generated/google/rpc/status';
 import { NOT_NOW, QUEUE_FULL, UNSURE, UNSURE_FINAL } from './reasons';
@@ -91,18 +92,6 @@ export function lacksRoom(error: HoldfastError): boolean {
 
 const RETRYABLE = new Set([...REPEATED, ...QUEUE_FULL, 'HOLDER_GONE', 'CLUSTER_CHANGED']);
 
-/** Codes that say, without a reason of Holdfast's, that repeating cannot help. */
-const FINAL_CODES = new Set([
-  'INVALID_ARGUMENT',
-  'UNAUTHENTICATED',
-  'PERMISSION_DENIED',
-  'UNIMPLEMENTED',
-  'RESOURCE_EXHAUSTED',
-]);
-
-/** How grpc-js words the resets by a proxy to which it gives the codes of a refusal. */
-const RESET_BY_PROXY = /^(Bandwidth exhausted|Protocol not secure enough)/;
-
 const BY_REASON: Readonly<Record<string, typeof HoldfastError>> = {
   ...Object.fromEntries(QUEUE_FULL.map((reason) => [reason, QueueFull])),
   LEASE_INVALID: LeaseLost,
@@ -116,10 +105,11 @@ function codeName(code: number | undefined): string {
 }
 
 /**
- * From an error of one item or of a whole answer.
+ * From an error of one item or of a whole answer. `endpoint`: where a status that may be foreign
+ * came from.
  * @internal
  */
-export function fromStatus(status: Status, cause?: unknown): HoldfastError {
+export function fromStatus(status: Status, cause?: unknown, endpoint?: string): HoldfastError {
   const options: HoldfastErrorOptions = { reason: '', code: codeName(status.code), cause };
   for (const { typeUrl, value = Buffer.alloc(0) } of status.details ?? []) {
     if (typeUrl === `${TYPE}ErrorInfo`) {
@@ -132,7 +122,7 @@ export function fromStatus(status: Status, cause?: unknown): HoldfastError {
     }
   }
   const message = status.message ?? '';
-  if (options.reason === '') return withoutReason(message, options);
+  if (options.reason === '') return withoutReason(message, options, endpoint);
   options.outcomeKnown = !OUTCOME_UNKNOWN.has(options.reason);
   options.retryable = RETRYABLE.has(options.reason);
   const tooLarge = options.reason === 'INVALID_FIELD' && isAboutSize(options.field ?? '', message);
@@ -146,41 +136,79 @@ function isAboutSize(field: string, message: string): boolean {
 }
 
 /** From gRPC, a proxy or a broken connection: whatever the code, it may have been executed. */
-function withoutReason(message: string, options: HoldfastErrorOptions): HoldfastError {
-  options.reason = 'OUTCOME_UNKNOWN';
-  options.outcomeKnown = false;
-  if (RESET_BY_PROXY.test(message)) options.code = 'UNKNOWN';
-  options.retryable = !FINAL_CODES.has(options.code);
-  if (options.code === 'RESOURCE_EXHAUSTED') return new TooLarge(message, options);
-  return options.retryable
-    ? new Unavailable(message, options)
-    : new HoldfastError(message, options);
+function withoutReason(
+  text: string,
+  options: HoldfastErrorOptions,
+  endpoint: string | undefined,
+): HoldfastError {
+  const kind = kindOfStatus(text);
+  const { code, cause } = options;
+  const facts = {
+    reason: 'OUTCOME_UNKNOWN',
+    code,
+    outcomeKnown: false,
+    retryable: kind !== 'final',
+    cause,
+  };
+  if (kind === 'final')
+    return new (code === 'RESOURCE_EXHAUSTED' ? TooLarge : HoldfastError)(text, facts);
+  if (kind === 'temporary' || endpoint === undefined) return new Unavailable(text, facts);
+  // Only the cause keeps the foreign code, so that nothing acts on it.
+  return new Unavailable(describeForeign(endpoint, code, text), { ...facts, code: 'UNAVAILABLE' });
 }
 
 /**
  * From a call that failed as a whole.
  * @internal
  */
-export function fromServiceError(error: ServiceError): HoldfastError {
+export function fromServiceError(error: ServiceError, endpoint: string): HoldfastError {
   const details = error.metadata.get('grpc-status-details-bin')[0];
-  const status = Buffer.isBuffer(details)
-    ? Status.decode(details)
-    : { code: error.code, message: error.details || error.message };
-  return fromStatus(status, error);
+  try {
+    if (Buffer.isBuffer(details)) return fromStatus(Status.decode(details), error, endpoint);
+  } catch {
+    // Details that cannot be decoded are not Holdfast's.
+  }
+  return fromStatus({ code: error.code, message: error.details }, error, endpoint);
 }
 
 /**
- * Of two failed attempts, the one that says more about the cause: a node's own error, then a node
- * that was reached and stayed silent, then an endpoint that could not be reached.
+ * Whether something other than Holdfast has responded, such as a proxy.
+ * @internal
+ */
+export function isForeign({ reason, message }: HoldfastError): boolean {
+  return reason === 'OUTCOME_UNKNOWN' && message.includes(NOT_HOLDFAST);
+}
+
+/**
+ * Whether gRPC says that the call never left this process.
+ * @internal
+ */
+export function wasNotSent({ cause, message }: HoldfastError): boolean {
+  const text = (cause as Partial<ServiceError> | undefined)?.details ?? message;
+  return /^(No connection established|Name resolution failed)/.test(text);
+}
+
+/** @internal */
+export function noAnswer(endpoint: string, timeoutMs: number): HoldfastError {
+  const facts = { reason: 'OUTCOME_UNKNOWN', code: 'DEADLINE_EXCEEDED', retryable: true };
+  const message = `${endpoint} gave no answer within ${describe(timeoutMs)}`;
+  return new Unavailable(message, { ...facts, outcomeKnown: false });
+}
+
+/**
+ * Of two failed attempts, the one that says more about the cause: a node's own error, then a
+ * foreign response, then a node that stayed silent, then an endpoint that could not be reached.
  * @internal
  */
 export function moreTelling(
   earlier: HoldfastError | undefined,
   last: HoldfastError,
 ): HoldfastError {
-  const rank = ({ reason, code }: HoldfastError): number => {
+  const rank = (error: HoldfastError): number => {
+    const { reason, code } = error;
     // UNKNOWN is the code of a node's own OUTCOME_UNKNOWN.
-    if (reason !== 'OUTCOME_UNKNOWN' || code === 'UNKNOWN') return 2;
+    if (reason !== 'OUTCOME_UNKNOWN' || code === 'UNKNOWN') return 3;
+    if (isForeign(error)) return 2;
     return code === 'DEADLINE_EXCEEDED' ? 1 : 0;
   };
   return earlier !== undefined && rank(earlier) > rank(last) ? earlier : last;

@@ -28,6 +28,7 @@ import { optional, toFlag, toText, wholeNumber } from './values';
 import type { Watch } from './waits';
 import type { Worker } from './worker';
 import type { BatchInfo } from './workflow_info';
+import { toReport } from './failures';
 import { FakeService } from './fake_service';
 import { FakeState } from './fake_state';
 
@@ -131,7 +132,7 @@ export class FakeHoldfast extends Client {
         lease: { jobId: BigInt(job.id), token: job.token },
         verdict: decided,
         worker: name,
-        notes: job.notes,
+        failure: 'error' in decided ? toReport(decided.error, job.notes, name) : undefined,
         settled: () => undefined,
       });
       if (verdict.kind === 'fail' && !retry) throw verdict.error;

@@ -58,7 +58,7 @@ export class HeldJob implements StepKeeper {
   decided = false;
   /** Set only for a handler of many jobs. */
   arrivedAt = 0;
-  /** It may be the job that fails a call, so a handler of many jobs gets it alone. */
+  /** It may have crashed a worker or failed a call, so a handler of many jobs gets it alone. */
   runsAlone: boolean;
   /** The server has buried it, because it has broken a limit of workflows. */
   burial: Verdict | undefined;
@@ -74,7 +74,7 @@ export class HeldJob implements StepKeeper {
     this.lease = message.lease ?? {};
     if (message.steps?.length) this.steps = message.steps.splice(0);
     this.job = new Job(message, new Cancellation(), host);
-    this.runsAlone = Boolean(message.failures || message.losses);
+    this.runsAlone = Boolean(message.losses || (message.failures && message.counters?.timeouts));
     this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, owner, (news) => {
       if (news === 'cancelled') this.requestCancel();
       else if (news === 'ended') this.lost('its lease has ended', true);

@@ -16,11 +16,12 @@ import type { WorkerOptions } from './worker_options';
  * **Results.** Return an array with one value for each job, in the order of `jobs`. With an array
  * of another length, the results are lost, and the records say so. Other values are ignored.
  *
- * **Failures.** A job that has failed before, or was lost with a worker, runs alone. If a thrown
- * error would use up the last attempt of several jobs, the worker runs each of them again alone at
- * once, and logs the event `call_failed`. It does the same for Bury and Skip, if a ttl may end
- * before the retry, and if its token cannot read the retry policy. A crash of the process, or an
- * event loop that stays blocked, counts against all jobs of the call.
+ * **Failures.** A job runs alone on its last attempt, and after it was lost with a worker. Other
+ * jobs that have failed share calls with each other, which grow from one job while they succeed.
+ * If a call with several jobs throws Bury or Skip, each job fails and is retried alone at once.
+ * If a ttl may end before the retry, or the token cannot read the retry policy, the jobs of a failed
+ * call run again alone in the same attempt, with the event `call_failed`. A crash of the process,
+ * or an event loop that stays blocked, counts against all jobs of the call.
  *
  * **Signals.** A job that is cancelled or loses its lease gets its own signal, and the others go
  * on. `call.signal` fires at the timeout, when the worker closes, or when no job is left.

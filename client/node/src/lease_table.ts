@@ -9,8 +9,8 @@
 // that it has ended.
 //
 // The stamp is odd while the slot is in use, and rises with every change: a reader that sees the
-// same odd stamp before and after has read a whole slot. Times are microseconds of
-// process.hrtime, which all threads share.
+// same odd stamp before and after has read a whole slot. Times are microseconds of the main
+// thread's process.hrtime.
 
 export const USED = 0;
 export const HEARTBEAT = 1;
@@ -27,11 +27,28 @@ export interface HeldLease {
   readonly stamp: bigint;
 }
 
-export function nowMicros(): bigint {
-  return process.hrtime.bigint() / 1_000n;
+/** A test's fake timers may replace it later, but only in one thread. */
+const { hrtime } = process;
+
+function nowMicros(): bigint {
+  return hrtime.bigint() / 1_000n;
 }
 
-function micros(ms: number): bigint {
+/**
+ * The table's clock for another thread. In Bun and Deno, a thread's own clock starts with that
+ * thread. No heartbeat can be in the future, so the freshest one that was seen gives the difference.
+ */
+export function clockOf(words: BigUint64Array): () => bigint {
+  let behind = 0n;
+  return () => {
+    const heartbeat = Atomics.load(words, HEARTBEAT);
+    const own = nowMicros();
+    if (heartbeat > own + behind) behind = heartbeat - own;
+    return own + behind;
+  };
+}
+
+export function micros(ms: number): bigint {
   return BigInt(Math.round(ms * 1_000));
 }
 

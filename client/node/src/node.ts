@@ -1,13 +1,12 @@
 // One node of the cluster: its channel, its calls and its streams.
 
-import type { Client as Channel, ClientDuplexStream, Metadata, ServiceError } from '@grpc/grpc-js';
+import type { Client as Channel, ClientDuplexStream, Metadata } from '@grpc/grpc-js';
 import { openChannel } from './channel';
 import { Deadlines } from './deadlines';
 import { Duplex } from './duplex';
-import { describe } from './duration';
 import { type Endpoint, toText } from './endpoints';
 import { DEADLINE_MS, Demand, EnqueueStream, SILENCE_MS_MAX, unanswered } from './enqueue_stream';
-import { type HoldfastError, Unavailable, fromServiceError } from './errors';
+import { HoldfastError, isForeign, noAnswer } from './errors';
 import type { EnqueueRequest, EnqueueResponse } from './generated/holdfast/v1/enqueue';
 import { HoldfastDefinition } from './generated/holdfast/v1/holdfast';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
@@ -15,16 +14,16 @@ import type { Credentials } from './credentials';
 import { keyOf } from './hints';
 import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod, pathOf } from './methods';
 import { NODE_INFO, NodeHints } from './node_hints';
-import { VERSION_OF_NODE_INFO, newFieldIn, requireLevel } from './old_servers';
+import { VERSION_OF_NODE_INFO, checkUnknownMethod, newFieldIn, requireLevel } from './old_servers';
 import type { Routes } from './routes';
 import {
   type Caller,
   type Codec,
   type Ending,
+  fromEnding,
   startRpc,
   toBytes,
   toMetadata,
-  toServiceError,
 } from './rpc';
 
 export type { RequestOf, ResponseOf, UnaryMethod };
@@ -32,6 +31,8 @@ export type WorkCall = ClientDuplexStream<WorkRequest, WorkResponse>;
 
 /** After so many failures in a row the host's name is looked up again. */
 const FAILURES_MAX = 3;
+/** A foreign response replaces a channel of this age, because the next may reach another proxy. */
+const REPLACE_MS = 1_000;
 
 interface NodeOptions {
   /** A poll connection has none, because its thousands of calls fail together. */
@@ -51,6 +52,7 @@ export class Node {
   private readonly failuresMax: number;
   private readonly rejected: string;
   private channel: Channel | undefined;
+  private openedAt = 0;
   private failures = 0;
   private readonly pollConnections: Node[] = [];
   /** For each open attempt, what gives it up. */
@@ -86,14 +88,15 @@ export class Node {
     timeoutMs: number,
     signal?: AbortSignal,
   ): Promise<ResponseOf<M>> {
+    const deadline = performance.now() + timeoutMs;
+    const leftMs = (): number => Math.max(1, deadline - performance.now());
     for (let field; (field = newFieldIn(method, request, this.level));) {
-      const deadline = performance.now() + timeoutMs;
       await requireLevel(field, {
         emptyWait: () => this.call('waitForJob', {}, timeoutMs, signal),
         version: () => this.version(timeoutMs, signal),
       });
       this.level = Math.max(this.level, field.level);
-      timeoutMs = Math.max(1, deadline - performance.now());
+      timeoutMs = leftMs();
     }
     const { credentials } = this;
     const authorization = credentials.changes
@@ -101,10 +104,23 @@ export class Node {
       : credentials.fixed;
     // A silent stream must leave time for a call. An attempt at a named leader is never the last.
     const mayStream = method === 'enqueue' && (timeoutMs > SILENCE_MS_MAX || this.isHinted);
-    return await this.attempt<ResponseOf<M>>(timeoutMs, signal, (caller) =>
+    const start = (caller: Caller<ResponseOf<M>>): (() => void) =>
       mayStream
         ? this.startEnqueue(request as EnqueueRequest, authorization, caller as Caller<unknown>)
-        : this.start(method, request, authorization, caller),
+        : this.start(method, request, authorization, caller);
+    try {
+      return await this.attempt(timeoutMs, signal, start);
+    } catch (error) {
+      const repeat = (): Promise<ResponseOf<M>> => this.attempt(leftMs(), signal, start);
+      return checkUnknownMethod(method, error, () => this.responds(leftMs(), signal), repeat);
+    }
+  }
+
+  /** Whether Holdfast responds at this address, even with an error. Never rejects. */
+  responds(timeoutMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+    return this.version(timeoutMs, signal).then(
+      () => true,
+      (error: unknown) => error instanceof HoldfastError && error.outcomeKnown,
     );
   }
 
@@ -113,7 +129,7 @@ export class Node {
     return await this.attempt<string>(timeoutMs, signal, (caller) => {
       const rpc = startRpc(this.open().getChannel(), NODE_INFO, metadata, VERSION_OF_NODE_INFO, {
         message: (version) => caller.answered(version),
-        ended: (end) => caller.failed(fromServiceError(toServiceError(end))),
+        ended: (end) => caller.failed(fromEnding(end, this.name)),
       });
       rpc.send(Buffer.alloc(0));
       rpc.halfClose();
@@ -141,7 +157,7 @@ export class Node {
         cancel();
       };
       const abort = (): void => giveUp(signal?.reason as Error);
-      const expire = (): void => giveUp(this.silent(timeoutMs));
+      const expire = (): void => giveUp(this.failed(noAnswer(this.name, timeoutMs)));
       const cancel = start({
         answered: (response) => {
           end();
@@ -149,7 +165,7 @@ export class Node {
           resolve(response);
         },
         failed: (error) => {
-          if (open) reject(this.counted(error));
+          if (open) reject(this.failed(error));
           end();
         },
       });
@@ -174,8 +190,11 @@ export class Node {
   }
 
   /** Counts a failure: of a stream by its owner, of a call by itself. */
-  failed(error: ServiceError): HoldfastError {
-    return this.counted(fromServiceError(error));
+  failed(error: HoldfastError): HoldfastError {
+    if (error.reason !== 'OUTCOME_UNKNOWN') return error;
+    const isMisrouted = isForeign(error) && performance.now() > this.openedAt + REPLACE_MS;
+    if (++this.failures >= this.failuresMax || isMisrouted) this.reset();
+    return error;
   }
 
   succeeded(): void {
@@ -233,17 +252,12 @@ export class Node {
         if (method === 'enqueue' && channel === this.channel) this.enqueued();
       },
       ended: (end: Ending) => {
-        if (!answered) caller.failed(fromServiceError(toServiceError(end)));
+        if (!answered) caller.failed(fromEnding(end, this.name));
       },
     };
     const codec = responseType as unknown as Codec<ResponseOf<M>>;
-    const rpc = startRpc(
-      channel.getChannel(),
-      pathOf(method),
-      toMetadata(authorization, '', this.rejected),
-      codec,
-      listener,
-    );
+    const metadata = toMetadata(authorization, '', this.rejected);
+    const rpc = startRpc(channel.getChannel(), pathOf(method), metadata, codec, listener);
     rpc.send(bytes);
     rpc.halfClose();
     return () => rpc.cancel();
@@ -278,19 +292,8 @@ export class Node {
     this.attempts.tidy();
   }
 
-  private silent(timeoutMs: number): HoldfastError {
-    const options = { reason: 'OUTCOME_UNKNOWN', code: 'DEADLINE_EXCEEDED', retryable: true };
-    const message = `${this.name} gave no answer within ${describe(timeoutMs)}`;
-    return this.counted(new Unavailable(message, { ...options, outcomeKnown: false }));
-  }
-
-  private counted(error: HoldfastError): HoldfastError {
-    if (error.reason === 'OUTCOME_UNKNOWN' && ++this.failures >= this.failuresMax) this.reset();
-    return error;
-  }
-
   private open(): Channel {
-    this.channel ??= openChannel(this.endpoint, this.credentials);
-    return this.channel;
+    if (this.channel === undefined) this.openedAt = performance.now();
+    return (this.channel ??= openChannel(this.endpoint, this.credentials));
   }
 }

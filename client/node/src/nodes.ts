@@ -14,11 +14,13 @@ import {
   closedError,
   lacksRoom,
   moreTelling,
+  wasNotSent,
 } from './errors';
 import type { Report } from './events';
 import { keyOf } from './hints';
 import { takesRequestId, takesSlot } from './methods';
 import { Node, type RequestOf, type ResponseOf, type UnaryMethod } from './node';
+import { Patience } from './patience';
 import { RequestSlot } from './request_slot';
 import { Routes } from './routes';
 import type { Warnings } from './warnings';
@@ -56,7 +58,7 @@ export interface Service {
   close(): void;
 }
 
-/** After this, or a third of the timeout if that is more, another node is asked. */
+/** In a fast cluster, another node is asked after this, or a third of the timeout if that is more. */
 const ATTEMPT_MS_MIN = 5_000;
 /** Without a block, a call ends closer to its deadline. */
 const BLOCKED_MS = 2_000;
@@ -73,11 +75,6 @@ function shuffled<T>(items: readonly T[]): T[] {
     [result[i], result[j]] = [result[j] as T, result[i] as T];
   }
   return result;
-}
-
-/** gRPC's own words for a call that never left this process. */
-function wasNotSent(error: HoldfastError): boolean {
-  return /^(No connection established|Name resolution failed)/.test(error.message);
 }
 
 /**
@@ -119,6 +116,7 @@ export class Nodes implements Service {
   /** The leaders that nodes have named. Undefined: this client does not follow them. */
   readonly routes: Routes | undefined;
   readonly warnings: Warnings;
+  readonly patience = new Patience();
   private readonly nodes: Node[];
   private at = 0;
   private closed = false;
@@ -186,7 +184,6 @@ export class Nodes implements Service {
     const { timeoutMs = this.timeoutMs, waitMs = 0, waitForRoom = true } = options;
     const delay = options.delay ?? { since: performance.now() };
     let deadline = performance.now() + timeoutMs + waitMs;
-    const attemptMs = Math.max(ATTEMPT_MS_MIN, timeoutMs / 3) + waitMs;
     const identified = takesRequestId(method)
       ? withId(request, options, timeoutMs + waitMs)
       : request;
@@ -195,16 +192,19 @@ export class Nodes implements Service {
     for (let tries = 1; ;) {
       if (this.closed) throw closedError('the client', neverSent);
       const node = leader ?? this.current;
+      const sent = performance.now();
+      const usualMs = (node.isHinted ? Math.min : Math.max)(ATTEMPT_MS_MIN, timeoutMs / 3);
+      const patienceMs = this.canLeave(node) ? this.patience.limitMs(usualMs) + waitMs : Infinity;
+      const limitMs = Math.min(patienceMs, Math.max(1, deadline - sent));
       try {
-        const left = Math.max(1, deadline - performance.now());
-        const limit = node.isHinted ? Math.min(ATTEMPT_MS_MIN, timeoutMs / 3) + waitMs : attemptMs;
-        return await node.call(
-          method,
-          identified,
-          this.canLeave(node) ? Math.min(limit, left) : left,
-        );
+        const response = await node.call(method, identified, limitMs);
+        const tookMs = performance.now() - sent;
+        // Only a blocked event loop lets a response arrive after the limit.
+        if (waitMs === 0 && tookMs <= limitMs) this.patience.answered(tookMs);
+        return response;
       } catch (error) {
         if (!(error instanceof HoldfastError)) throw error;
+        if (error.code === 'DEADLINE_EXCEEDED') this.patience.timedOut(limitMs - waitMs);
         neverSent &&= error.outcomeKnown || wasNotSent(error);
         if (error.retryable) delay.cause = moreTelling(delay.cause, error);
         if (leader !== undefined && isFaultOfNode(error)) {

@@ -93,16 +93,22 @@ export class Polls {
         untilProgress: knownProgress !== undefined,
         knownProgress: BigInt(knownProgress ?? 0),
       };
-      const answerMs = ANSWER_MS * Math.min(rounds + 1, 6) + this.size * CROWD_MS;
+      const patienceMs = nodes.patience.limitMs(ANSWER_MS);
+      const answerMs = patienceMs + this.size * CROWD_MS;
       const limitMs = Math.min(waitMs + answerMs, Math.max(0, leftMs) + LATE_MS);
       try {
         const poller = node.pollConnection(connection);
-        return (await poller.call('waitForJob', request, limitMs, signal)).job ?? {};
+        const due = performance.now() + waitMs;
+        const { job = {} } = await poller.call('waitForJob', request, limitMs, signal);
+        nodes.patience.answered(Math.min(patienceMs, performance.now() - due));
+        return job;
       } catch (error) {
         if (!(error instanceof HoldfastError)) throw error;
         // The server ends a call when its token expires. The next call may have a fresh one.
         const expired = seen && tries === 1 && error.code === 'UNAUTHENTICATED';
         if (!expired && !(error.retryable && REPEATED.has(error.reason))) throw error;
+        if (error.code === 'DEADLINE_EXCEEDED')
+          nodes.patience.timedOut(Math.min(patienceMs, limitMs - waitMs));
         cause = moreTelling(cause, error);
         const now = performance.now();
         const stay = expired || error.code === 'RESOURCE_EXHAUSTED';

@@ -5,13 +5,6 @@
 // The build embeds this file as text, so that bundlers need not know it. Renewals have a connection
 // of their own, and any node takes them.
 
-import {
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  type IncomingHttpHeaders,
-  type SecureClientSessionOptions,
-  connect,
-} from 'node:http2';
 import { parentPort, workerData } from 'node:worker_threads';
 import { AttemptNotes } from './attempt_notes';
 import {
@@ -23,9 +16,11 @@ import {
   TAKEN,
   USED,
   WORDS_PER_SLOT,
-  nowMicros as now,
+  clockOf,
+  micros,
 } from './lease_table';
 import { Pacer, type Relayed, type Reported, deliver } from './progress';
+import { RenewalCalls } from './renewal_calls';
 import type { LeaseNews, LeaseNotice, ThreadData, ThreadUpdate } from './renewal_messages';
 import {
   CANCEL_REQUESTED,
@@ -34,7 +29,6 @@ import {
   releaseRequest,
   touchRequest,
 } from './renewal_wire';
-import { expectName } from './server_name';
 import { StuckReport, log } from './stuck_report';
 
 interface Known {
@@ -55,7 +49,6 @@ const TICK_MS = 100;
 const LEASES_PER_CALL = 1_000;
 const ATTEMPT_MICROS_MAX = 5_000_000n;
 const RETRY_MICROS = 200_000n;
-const IDLE_MS = 30_000;
 const SILENT_MICROS = 1_000_000n;
 const NEVER = 1n << 63n;
 // Codes of google.rpc.Status.
@@ -65,62 +58,19 @@ const FAILED_PRECONDITION = 9n;
 const data = workerData as ThreadData;
 const words = new BigUint64Array(data.memory);
 const known = new Map<number, Known>();
-const sessions = new Map<string, ClientHttp2Session>();
+const now = clockOf(words);
+const calls = new RenewalCalls(data);
 /** By owner. They last until the main thread gives a newer heartbeat. */
 const reports = new Map<number, { report: StuckReport; heartbeat: bigint }>();
-let authorization = data.authorization;
 let at = Math.floor(Math.random() * data.origins.length);
 /** When to kill the process, unless the main thread gives a newer heartbeat. */
 let doom: { at: bigint; heartbeat: bigint } | undefined;
 
-function sessionOf(origin: string): ClientHttp2Session {
-  const old = sessions.get(origin);
-  if (old !== undefined && !old.closed && !old.destroyed) return old;
-  const { ca, cert, key, serverName } = data.tls ?? {};
-  const session = connect(origin, {
-    // All addresses of a name are tried, not only the first.
-    autoSelectFamily: true,
-    ca: ca && Buffer.from(ca),
-    cert: cert && Buffer.from(cert),
-    key: key && Buffer.from(key),
-    ...(serverName && expectName(serverName)),
-  } as SecureClientSessionOptions);
-  // Its requests report what went wrong.
-  session.on('error', () => session.destroy());
-  session.setTimeout(IDLE_MS, () => session.destroy());
-  sessions.set(origin, session);
-  return session;
-}
-
-function open(node: number, method: string, headers = {}): ClientHttp2Stream {
-  return sessionOf(data.origins[node % data.origins.length] ?? '').request({
-    ':method': 'POST',
-    ':path': `/holdfast.v1.Holdfast/${method}`,
-    'content-type': 'application/grpc',
-    te: 'trailers',
-    ...headers,
-    ...(authorization === undefined ? {} : { authorization }),
-  });
-}
-
-/** Calls a method. `done` gets the response, or undefined after any error. */
-function call(
-  node: number,
-  method: string,
-  request: Buffer,
-  done: (response?: Buffer) => void,
-): void {
-  const stream = open(node, method, { 'grpc-timeout': '10S' });
-  const chunks: Buffer[] = [];
-  let answered = false;
-  stream.on('data', (chunk: Buffer) => chunks.push(chunk));
-  stream.on(
-    'trailers',
-    (trailers: IncomingHttpHeaders) => (answered = Number(trailers['grpc-status']) === 0),
-  );
-  stream.on('error', () => undefined);
-  stream.on('close', () => done(answered ? Buffer.concat(chunks).subarray(5) : undefined));
-  stream.end(request);
+/** Brings a renewal forward if the cluster is so slow that its response might come too late. */
+function inTime(due: bigint, ends: bigint, length: bigint): bigint {
+  const latest = ends - micros(calls.patience.limitMs(0));
+  const earliest = due - length / 6n;
+  return latest > due ? due : latest > earliest ? latest : earliest;
 }
 
 function tell(lease: Known, news: LeaseNews): void {
@@ -137,8 +87,9 @@ function take(leases: Known[], codes: bigint[], sent: bigint): void {
     if (code === CANCEL_REQUESTED) tell(lease, 'cancelled');
     if (code === 0n || code === CANCEL_REQUESTED) {
       // The new lease began after the request was sent.
-      lease.due = sent + lease.length / 3n;
-      if (lease.ends < sent + lease.length) lease.ends = sent + lease.length;
+      const { length } = lease;
+      lease.due = inTime(sent + length / 3n, sent + length, length);
+      if (lease.ends < sent + length) lease.ends = sent + length;
       lease.told = false;
     } else if (code === NOT_FOUND || code === FAILED_PRECONDITION) {
       tell(lease, 'ended');
@@ -161,7 +112,7 @@ function renew(leases: Known[]): void {
     clearTimeout(timer);
     if (at === mine) at = (at + 1) % data.origins.length;
   }
-  call(mine, 'Touch', touchRequest(leases), (response) => {
+  calls.call(mine, 'Touch', touchRequest(leases), (response) => {
     if (response === undefined) {
       for (const lease of leases)
         if (lease.due > now() + RETRY_MICROS) lease.due = now() + RETRY_MICROS;
@@ -178,14 +129,14 @@ function sendProgress(lease: Known, progress: Reported, leaseMs?: number): Promi
   if (look(lease.slot) !== lease) return Promise.resolve(true);
   const mine = at;
   return new Promise((resolve) => {
-    const timer = setTimeout(done, Number(ATTEMPT_MICROS_MAX / 1_000n));
+    const timer = setTimeout(done, calls.patience.limitMs(Number(ATTEMPT_MICROS_MAX / 1_000n)));
     function done(response?: Buffer): void {
       clearTimeout(timer);
       if (response === undefined && at === mine) at = (at + 1) % data.origins.length;
       const code = response ? (codesOf(response)[0] ?? 2n) : 2n;
       resolve([0n, CANCEL_REQUESTED, NOT_FOUND, FAILED_PRECONDITION].includes(code));
     }
-    call(mine, 'Touch', progressRequest(lease, progress, leaseMs), done);
+    calls.call(mine, 'Touch', progressRequest(lease, progress, leaseMs), done);
   });
 }
 
@@ -199,7 +150,7 @@ function relay({ slot, stamp }: HeldLease, relayed: Relayed): void {
 
 /** Tries each node once. If none answers, the lease expires by itself. */
 function release(request: Buffer, tries = 0): void {
-  call(at + tries, 'Release', request, (response) => {
+  calls.call(at + tries, 'Release', request, (response) => {
     if (response === undefined && tries + 1 < data.origins.length) release(request, tries + 1);
   });
 }
@@ -224,7 +175,7 @@ function takeOver(lease: Known, time: bigint, heartbeat: bigint): boolean {
   const first = at;
   const report =
     reports.get(lease.owner)?.report ??
-    new StuckReport(owner.subscription, (tries) => open(first + tries, 'Work'));
+    new StuckReport(owner.subscription, (tries) => calls.open(first + tries, 'Work'));
   report.addHandler();
   reports.set(lease.owner, { report, heartbeat });
   if (owner.killAfterMs < Infinity && doom?.heartbeat !== heartbeat) {
@@ -250,6 +201,7 @@ function look(slot: number): Known | undefined {
   const owner = Number(words[begin + OWNER]);
   if (Atomics.load(words, begin) !== stamp) return undefined;
   const lease = { slot, stamp, jobId, token, length, due, ends, told: false, owner };
+  lease.due = inTime(due, ends, length);
   known.set(slot, lease);
   return lease;
 }
@@ -287,7 +239,7 @@ function tick(): void {
 }
 
 parentPort?.on('message', (update: ThreadUpdate) => {
-  if ('authorization' in update) authorization = update.authorization;
+  if ('authorization' in update) calls.authorization = update.authorization;
   else if ('relayed' in update) relay(update.lease, update.relayed);
   else if (update.owner === undefined) data.owners.delete(update.id);
   else data.owners.set(update.id, update.owner);

@@ -3,7 +3,7 @@
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type ChannelInterface, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import type { HoldfastError } from './errors';
+import { type HoldfastError, fromServiceError } from './errors';
 
 export interface Codec<T> {
   encode(message: T, writer?: BinaryWriter): { finish(): Uint8Array };
@@ -45,12 +45,9 @@ export function toBytes<T>(codec: Codec<T>, message: T): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-export function toServiceError({ code, details, metadata }: Ending): ServiceError {
-  return Object.assign(new Error(`${code} ${status[code]}: ${details}`), {
-    code,
-    details,
-    metadata,
-  });
+export function fromEnding({ code, details, metadata }: Ending, endpoint: string): HoldfastError {
+  const error = new Error(`${code} ${status[code]}: ${details}`);
+  return fromServiceError(Object.assign(error, { code, details, metadata }), endpoint);
 }
 
 /** Starts a call without a deadline. */

@@ -5,10 +5,9 @@
 //             ▲               │
 //             └── stream left, or node cannot do it now
 
-import type { AttemptNotes } from './attempt_notes';
+import { TICK_MS } from './arrivals';
 import { toDuration } from './duration';
 import { type HoldfastError, fromStatus } from './errors';
-import { toReport } from './failures';
 import type { Status } from './generated/google/rpc/status';
 import {
   type CompleteRequest,
@@ -16,7 +15,7 @@ import {
   ReleaseMode,
 } from './generated/holdfast/v1/settle';
 import type { Settlement, SettlementResult } from './generated/holdfast/v1/work';
-import type { Lease, WorkResult } from './generated/holdfast/v1/job';
+import type { FailureReport, Lease, WorkResult } from './generated/holdfast/v1/job';
 import { ITEMS_MAX } from './limits';
 import type { Service } from './nodes';
 import { NO_RESULT } from './results';
@@ -26,11 +25,11 @@ import type { WorkStream } from './work_stream';
 /** A verdict that has no answer yet. */
 export interface Unsettled {
   readonly lease: Lease;
+  /** Without its error, which may hold the handler's variables. */
   readonly verdict: Exclude<Verdict, Suspension>;
   /** The worker's name, for the records of the job. */
   readonly worker: string;
-  /** For the record of a failure. */
-  readonly notes: AttemptNotes | undefined;
+  readonly failure: FailureReport | undefined;
   /** `lost`: the lease had ended before. */
   settled(outcome: 'done' | 'lost'): void;
 }
@@ -48,7 +47,8 @@ interface Sent {
   entries: Entry[];
   tried?: (end: Tried) => void;
   stream: WorkStream;
-  ticks: number;
+  /** Counted in ticks. */
+  owedMs: number;
 }
 
 const SETTLEMENTS_PER_MESSAGE = 100;
@@ -56,7 +56,6 @@ const TRIES_PER_MESSAGE = 50;
 /** Proxies commonly allow 1 MiB. */
 const RESULT_BYTES_PER_MESSAGE = 800 << 10;
 const RETRY_MS = 200;
-const LATE_TICKS = 20;
 
 export class Settlements {
   private unsent: Entry[] = [];
@@ -76,9 +75,17 @@ export class Settlements {
   }
 
   add(unsettled: Unsettled): void {
-    const { lease, verdict, worker, notes } = unsettled;
+    const { lease, verdict, worker, failure } = unsettled;
     const settled = unsettled.settled.bind(unsettled);
-    this.unsent.push({ lease, verdict, worker, notes, settled, notBefore: 0, perhapsDone: false });
+    this.unsent.push({
+      lease,
+      verdict,
+      worker,
+      failure,
+      settled,
+      notBefore: 0,
+      perhapsDone: false,
+    });
   }
 
   /** Sends a small Complete on the next stream, and never repeats it. */
@@ -130,16 +137,18 @@ export class Settlements {
     return settlements;
   }
 
-  answered(result: SettlementResult): void {
+  /** Returns how long the result was owed. */
+  answered(result: SettlementResult): number {
     const sequence = result.sequence ?? 0n;
     const sent = this.sent.get(sequence);
-    if (sent === undefined) return;
+    if (sent === undefined) return 0;
     this.sent.delete(sequence);
     const status = result.error ?? itemError(result.results, 0);
     sent.tried?.(status && fromStatus(status));
     sent.entries.forEach((entry, i) => {
       this.answer(entry, result.error ?? itemError(result.results, i));
     });
+    return sent.owedMs;
   }
 
   /** What the stream has not answered is to be sent elsewhere. */
@@ -161,18 +170,18 @@ export class Settlements {
     return open;
   }
 
-  /** Counts a tick. Whether the stream owes an answer for 5 s. */
-  isLate(stream: WorkStream): boolean {
-    let late = false;
+  /** Counts a tick. Returns how long the stream has owed its oldest result. */
+  owedMs(stream: WorkStream): number {
+    let longest = 0;
     for (const sent of this.sent.values()) {
-      if (sent.stream === stream && ++sent.ticks > LATE_TICKS) late = true;
+      if (sent.stream === stream) longest = Math.max(longest, (sent.owedMs += TICK_MS));
     }
-    return late;
+    return longest;
   }
 
   private remember(entries: Entry[], stream: WorkStream, tried?: Sent['tried']): bigint {
     this.sequence += 1n;
-    this.sent.set(this.sequence, { entries, stream, ticks: 0, ...(tried && { tried }) });
+    this.sent.set(this.sequence, { entries, stream, owedMs: 0, ...(tried && { tried }) });
     return this.sequence;
   }
 
@@ -202,7 +211,7 @@ function itemError(results: LeaseResult[] | undefined, i: number): Status | unde
   return results?.[i]?.error;
 }
 
-function actionOf({ lease, verdict, worker, notes }: Unsettled): Omit<Settlement, 'sequence'> {
+function actionOf({ lease, verdict, worker, failure }: Unsettled): Omit<Settlement, 'sequence'> {
   const leases = [lease];
   switch (verdict.kind) {
     case 'done':
@@ -210,12 +219,11 @@ function actionOf({ lease, verdict, worker, notes }: Unsettled): Omit<Settlement
         deleteJobs: { leases, ...(verdict.result && { results: [verdict.result], worker }) },
       };
     case 'bury':
-      return { buryJobs: { leases, failure: toReport(verdict.error, notes, worker) } };
+      return { buryJobs: { leases, failure } };
     case 'fail':
     case 'return': {
       const mode = verdict.kind === 'fail' ? ReleaseMode.FAIL : ReleaseMode.RETURN;
       const delay = verdict.delayMs === undefined ? undefined : toDuration(verdict.delayMs);
-      const failure = verdict.kind === 'fail' ? toReport(verdict.error, notes, worker) : undefined;
       const holdQueue = verdict.holdMs ? toDuration(verdict.holdMs) : undefined;
       const holdGroup = verdict.groupHoldMs ? toDuration(verdict.groupHoldMs) : undefined;
       return { releaseJobs: { leases, mode, delay, failure, holdQueue, holdGroup } };

@@ -33,10 +33,6 @@ export class SharedCall implements Running {
     return Math.max(...this.jobs.map((held) => held.endedAt));
   }
 
-  get ttlLeftMs(): number {
-    return Math.min(...this.jobs.map((held) => held.ttlLeftMs));
-  }
-
   describe(): string {
     const others = this.jobs.length - 1;
     return this.job.describe() + (others > 0 ? ` and ${others} more` : '');

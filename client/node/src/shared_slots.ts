@@ -2,9 +2,10 @@
 //
 //   collected ──full, or maxWait──▶ in a call ──▶ has its verdict ──its turn in the run──▶ settled
 //       ▲                               │
-//       └────────── to run alone ───────┘ the shared verdict would end the job for good
+//       └────────── to run alone ───────┘ only if a retry cannot do that: see `spare`
 
 import { AsyncResource } from 'node:async_hooks';
+import type { Policy } from './backoff';
 import { COLLECTED_MAX, Collector, decodeFailure } from './collector';
 import { TIMER_MS_MAX } from './duration';
 import { verdictAfter } from './handler';
@@ -12,6 +13,7 @@ import type { HeldJob } from './held_job';
 import type { LoopSetup, ManyJobs } from './loop_setup';
 import { RunningJobs } from './running_jobs';
 import { type Ending, SharedCall } from './shared_call';
+import { Sharing } from './sharing';
 import type { Loop, Slots } from './slots';
 import type { Verdict } from './verdicts';
 import { reportLost } from './work_reports';
@@ -29,6 +31,7 @@ export function sharedJobsMax(options: LoopSetup, calls: ManyJobs): number {
 
 export class SharedSlots implements Slots {
   readonly running: RunningJobs<SharedCall>;
+  private readonly sharing: Sharing;
   private readonly collector: Collector;
   /** A job keeps its verdict here while earlier jobs of its run are settled. */
   private readonly verdicts = new WeakMap<HeldJob, Verdict>();
@@ -45,7 +48,12 @@ export class SharedSlots implements Slots {
     private readonly calls: ManyJobs,
   ) {
     this.running = new RunningJobs(loop.options, loop.options.report);
-    this.collector = new Collector(calls, loop.runs);
+    const { rules, host } = loop.options;
+    this.sharing = new Sharing(rules, calls.maxJobs, host.warningLog.log, (queue) => {
+      this.collector.regroup(queue);
+      this.pumpSoon();
+    });
+    this.collector = new Collector(calls, loop.runs, this.sharing);
   }
 
   get jobs(): HeldJob[] {
@@ -56,7 +64,12 @@ export class SharedSlots implements Slots {
     return this.running.active.size + this.concluding === 0;
   }
 
+  connected(): void {
+    if (!this.stopped) for (const queue of this.loop.options.queues) this.sharing.refresh(queue);
+  }
+
   arrived(held: HeldJob): void {
+    this.sharing.refresh(held.job.queue);
     held.arrivedAt = performance.now();
     this.pumpSoon();
   }
@@ -110,6 +123,7 @@ export class SharedSlots implements Slots {
   }
 
   tick(blockedMs: number): void {
+    for (const queue of this.collector.queues) this.sharing.refresh(queue);
     for (const call of this.running.tick(blockedMs)) {
       void this.end(call, { error: call.cancellation.reason });
     }
@@ -148,26 +162,54 @@ export class SharedSlots implements Slots {
     const { options, runs } = this.loop;
     const verdicts = call.decide(ending);
     this.returnLeftOut(verdicts);
-    const isShared = call.jobs.length > 1 && 'error' in ending;
-    const [, failure] =
-      [...verdicts].find(([{ job }, { kind }]) => isShared && kind === 'fail' && !job.failure) ??
-      [];
-    this.concluding += call.jobs.length;
-    const isLast =
-      failure && (await options.rules.firstFailureMayEnd(call.job, failure, call.ttlLeftMs));
-    this.concluding -= call.jobs.length;
-    for (const [held, verdict] of verdicts) {
-      // Bury and Skip end a job too, and the handler may have meant only one.
-      const isFinal = verdict.kind === 'fail' ? isLast : verdict.kind !== 'return';
-      if (isShared && isFinal && !held.job.failure && !held.wasTaken) held.restartAlone();
-      else this.verdicts.set(held, verdict);
+    const hit =
+      'error' in ending
+        ? [...verdicts].filter(
+            ([held, { kind }]) => kind !== 'return' && !held.job.failure && !held.wasTaken,
+          )
+        : [];
+    if ('value' in ending) this.sharing.succeeded(call.jobs);
+    else if (hit.length > 0) this.sharing.failed(call.job.queue);
+    if (hit.length > 0 && call.jobs.length > 1) {
+      this.concluding += call.jobs.length;
+      const policy = await this.sharing.read(call.job.queue);
+      this.concluding -= call.jobs.length;
+      for (const [held, verdict] of hit) {
+        const milder = this.spare(held, verdict, policy);
+        if (milder === undefined) held.restartAlone();
+        else verdicts.set(held, milder);
+      }
     }
+    for (const [held, verdict] of verdicts) if (held.decided) this.verdicts.set(held, verdict);
     if ('error' in ending && call.jobs.some((held) => !held.decided)) {
       // If each job succeeds alone, no failure record shows this error.
       const message = `the call for ${call.describe()} failed; its jobs run again alone`;
       options.report({ kind: 'call_failed', message, queue: call.job.queue, error: ending.error });
     }
     for (const held of runs.afterCall(call.jobs, (one) => this.justLeaves(one))) this.add(held);
+  }
+
+  /**
+   * Keeps the verdict of a whole call from ending a job, because another job may have caused it.
+   * Undefined: the job runs again alone, in the same attempt.
+   */
+  private spare(held: HeldJob, verdict: Verdict, policy: Policy | undefined): Verdict | undefined {
+    const { job, ttlLeftMs } = held;
+    // A job is on its last attempt here only if the policy has changed during the call.
+    if (!policy || policy.isHidden || job.failures + 1 >= policy.attemptsMax) return undefined;
+    if (ttlLeftMs < Infinity) {
+      const { rules } = this.loop.options;
+      const delayMs =
+        verdict.kind === 'fail' ? (verdict.delayMs ?? rules.backoffMs(job, policy)) : 0;
+      // The margin covers the jitter, the release and the next hand-out.
+      if (ttlLeftMs < 2 * delayMs + 1_000) return undefined;
+    }
+    if (verdict.kind === 'fail') return verdict;
+    if (policy.attemptsMax === Infinity) return undefined;
+    this.sharing.suspect(held);
+    const [name, cause] = verdict.kind === 'bury' ? ['Bury', verdict.error] : ['Skip'];
+    const message = `a call with several jobs ended with ${name}, so each is retried alone`;
+    return { kind: 'fail', error: new Error(message, { cause }), delayMs: 0 };
   }
 
   /** A handler stops a group at its failed job, even if that is cancelled or of another run. */
@@ -189,6 +231,9 @@ export class SharedSlots implements Slots {
   }
 
   private async conclude(held: HeldJob, verdict: Verdict): Promise<void> {
+    // The job outlives its error while the settlement waits.
+    this.verdicts.delete(held);
+    held.job.failure = undefined;
     this.concluding += 1;
     await this.loop.conclude(held, verdict);
     this.concluding -= 1;

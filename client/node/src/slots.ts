@@ -13,6 +13,8 @@ export interface Slots {
   readonly jobs: HeldJob[];
   /** Every job that has run is with the loop again. */
   readonly isIdle: boolean;
+  /** A node has accepted the subscription. */
+  connected?(): void;
   /** A job has arrived. It may have to wait in a run before `add`. */
   arrived?(held: HeldJob): void;
   /** Takes a job from the runs. */

@@ -6,6 +6,7 @@ import { Completions } from './completions';
 import { Connection, type Conversation } from './connection';
 import type { HoldfastError } from './errors';
 import type { Report } from './events';
+import { toReport } from './failures';
 import { followerOf } from './follower';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
@@ -105,6 +106,7 @@ export class WorkLoop implements Conversation, Loop {
   stop(): void {
     if (this.stoppingSince !== undefined) return;
     this.stoppingSince = performance.now();
+    this.options.pool?.expectSignals();
     this.runs.stop();
     this.slots.stop();
     this.changed();
@@ -124,7 +126,11 @@ export class WorkLoop implements Conversation, Loop {
     } else if (held.wasTaken) {
       complete = { kind: 'fail', error: this.running.timeoutError() };
     } else if (verdict.kind === 'fail' && !held.leaseEnded) {
-      complete = await this.options.rules.apply(held.job, verdict);
+      complete = await this.options.rules.apply(
+        held.job,
+        verdict,
+        () => !(this.over || this.failure || held.isLost),
+      );
     }
     reportFailure(this.report, held, complete);
     this.settle(held, complete);
@@ -158,7 +164,9 @@ export class WorkLoop implements Conversation, Loop {
 
   received(_stream: WorkStream, response: WorkResponse): void {
     this.arrivals.receive(response.jobs ?? []);
-    for (const result of response.results ?? []) this.settlements.answered(result);
+    for (const result of response.results ?? [])
+      this.nodes.patience.answered(this.settlements.answered(result));
+    if (response.window) this.slots.connected?.();
     const jobs = response.cancelled?.length ? [...this.slots.jobs, ...this.runs.waiting] : [];
     for (const notice of response.cancelled ?? []) {
       notify(notice.leaseContinues ? [...jobs, ...this.completions.jobs] : jobs, notice);
@@ -174,8 +182,8 @@ export class WorkLoop implements Conversation, Loop {
     this.settlements.left(stream);
   }
 
-  isLate(stream: WorkStream): boolean {
-    return this.settlements.isLate(stream);
+  owedMs(stream: WorkStream): number {
+    return this.settlements.owedMs(stream);
   }
 
   refused(error: HoldfastError): void {
@@ -200,9 +208,12 @@ export class WorkLoop implements Conversation, Loop {
     if (held.leaseEnded) return this.settled(held, verdict, 'lost');
     if (verdict.kind === 'suspend' || needsComplete(held.job, verdict))
       return void this.complete(held, verdict);
-    const settled = (outcome: 'done' | 'lost'): void => this.settled(held, verdict, outcome);
-    const { notes } = held.job;
-    const unsettled = { lease: held.lease, verdict, worker: this.options.name, notes, settled };
+    const worker = this.options.name;
+    const failure =
+      'error' in verdict ? toReport(verdict.error, held.job.notes, worker) : undefined;
+    const bare = 'error' in verdict ? { ...verdict, error: undefined } : verdict;
+    const settled = (outcome: 'done' | 'lost'): void => this.settled(held, bare, outcome);
+    const unsettled = { lease: held.lease, verdict: bare, worker, failure, settled };
     if (this.over) void settleAlone(this.nodes, unsettled);
     else this.settlements.add(unsettled);
   }

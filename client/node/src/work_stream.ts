@@ -1,10 +1,11 @@
 // One Work stream to one node. Writes one message at a time; what happens meanwhile goes into the
 // next one.
 
-import type { ServiceError } from '@grpc/grpc-js';
-import type { HoldfastError } from './errors';
+import type { Metadata, ServiceError } from '@grpc/grpc-js';
+import { type HoldfastError, fromServiceError, fromStatus } from './errors';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Node, WorkCall } from './node';
+import type { StreamWatch } from './stream_watch';
 
 export interface StreamOwner {
   /** The next message; undefined: there is nothing to say. */
@@ -40,6 +41,7 @@ export class WorkStream {
   constructor(
     readonly node: Node,
     private readonly owner: StreamOwner,
+    readonly watch: StreamWatch,
   ) {}
 
   /** `queue`: whose leader it follows. `rejected`: the warnings that fail the subscription. */
@@ -52,10 +54,16 @@ export class WorkStream {
     }
     this.call = call;
     call.on('data', (response: WorkResponse) => this.receive(response));
-    call.on('error', (error: ServiceError) => {
-      if (!this.over) this.end(this.node.failed(error));
+    const { name } = this.node;
+    call.on('metadata', (headers: Metadata) => {
+      // After an empty error page, grpc-js reports nothing until both directions have ended.
+      if (!String(headers.get('content-type')).startsWith('application/grpc')) this.halfClose();
     });
-    call.on('end', () => this.end(undefined));
+    call.on('error', (error: ServiceError) => this.end(fromServiceError(error, name)));
+    // A node sends its window before it ends a stream without an error.
+    call.on('end', () =>
+      this.end(this.answered ? undefined : fromStatus({ code: 0 }, undefined, name)),
+    );
     this.flush();
   }
 
@@ -82,14 +90,15 @@ export class WorkStream {
     this.flush();
   }
 
-  cancel(): void {
+  cancel(error?: HoldfastError): void {
     this.call?.cancel();
-    this.end(undefined);
+    this.end(error);
   }
 
   private receive(response: WorkResponse): void {
     if (this.over) return;
     this.answered = true;
+    this.watch.heard();
     this.node.succeeded();
     if (response.window?.skipsQueues) this.canSkip = true;
     this.credits -= response.jobs?.length ?? 0;
@@ -101,6 +110,7 @@ export class WorkStream {
   private end(error: HoldfastError | undefined): void {
     if (this.over) return;
     this.over = true;
-    this.owner.ended(this, error);
+    this.watch.close();
+    this.owner.ended(this, error && this.node.failed(error));
   }
 }

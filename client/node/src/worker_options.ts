@@ -1,6 +1,7 @@
 // The options of a Worker, and their checks.
 
 import { type Backoff, RetryRules } from './backoff';
+import type { ChildLimits } from './child';
 import { ChildPool } from './child_pool';
 import type { Client } from './client';
 import { checkMaxAttempts, toMaxAttempts } from './doubtful_values';
@@ -66,9 +67,16 @@ export interface WorkerOptions {
    * - The worker decodes the data and copies it to the child. If your codec creates instances of
    *   classes, also export it from the module as `codec`. Otherwise, with a codec other than
    *   `TypedJson`, `followUp` rejects instances of your classes, and such a result is lost.
-   * - Children inherit Node's flags, such as a TypeScript loader.
+   * - Children inherit Node's flags, such as a TypeScript loader. Bun and Deno are not supported.
    */
   processes?: boolean;
+  /** With `processes`: replaces a child after this many jobs. By default there is no limit. */
+  maxJobsPerChild?: number;
+  /**
+   * With `processes`: replaces a child whose resident memory exceeds this many bytes after a job.
+   * It never interrupts a job. At least 16 MiB. By default there is no limit.
+   */
+  maxMemoryPerChild?: number;
   /**
    * For queues without a retry policy: failures after which a job is buried. Without this and
    * `backoff`, the cluster's default policy applies. If it has none, they are 25 and 2 s.
@@ -95,6 +103,8 @@ const CONCURRENCY_MAX = 1_000;
 /** Each takes a stream. Proxies often allow 100 on a connection, and calls need some too. */
 const OWN_QUEUES_MAX = 64;
 const PREFETCH_MAX = 8_000;
+/** No child is this small, so a lower limit was meant in another unit. */
+const CHILD_BYTES_MIN = 16 << 20;
 const ON_DISCONNECT = { expire: 'expire', release: 'release' } as const;
 const OPTIONS = new OptionNames<WorkerOptions>(
   'Worker',
@@ -107,6 +117,8 @@ const OPTIONS = new OptionNames<WorkerOptions>(
     'timeout',
     'timeoutGrace',
     'processes',
+    'maxJobsPerChild',
+    'maxMemoryPerChild',
     'maxAttempts',
     'backoff',
     'stopTimeout',
@@ -128,6 +140,24 @@ function toRules(client: Client, { maxAttempts, backoff }: WorkerOptions): Retry
   const limit = optional(toMaxAttempts, maxAttempts, 'maxAttempts');
   checkMaxAttempts(maxAttempts, '', client.giveWarning);
   return new RetryRules(client.service, { maxAttempts: limit, backoff });
+}
+
+/** Undefined: the worker has no child processes. */
+function toChildLimits(options: WorkerOptions): ChildLimits | undefined {
+  const hasChildren = toFlag(options.processes ?? false, 'processes');
+  const read = (name: 'maxJobsPerChild' | 'maxMemoryPerChild'): number => {
+    const limit = optional(wholeNumber, options[name], name, 1, Number.MAX_SAFE_INTEGER);
+    if (limit === undefined || hasChildren) return limit ?? Infinity;
+    throw new TypeError(`${name}: only a worker with processes: true has children to replace`);
+  };
+  const [jobsMax, residentBytesMax] = [read('maxJobsPerChild'), read('maxMemoryPerChild')];
+  if (residentBytesMax < CHILD_BYTES_MIN) {
+    throw new TypeError(
+      `maxMemoryPerChild: ${residentBytesMax} is less than 16 MiB; the unit is bytes, ` +
+        'so write 500 MiB as 500 * 2 ** 20',
+    );
+  }
+  return hasChildren ? { jobsMax, residentBytesMax } : undefined;
 }
 
 function toInnermost(handler: unknown, pool: ChildPool | undefined, queues: string[]): Handler {
@@ -178,7 +208,7 @@ export function toLanes(
 ): [Lane, ...Lane[]] {
   const isMany = handler instanceof ForManyJobs;
   const options = (isMany ? JOBS_OPTIONS : OPTIONS).read(given);
-  const inChildren = !isMany && toFlag(options.processes ?? false, 'processes');
+  const limits = toChildLimits(options);
   const onEvent = optional(toFunction, options.onEvent, 'onEvent');
   const report = onEvent === undefined ? client.report : guarded(onEvent);
   const common = {
@@ -194,7 +224,7 @@ export function toLanes(
     onDisconnect: oneOf(options.onDisconnect ?? 'expire', 'onDisconnect', ON_DISCONNECT),
   };
   return toShares(toQueues(queues), options).map((share): Lane => {
-    const pool = inChildren ? new ChildPool(handler, share.concurrency) : undefined;
+    const pool = limits && !isMany ? new ChildPool(handler, share.concurrency, limits) : undefined;
     const calls = isMany
       ? handler.toCalls(options, share.concurrency, client.tracing)
       : forOneJob(client, toInnermost(handler, pool, share.queues), options);

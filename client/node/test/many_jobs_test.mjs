@@ -13,6 +13,7 @@ import {
   Bury,
   Client,
   FakeHoldfast,
+  HoldfastError,
   Item,
   Retry,
   Return,
@@ -21,6 +22,7 @@ import {
   startTemporaryNode,
 } from '../dist/index.mjs';
 import { all, until } from './cluster.mjs';
+import { collectWarnings } from './logged_warnings.mjs';
 
 let node;
 let hf;
@@ -148,13 +150,108 @@ test('a throw fails all, and then each runs alone', async (t) => {
 });
 
 const ONCE = { retryPolicy: { maxAttempts: 1 } };
+const ENDLESS = { retryPolicy: { maxAttempts: Infinity, backoffMin: 1 } };
 const HURRIED = { timeout: '1s', timeoutGrace: 10 };
+
+for (const [queue, settings, options, buried] of [
+  ['once', ONCE, {}, ['1:1']],
+  ['once-by-worker', {}, { maxAttempts: 1 }, ['1:0']],
+]) {
+  test(`a job with one attempt reaches the handler once: ${queue}`, async (t) => {
+    const warnings = collectWarnings(t);
+    await hf.updateQueue(queue, settings);
+    await hf.enqueueMany(queue, range(3));
+    const handler = (jobs) => assert.ok(!dataOf(jobs).includes(1));
+    const { calls, settles } = start(t, queue, handler, { maxJobs: 3, ...options });
+    await settles(3);
+    assert.deepEqual([calls, await failuresOf(queue, 'buried')], [[[0], [1], [2]], buried]);
+    assert.deepEqual(warnings(), [`${queue} bulk_runs_alone`]);
+  });
+}
+
+for (const [Ending, buried] of [
+  [Bury, ['1:1']],
+  [Skip, []],
+]) {
+  test(`a shared ${Ending.name} takes an attempt, and each job is retried alone`, async (t) => {
+    const queue = `counted-${Ending.name}`;
+    await hf.updateQueue(queue, { retryPolicy: { maxAttempts: 5, backoffMin: '1h' } });
+    await hf.enqueueMany(queue, range(6));
+    const handler = (jobs) => dataOf(jobs).includes(1) && Ending;
+    const { calls, reaches } = start(t, queue, handler, { maxJobs: 6, concurrency: 1 });
+    await reaches({ failed: 6, done: 6 - buried.length, buried: buried.length });
+    assert.deepEqual(
+      calls.slice(1).sort(),
+      range(6).map((n) => [n]),
+    );
+    assert.deepEqual(await failuresOf(queue, 'buried'), buried);
+  });
+}
+
+/** Adds jobs that have failed once. */
+async function addFailed(t, queue, count) {
+  await hf.updateQueue(queue, { retryPolicy: { maxAttempts: 4, backoffMin: '1h' } });
+  await hf.enqueueMany(queue, range(count));
+  const { worker, reaches } = start(t, queue, () => assert.fail(), { maxJobs: count });
+  await reaches({ failed: count });
+  await worker.close();
+  await hf.waitForTask(await hf.retryJobs(queue, { state: 'delayed' }));
+}
+
+test('calls of retried jobs double while they succeed, and shrink after a failure', async (t) => {
+  await addFailed(t, 'outage', 26);
+  const handler = () => assert.notEqual(calls.length, 5);
+  const options = { maxJobs: 8, concurrency: 1, prefetch: 30 };
+  const { calls, reaches } = start(t, 'outage', handler, options);
+  await reaches({ done: 18, failed: 8 });
+  assert.deepEqual(
+    calls.map(({ length }) => length),
+    [1, 2, 4, 8, 8, 1, 2],
+  );
+});
+
+test('a job that always fails its call buries no other job', async (t) => {
+  await addFailed(t, 'isolated', 30);
+  const handler = (jobs) => dataOf(jobs).includes(20) && new Retry({ delay: 0 });
+  const { calls, reaches } = start(t, 'isolated', handler, { concurrency: 1, maxWait: 0 });
+  await reaches({ done: 29 });
+  await until(async () => (await countsOf('isolated')).buried === 1);
+  const own = calls.filter((call) => call.includes(20));
+  assert.deepEqual([own.length, own.at(-1)], [3, [20]]);
+});
+
+test('jobs whose leases have expired run alone', async (t) => {
+  await hf.updateQueue('expired', ENDLESS);
+  await hf.enqueueMany('expired', range(4));
+  await hf.reserve('expired', { maxJobs: 4, lease: '1s' });
+  await until(async () => (await countsOf('expired')).ready === 4);
+  const { calls, reaches } = start(t, 'expired', () => {}, { concurrency: 1 });
+  await reaches({ done: 4 });
+  assert.equal(calls.length, 4);
+});
+
+for (const [reason, shared, warned] of [
+  ['NOT_PERMITTED', [range(2)], ['NOT_PERMITTED bulk_attempts_unknown']],
+  ['OUTCOME_UNKNOWN', [], []],
+]) {
+  test(`a policy that cannot be read buries no other job: ${reason}`, async (t) => {
+    const warnings = collectWarnings(t);
+    await hf.updateQueue(reason, ONCE);
+    await hf.enqueueMany(reason, range(2));
+    t.mock.method(hf.service, 'call', () => Promise.reject(new HoldfastError('', { reason })));
+    const handler = (jobs) => assert.ok(!dataOf(jobs).includes(1));
+    const { calls, reaches } = start(t, reason, handler, { maxJobs: 2 });
+    await reaches({ done: 1, failed: 1 });
+    assert.deepEqual([calls, warnings()], [[...shared, [0], [1]], warned]);
+  });
+}
+
+const hang = () => hf.updateQueue('hang', ONCE).then(() => new Promise(() => {}));
 for (const [queue, settings, options, onBadJob, buried] of [
-  ['last-attempt', ONCE, {}, () => assert.fail(), ['1:1']],
-  ['last-attempt-of-worker', {}, { maxAttempts: 1 }, () => assert.fail(), ['1:0']],
-  ['bury', {}, {}, () => new Bury('no'), ['1:0']],
-  ['skip', {}, {}, () => Promise.reject(new Skip()), []],
-  ['hang', ONCE, HURRIED, (jobs) => (jobs.length > 1 ? new Promise(() => {}) : Bury), ['1:0']],
+  ['stricter', {}, {}, () => hf.updateQueue('stricter', ONCE).then(() => assert.fail()), ['1:1']],
+  ['bury', ENDLESS, {}, () => new Bury('no'), ['1:0']],
+  ['skip', ENDLESS, {}, () => Promise.reject(new Skip()), []],
+  ['hang', {}, HURRIED, (jobs) => (jobs.length > 1 ? hang() : Bury), ['1:0']],
 ]) {
   test(`a shared end costs the other jobs nothing: ${queue}`, async (t) => {
     await hf.updateQueue(queue, settings);
@@ -191,8 +288,8 @@ for (const [queue, settings, options, error, again] of [
 }
 
 test('the error of a call is reported, even if each job then succeeds alone', async (t) => {
-  await hf.updateQueue('too-many', ONCE);
-  await hf.enqueueMany('too-many', range(2));
+  await hf.updateQueue('too-many', SLOW);
+  await hf.enqueueMany('too-many', range(2), { ttl: '10m' });
   const warn = t.mock.method(console, 'warn', () => {});
   const logging = new Client(node.endpoint);
   t.after(() => logging.close());
@@ -205,7 +302,7 @@ test('the error of a call is reported, even if each job then succeeds alone', as
 });
 
 test('a job that cannot be decoded fails without a call, unless the worker is raw', async (t) => {
-  await hf.updateQueue('broken', ONCE);
+  await hf.updateQueue('broken', SLOW);
   const [, id] = await hf.enqueueMany('broken', [0, Buffer.from('{'), 2]);
   const { calls, reaches } = start(t, 'broken', () => {}, { maxJobs: 2 });
   await reaches({ done: 2, failed: 1 });
@@ -331,14 +428,19 @@ test('a long run keeps its order across calls, and so do its follow-ups', async 
   assert.deepEqual(dataOf(await hf.reserve('long.next', { maxJobs: 20 })), range(20));
 });
 
-test('jobs of a run that must run again alone do so in order', async (t) => {
-  await hf.updateQueue('again', { groupRuns: true, groupFailure: 'stop' });
-  await hf.enqueueMany('again', range(4), { group: 'g' });
-  const handler = (jobs) => dataOf(jobs).includes(2) && new Bury('no');
-  const { calls, reaches } = start(t, 'again', handler, { maxJobs: 4 });
-  await reaches({ done: 2, buried: 1, returned: 1 });
-  assert.deepEqual(calls, [range(4), [0], [1], [2]]);
-});
+for (const [queue, settings, counts] of [
+  ['again', ENDLESS, { failed: 0, returned: 1 }],
+  ['again-counted', {}, { failed: 1 }],
+]) {
+  test(`jobs of a run that must run again alone do so in order: ${queue}`, async (t) => {
+    await hf.updateQueue(queue, { groupRuns: true, groupFailure: 'stop', ...settings });
+    await hf.enqueueMany(queue, range(4), { group: 'g' });
+    const handler = (jobs) => dataOf(jobs).includes(2) && new Bury('no');
+    const { calls, reaches } = start(t, queue, handler, { maxJobs: 4 });
+    await reaches({ done: 2, buried: 1, ...counts });
+    assert.deepEqual(calls, [range(4), [0], [1], [2]]);
+  });
+}
 
 test('a stop waits for the running call, and settles its whole run', async (t) => {
   await hf.updateQueue('stop', RUNS);

@@ -68,7 +68,7 @@ test('the wait doubles up to a day, a quarter more or less', () => {
 
 test('only an error with a reason of Holdfast says that nothing was done', () => {
   const metadata = { get: () => [] };
-  const error = fromServiceError({ code: 14, details: 'connection dropped', metadata });
+  const error = fromServiceError({ code: 14, details: 'connection dropped', metadata }, 'proxy:1');
   assert.deepEqual(
     [error.reason, error.code, error.outcomeKnown, error.retryable],
     ['OUTCOME_UNKNOWN', 'UNAVAILABLE', false, true],

@@ -71,6 +71,55 @@ test('a job arrives whole, and a child survives a SIGTERM that is meant for the 
   assert.equal((await client.getQueue('echo')).counts.totalDeleted, 3);
 });
 
+test('a child is replaced after a number of jobs, or above a size, and no job fails', async () => {
+  for (const [queue, options, firstOfChild] of [
+    ['by-jobs', { maxJobsPerChild: 2 }, [0, 0, 2, 2, 4]],
+    ['by-size', { maxMemoryPerChild: 200 << 20 }, [0, 0, 0, 3, 3]],
+  ]) {
+    const { results: pids } = await work(queue, ['pid', 'pid', 'leak', 'pid', 'pid'], options);
+    assert.deepEqual(
+      pids.map((pid) => pids.indexOf(pid)),
+      firstOfChild,
+    );
+    assert.equal((await client.getQueue(queue)).counts.totalDeleted, 5);
+    for (const pid of pids) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
+  }
+});
+
+test('limits for children need children, and a plausible size', () => {
+  for (const [options, message] of [
+    [{ maxJobsPerChild: 5 }, /maxJobsPerChild: only a worker with processes/],
+    [{ maxMemoryPerChild: 2 ** 30 }, /maxMemoryPerChild: only a worker with processes/],
+    [{ processes: true, maxJobsPerChild: 0 }, /maxJobsPerChild: 0/],
+    [{ processes: true, maxMemoryPerChild: 500_000 }, /the unit is bytes/],
+  ]) {
+    assert.throws(() => new Worker(client, 'q', MODULE, options), { name: 'TypeError', message });
+  }
+});
+
+// Such jobs were once deleted as done, or counted as failed.
+for (const [does, outcome] of [
+  ['terminate', 'returned'],
+  ['exitAtSignal', 'returned'],
+  ['program', 'returned'],
+  ['blockingProgram', 'returned'],
+  ['ignoreSignal', 'done'],
+]) {
+  test(`after a SIGTERM for all processes, the job is ${outcome}: ${does}`, async () => {
+    await client.enqueue(does, 0, { attributes: { does } });
+    const middleware = [(_job, next) => (void worker.close(), next())];
+    const worker = new Worker(client, does, MODULE, {
+      processes: true,
+      middleware,
+      concurrency: 1,
+      stopTimeout: '5m',
+    });
+    await worker.run();
+    const counts = Object.entries(worker.status().counts).filter(([, count]) => count > 0);
+    assert.deepEqual(counts, [[outcome, 1]]);
+  });
+}
+
 test('typed attributes reach a child', async () => {
   const typedAttributes = { icon: { type: 'Binary', value: new Uint8Array([0, 255]) } };
   const { results } = await work('typed', ['typed'], {}, {}, { typedAttributes });

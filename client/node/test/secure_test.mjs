@@ -11,6 +11,7 @@ import { inspect } from 'node:util';
 import { credentials } from '@grpc/grpc-js';
 import { Client, FakeHoldfast, Return, Worker } from '../dist/index.mjs';
 import { startCluster, until } from './cluster.mjs';
+import { ownStatus } from './proxy.mjs';
 
 let folder;
 let cluster;
@@ -221,7 +222,7 @@ test('the token goes with each call, and a refusal ends a worker', async () => {
   const server = createHttp2Server();
   server.on('stream', (stream, headers) => {
     seen.add(`${headers[':path']} ${headers.authorization}`);
-    const refusal = { 'grpc-status': '16', 'grpc-message': 'who are you' };
+    const refusal = ownStatus(16, 'NOT_AUTHENTICATED', 'who are you');
     stream.respond({ 'content-type': 'application/grpc', ...refusal }, { endStream: true });
   });
   let asked = 0;
