@@ -5,7 +5,6 @@ Each call has a request id, so a repeat answers what the first attempt did.
 
 from __future__ import annotations
 
-import random
 import threading
 import time
 from typing import Any, Callable
@@ -14,14 +13,17 @@ import grpc
 
 from ._durations import to_proto
 from ._enqueue_stream import EnqueueStream
-from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc, lacks_room
+from ._errors import HoldfastError, QueueFull, Unavailable, closed, lacks_room
+from ._forks import jitter
 from ._giving_up import Cause, given_up
 from ._grpc_use import using_grpc
+from ._latency import Latency
 from ._nodes import Node, Nodes
-from ._old_servers import new_field_in, probe_for, rejection_of
+from ._old_servers import IN_EVERY_RELEASE, new_field_in, probe_for, rejection_of
 from ._protocol import METHODS
 from ._request_slots import RequestSlot, new_request_id
 from ._routes import ROUTED, key_of, read_hint
+from ._statuses import foreign, from_grpc
 from ._warnings import Warnings
 
 _PAUSE_MIN_S = 0.05
@@ -63,6 +65,14 @@ def _is_fault_of_node(error: HoldfastError) -> bool:
     return passes or error.code in _DOUBTFUL_CODES
 
 
+def _may_be_old(response: Any) -> bool:
+    return isinstance(response, HoldfastError) and response._may_be_old
+
+
+def _until(deadline: float) -> float:
+    return max(deadline - time.monotonic(), 0.001)
+
+
 def _final(error: HoldfastError, maybe_done: bool) -> HoldfastError:
     """Returns the error of the last attempt as that of the whole call.
 
@@ -96,6 +106,10 @@ class Calls:
         """Waits, but not beyond close()."""
         self._closed.wait(duration)
 
+    def patience(self, usual: float) -> float:
+        """The timeout for one of the library's own calls: `usual`, or more in a slow cluster."""
+        return max(usual, self.nodes.reads.ample, self.nodes.writes.ample)
+
     def call(
         self,
         name: str,
@@ -109,8 +123,8 @@ class Calls:
     ) -> Any:
         """Answers the response, or raises a HoldfastError after `timeout` seconds at the latest.
 
-        attempt_timeout: how long a node may take before the next one is asked. It grows with each
-        round; default: a third of the whole, 5 s at most.
+        attempt_timeout: how long a node may take before the next one is asked. It grows while
+        the cluster is slow; default: a third of the whole, 5 s at most.
         wait_for_room: False leaves it to the caller to repeat a call that a limit has refused.
         maybe_done: an earlier attempt with this request id may have been executed.
         cause: shared with earlier calls that this one has waited for.
@@ -128,6 +142,9 @@ class Calls:
                 maybe_done=maybe_done,
                 cause=cause,
             )
+        except HoldfastError as error:
+            error.__traceback__ = None  # A cycle through its frames would keep the caller's too.
+            raise error
         finally:
             if slot:
                 slot.free()
@@ -150,20 +167,26 @@ class Calls:
         share = attempt_timeout or min(timeout / 3, _ATTEMPT_S)
         pause, tries = _PAUSE_MIN_S, 0
         leader = self._leader_for(name, request, timeout)
+        latency = self._latency_of(method, request)
         while True:
-            node = leader or self.nodes.current
-            left = deadline - time.monotonic()
-            limit = min(left, share) if self.nodes.can_leave(node) and repeatable else left
+            node, sent = leader or self.nodes.current, time.monotonic()
+            limit = deadline - sent
+            if repeatable and self.nodes.can_leave(node):
+                limit = latency.limit(share, limit)
             try:
                 error = self._attempt(node, method, request, max(limit, 0.001))
             except HoldfastError as unsent:  # The client is closed, or has no token.
                 raise _final(unsent, maybe_done) from unsent.__cause__
+            took = min(time.monotonic() - sent, limit)  # The process may have been frozen.
             if not isinstance(error, HoldfastError):
+                latency.responded(took, is_repeat=maybe_done)
                 return error
+            if is_late := error.code == "DEADLINE_EXCEEDED":
+                latency.timed_out(took)
             maybe_done = maybe_done or not error.outcome_known
             cause.note(error)
             if leader is not None and _is_fault_of_node(error):
-                self.nodes.move_from(leader, silent=error.code == "DEADLINE_EXCEEDED")
+                self.nodes.move_from(leader, late=is_late)
                 leader = None
                 continue
             if not error.retryable or isinstance(error, QueueFull) or not repeatable:
@@ -171,14 +194,13 @@ class Calls:
             tries += 1
             stay = _is_busy(error)
             if not stay:
-                self.nodes.move_from(node, silent=error.code == "DEADLINE_EXCEEDED")
+                self.nodes.move_from(node, late=is_late)
             if not wait_for_room and not maybe_done and lacks_room(error):
                 raise error
             wait = 0.0
             if stay or tries % len(self.nodes) == 0:
-                wait = max(pause * random.uniform(0.75, 1.25), error.retry_after)
+                wait = max(pause * jitter.uniform(0.75, 1.25), error.retry_after)
                 pause = min(pause * 2, _PAUSE_MAX_S)
-                share *= 2  # perhaps they are not silent, only slow
             if time.monotonic() + wait >= deadline:
                 raise given_up(name, time.monotonic() - began, cause, error, maybe_done)
             self._on_retry(node, error)
@@ -196,6 +218,17 @@ class Calls:
             return None
         return node.shortcut.stream_for(request.queue)
 
+    def lacks_waits(self, node: Node, timeout: float) -> bool:
+        """Whether the node is certainly too old for WaitForJob."""
+        method = METHODS["WaitForJob"]
+        response = self._attempt(node, method, method.request(), timeout)
+        return isinstance(response, HoldfastError) and response.code == "UNIMPLEMENTED"
+
+    def _latency_of(self, method: Any, request: Any) -> Latency:
+        if method.takes_wait and request.wait.ByteSize():
+            return Latency()  # The length of a long poll says nothing about other calls.
+        return self.nodes.reads if method.is_read else self.nodes.writes
+
     def _leader_for(self, name: str, request: Any, timeout: float) -> Node | None:
         routes = self.nodes.routes
         if routes is None or not routes.shards or name not in ROUTED:
@@ -212,22 +245,40 @@ class Calls:
         return answer
 
     def _attempt(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+        """Returns the response or an error, which is UNIMPLEMENTED only if the node is old."""
+        deadline = time.monotonic() + timeout
         while field := new_field_in(method.name, request, node.level):
-            (name, level), deadline = field, time.monotonic() + timeout
+            name, level = field
             probe = probe_for(level)
             response = self._attempt(node, probe, probe.request(), timeout)
             if rejection := rejection_of(name, level, response):
                 return rejection
-            node.level, timeout = max(node.level, level), max(deadline - time.monotonic(), 0.001)
+            node.level, timeout = max(node.level, level), _until(deadline)
+        response = self._exchange(node, method, request, timeout)
+        if not _may_be_old(response) or method.name in IN_EVERY_RELEASE:
+            return response
+        # A proxy without a route gives the same status as an old node, but for every method.
+        probe = METHODS["GetNodeInfo"]
+        info = self._exchange(node, probe, probe.request(), _until(deadline))
+        if isinstance(info, HoldfastError) and not info._is_from_node:
+            return response
+        response = self._exchange(node, method, request, _until(deadline))
+        if _may_be_old(response):
+            node.answered()
+            message = f"{node.endpoint} is too old for {method.name}; upgrade it"
+            return HoldfastError(message, code="UNIMPLEMENTED")
+        return response
+
+    def _exchange(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
         try:
             with using_grpc():
                 answer = self._send(node, method, request, timeout)
         except grpc.RpcError as error:
-            failure = from_grpc(error)
+            failure = from_grpc(error, node.endpoint)
             if failure.outcome_known:
                 node.answered()
             else:
-                node.failed()
+                node.failed(failure)
             return failure
         except HoldfastError as error:
             if not node.is_hinted:
@@ -237,6 +288,9 @@ class Calls:
             if self._closed.is_set():
                 raise closed() from None
             return Unavailable("the channel was closed", code="CANCELLED", retryable=True)
+        if answer is None:
+            node.failed(failure := foreign(node.endpoint, "no message"))
+            return failure
         node.answered()
         if method.name == "Enqueue":
             node.shortcut.answered(request.queue)

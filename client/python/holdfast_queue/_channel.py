@@ -10,6 +10,7 @@ import grpc
 
 from . import _checks, _green
 from ._errors import Unavailable
+from ._inherited_sockets import prepare_channel
 
 MESSAGE_BYTES_MAX = 128 << 20
 
@@ -27,7 +28,7 @@ _OPTIONS: dict[str, Any] = {
     "grpc.max_reconnect_backoff_ms": 1000,
     "grpc.min_reconnect_backoff_ms": 2000,  # this is also how long a connection may take
     "grpc.dns_min_time_between_resolutions_ms": 50,
-    # Our own retries carry request ids.
+    # Our own retries carry request ids. gRPC's can hang a stream after a proxy's error page.
     "grpc.enable_retries": 0,
     "grpc.enable_http_proxy": 0,
     # Closing one client's channel ends no connection of another.
@@ -112,7 +113,7 @@ def open_channel(endpoint: str, options: ChannelOptions) -> Any:
     """Connects at its first call."""
     _green.prepare_grpc()
     target = "dns:///" + endpoint.replace("%", "%25").replace("[", "%5B").replace("]", "%5D")
-    arguments = list({**_OPTIONS, **dict(options.extra)}.items())
+    arguments = list({**_OPTIONS, **prepare_channel(), **dict(options.extra)}.items())
     if not options.tls:
         return grpc.insecure_channel(target, options=arguments)
     if options.server_name:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import atexit
 import functools
 import logging
-import os
 import threading
 import time
 import weakref
@@ -25,6 +24,7 @@ from ._endpoints import is_loopback, parse_endpoints, parse_server_name
 from ._environment import with_environment
 from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
+from ._forks import after_fork, notice_fork
 from ._giving_up import MAY_BE_ADDED
 from ._handler_watch import note_wait
 from ._history_commands import KEEP_S
@@ -58,7 +58,7 @@ class Client(BatchCommands, TaskCommands):
         hf = Client("10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400")
         hf.enqueue("mail", {"to": "anna"}, delay=5)
 
-    It connects at its first call, so you may create it before a fork. Name all nodes of the
+    It connects at its first call, and again in the child of a fork. Name all nodes of the
     cluster: if one does not answer, the client tries the next one.
 
     endpoints: HOST:PORT, or several, separated by commas or as a list.
@@ -119,6 +119,7 @@ class Client(BatchCommands, TaskCommands):
         self._follow_leaders = _checks.flag(follow_leaders, "follow_leaders")
         self._on_event = on_event
         self._warn_of_plain_token()
+        notice_fork()
         self._connect()
         _clients.add(self)
 
@@ -158,10 +159,11 @@ class Client(BatchCommands, TaskCommands):
         self._calls = Calls(self._nodes, self._warnings, self._tell_retry)
         self._producer = Producer(self._calls)
         self._pacer = Pacer(functools.partial(touch_with_progress, self._calls))
-        self._watcher: Watcher = Polls(self._nodes, self.timeout, callable(self._options.token))
+        self._watcher: Watcher = Polls(self._calls, self.timeout, callable(self._options.token))
 
     def _follow_gevent(self) -> None:
-        """Replaces locks and threads from before gevent's patch, as with `gunicorn --preload`."""
+        """Replaces locks and threads from before a fork, or from before gevent's patch."""
+        notice_fork()
         if not self._green and not self._closed and _green.uses_gevent():
             self._reconnect()
 
@@ -172,6 +174,7 @@ class Client(BatchCommands, TaskCommands):
     def _tell_retry(self, node: Node, error: HoldfastError) -> None:
         if not error.outcome_known or error.reason == "NODE_UNAVAILABLE":
             message = f"{node.endpoint} does not answer: {error.args[0]}"
+            message = error.args[0] if error._is_foreign else message
             log.info(message)
             tell(self._on_event, Event("retry", message, node=node.endpoint, error=error))
 
@@ -365,6 +368,7 @@ class Client(BatchCommands, TaskCommands):
 
     def flush(self, timeout: Duration | None = None) -> bool:
         """Waits for the answers to all submitted jobs. Returns whether they came in time."""
+        notice_fork()
         return self._producer.flush(self._limit(timeout))
 
     # --- Everything else.
@@ -389,6 +393,7 @@ class Client(BatchCommands, TaskCommands):
         return self._calls.call(method, request, limit)
 
     def _report_progress(self, job: Job, progress: Reported) -> None:
+        notice_fork()
         self._pacer.report(job, progress)
 
     # --- The end.
@@ -399,6 +404,7 @@ class Client(BatchCommands, TaskCommands):
         Open waits end with an error.
         """
         deadline = time.monotonic() + seconds(timeout, "timeout")
+        notice_fork()
         for worker in list(self._workers):
             worker.close()
         with self._lock:
@@ -445,6 +451,7 @@ class Client(BatchCommands, TaskCommands):
 
 
 def flush_clients() -> None:
+    notice_fork()
     deadline = time.monotonic() + _CLOSE_S
     for client in list(_clients):
         client._producer.flush(max(deadline - time.monotonic(), 0))
@@ -461,5 +468,4 @@ def _after_fork() -> None:
         client._reconnect()
 
 
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)
+after_fork(_after_fork)

@@ -1,4 +1,4 @@
-"""HoldfastError, and how it is made of what gRPC reports.
+"""HoldfastError, and how it is made of a status.
 
 Only an error with Holdfast's own ErrorInfo says whether the call was executed. Any other may come
 from gRPC, from a proxy or from a broken connection, after the server has done its work.
@@ -9,12 +9,12 @@ from __future__ import annotations
 from typing import Any
 
 import grpc
-from google.rpc import error_details_pb2, status_pb2
+from google.rpc import error_details_pb2
 
 from ._reasons import NOT_NOW, QUEUE_FULL, UNSURE, UNSURE_FINAL
 
 _CODE_NAMES = {code.value[0]: code.name for code in grpc.StatusCode}
-# Without an ErrorInfo: a repeat would be refused as well.
+# If a node gives one of these, it would reject a repeat as well.
 LASTING_CODES = {"INVALID_ARGUMENT", "UNAUTHENTICATED", "PERMISSION_DENIED", "UNIMPLEMENTED"}
 
 
@@ -34,6 +34,8 @@ class HoldfastError(Exception):
 
     job_id: int | None = None
     _is_from_node = False  # It came with Holdfast's ErrorInfo.
+    _is_foreign = False  # Something other than Holdfast has responded.
+    _may_be_old = False  # It looks foreign, but an old node reports an unknown method like this.
     _why = ""  # the end of the message, if the client has given up its retries
 
     def __init__(
@@ -96,11 +98,11 @@ def _class_of(reason: str, message: str, field: str, retryable: bool) -> type[Ho
     return Unavailable if retryable else HoldfastError
 
 
-def from_status(status: Any, has_details: bool = True) -> HoldfastError:
-    """`status`: a google.rpc.Status of any pool. Without details it came from gRPC itself."""
+def from_status(status: Any) -> HoldfastError:
+    """`status`: a google.rpc.Status of any pool. For the status of a call, use from_grpc."""
     code = _CODE_NAMES.get(status.code, "UNKNOWN")
     reason, retry_after, field = "", 0.0, ""
-    for detail in status.details if has_details else ():
+    for detail in status.details:
         kind = detail.type_url.rpartition("/")[2]
         if kind == "google.rpc.ErrorInfo":
             info = error_details_pb2.ErrorInfo.FromString(detail.value)
@@ -112,12 +114,8 @@ def from_status(status: Any, has_details: bool = True) -> HoldfastError:
             violations = error_details_pb2.BadRequest.FromString(detail.value).field_violations
             field = violations[0].field if violations else field
     if not reason:
-        # gRPC gives some resets by a proxy the codes of a refusal.
-        reset = "RST_STREAM" in status.message
-        code = "UNKNOWN" if reset and code in ("RESOURCE_EXHAUSTED", "PERMISSION_DENIED") else code
-        too_large = code == "RESOURCE_EXHAUSTED"  # by gRPC: the message was never sent or taken
-        retryable = code not in LASTING_CODES and not too_large
-        kind_of = TooLarge if too_large else Unavailable if retryable else HoldfastError
+        retryable = code not in LASTING_CODES
+        kind_of = Unavailable if retryable else HoldfastError
         return kind_of(status.message, code=code, retryable=retryable)
     retryable = reason in NOT_NOW or reason in QUEUE_FULL or reason in UNSURE
     error = _class_of(reason, status.message, field, retryable)(
@@ -131,17 +129,6 @@ def from_status(status: Any, has_details: bool = True) -> HoldfastError:
     )
     error._is_from_node = True
     return error
-
-
-def from_grpc(error: Any) -> HoldfastError:
-    """`error`: the grpc.RpcError of a call that has ended."""
-    for key, value in error.trailing_metadata() or ():
-        if key == "grpc-status-details-bin":
-            return from_status(status_pb2.Status.FromString(value))
-    code: grpc.StatusCode | None = error.code()
-    number = (code or grpc.StatusCode.UNKNOWN).value[0]
-    message = error.details() or "the connection broke"
-    return from_status(status_pb2.Status(code=number, message=message), has_details=False)
 
 
 def too_old(feature: str, effect: str = "") -> HoldfastError:

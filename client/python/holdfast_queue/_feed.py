@@ -11,31 +11,26 @@ next one keeps the order and the number of the jobs.
 from __future__ import annotations
 
 import functools
-import random
+import logging
 import threading
 import time
 from collections.abc import Sequence
 from typing import Any, Protocol
 
-import grpc
-
 from ._calls import Calls
-from ._errors import LASTING_CODES, HoldfastError, from_grpc
+from ._errors import LASTING_CODES, HoldfastError
 from ._events import Event
-from ._grpc_use import using_grpc
+from ._forks import jitter
 from ._link import Link
-from ._nodes import Node
-from ._protocol import METHODS
+from ._link_watch import LinkWatch
 from ._routes import Routes, ask, asking_for_hint
 from ._warnings import REJECTED
 
+log = logging.getLogger("holdfast_queue")
+
 _PAUSE_MIN_S = 0.05
 _PAUSE_MAX_S = 1.0
-# Between two nodes that are left because they are silent: all are slow without a leader.
-_STAY_S = 2.0
-# A node that sends nothing for so long is asked whether it is there: keepalive may need 20 s.
-_QUIET_S = 3.0
-_PROBE_S = 3.0
+_WARN_S = 60.0  # between two warnings about foreign responses in one outage
 _STOP_S = 2.0  # for the server to confirm that no more jobs follow
 _CLOSE_S = 0.5
 _FOLLOW_S = 0.25
@@ -85,13 +80,16 @@ class Feed:
         self._stopping = threading.Event()
         self._quiet = threading.Event()  # no more jobs follow
         self._failures = 0
+        self._warn_at = 0.0
         self._taken = 0  # responses with jobs
         self._follows = False  # whether the thread that follows the leader has started
         # A stream whose end releases the running jobs stays where it is.
         moves = close_on_drain and len(subscribe["queues"]) == 1
         self._routes = nodes.routes if moves else None
         self._queue: str = subscribe["queues"][0] if moves else ""
-        nodes.on_silent(self._leave_silent)
+        self._watch = LinkWatch(
+            nodes, lambda: self._link, self._leave_silent, keeps_leases=close_on_drain
+        )
 
     @property
     def node(self) -> str:
@@ -102,10 +100,7 @@ class Feed:
     def start(self) -> None:
         self._start_link()
         if len(self._nodes) > 1:
-            self._start_watch()
-
-    def _start_watch(self) -> None:
-        threading.Thread(target=self._watch, name="holdfast-watch", daemon=True).start()
+            self._watch.start()
 
     def _start_link(self) -> None:
         threading.Thread(target=self._run, name="holdfast-work", daemon=True).start()
@@ -127,6 +122,7 @@ class Feed:
 
     def stop(self, timeout: float = _STOP_S) -> None:
         """Wants no more jobs. Returns when none can follow, or after the timeout."""
+        self._watch.stop()
         with self._lock:
             self._stopping.set()
             link = self._link
@@ -141,7 +137,7 @@ class Feed:
     def close(self, timeout: float = _CLOSE_S) -> None:
         """Ends the streams. A server that does not answer does not hold it up."""
         self._stopping.set()
-        self._nodes.forget(self._leave_silent)
+        self._watch.stop()
         with self._lock:
             links = list(self._links)
         for link in links:
@@ -151,9 +147,17 @@ class Feed:
                 link.cancel()
 
     def _run(self) -> None:
+        try:
+            self._keep_linked()
+        except Exception as error:  # Otherwise the worker would look healthy, without a stream.
+            log.exception("the worker's stream has ended with an unexpected error")
+            self._receiver.fail(HoldfastError(repr(error), reason="INTERNAL_ERROR"))
+
+    def _keep_linked(self) -> None:
         while not self._stopping.is_set():
             leader = self._routes.find(self._queue) if self._routes else None
-            link = Link(leader or self._nodes.current, asking_for_hint(self._queue) + self._headers)
+            metadata = asking_for_hint(self._queue) + self._headers
+            link = Link(leader or self._nodes.current, self._nodes.reads, metadata)
             with self._lock:
                 if self._stopping.is_set():
                     return
@@ -187,7 +191,11 @@ class Feed:
     def _after(self, link: Link, error: HoldfastError) -> None:
         """Moves on to the next node; when all have been tried, there is a pause."""
         if link.answered:
-            self._failures = 0
+            self._failures, self._warn_at = 0, 0.0
+        if error._is_foreign and time.monotonic() >= self._warn_at:
+            self._warn_at = time.monotonic() + _WARN_S
+            if self._failures:  # The first failure is logged as an event.
+                log.warning(error.args[0])
         if self._failures == 0:
             message = f"{link.node.endpoint} sends no more jobs: {error.args[0]}"
             event = Event("disconnected", message, node=link.node.endpoint, error=error)
@@ -197,7 +205,7 @@ class Feed:
         rounds, rest = divmod(self._failures, len(self._nodes))
         if rest == 0:
             pause = min(_PAUSE_MIN_S * 2 ** min(rounds - 1, 10), _PAUSE_MAX_S)
-            self._stopping.wait(max(pause * random.uniform(0.75, 1.25), error.retry_after))
+            self._stopping.wait(max(pause * jitter.uniform(0.75, 1.25), error.retry_after))
 
     def _on_response(self, link: Link, response: Any) -> None:
         if response.warnings:
@@ -253,7 +261,7 @@ class Feed:
             target=self._follow, args=(routes,), name="holdfast-follow", daemon=True
         ).start()
         if len(self._nodes) == 1:
-            self._start_watch()
+            self._watch.start()
 
     def _follow(self, routes: Routes) -> None:
         taken, ask_at = 0, time.monotonic() + _ASK_LEADER_S
@@ -271,29 +279,11 @@ class Feed:
                 if hint := ask(link.node, self._queue):
                     routes.learn(self._queue, hint)
 
-    def _watch(self) -> None:
-        probe = METHODS["GetNodeInfo"]
-        while not self._stopping.wait(_QUIET_S):
-            link = self._link
-            if link is None or time.monotonic() - link.heard_at < _QUIET_S:
-                continue
-            node = link.node
-            try:
-                with using_grpc():
-                    node.method(probe)(probe.request(), timeout=_PROBE_S, metadata=node.metadata)
-            except grpc.RpcError as error:
-                if from_grpc(error).code == "DEADLINE_EXCEEDED":
-                    self._nodes.move_from(node, silent=True)
-            except (HoldfastError, ValueError):
-                pass  # The channel is closed, and the stream with it.
-
-    def _leave_silent(self, node: Node) -> None:
-        link = self._link
-        if link is None or link.node is not node or link.age < _STAY_S:
-            return
+    def _leave_silent(self, link: Link) -> None:
+        link.follows = False  # It will not confirm that it has stopped pushing.
         if self._replace(link):
-            message = f"{node.endpoint} is silent"
-            self._receiver.tell(Event("disconnected", message, node=node.endpoint))
+            endpoint = link.node.endpoint
+            self._receiver.tell(Event("disconnected", f"{endpoint} is silent", node=endpoint))
             # Jobs that it has sent by now would come too late to be run.
             link.cancel()
 

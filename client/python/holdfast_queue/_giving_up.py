@@ -14,14 +14,14 @@ class Cause:
     """The latest explanation that a node has given for a failed attempt.
 
     The last attempt often goes to a dead endpoint, while a live node knows that the shard has
-    stopped, and why.
+    stopped, and why. Until a node has given one, the first foreign response takes its place.
     """
 
     def __init__(self) -> None:
         self.explanation = ""
 
     def note(self, error: HoldfastError) -> None:
-        if error._is_from_node:
+        if error._is_from_node or (error._is_foreign and not self.explanation):
             self.explanation = error.args[0]
 
     def beside(self, last: str = "") -> str:

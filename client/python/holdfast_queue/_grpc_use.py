@@ -8,7 +8,6 @@ which it is once its last channel has closed.
 from __future__ import annotations
 
 import contextlib
-import os
 import pathlib
 import threading
 import time
@@ -17,6 +16,8 @@ from collections.abc import Iterator
 from typing import Any, Callable, Protocol
 
 import grpc
+
+from ._forks import after_fork, notice_fork
 
 _CALLS_END_S = 0.2
 _THREADS_END_S = 1.0
@@ -64,6 +65,7 @@ def grpc_stopped() -> Iterator[bool]:
     It interrupts no call. So gRPC keeps running beside a long call or another worker's stream, and
     beside a channel of the program's own. Yields whether the fork must call restart_grpc().
     """
+    notice_fork()
     _await(lambda: not _uses, _CALLS_END_S)
     with _gate:
         must_stop = _has_run and not _uses
@@ -113,5 +115,4 @@ def _in_child() -> None:
     _owners.clear()  # To close the parent's channels would wait for threads that are not here.
 
 
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_in_child)
+after_fork(_in_child)

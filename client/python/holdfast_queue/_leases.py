@@ -1,8 +1,8 @@
 """Renews the leases of jobs in hand, on a thread of its own, whatever the handlers do.
 
-Each lease is renewed when a third of it has passed; all that are due share one call. That goes on
-until the job is settled, so also while a worker stops. It ends when the handler has taken longer
-than its timeout.
+Each lease is renewed when a third of it has passed, or sooner if the cluster is slow. All that are
+due share one call. That goes on until the job is settled, so also while a worker stops. It ends
+when the handler has taken longer than its timeout.
 """
 
 from __future__ import annotations
@@ -56,9 +56,10 @@ class Leases:
         now = time.monotonic()
         left = from_proto(message.lease_remaining) or from_proto(message.lease_duration)
         lease = from_proto(message.lease_duration) or left
+        renew_at = now + self._renewal_delay(left)
         with self._changed:
-            self._held[job.key] = _Held(job, lease, now + left / 3, now + left)
-            self._wake(now + left / 3)
+            self._held[job.key] = _Held(job, lease, renew_at, now + left)
+            self._wake(renew_at)
 
     def settling(self, job: Job) -> None:
         """The handler has returned. The lease is kept until the server knows the outcome."""
@@ -128,6 +129,10 @@ class Leases:
             self._closed = True
             self._changed.notify_all()
 
+    def _renewal_delay(self, left: float) -> float:
+        """Leaves time for the job's way here, for a renewal in flight, and for the job's own."""
+        return min(left / 3, max(left - self._calls.patience(0), left / 10))
+
     def _wake(self, when: float) -> None:
         """Something is due at that time."""
         if self._thread is None:
@@ -137,28 +142,29 @@ class Leases:
             self._changed.notify_all()
 
     def _run(self) -> None:
-        while True:
-            with self._changed:
-                now = time.monotonic()
-                if self._closed:
-                    return
-                called = [timer for timer in self._timers if timer[0] <= now]
-                self._timers = [timer for timer in self._timers if timer[0] > now]
-                # Those that are nearly due come along.
-                due = [
-                    held for held in self._held.values() if held.renew_at - held.lease / 10 <= now
-                ]
-                if not called and not any(held.renew_at <= now for held in due):
-                    times = [timer[0] for timer in self._timers]
-                    times += [held.renew_at for held in self._held.values()]
-                    self._awake_at = min([*times, now + _IDLE_S])
-                    self._changed.wait(max(self._awake_at - now, 0.001))
-                    self._awake_at = 0.0
-                    continue
-            for _, function in called:
-                function()
-            for begin in range(0, len(due), ITEMS_MAX):
-                self._renew(due[begin : begin + ITEMS_MAX])
+        while not self._closed:
+            self._do_what_is_due()  # Its variables end with it, so they keep no job in memory.
+
+    def _do_what_is_due(self) -> None:
+        with self._changed:
+            now = time.monotonic()
+            if self._closed:
+                return
+            times = [timer[0] for timer in self._timers]
+            times += [held.renew_at for held in self._held.values()]
+            if (first := min([*times, now + _IDLE_S])) > now:
+                self._awake_at = first
+                self._changed.wait(max(first - now, 0.001))
+                self._awake_at = 0.0
+                return
+            called = [timer for timer in self._timers if timer[0] <= now]
+            self._timers = [timer for timer in self._timers if timer[0] > now]
+            # Those that are nearly due come along.
+            due = [held for held in self._held.values() if held.renew_at - held.lease / 10 <= now]
+        for _, function in called:
+            function()
+        for begin in range(0, len(due), ITEMS_MAX):
+            self._renew(due[begin : begin + ITEMS_MAX])
 
     def _renew(self, due: list[_Held]) -> None:
         attempt = self.attempt_timeout()
@@ -166,7 +172,8 @@ class Leases:
         begin = time.monotonic()
         try:
             request = messages.TouchRequest(leases=leases)
-            results = self._calls.call("Touch", request, 6 * attempt, attempt).results
+            timeout = self._calls.patience(6 * attempt)
+            results = self._calls.call("Touch", request, timeout, attempt).results
         except HoldfastError:
             self._postpone(due)
             return
@@ -175,7 +182,7 @@ class Leases:
             for held, result in zip(due, results):
                 if not result.HasField("error"):
                     left = from_proto(result.lease_remaining) or held.lease
-                    held.renew_at, held.ends_at = begin + left / 3, begin + left
+                    held.renew_at, held.ends_at = begin + self._renewal_delay(left), begin + left
                     if result.cancel_requested:
                         cancelled.append(held.job.key)
                 elif from_status(result.error).retryable:

@@ -9,11 +9,13 @@ from typing import Any, Callable
 
 import grpc
 
-from ._errors import HoldfastError, from_grpc
+from ._errors import HoldfastError, Unavailable
 from ._grpc_use import using_grpc
+from ._latency import Latency
 from ._nodes import Node
 from ._protocol import DISCONNECT_EXPIRE, METHODS, messages
 from ._routes import Hint, read_hint
+from ._statuses import foreign, from_grpc
 
 # A node answers a subscription at once; it needs this long only if nobody is there.
 _ANSWER_S = 5.0
@@ -25,9 +27,10 @@ class Link:
     Leases outlive the stream, so a broken connection hands no running job to another worker.
     """
 
-    def __init__(self, node: Node, metadata: tuple[tuple[str, str], ...] = ()) -> None:
+    def __init__(self, node: Node, latency: Latency, metadata: tuple[tuple[str, str], ...]) -> None:
         self.node = node
         self.follows = False  # It stops pushing, in order to move to the leader.
+        self._latency = latency
         self._metadata = metadata
         self.credits = 0  # unused ones; its owner keeps count
         self.health = (0, False)  # as last reported; a new stream counts as healthy
@@ -35,16 +38,14 @@ class Link:
         self.skipped: list[str] = []  # as last sent
         self.answered = False  # the server has taken the subscription
         self.ended = threading.Event()
-        self.heard_at = self._opened = time.monotonic()
+        self.heard_at = time.monotonic()
+        self.asked_at = self.heard_at  # when it last added credits
+        self.had_late_call = False  # A call to its node has timed out since the last response.
         self._call: Any = None
         self._cancelled = False
         self._closed = False
         self._request: Any = None  # what to send next
         self._changed = threading.Condition()
-
-    @property
-    def age(self) -> float:
-        return time.monotonic() - self._opened
 
     @property
     def hint(self) -> Hint | None:
@@ -55,25 +56,35 @@ class Link:
     def read(self, subscribe: dict[str, Any], on_response: Callable[[Any], None]) -> HoldfastError:
         """Subscribes and reports every response, until the stream ends. Returns why it did."""
         first = messages.Subscribe(**{"on_disconnect": DISCONNECT_EXPIRE, **subscribe})
-        impatience = threading.Timer(_ANSWER_S, self.cancel)
+        limit, has_headers = self._latency.limit(_ANSWER_S), False
+        impatience = threading.Timer(limit, self.cancel)
         impatience.daemon = True
         try:
             with self._changed:
                 if self._cancelled:
                     return HoldfastError("cancelled", code="CANCELLED", retryable=True)
-                self._call = self.node.method(METHODS["Work"], stream=True)(
+                self._call = self.node.method(METHODS["Work"], stream=self)(
                     self._requests_to_send(messages.WorkRequest(subscribe=first)),
                     metadata=self.node.authorization + self._metadata,
                 )
             impatience.start()
+            self._call.initial_metadata()  # It waits for the headers, or for the end.
+            has_headers = not self._cancelled
             for response in self._call:
+                if not self.answered and not response.ByteSize():
+                    self.cancel()  # gRPC turns a web page into an empty message, and then hangs.
+                    break
                 impatience.cancel()
-                self.node.answered()
-                self.heard_at = time.monotonic()
+                self._note_response()
                 on_response(response)
+                del response  # Its jobs must not stay in memory until the next one.
+            if self.answered:
+                return HoldfastError("the server ended the stream", code="OK", retryable=True)
+            failure = foreign(self.node.endpoint, "no message")
         except grpc.RpcError as error:
-            self.node.failed()
-            return from_grpc(error)
+            failure = from_grpc(error, self.node.endpoint)
+            if self._cancelled and not self.answered:
+                failure = self._unanswered(has_headers)
         except HoldfastError as error:
             return error
         except ValueError:  # gRPC's way to say that the channel is closed
@@ -82,7 +93,23 @@ class Link:
             self.ended.set()
             impatience.cancel()
             self.close()
-        return HoldfastError("the server ended the stream", code="OK", retryable=True)
+            self.node.end_stream(self)
+        self.node.failed(failure)
+        return failure
+
+    def _note_response(self) -> None:
+        now = time.monotonic()
+        if not self.answered:
+            self._latency.responded(now - self.heard_at)
+        self.node.answered()
+        self.heard_at, self.had_late_call = now, False
+
+    def _unanswered(self, has_headers: bool) -> HoldfastError:
+        # A node sends its headers with a message. gRPC may take text for the start of one.
+        if has_headers:
+            return foreign(self.node.endpoint, "no message")
+        self._latency.timed_out(time.monotonic() - self.heard_at)
+        return Unavailable("it has not responded in time", code="CANCELLED", retryable=True)
 
     def _requests_to_send(self, first: Any) -> Iterator[Any]:
         """gRPC takes the next one when the last has been sent; what gathers meanwhile is one."""
@@ -110,6 +137,7 @@ class Link:
             self._changed.notify_all()
 
     def add_credits(self, credits: int) -> None:
+        self.asked_at = time.monotonic()
         self._add(credits=credits)
 
     def report(self, health: tuple[int, bool]) -> None:

@@ -10,6 +10,13 @@ from ._new_fields import BY_METHOD, FIRST_VERSIONS
 from ._protocol import METHODS, Method
 
 _LEVEL_OF_ORIGINS = 6
+IN_EVERY_RELEASE = {
+    *("Enqueue", "Reserve", "Delete", "Release", "Touch", "Bury", "Kick", "KickJobs", "Peek"),
+    *("ListJobs", "DeleteJobs", "PurgeQueue", "PauseQueue", "ResumeQueue", "GetQueue"),
+    *("UpdateQueue", "ListQueues", "DeleteQueue", "GetNodeInfo", "ListReplicas", "GetCluster"),
+    *("AddMember", "RemoveMember", "ReplaceMember", "PromoteMember", "UpdateMemberAddress"),
+    "TransferLeadership",
+}
 
 
 def new_field_in(method: str, request: Any, known: int) -> tuple[str, int] | None:

@@ -8,18 +8,21 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import random
+import functools
 import threading
 import time
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Callable
 
+from ._calls import Calls
 from ._durations import to_proto
-from ._errors import HoldfastError, Unavailable, closed, from_grpc
+from ._errors import HoldfastError, Unavailable, closed, too_old
+from ._forks import jitter
 from ._giving_up import Cause
 from ._grpc_use import using_grpc
-from ._nodes import Node, Nodes
+from ._nodes import Node
 from ._protocol import METHODS, messages
+from ._statuses import foreign, from_grpc
 from ._steps import Alarm, Step, Steps
 from ._turns import TURN
 from ._wait import Wait
@@ -44,12 +47,18 @@ def _metadata(node: Node) -> Any:
         return error
 
 
+def _blocking(function: Callable[..., Any], *arguments: Any) -> Step:
+    call = functools.partial(function, *arguments)
+    return Step(call, lambda: asyncio.to_thread(call))
+
+
 class Polls:
     """A Watcher. Thread-safe."""
 
-    def __init__(self, nodes: Nodes, timeout: float, has_token_function: bool) -> None:
+    def __init__(self, calls: Calls, timeout: float, has_token_function: bool) -> None:
         """timeout: the client's."""
-        self._nodes = nodes
+        self._calls = calls
+        self._nodes = calls.nodes
         self._timeout = timeout
         self._has_token_function = has_token_function
         # Reentrant, because the garbage collector may end a wait of a closed event loop anywhere.
@@ -77,7 +86,7 @@ class Polls:
                 node, rounds = self._nodes.current, min(tries // len(self._nodes), 10)
                 tries += 1
                 try:
-                    job = yield from self._poll(node.poll_connection(number), wait, rounds)
+                    job = yield from self._poll(node.poll_connection(number), wait)
                 except HoldfastError as failure:
                     error = failure
                 else:
@@ -112,20 +121,18 @@ class Polls:
     def _backoff(self, rounds: int) -> float:
         """In a long outage, all waits together try about a thousand times a second at most."""
         longest = max(_PAUSE_MAX_S, sum(self._loads) / 1000)
-        return min(longest, _PAUSE_MIN_S * 2.0**rounds) * random.uniform(0.5, 1)
+        return min(longest, _PAUSE_MIN_S * 2.0**rounds) * jitter.uniform(0.5, 1)
 
-    def _poll(self, node: Node, wait: Wait, rounds: int) -> Steps[Any]:
+    def _poll(self, node: Node, wait: Wait) -> Steps[Any]:
         if self._has_token_function:  # It may block.
-            metadata = yield Step(
-                lambda: _metadata(node), lambda: asyncio.to_thread(_metadata, node)
-            )
+            metadata = yield _blocking(_metadata, node)
             if isinstance(metadata, HoldfastError):
                 raise metadata
         else:
             metadata = node.metadata
         left = max(wait.deadline - self.now(), 0)
         # The jitter spreads the polls of waits that began together.
-        longest = _POLL_S * random.uniform(0.75, 1)
+        longest = _POLL_S * jitter.uniform(0.75, 1)
         if not wait.memo:
             longest = min(longest, _FIRST_POLL_S + self._crowd())
         # The first answer comes at once, and tells an unknown id from a job that ends meanwhile.
@@ -137,19 +144,39 @@ class Polls:
             until_progress=wait.known_progress is not None,
             known_progress=wait.known_progress,
         )
-        limit = min(length + _ANSWER_S * min(rounds + 1, 6) + self._crowd(), left + LATE_S)
+        latency, due = self._nodes.reads, self.now() + length
+        limit = min(length + latency.limit(_ANSWER_S) + self._crowd(), left + LATE_S)
+        response = yield from self._send(node, request, limit, metadata)
+        delay = min(self.now() - due, limit - length)
+        if not isinstance(response, HoldfastError):
+            node.answered()
+            if delay >= 0:
+                latency.responded(delay)
+            return response.job
+        if response.code == "DEADLINE_EXCEEDED":
+            latency.timed_out(delay)
+        if response._may_be_old and (yield _blocking(self._calls.lacks_waits, node, LATE_S)):
+            raise too_old("waits")
+        if response._is_foreign:
+            yield _blocking(node.failed, response)
+        raise response
+
+    def _send(self, node: Node, request: Any, limit: float, metadata: Any) -> Steps[Any]:
+        """Returns the response or an error."""
         with using_grpc():
             try:
                 call = node.method(METHODS["WaitForJob"]).future(request, limit, metadata)
             except ValueError:  # gRPC's way to say that the channel was closed meanwhile
-                raise closed() from None
+                if self._closed:
+                    raise closed() from None
+                return Unavailable("the channel was closed", code="CANCELLED", retryable=True)
             try:
                 alarm = Alarm()
                 call.add_done_callback(alarm.ring)
                 yield from self._sleep(alarm, float("inf"))
                 if call.exception() is not None:
-                    raise from_grpc(call)
-                return call.result().job
+                    return from_grpc(call, node.endpoint)
+                return call.result() or foreign(node.endpoint, "no message")
             finally:
                 call.cancel()
 

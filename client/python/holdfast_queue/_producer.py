@@ -10,6 +10,7 @@ stream first. If that brings no result, a thread repeats the job with the same r
 from __future__ import annotations
 
 import contextlib
+import copy
 import math
 import threading
 import time
@@ -22,6 +23,7 @@ from typing import Any
 from ._calls import Calls, request_id_lifetime
 from ._enqueue_stream import STREAM_BYTES_MAX, StreamBroken
 from ._errors import HoldfastError, Unavailable, closed, from_status
+from ._forks import is_uwsgi_master
 from ._giving_up import Cause, with_wait
 from ._limits import ITEMS_MAX
 from ._protocol import messages
@@ -46,7 +48,10 @@ class Submitted(Future):  # type: ignore[type-arg]
     cause = Cause()
 
     def outcome(self, timeout: float | None = None) -> EnqueueResult:
-        return EnqueueResult(self.result(timeout), self.duplicate)
+        if (error := self.exception(timeout)) is None:
+            return EnqueueResult(self.result(), self.duplicate)
+        # The original would keep the caller's frames, in a cycle through this future.
+        raise copy.copy(error) if isinstance(error, HoldfastError) else error from error.__cause__
 
 
 class Bulk:
@@ -279,11 +284,12 @@ class Producer:
         return batch
 
     def _send_all(self) -> None:
+        idle_s = 0 if is_uwsgi_master() else _IDLE_S
         while True:
             with self._changed:
                 self._idle += 1
                 self._changed.wait_for(
-                    lambda: self._closed or self._next_queue() is not None, _IDLE_S
+                    lambda: self._closed or self._next_queue() is not None, idle_s
                 )
                 self._idle -= 1
                 queue = self._next_queue()

@@ -105,8 +105,10 @@ class Method:
         warnings = descriptor.output_type.fields_by_name.get("warnings")
         # The cluster's status has `warnings` too, but of strings.
         self.has_warnings = warnings is not None and warnings.message_type is not None
+        self.is_read = self.path in READ_ONLY
+        self.takes_wait = "wait" in fields and fields["wait"].message_type is not None
         # Changes of the cluster's members have no request ids: an operator looks before repeating.
-        self.repeatable = self.path in READ_ONLY or self.service != "Cluster"
+        self.repeatable = self.is_read or self.service != "Cluster"
 
 
 METHODS: dict[str, Method] = {

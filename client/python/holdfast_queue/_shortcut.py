@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from . import _green
 from ._channel import ChannelOptions
 from ._enqueue_stream import EnqueueStream
+from ._forks import is_uwsgi_master
 
 # So many enqueues, each within _GAP_S of the last, are worth a connection.
 ENQUEUES_MIN = 10
@@ -46,7 +47,7 @@ class Shortcut:
         self._options = options
         # Only gRPC can use its credentials and roots, and `ssl` reads a key only from a file.
         has_means = not options.tls or options.ca is not None
-        self._is_possible = has_means and not callable(options.token)
+        self._is_possible = has_means and not callable(options.token) and not is_uwsgi_master()
         self._admissions: dict[str, _Admission] = {}  # by queue
         self._stream: EnqueueStream | None = None
         self._count = 0

@@ -127,7 +127,8 @@ class Wait:
                     note_wait(job.queue)
         except HoldfastError as error:
             error.job_id = self.job_id or None
-            raise
+            error.__traceback__ = None  # A cycle through its frames would keep the caller's too.
+            raise error
 
     def _next(self) -> Steps[JobInfo]:
         try:

@@ -45,7 +45,7 @@ class Tokens(grpc.GenericRpcHandler):
 
         def answer(request: Any, context: Any) -> Any:
             if token != "Bearer secret":
-                context.abort(grpc.StatusCode.UNAUTHENTICATED, "no token")
+                refuse(context, grpc.StatusCode.UNAUTHENTICATED, "NOT_AUTHENTICATED")
             return messages.Queue(name=request.name)
 
         return grpc.unary_unary_rpc_method_handler(
@@ -71,7 +71,10 @@ class Enqueues(grpc.GenericRpcHandler):
             return grpc.unary_unary_rpc_method_handler(self.call, *codecs)
         if method.name == "EnqueueStream":
             return grpc.stream_stream_rpc_method_handler(self.stream, *codecs)
-        return None
+        return grpc.unary_unary_rpc_method_handler(self.unknown)
+
+    def unknown(self, request: Any, context: Any) -> None:
+        context.abort(grpc.StatusCode.UNIMPLEMENTED, "This node has no such method.")
 
     def call(self, request: Any, context: Any) -> Any:
         self.calls.append(request)

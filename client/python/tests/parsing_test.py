@@ -107,13 +107,6 @@ class ErrorsTest(unittest.TestCase):
         self.assertTrue(others.retryable)
         self.assertEqual(others.reason, "OUTCOME_UNKNOWN")
 
-    def test_a_reset_by_a_proxy_is_retried(self) -> None:
-        for code in (7, 8, 13):
-            reset = status_pb2.Status(code=code, message="Received RST_STREAM with error code 11")
-            error = from_status(reset, has_details=False)
-            self.assertIsInstance(error, Unavailable)
-            self.assertTrue(error.retryable and not error.outcome_known)
-
     def test_classes_for_what_callers_handle(self) -> None:
         self.assertIsInstance(self.error(9, "LEASE_INVALID"), LeaseLost)
         self.assertIsInstance(self.error(3, "INVALID_FIELD", "jobs[0].body"), TooLarge)
