@@ -121,12 +121,18 @@ func (a *attempt) giveBack(verdict Verdict, withResets *pb.CompleteRequest) Verd
 	a.w.client.warn(a.lease.job.Queue, cmp.Or(
 		missingUnit("The delay of Snooze or After", verdict.delay.AsDuration()),
 		missingUnit("HoldQueue", verdict.holdQueue), missingUnit("HoldGroup", verdict.holdGroup)))
-	if verdict.outcome == Failed {
-		verdict = applyBackoff(a.w, a.lease.job, verdict)
-	}
 	var report *pb.FailureReport
 	if verdict.outcome != Snoozed {
 		report = failureReport(verdict.cause, a.w.options.Name)
+	}
+	if a.w.options.OnOutcome == nil { // An error may hold much memory, and the server may be away.
+		verdict.cause = nil
+		a.job.dropOutput()
+	}
+	if verdict.outcome == Failed {
+		verdict = applyBackoff(a.w, a.lease.job, verdict)
+	}
+	if report != nil {
 		a.warn("job "+string(verdict.outcome),
 			"error", strings.TrimSpace(report.Message+"\n"+report.Stack))
 		report.Stack = a.tail.appendTo(report.Stack)

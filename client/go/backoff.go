@@ -3,6 +3,7 @@ package holdfast
 import (
 	"cmp"
 	"errors"
+	"math"
 	"time"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
@@ -18,7 +19,10 @@ const (
 // applyBackoff applies the worker's MaxAttempts and Backoff to a failure, unless a policy of the
 // server comes first.
 func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
-	queue, err := w.queues.get(job.Queue)
+	queue, err := w.queues.get(w.running, job.Queue)
+	if errors.Is(err, ErrUnavailable) && w.options.choosesRetries() { // A guess could ignore them.
+		queue, err = w.queues.await(w.taking, job.Queue, settlePatience)
+	}
 	if serverDecides(w, queue, err) {
 		w.warnOfIgnoredRetries(queue)
 		return verdict
@@ -44,9 +48,34 @@ func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
 	return verdict.After(delay)
 }
 
+func (o *WorkerOptions) choosesRetries() bool { return o.MaxAttempts != 0 || o.Backoff != nil }
+
+// attemptLimit returns the lowest known limit that applies, or 0. It takes the queue, or the error
+// of reading it.
+func attemptLimit(w *Worker, queue *pb.Queue, err error) int64 {
+	limit := int64(queue.GetRetryPolicy().GetMaxAttempts())
+	if serverDecides(w, queue, err) {
+		return limit
+	}
+	own := int64(cmp.Or(w.options.MaxAttempts, defaultMaxAttempts))
+	return min(own, cmp.Or(limit, own))
+}
+
+func isLastAttempt(job *pb.Job, limit int64) bool {
+	return limit > 0 && int64(job.Failures)+int64(job.Losses)+1 >= limit
+}
+
+// longestWait returns the server's backoff after the job's next failure, with the most jitter.
+func longestWait(policy *pb.RetryPolicy, job *pb.Job) time.Duration {
+	factor := float64(cmp.Or(policy.GetMultiplierPercent(), 200)) / 100
+	most := float64(cmp.Or(policy.GetBackoffMax().AsDuration(), longestBackoff))
+	growth := min(math.Pow(factor, float64(job.Failures)), most)
+	return time.Duration(min(float64(policy.GetBackoffMin().AsDuration())*growth, most)) * 5 / 4
+}
+
 // serverDecides takes the queue, or the error of reading it.
 func serverDecides(w *Worker, queue *pb.Queue, err error) bool {
-	chosen := w.options.MaxAttempts != 0 || w.options.Backoff != nil
+	chosen := w.options.choosesRetries()
 	if err != nil {
 		return !chosen || !errors.Is(err, ErrDenied)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	"holdfast.example/holdfast"
@@ -55,7 +54,7 @@ type releasedNode struct{ pb.UnimplementedHoldfastServer }
 func (releasedNode) WaitForJob(
 	context.Context, *pb.WaitForJobRequest,
 ) (*pb.WaitForJobResponse, error) {
-	return nil, status.Error(codes.InvalidArgument, "job_id is required")
+	return nil, fromNode(codes.InvalidArgument, "INVALID_FIELD")
 }
 
 func (releasedNode) Enqueue(context.Context, *pb.EnqueueRequest) (*pb.EnqueueResponse, error) {

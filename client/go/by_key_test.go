@@ -30,6 +30,10 @@ type keyProxy struct {
 
 var errReset = status.Error(codes.Unavailable, "connection reset")
 
+func (*keyProxy) UpdateGroup(context.Context, *pb.UpdateGroupRequest) (*pb.JobGroup, error) {
+	return nil, errNoMethod
+}
+
 // withDetails undoes the client's conversion, so that the reason passes the proxy.
 func withDetails[T any](response T, err error) (T, error) {
 	if failure, ok := errors.AsType[*holdfast.Error](err); ok {
@@ -75,7 +79,8 @@ func (p *keyProxy) DeleteJobs(
 
 func (s *scene) behind(proxy *keyProxy) *holdfast.Client {
 	proxy.node = s.hf.API()
-	server, listener := grpc.NewServer(), must(net.Listen("tcp", "127.0.0.1:0"))
+	missing := grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error { return errNoMethod })
+	server, listener := grpc.NewServer(missing), must(net.Listen("tcp", "127.0.0.1:0"))
 	pb.RegisterHoldfastServer(server, proxy)
 	go server.Serve(listener)
 	client := holdfast.MustConnect(listener.Addr().String(), holdfast.WithTimeout(patience))

@@ -31,6 +31,9 @@ type call struct {
 	prepare  func()        // Updates the request before each attempt. It may be nil.
 
 	endsAtLimit bool // The caller waits for room itself, so that it can report the wait.
+
+	// If this is set, an attempt goes on after its limit, and the first response of any attempt counts.
+	responses chan proto.Message
 }
 
 type identified interface{ GetRequestId() string }

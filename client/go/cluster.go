@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
@@ -24,13 +25,14 @@ type cluster struct {
 	nodes    []*node
 	current  atomic.Int32 // An index into nodes.
 	routes   *routes
+	slowness slowness
 	setbacks setbacks        // Of enqueues.
 	open     context.Context // Ends when the client closes.
 	cancel   context.CancelFunc
 }
 
 func newCluster(addresses []string, s *settings) (*cluster, error) {
-	c := &cluster{settings: s, routes: newRoutes(s)}
+	c := &cluster{settings: s, routes: newRoutes(s), slowness: slowness{most: s.timeout}}
 	c.open, c.cancel = context.WithCancel(context.Background())
 	for _, i := range mathrand.Perm(len(addresses)) { // Spreads the clients over the nodes.
 		n, err := newNode(addresses[i], s)
@@ -65,6 +67,26 @@ func (c *cluster) leave(n *node) {
 	} else if i := c.current.Load(); c.nodes[i] == n {
 		c.current.CompareAndSwap(i, (i+1)%int32(len(c.nodes)))
 	}
+}
+
+// hasFasterNode reports whether an endpoint other than n responds well within a probe's time.
+func (c *cluster) hasFasterNode(ctx context.Context, n *node) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout/2)
+	defer cancel()
+	var found atomic.Bool
+	for _, other := range c.nodes {
+		if other == n {
+			continue
+		}
+		go func() {
+			if _, err := other.probe(ctx, ""); err == nil || other.conn.outcome(err).Reason != "" {
+				found.Store(true)
+				cancel()
+			}
+		}()
+	}
+	<-ctx.Done()
+	return found.Load()
 }
 
 // invoke runs a call until it has an answer or its time is over. The error is an *Error.
@@ -120,6 +142,9 @@ func (c *cluster) retry(ctx context.Context, call *call, begin time.Time) *Error
 			break
 		}
 		failures.add(failure)
+		if failure.foreign != "" {
+			n.conn.logForeign(failure)
+		}
 		if call.stream {
 			c.setbacks.add(key, failure)
 		}
@@ -135,18 +160,70 @@ func (c *cluster) retry(ctx context.Context, call *call, begin time.Time) *Error
 				return failure
 			}
 			sleep(ctx, max(pause(tries/len(c.nodes)), failure.RetryAfter))
-			patience = min(2*patience, c.timeout) // The nodes may be slow rather than silent.
 		}
 	}
 	return interrupted(ctx.Err(), begin, failures)
 }
 
-func (c *cluster) attempt(ctx context.Context, n *node, call *call, patience time.Duration) *Error {
-	if c.canLeave(n) && call.repeatable() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, patience+call.wait)
-		defer cancel()
+// attempt tries one node, and learns from the time that this takes. usual is the attempt's limit in
+// a fast cluster.
+func (c *cluster) attempt(ctx context.Context, n *node, call *call, usual time.Duration) *Error {
+	var failure *Error
+	begin, limit := time.Now(), c.slowness.limit(usual)
+	switch {
+	case !c.canLeave(n) || !call.repeatable():
+		failure = c.send(ctx, n, call)
+	case call.responses != nil:
+		failure = c.sendOverlapping(ctx, n, call, limit)
+	default:
+		limited, cancel := context.WithTimeout(ctx, limit+call.wait)
+		failure = c.send(limited, n, call)
+		cancel()
 	}
+	now := time.Now()
+	switch took := now.Sub(begin) - call.wait; {
+	case failure == nil || !failure.transient:
+		if took >= 0 {
+			c.slowness.responded(took, now)
+		}
+	case took >= usual*9/10 && failure.foreign == "": // A node may see the deadline first.
+		c.slowness.timedOut(took, now)
+		if ctx.Err() != nil { // A silent node must not take the whole time of the next call too.
+			c.leave(n)
+		}
+	}
+	return failure
+}
+
+// sendOverlapping returns at the limit, but leaves its request in flight until ctx ends.
+func (c *cluster) sendOverlapping(
+	ctx context.Context, n *node, shared *call, limit time.Duration,
+) *Error {
+	result := shared.response.(proto.Message)
+	response, failed := result.ProtoReflect().New().Interface(), make(chan *Error, 1)
+	go func() {
+		own := &call{method: shared.method, request: shared.request, response: response}
+		if failure := c.send(ctx, n, own); failure != nil {
+			failed <- failure
+			return
+		}
+		select {
+		case shared.responses <- response:
+		default:
+		}
+	}()
+	select {
+	case first := <-shared.responses:
+		proto.Merge(result, first)
+		return nil
+	case failure := <-failed:
+		return failure
+	case <-time.After(limit):
+		return n.conn.outcome(errSilent)
+	}
+}
+
+func (c *cluster) send(ctx context.Context, n *node, call *call) *Error {
 	if failure := checkVersion(ctx, n, call.request); failure != nil {
 		return failure
 	}

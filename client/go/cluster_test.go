@@ -54,6 +54,12 @@ func (p *lossyProxy) EnqueueStream(stream pb.Holdfast_EnqueueStreamServer) error
 	return err
 }
 
+func (*lossyProxy) WaitForJob(
+	context.Context, *pb.WaitForJobRequest,
+) (*pb.WaitForJobResponse, error) {
+	return nil, errNoMethod
+}
+
 func behindProxy(f fixture, onLoss func()) (*holdfast.Client, *lossyProxy) {
 	proxy, server := &lossyProxy{node: f.hf.API(), onLoss: onLoss}, grpc.NewServer()
 	pb.RegisterHoldfastServer(server, proxy)

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -30,6 +31,8 @@ type collector struct {
 	wake    wakeUp // For run.
 	room    wakeUp // For the feed.
 
+	isolation *isolation
+
 	mu         sync.Mutex
 	inbox      []*collectedJob
 	stopped    bool // Nothing empties the inbox any more.
@@ -46,6 +49,8 @@ type collectedJob struct {
 	alone   bool
 	verdict Verdict     // Set after its call.
 	unwatch func() bool // Ends the collector's watch over its context.
+
+	sharesFailure bool // Its verdict counts even behind a failed job of its run.
 }
 
 func newCollector(
@@ -53,7 +58,7 @@ func newCollector(
 ) *collector {
 	return &collector{
 		w: w, queue: queue, slots: w.pools.of(queue), options: options, handle: handle,
-		wake: newWakeUp(), room: newWakeUp(),
+		wake: newWakeUp(), room: newWakeUp(), isolation: newIsolation(options.MaxJobs),
 	}
 }
 
@@ -62,10 +67,15 @@ func (c *collector) receive(messages []*pb.Job) {
 	for i, message := range messages {
 		job := &collectedJob{
 			attempt: newAttempt(c.w, message), arrived: time.Now(),
-			alone: message.Failures > 0 || message.Losses > 0,
+			alone: message.Losses > 0 || c.isolation.isSuspect(message.Id),
 		}
 		job.place, job.ahead = c.w.runs.join(message)
-		job.unwatch = context.AfterFunc(job.ctx, c.wake.signal)
+		job.unwatch = context.AfterFunc(job.ctx, func() {
+			if context.Cause(job.ctx) == ErrLeaseLost { // The next hand-out shows only a failure.
+				c.isolation.suspect(message.Id)
+			}
+			c.wake.signal()
+		})
 		jobs[i] = job
 	}
 	c.slots.collect(len(jobs))
@@ -119,14 +129,15 @@ func (c *collector) run() {
 		c.mu.Lock()
 		waiting, c.inbox = append(waiting, c.inbox...), nil
 		c.mu.Unlock()
-		ordered := c.keepsOrder(waiting)
-		waiting = c.dropEnded(waiting, ordered)
-		next, due := c.choose(waiting, ordered, maxWait)
+		rules := c.rulesFor(waiting)
+		waiting = c.dropEnded(waiting, rules.ordered)
+		next, due := c.choose(waiting, rules, maxWait)
 		switch {
+		case c.w.taking.Err() != nil: // It may have ended during a read of the queue.
 		case granted && next != nil:
 			waiting = without(waiting, next)
 			c.update(func() { c.calls, c.waiting = c.calls+1, c.waiting-len(next) })
-			go newJobsCall(c, next, ordered).execute(slot)
+			go newJobsCall(c, next, rules.ordered).execute(slot)
 			slot, granted = nil, false
 			continue
 		case granted:
@@ -150,14 +161,23 @@ func (c *collector) run() {
 	})
 }
 
-// keepsOrder reports whether jobs must follow the earlier ones of their groups. They do while the
-// queue's options cannot be read.
-func (c *collector) keepsOrder(jobs []*collectedJob) bool {
-	if !slices.ContainsFunc(jobs, func(job *collectedJob) bool { return job.place != nil }) {
-		return false
+// callRules are what the queue's options mean for the next call.
+type callRules struct {
+	ordered  bool  // Jobs must follow the earlier ones of their groups.
+	attempts int64 // The limit, or 0.
+}
+
+// rulesFor assumes the strictest options until a node has responded.
+func (c *collector) rulesFor(waiting []*collectedJob) callRules {
+	if len(waiting) == 0 {
+		return callRules{}
 	}
-	queue, err := c.w.queues.get(c.queue)
-	return err != nil || queue.GroupRuns
+	queue, err := c.w.queues.recent(c.w.taking, c.queue)
+	if err != nil && !errors.Is(err, ErrDenied) {
+		return callRules{ordered: true, attempts: 1}
+	}
+	c.warnOfAttempts(queue, err)
+	return callRules{ordered: err != nil || queue.GroupRuns, attempts: attemptLimit(c.w, queue, err)}
 }
 
 // dropEnded gives back the jobs that are cancelled or lost, and those whose run has broken off.
@@ -180,28 +200,54 @@ func (c *collector) dropEnded(waiting []*collectedJob, ordered bool) []*collecte
 // choose returns the due call that has the oldest job. If no call is due, the channel fires when
 // one will be. Both may be nil.
 func (c *collector) choose(
-	waiting []*collectedJob, ordered bool, maxWait time.Duration,
-) ([]*collectedJob, <-chan time.Time) {
-	var together, alone []*collectedJob
-	chosen := map[*place]bool{}
-	for _, job := range waiting {
-		mayStart := !ordered || job.ahead == nil || job.ahead.hasEnded() &&
-			(job.ahead.outcome == Done || !job.place.sameRun(job.ahead))
-		if job.alone && mayStart && alone == nil {
-			alone = append(alone, job)
-		} else if !job.alone && (mayStart || chosen[job.ahead]) && len(together) < c.options.MaxJobs {
-			together = append(together, job)
-			chosen[job.place] = true
+	waiting []*collectedJob, rules callRules, maxWait time.Duration,
+) (_ []*collectedJob, due <-chan time.Time) {
+	for _, d := range c.draftCalls(waiting, rules) {
+		left := maxWait - time.Since(d.jobs[0].arrived)
+		if left <= 0 || len(d.jobs) == d.size || d.blocks {
+			return d.jobs, nil
+		}
+		if due == nil {
+			due = time.After(left)
 		}
 	}
-	if together == nil || alone != nil && !together[0].arrived.Before(alone[0].arrived) {
-		return alone, nil
+	return nil, due
+}
+
+// A draft holds jobs that may share a call.
+type draft struct {
+	jobs   []*collectedJob
+	size   int
+	blocks bool // Other jobs wait for these, so the call does not wait to be full.
+}
+
+// draftCalls returns up to three calls, the oldest first: one with fresh jobs, one with jobs that
+// have failed before, and one with a job that runs alone.
+func (c *collector) draftCalls(waiting []*collectedJob, rules callRules) (drafts []*draft) {
+	fresh, alone := &draft{size: c.options.MaxJobs}, &draft{size: 1}
+	// With that many jobs, the collector may ask for no more.
+	retried := &draft{size: c.isolation.window(), blocks: len(waiting) >= c.options.MaxJobs}
+	chosen := map[*place]*draft{}
+	for _, job := range waiting {
+		d := fresh
+		if job.alone || isLastAttempt(job.lease.job, rules.attempts) {
+			d = alone
+		} else if job.lease.job.Failures > 0 {
+			d = retried
+		}
+		mayStart := !rules.ordered || job.ahead == nil || job.ahead.hasEnded() &&
+			(job.ahead.outcome == Done || !job.place.sameRun(job.ahead))
+		switch {
+		case (mayStart || chosen[job.ahead] == d) && len(d.jobs) < d.size:
+			if d.jobs == nil {
+				drafts = append(drafts, d)
+			}
+			d.jobs, chosen[job.place] = append(d.jobs, job), d
+		case !mayStart && chosen[job.ahead] != nil:
+			chosen[job.ahead].blocks = true
+		}
 	}
-	left := maxWait - time.Since(together[0].arrived)
-	if left <= 0 || len(together) == c.options.MaxJobs {
-		return together, nil
-	}
-	return alone, time.After(left)
+	return drafts
 }
 
 // without removes a subsequence.
@@ -225,6 +271,9 @@ func (c *collector) giveBack(jobs ...*collectedJob) {
 // end takes the verdict that has taken effect.
 func (c *collector) end(job *collectedJob, verdict Verdict) {
 	job.unwatch()
+	if verdict.outcome == Done || verdict.outcome == Buried {
+		c.isolation.forget(job.lease.job.Id)
+	}
 	job.finish(verdict, func(outcome Outcome) {
 		c.update(func() { c.unfinished-- })
 		if job.place != nil {

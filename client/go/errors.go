@@ -52,8 +52,10 @@ type Error struct {
 	RetryAfter     time.Duration // The server's advice, or 0.
 	OutcomeUnknown bool          // True if any attempt of the call may have been executed.
 
-	transient bool // The same request may succeed later or at another node.
-	cause     error
+	transient     bool   // The same request may succeed later or at another node.
+	foreign       string // Describes a response that is not Holdfast's. Otherwise empty.
+	mayLackMethod bool   // An old node can also give this foreign response.
+	cause         error
 }
 
 // Error returns the message and the reason.
@@ -101,7 +103,12 @@ func ErrorOf(item *statuspb.Status) error {
 	if item == nil {
 		return nil
 	}
-	return fromStatus(status.FromProto(item))
+	e := fromStatus(status.FromProto(item))
+	if e.foreign != "" { // No proxy writes an item, so its code counts.
+		e.Code, e.foreign = codes.Code(item.Code), ""
+		e.transient = !e.lasting() && e.Code != codes.ResourceExhausted
+	}
+	return e
 }
 
 func fromStatus(s *status.Status) *Error {
@@ -124,14 +131,8 @@ func fromStatus(s *status.Status) *Error {
 		e.transient, e.OutcomeUnknown = true, true
 	case slices.Contains(unsureFinalReasons, e.Reason):
 		e.OutcomeUnknown = true
-	case e.Reason == "": // From gRPC or a proxy, possibly after the server has done its work.
-		if strings.HasPrefix(e.Message, "grpc: error while marshaling") {
-			return invalid("request", "cannot be encoded: %s", e.Message)
-		}
-		if strings.Contains(e.Message, "RST_STREAM") { // Some resets get the code of a refusal.
-			e.Code = codes.Unavailable
-		}
-		e.transient, e.OutcomeUnknown = !e.lasting() && e.Code != codes.ResourceExhausted, true
+	case e.Reason == "":
+		return fromBareStatus(e.Code, e.Message)
 	}
 	return e
 }

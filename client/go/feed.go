@@ -113,12 +113,17 @@ func (f *feed) run() error {
 		}
 		// Only a refused subscription counts. An open stream also ends when its token expires, and
 		// the next one may have a fresh token.
-		failure := fromStatus(status.Convert(err))
+		failure := n.conn.outcome(err)
 		failure.OutcomeUnknown = false
 		if failure.lasting() && l == nil && !n.hinted || failure.Is(ErrWarningRejected) {
 			return failure
 		}
-		if failures++; failures == 1 {
+		if l != nil && failure.foreign != "" { // The address is right. A proxy may have a timeout.
+			failure.Message, failure.foreign = "the stream was cut: "+failure.foreign, ""
+		}
+		if failures++; failure.foreign != "" {
+			n.conn.logForeign(failure)
+		} else if failures == 1 {
 			f.cluster.log().Warn("holdfast: reconnecting", "node", n.address, "error", failure)
 		}
 		f.cluster.leave(n)
@@ -160,11 +165,12 @@ func (f *feed) serve(l *link) error {
 	}
 }
 
-// watch ends the stream if its node falls silent, and closes moved if another node leads the queue.
+// watch ends the stream if its node falls silent, and closes moved if the stream belongs elsewhere.
 func (f *feed) watch(ctx context.Context, l *link, moved chan<- struct{}) {
 	heard, checked := l.messages.Load(), time.Now()
 	for sleep(ctx, watchInterval) {
-		if n := f.cluster.routes.find(f.follows); n != nil && n.address != l.node.address {
+		leader := f.cluster.routes.find(f.follows)
+		if leader != nil && leader.address != l.node.address || l.node.closing.Load() {
 			close(moved)
 			return
 		}
@@ -179,7 +185,7 @@ func (f *feed) watch(ctx context.Context, l *link, moved chan<- struct{}) {
 		header, err := l.node.probe(ctx, f.follows)
 		f.cluster.routes.learn(f.follows, readHint(header))
 		silent := status.Code(err) == codes.DeadlineExceeded && l.messages.Load() == heard
-		if silent && f.cluster.canLeave(l.node) {
+		if silent && f.cluster.hasFasterNode(ctx, l.node) {
 			l.cancel(errSilent)
 		}
 	}

@@ -186,6 +186,12 @@ func (j *RawJob) checkpoint() (rollBack func()) {
 	}
 }
 
+func (j *RawJob) dropOutput() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.output = output{}
+}
+
 // end returns what the attempt has produced, and refuses further follow-ups.
 func (j *RawJob) end() output {
 	j.mu.Lock()

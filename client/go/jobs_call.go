@@ -2,9 +2,12 @@ package holdfast
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
 )
 
 // ttlMargin allows for the time that a release and the next hand-out take.
@@ -40,6 +43,11 @@ func newJobsCall(c *collector, jobs []*collectedJob, ordered bool) *jobsCall {
 func (call *jobsCall) execute(slot ticket) {
 	c := call.c
 	shared := call.supervise()
+	if !call.isHarmless(shared) {
+		c.isolation.callFailed()
+	} else if shared.outcome == Done && call.runs[0][0].lease.job.Failures > 0 {
+		c.isolation.retriesSucceeded(len(call.jobs))
+	}
 	c.slots.releaseCall(slot)
 	var again []*collectedJob
 	for _, run := range call.runs {
@@ -88,42 +96,82 @@ func (call *jobsCall) warn(message string, args ...any) {
 	log.WarnContext(call.c.w.working, "holdfast: "+message, args...)
 }
 
+// isHarmless reports whether the call has not failed as a whole.
+func (call *jobsCall) isHarmless(shared Verdict) bool {
+	return shared.outcome == Snoozed ||
+		shared.outcome == Done && (len(call.jobs) == 1 || !shared.isExplicit())
+}
+
 // decide sets the verdicts of a run's first jobs, and returns their number. The others must run
 // again alone, because the shared verdict may be the fault of another job.
 func (call *jobsCall) decide(run []*collectedJob, shared Verdict) int {
-	harmless := len(call.jobs) == 1 || shared.outcome == Snoozed ||
-		shared.outcome == Done && !shared.isExplicit()
 	for i, job := range run {
 		switch own := job.job.Failure(); {
 		case own != nil:
 			job.verdict = verdictOf(own)
-		case harmless, i > 0 && run[i-1].verdict.outcome != Done:
+		case len(call.jobs) == 1, call.isHarmless(shared), i > 0 && run[i-1].verdict.outcome != Done:
 			job.verdict = shared
-		case shared.outcome != Failed || len(run) > 1:
-			// In a run, only the first job could take the failure, so each round would clear one job.
-			return i
+		case call.failTogether(run[i:], shared):
+			return len(run)
 		default:
-			if job.verdict = applyBackoff(job.w, job.lease.job, shared); !job.survivesVerdict() {
-				return i
-			}
+			return i
 		}
 	}
 	return len(run)
 }
 
-// survivesVerdict reports whether a job is certain to run again after its first failure.
-func (job *collectedJob) survivesVerdict() bool {
-	message := job.lease.job
-	queue, err := job.w.queues.get(message.Queue)
-	if err != nil || job.verdict.outcome != Failed || queue.RetryPolicy.GetMaxAttempts() == 1 {
+// failTogether counts a failed call against each job of a run. It returns false, and changes
+// nothing, if the jobs must run again in the same attempt.
+func (call *jobsCall) failTogether(run []*collectedJob, shared Verdict) bool {
+	w := call.c.w
+	queue, err := w.queues.get(w.running, call.c.queue)
+	limit, verdict := attemptLimit(w, queue, err), shared
+	switch {
+	case err != nil:
+		return false
+	case shared.outcome == Failed && len(run) == 1:
+		verdict = applyBackoff(w, run[0].lease.job, shared)
+	case limit == 0:
+		return false
+	case shared.outcome == Failed: // With a backoff, later jobs of the group could pass these.
+		verdict = shared.After(0)
+	default:
+		verdict = Retry(fmt.Errorf("a call with %d jobs returned Bury or Skip, so each will run "+
+			"alone: %v", len(call.jobs), shared)).After(0)
+	}
+	mayEnd := func(job *collectedJob) bool {
+		return isLastAttempt(job.lease.job, limit) || job.mayExpireAfter(verdict, queue.RetryPolicy)
+	}
+	if verdict.outcome != Failed || slices.ContainsFunc(run, mayEnd) {
 		return false
 	}
-	delay := queue.RetryPolicy.GetBackoffMin().AsDuration() * 5 / 4 // With the most jitter.
-	if job.verdict.delay != nil {
-		delay = job.verdict.delay.AsDuration()
+	for _, job := range run {
+		if job.job.Failure() != nil { // The handler has left out the jobs behind it.
+			break
+		}
+		job.verdict, job.sharesFailure = verdict, true
+		if shared.outcome != Failed {
+			call.c.isolation.suspect(job.lease.job.Id)
+		}
+	}
+	return true
+}
+
+// mayExpireAfter reports whether the job's ttl may end before the retry.
+func (job *collectedJob) mayExpireAfter(failure Verdict, policy *pb.RetryPolicy) bool {
+	message := job.lease.job
+	delay := longestWait(policy, message)
+	if failure.delay != nil {
+		delay = failure.delay.AsDuration()
 	}
 	nodesNow := handedOutAt(message).Add(time.Since(job.arrived))
-	return message.ExpireTime == nil || message.ExpireTime.AsTime().Sub(nodesNow) > delay+ttlMargin
+	return message.ExpireTime != nil && message.ExpireTime.AsTime().Sub(nodesNow) <= delay+ttlMargin
+}
+
+// takeVerdict leaves no reference to the handler's error.
+func (job *collectedJob) takeVerdict() (verdict Verdict) {
+	verdict, job.verdict = job.verdict, Verdict{}
+	return verdict
 }
 
 // settle ends the jobs of a run in order. After a job that is not done, the rest goes back.
@@ -135,10 +183,10 @@ func (call *jobsCall) settle(run []*collectedJob) {
 		}
 	}
 	for _, job := range run {
-		if job.verdict.outcome != Snoozed {
+		if job.verdict.outcome != Snoozed && !job.sharesFailure {
 			job.verdict = Snooze(0)
 		}
-		go func() { call.c.end(job, job.settle(job.verdict)) }()
+		go func() { call.c.end(job, job.settle(job.takeVerdict())) }()
 	}
 }
 
@@ -155,7 +203,7 @@ func (call *jobsCall) settleFirst(run []*collectedJob) (verdicts []Verdict) {
 		plain = append(plain, doneJob{job: job.lease.job})
 	}
 	if len(plain) < 2 {
-		return []Verdict{run[0].settle(run[0].verdict)}
+		return []Verdict{run[0].settle(run[0].takeVerdict())}
 	}
 	for _, answer := range call.c.w.settler.sendDeletes(context.Background(), call.c.queue, plain) {
 		verdict := Skip()

@@ -27,14 +27,16 @@ type JobsOptions struct {
 // If the handler returns nil, its jobs are done. An error, a panic or a [Verdict] applies to all of
 // them, and [RawJob.Fail] to a single one. One bad job cannot bury the others:
 //
-//   - A job that has failed before, or was lost with a worker, gets a call to itself.
-//   - If an error for several jobs would end a job for good, that job runs again at once, alone.
-//     This covers [Bury], [Skip], a last attempt, and a ttl that ends before the retry.
+//   - A job on its last attempt, or one that was lost with a worker, gets a call to itself.
+//   - Other jobs that have failed before share calls only with each other. These calls have one
+//     job after a failed call, and double in size with each success.
+//   - A [Bury] or [Skip] for several jobs counts as a failure of each. They then run alone.
+//   - A job whose ttl may end before its retry runs again at once, alone.
 //   - A job whose body cannot be decoded fails without reaching the handler.
 //
 // In a queue with group_runs, a call has each group's jobs in order. If one is not done, the later
 // jobs of its group go back to the queue, so skip them. After an error for the whole call, the
-// group's jobs run again one by one.
+// group's jobs run again without a backoff, beginning with the first one alone.
 //
 // A job that is cancelled or loses its lease has a [RawJob.Err]. The handler's context ends when
 // that is true of all its jobs, and otherwise as with [Handle].

@@ -138,6 +138,7 @@ var (
 	errBadRow   = errors.New("bad row")
 	untilFull   = holdfast.JobsOptions{MaxWait: time.Hour}
 	oneAttempt  = &pb.RetryPolicy{MaxAttempts: 1}
+	fewRetries  = &pb.RetryPolicy{MaxAttempts: 3, BackoffMin: durationpb.New(time.Hour)}
 	slowRetries = &pb.RetryPolicy{BackoffMin: durationpb.New(time.Hour)}
 )
 
@@ -218,24 +219,75 @@ func TestOneBadJobCannotBuryTheOthers(t *testing.T) {
 			equal(s, s.seen(), [][]int{{0, 1, 2}, {0}, {1}, {2}})
 		}
 	}
+	countsAFailure := func(err error, want outcomes) func(*scene) {
+		return func(s *scene) {
+			s.configure(&pb.Queue{RetryPolicy: fewRetries})
+			s.fill(5)
+			equal(s, s.work(10, 5, rejectOne(err)), want)
+			equal(s, len(s.seen()), 6)
+		}
+	}
 	oneBuried := outcomes{holdfast.Done: 2, holdfast.Buried: 1}
 	oneFailed := outcomes{holdfast.Done: 2, holdfast.Failed: 1}
 	runScenes(t, map[string]func(*scene){
-		"bury":         runsAgain(slowRetries, holdfast.Bury(errBadRow), oneBuried),
-		"skip":         runsAgain(slowRetries, holdfast.Skip(), outcomes{holdfast.Done: 3}),
-		"last_attempt": runsAgain(oneAttempt, errBadRow, oneFailed),
+		"bury": runsAgain(slowRetries, holdfast.Bury(errBadRow), oneBuried),
+		"skip": runsAgain(slowRetries, holdfast.Skip(), outcomes{holdfast.Done: 3}),
+		"bury_with_a_limit": countsAFailure(holdfast.Bury(errBadRow),
+			outcomes{holdfast.Failed: 5, holdfast.Done: 4, holdfast.Buried: 1}),
+		"skip_with_a_limit": countsAFailure(holdfast.Skip(),
+			outcomes{holdfast.Failed: 5, holdfast.Done: 5}),
+		"one_attempt": func(s *scene) {
+			var log *logBuffer
+			s.fixture, log = s.logged()
+			s.configure(&pb.Queue{RetryPolicy: oneAttempt})
+			s.fill(3)
+			equal(s, s.work(3, 3, rejectOne(errBadRow)), oneFailed)
+			equal(s, s.seen(), [][]int{{0}, {1}, {2}})
+			equal(s, log.count("[bulk_runs_alone]"), 1)
+		},
+		"one_attempt_in_the_worker": func(s *scene) {
+			s.fill(3)
+			worker := s.worker(holdfast.WorkerOptions{MaxAttempts: 1}, untilFull, rejectOne(errBadRow))
+			equal(s, s.finish(worker, 3), oneBuried)
+			equal(s, len(slices.Concat(s.seen()...)), 3)
+		},
+		"calls_grow_after_an_outage": func(s *scene) {
+			s.configure(&pb.Queue{RetryPolicy: fewRetries})
+			s.fill(31)
+			for _, job := range must(s.hf.API().Reserve(s.ctx,
+				&pb.ReserveRequest{Queues: []string{s.name}, MaxJobs: 31})).Jobs {
+				must(s.hf.API().Release(s.ctx, &pb.ReleaseRequest{
+					Leases: []*pb.Lease{job.Lease}, Delay: durationpb.New(0),
+					Mode: pb.ReleaseMode_RELEASE_MODE_FAIL,
+				}))
+			}
+			many := holdfast.JobsOptions{MaxJobs: 8, MaxWait: time.Hour}
+			options := holdfast.WorkerOptions{Concurrency: 1}
+			s.finish(s.worker(options, many, func(_ context.Context, jobs []*intJob) error {
+				if jobs[0].Data == 15 {
+					return errBadRow
+				}
+				return nil
+			}), 30)
+			var sizes []int
+			for _, call := range s.seen() {
+				sizes = append(sizes, len(call))
+			}
+			equal(s, sizes, []int{1, 2, 4, 8, 8, 1, 2, 4})
+		},
 		"ttl_before_the_retry": func(s *scene) {
 			s.configure(&pb.Queue{RetryPolicy: slowRetries})
 			s.fill(3, holdfast.TTL(10*time.Minute))
 			equal(s, s.work(3, 3, rejectOne(errBadRow)), oneFailed)
 		},
-		"timeout_at_the_workers_last_attempt": func(s *scene) {
+		"timeout_after_the_policy_became_stricter": func(s *scene) {
 			s.fill(3)
-			options := holdfast.WorkerOptions{MaxAttempts: 1, Timeout: time.Second}
+			options := holdfast.WorkerOptions{Timeout: 2 * time.Second}
 			many := holdfast.JobsOptions{MaxJobs: 3, MaxWait: time.Hour}
 			worker := s.worker(options, many, func(ctx context.Context, jobs []*intJob) error {
 				if len(jobs) > 1 {
 					is(s, jobs[0].FollowUp(ctx, s.name, 9), nil) // The failed call drops it.
+					s.configure(&pb.Queue{RetryPolicy: oneAttempt})
 					<-ctx.Done()
 					jobs[2].Fail(ctx.Err())
 				}
@@ -244,7 +296,7 @@ func TestOneBadJobCannotBuryTheOthers(t *testing.T) {
 			equal(s, s.finish(worker, 3), outcomes{holdfast.Done: 3})
 			equal(s, s.counts().TotalEnqueued, 3)
 		},
-		"error_fails_all_and_retries_run_alone": func(s *scene) {
+		"error_fails_all_and_last_attempts_run_alone": func(s *scene) {
 			s.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 2}})
 			s.fill(3)
 			equal(s, s.work(6, 3, rejectOne(errBadRow)), outcomes{holdfast.Done: 2, holdfast.Failed: 4})
@@ -257,7 +309,7 @@ func TestOneBadJobCannotBuryTheOthers(t *testing.T) {
 			equal(s, len(s.seen()), 1)
 		},
 		"undecodable_job_fails_alone": func(s *scene) {
-			s.configure(&pb.Queue{RetryPolicy: oneAttempt})
+			s.configure(&pb.Queue{RetryPolicy: slowRetries})
 			must(s.hf.EnqueueMany(s.ctx, s.name, holdfast.Items[any](0, "one", 2)))
 			equal(s, s.work(3, 3, acceptAll), oneFailed)
 			equal(s, s.seen(), [][]int{{0, 2}})
@@ -341,6 +393,15 @@ func TestCallKeepsTheOrderOfARun(t *testing.T) {
 			equal(s, s.finish(s.worker(holdfast.WorkerOptions{}, many, rejectOne(errBadRow)), 4),
 				outcomes{holdfast.Done: 1, holdfast.Failed: 1, holdfast.Snoozed: 2})
 			equal(s, s.seen(), [][]int{{0, 1, 2, 3}, {0}, {1}})
+		},
+		"shared_error_counts_for_the_whole_run": func(s *scene) {
+			s.configure(&pb.Queue{GroupRuns: true, RetryPolicy: &pb.RetryPolicy{MaxAttempts: 2}})
+			s.fill(4, holdfast.Group("g"))
+			many := holdfast.JobsOptions{MaxJobs: 4, MaxWait: time.Hour}
+			holdfasttest.Work(s, s.worker(holdfast.WorkerOptions{}, many, rejectOne(errBadRow)))
+			s.await(func() bool { return s.counts().TotalDeleted == 3 })
+			equal(s, s.seen(), [][]int{{0, 1, 2, 3}, {0}, {1}, {2}, {3}})
+			equal(s, s.counts().Buried, 1)
 		},
 		"undecodable_job_hides_the_later_ones": func(s *scene) {
 			configure(s)

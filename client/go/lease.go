@@ -20,8 +20,8 @@ type leaseKey struct{ job, token uint64 }
 
 func keyOf(l *pb.Lease) leaseKey { return leaseKey{l.GetJobId(), l.GetToken()} }
 
-// lease renews a job's lease whenever a third of it has passed, and sends the job's progress. It
-// is safe for concurrent use.
+// lease renews a job's lease whenever a third of it has passed, or sooner in a slow cluster, and
+// sends the job's progress. It is safe for concurrent use.
 type lease struct {
 	job     *pb.Job
 	settler *settler
@@ -42,7 +42,7 @@ type lease struct {
 func keepLease(s *settler, job *pb.Job, cancel context.CancelCauseFunc) *lease {
 	l := &lease{job: job, settler: s, cancel: cancel}
 	left := job.LeaseRemaining.AsDuration()
-	l.renewAfter(left/3, time.Now().Add(left))
+	l.renewAfter(s.cluster.slowness.renewalWait(left), time.Now().Add(left))
 	return l
 }
 
@@ -63,7 +63,7 @@ func (l *lease) renew(expiry time.Time) {
 		if answer.cancelRequested {
 			l.requestCancel()
 		}
-		l.renewAfter(left/3-time.Since(begin), begin.Add(left))
+		l.renewAfter(l.settler.cluster.slowness.renewalWait(left)-time.Since(begin), begin.Add(left))
 	case leaseEnded(err) || errors.Is(err, ErrClosed) || time.Now().After(expiry):
 		l.lose(l.causeOf(err))
 	default:

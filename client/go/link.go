@@ -44,7 +44,8 @@ func openLink(f *feed, n *node) (*link, error) {
 		ctx = w.client.askToReject(ctx)
 	}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
-	opening, cancel := context.WithTimeout(w.taking, attemptMax)
+	begin, slowness := time.Now(), &f.cluster.slowness
+	opening, cancel := context.WithTimeout(w.taking, l.patience())
 	defer cancel()
 	defer context.AfterFunc(opening, func() { l.cancel(errSilent) })()
 
@@ -56,9 +57,13 @@ func openLink(f *feed, n *node) (*link, error) {
 		}
 	}
 	if err != nil {
+		if opening.Err() != nil && w.taking.Err() == nil {
+			slowness.timedOut(time.Since(begin), time.Now())
+		}
 		l.cancel(err)
 		return nil, context.Cause(l.ctx)
 	}
+	slowness.responded(time.Since(begin), time.Now())
 	header, _ := l.stream.Header()
 	h := readHint(header)
 	l.hasHints, l.canSkip = h.shards > 0, first.Window.GetSkipsQueues()
@@ -131,7 +136,12 @@ func (l *link) stopPushing() {
 // close half-closes the stream. The reader still takes the jobs that are in flight.
 func (l *link) close() {
 	_ = l.stream.CloseSend()
-	time.AfterFunc(attemptMax, func() { l.cancel(errSilent) })
+	time.AfterFunc(l.patience(), func() { l.cancel(errSilent) })
+}
+
+// patience is how long the node may take to open or to end the stream.
+func (l *link) patience() time.Duration {
+	return min(l.w.client.cluster.slowness.limit(attemptMax), 2*attemptMax)
 }
 
 func (l *link) hasEnded() bool { return l.ctx.Err() != nil }

@@ -2,7 +2,6 @@ package holdfast
 
 import (
 	"context"
-	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,7 +15,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
-	"google.golang.org/grpc/status"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
@@ -34,9 +32,10 @@ type node struct {
 	address  string
 	settings *settings
 	hinted   bool // Another node named this address. It is not a configured endpoint.
-	conn     *grpc.ClientConn
+	conn     *channel
 	stream   enqueueStream
 	level    atomic.Int32 // The feature level that checkVersion has found the node to know.
+	closing  atomic.Bool  // The client will soon close this hinted node.
 
 	mu        sync.Mutex
 	pollConns []*pollConn
@@ -45,7 +44,7 @@ type node struct {
 
 // A pollConn carries long polls, which would use up the calls of the main connection.
 type pollConn struct {
-	conn  *grpc.ClientConn
+	conn  *channel
 	polls atomic.Int32
 }
 
@@ -55,7 +54,7 @@ func newNode(address string, s *settings) (n *node, err error) {
 	return n, err
 }
 
-func (n *node) dial() (*grpc.ClientConn, error) {
+func (n *node) dial() (*channel, error) {
 	security := insecure.NewCredentials()
 	if n.settings.tls != nil {
 		security = credentials.NewTLS(n.settings.tls)
@@ -77,8 +76,7 @@ func (n *node) dial() (*grpc.ClientConn, error) {
 	if n.settings.token != nil {
 		options = append(options, grpc.WithPerRPCCredentials(n.settings.token))
 	}
-	// With passthrough, each new connection resolves the name again.
-	return grpc.NewClient("passthrough:///"+url.PathEscape(n.address), options...)
+	return newChannel(n, options)
 }
 
 // enterPollConn counts one more poll on a connection that has room. It returns nil if none has.
@@ -102,7 +100,7 @@ func (n *node) enterPollConn() *pollConn {
 }
 
 // send makes one attempt of a call, and returns the headers of the response.
-func (n *node) send(ctx context.Context, call *call) (header metadata.MD, _ *Error) {
+func (n *node) send(ctx context.Context, call *call) (metadata.MD, *Error) {
 	conn := n.conn
 	if call.wait > 0 {
 		p := n.enterPollConn()
@@ -112,15 +110,21 @@ func (n *node) send(ctx context.Context, call *call) (header metadata.MD, _ *Err
 		defer p.polls.Add(-1)
 		conn = p.conn
 	}
+	header, failure := sendOn(ctx, conn, call)
+	if failure != nil && failure.mayLackMethod && !inEveryRelease(call.method) {
+		return confirmMissingMethod(ctx, conn, call, failure)
+	}
+	return header, failure
+}
+
+func sendOn(ctx context.Context, conn *channel, call *call) (header metadata.MD, _ *Error) {
 	var reached peer.Peer
 	options := append(slices.Clip(call.options), grpc.Header(&header), grpc.Peer(&reached))
-	if err := conn.Invoke(ctx, call.method, call.request, call.response, options...); err != nil {
-		failure := fromStatus(status.Convert(err))
-		// Without a peer, the request has not left this process.
-		failure.OutcomeUnknown = failure.OutcomeUnknown && reached.Addr != nil
-		return nil, failure
+	failure := conn.outcome(conn.Invoke(ctx, call.method, call.request, call.response, options...))
+	if failure != nil && reached.Addr == nil { // The request has not left this process.
+		failure.OutcomeUnknown = false
 	}
-	return header, nil
+	return header, failure
 }
 
 // probe checks that the node answers, and returns its leader hint for a queue.

@@ -4,9 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
@@ -17,10 +18,9 @@ import (
 // checkVersion fails if the node would ignore a part of the request.
 func checkVersion(ctx context.Context, n *node, request proto.Message) *Error {
 	for name, level := newFieldOrFilterIn(request, n.level.Load()); level > 0; {
-		err := requireLevel(ctx, n, level)
-		failure := fromStatus(status.Convert(err))
+		failure := requireLevel(ctx, n, level)
 		switch {
-		case err == nil, failure.Code == codes.InvalidArgument, failure.Reason == "NOT_PERMITTED":
+		case failure == nil, failure.Code == codes.InvalidArgument, failure.Reason == "NOT_PERMITTED":
 			n.level.Store(level)
 			name, level = newFieldOrFilterIn(request, level)
 			continue
@@ -74,20 +74,50 @@ func tooOld(n *node, feature string) *Error {
 }
 
 // requireLevel fails with Unimplemented if the node lacks a feature level. It needs no leader.
-func requireLevel(ctx context.Context, n *node, level int32) error {
+func requireLevel(ctx context.Context, n *node, level int32) *Error {
 	first, hasVersion := firstVersions[level]
 	if !hasVersion { // Version 0.1.0 lacks this method. Later ones reject the empty request.
-		_, err := pb.NewHoldfastClient(n.conn).WaitForJob(ctx, &pb.WaitForJobRequest{})
-		return err
+		_, failure := n.send(ctx, &call{
+			method:  pb.Holdfast_WaitForJob_FullMethodName,
+			request: &pb.WaitForJobRequest{}, response: &pb.WaitForJobResponse{},
+		})
+		return failure
 	}
 	info, err := pb.NewAdminClient(n.conn).GetNodeInfo(ctx, &pb.GetNodeInfoRequest{})
 	if err != nil {
-		return err
+		return n.conn.outcome(err)
 	}
 	version := make([]int, 3) // It stays 0.0.0 if the text is not a version.
 	_, _ = fmt.Sscanf(info.Version, "%d.%d.%d", &version[0], &version[1], &version[2])
 	if slices.Compare(version, first) < 0 {
-		return status.Error(codes.Unimplemented, "version "+info.Version)
+		return &Error{Code: codes.Unimplemented}
 	}
 	return nil
+}
+
+var firstMethods = strings.Fields(`Enqueue Reserve Delete Release Touch Bury Kick KickJobs Peek
+	ListJobs DeleteJobs PurgeQueue PauseQueue ResumeQueue GetQueue UpdateQueue ListQueues DeleteQueue`)
+
+func inEveryRelease(method string) bool {
+	name := strings.TrimPrefix(method, "/"+pb.Holdfast_ServiceDesc.ServiceName+"/")
+	return slices.Contains(firstMethods, name) || method == pb.Admin_GetNodeInfo_FullMethodName
+}
+
+// confirmMissingMethod follows an Unimplemented without a text. Envoy sends that while it has no
+// route, and so does an old node with --grpc-server=library. Only the node responds to other calls.
+func confirmMissingMethod(
+	ctx context.Context, conn *channel, call *call, first *Error,
+) (metadata.MD, *Error) {
+	if _, err := pb.NewAdminClient(conn).GetNodeInfo(ctx, &pb.GetNodeInfoRequest{}); err != nil {
+		return nil, first
+	}
+	header, failure := sendOn(ctx, conn, call)
+	if failure != nil && failure.mayLackMethod {
+		message := fmt.Sprintf("%s is too old for %s; upgrade it", conn.node.address, call.method)
+		return nil, &Error{Code: codes.Unimplemented, Message: message}
+	}
+	if failure != nil {
+		failure.OutcomeUnknown = true // That of the first attempt.
+	}
+	return header, failure
 }

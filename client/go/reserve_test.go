@@ -31,7 +31,7 @@ func (f fixture) through(after func(method string) error) *holdfast.Client {
 			return err
 		}
 		if err := f.hf.Invoke(stream.Context(), method, &request, &response); err != nil {
-			return err
+			return errorOf(withDetails(0, err))
 		}
 		if err := after(method); err != nil {
 			return err

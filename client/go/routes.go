@@ -138,6 +138,7 @@ func (r *routes) avoid(n *node) {
 	defer r.mu.Unlock()
 	if l := r.leaders[n.address]; l != nil && l.node == n && l.usable {
 		l.usable, l.keepUntil = false, time.Now().Add(avoidFor)
+		time.AfterFunc(avoidFor/2, func() { n.closing.Store(true) })
 		time.AfterFunc(avoidFor, n.close) // Other calls may still finish there.
 	}
 }

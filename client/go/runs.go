@@ -85,7 +85,7 @@ func (p *place) sameRun(other *place) bool {
 func (p *place) follow(ctx context.Context, ahead *place, queues *queueCache) bool {
 	for {
 		var queued chan struct{} // Stays nil in a queue with runs.
-		if queue, err := queues.get(p.key.queue); err == nil && !queue.GroupRuns {
+		if queue, err := queues.get(ctx, p.key.queue); err == nil && !queue.GroupRuns {
 			queued = ahead.queued
 		}
 		select {

@@ -8,13 +8,14 @@ import (
 // setback is what the failed attempts of a call have shown. Either error may be nil.
 type setback struct {
 	last               *Error
-	answered           *Error // The latest error from a node. It says more than a dead endpoint's.
+	answered           *Error // The latest error from a node, or else the latest foreign one.
 	lastAt, answeredAt time.Time
 }
 
 func (s *setback) add(failure *Error) {
 	s.last, s.lastAt = failure, time.Now()
-	if failure.Reason != "" {
+	if failure.Reason != "" ||
+		failure.foreign != "" && (s.answered == nil || s.answered.foreign != "") {
 		s.answered, s.answeredAt = failure, s.lastAt
 	}
 }

@@ -182,6 +182,10 @@ func (s *settler) send(
 ) []leaseAnswer {
 	call := &call{method: method, request: request, response: response, attempt: patienceFor(jobs)}
 	call.endsAtLimit = needsRoom(request)
+	// A short lease leaves no time to start over at each slow node. Progress must stay in order.
+	if touch, ok := request.(*pb.TouchRequest); ok && touch.Progress == nil {
+		call.responses = make(chan proto.Message, 1)
+	}
 	err := s.cluster.invoke(ctx, call)
 	if got := len(response.GetResults()); err == nil && got != len(jobs) {
 		err = wrongCount(got, len(jobs))
@@ -211,7 +215,7 @@ func patienceFor(jobs []*pb.Job) time.Duration {
 	for _, job := range jobs {
 		patience = min(patience, job.LeaseDuration.AsDuration()/triesPerLease)
 	}
-	return max(patience, 250*time.Millisecond)
+	return max(patience, attemptMin)
 }
 
 func leasesOf(jobs ...*pb.Job) []*pb.Lease {

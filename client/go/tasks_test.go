@@ -79,7 +79,7 @@ func TestMistakeInAFilterStartsNoTask(t *testing.T) {
 
 	old := f.through(func(method string) error {
 		if strings.HasSuffix(method, "/GetNodeInfo") {
-			return status.Error(codes.Unimplemented, "an old node")
+			return errNoMethod
 		}
 		return nil
 	})

@@ -55,13 +55,14 @@ type Worker struct {
 	// Run sets these.
 	taking  context.Context // Ends when the worker starts no more jobs.
 	working context.Context // The parent of the handlers' contexts.
+	running context.Context // Ends when Run returns.
 	stop    context.CancelFunc
 	failure atomic.Pointer[error]
 }
 
 // WorkerStatus describes a worker for a health check.
 type WorkerStatus struct {
-	Node      string             // A node that sends jobs. Empty: none.
+	Node      string             // A node that sends jobs. Empty: disconnected or stopped.
 	Running   int                // Handlers that have a slot.
 	Abandoned int                // Handlers that still run after their Grace.
 	Stuck     bool               // The worker has abandoned as many handlers as it has slots.
@@ -76,9 +77,9 @@ func NewWorker(c *Client, options *WorkerOptions) *Worker {
 		client: c, options: o,
 		handlers: map[string]layer{}, collectors: map[string]*collector{},
 		pools:   newPools(o),
-		queues:  &queueCache{client: c},
 		settler: newSettler(c.cluster, o.Name),
 	}
+	w.queues = &queueCache{w: w, entries: map[string]queueEntry{}}
 	w.blocked = newBlockedQueues(w)
 	return w
 }
@@ -88,9 +89,17 @@ func NewWorker(c *Client, options *WorkerOptions) *Worker {
 // handler that still runs keeps its lease until the client closes.
 //
 // Run reconnects after outages of any length. It returns an error only if a retry cannot help,
-// such as [ErrInvalid], [ErrDenied], [ErrClosed], [ErrStuck] or [ErrWarningRejected]. Handlers see
-// the values of ctx.
+// such as [ErrInvalid], [ErrDenied], [ErrClosed], [ErrStuck] or [ErrWarningRejected]. It also logs
+// that error. Handlers see the values of ctx.
 func (w *Worker) Run(ctx context.Context) error {
+	err := w.run(ctx)
+	if err != nil { // A go statement would drop it.
+		w.client.log().Error("holdfast: the worker has failed", "error", err)
+	}
+	return err
+}
+
+func (w *Worker) run(ctx context.Context) error {
 	if err := w.options.check(w.Queues()); err != nil {
 		return err
 	}
@@ -99,7 +108,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	}
 	w.warnOfEndlessContext(ctx)
 	w.pools.countSlots(w.Queues())
-	var cancel context.CancelCauseFunc
+	var cancel, end context.CancelCauseFunc
+	w.running, end = context.WithCancelCause(context.Background())
+	defer end(nil)
 	w.working, cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	w.taking, w.stop = context.WithCancel(ctx)
 	defer context.AfterFunc(w.client.cluster.open, func() {
@@ -111,6 +122,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	feeding.Go(w.warnOfPrefetch)
 	for _, collector := range w.collectors {
 		feeding.Go(collector.run)
+		feeding.Go(func() { collector.warnOfAttempts(w.client.readQueue(w.taking, collector.queue)) })
 	}
 	for _, feed := range w.newFeeds() {
 		defer feed.close()
@@ -150,13 +162,12 @@ func (w *Worker) newFeeds() (feeds []*feed) {
 }
 
 // Main calls [Worker.Run] until SIGTERM or SIGINT, for a program that is only a worker. A second
-// signal ends the process at once. If Run fails, Main logs the error and exits with status 1.
+// signal ends the process at once. If Run fails, Main exits with status 1.
 func (w *Worker) Main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
-	if err := w.Run(ctx); err != nil {
-		w.client.log().Error("holdfast: the worker has failed", "error", err)
+	if w.Run(ctx) != nil {
 		os.Exit(1)
 	}
 }

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/warnings"
@@ -21,7 +22,7 @@ func (w *Worker) warnOfPrefetch() {
 		return
 	}
 	for _, name := range w.Queues() {
-		queue, _ := w.client.API().GetQueue(w.taking, &pb.GetQueueRequest{Name: name})
+		queue, _ := w.client.readQueue(w.taking, name)
 		if queue.GetMaxRate().GetJobs() > 0 || queue.GetGroupMaxRate().GetJobs() > 0 {
 			w.client.warn(name, newWarning(warnings.PrefetchWithRate,
 				"The worker's Prefetch is %d.", w.options.Prefetch))
@@ -40,6 +41,20 @@ func (w *Worker) warnOfIgnoredRetries(queue *pb.Queue) {
 	case w.options.Backoff != nil:
 		w.client.warn(queue.Name, newWarning(warnings.WorkerRetriesIgnored,
 			"The worker has a Backoff."))
+	}
+}
+
+// warnOfAttempts takes the queue, or the error of reading it.
+func (c *collector) warnOfAttempts(queue *pb.Queue, err error) {
+	warn := func(kind warnings.Kind) {
+		c.w.client.warn(c.queue, newWarning(kind, "MaxJobs is %d.", c.options.MaxJobs))
+	}
+	switch failure, failed := errors.AsType[*Error](err); {
+	case c.options.MaxJobs == 1, failed && failure.Reason != "NOT_PERMITTED":
+	case attemptLimit(c.w, queue, err) == 1:
+		warn(warnings.BulkRunsAlone)
+	case failed:
+		warn(warnings.BulkAttemptsUnknown)
 	}
 }
 

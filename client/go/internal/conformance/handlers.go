@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -50,6 +51,22 @@ func misbehave(ctx context.Context, kind string) error {
 		panic(nil)
 	case "nil_error":
 		return (*os.PathError)(nil)
+	}
+	return nil
+}
+
+func hoard(ctx context.Context, job *holdfast.Job[task]) error {
+	held := bytes.Repeat([]byte{1}, 20<<20)
+	defer runtime.KeepAlive(held)
+	say("held", fields{"n": job.Data.N})
+	switch job.Data.Kind {
+	case "fail":
+		return errors.New("the job asks to fail")
+	case "snooze":
+		return holdfast.Snooze(time.Hour)
+	case "suspend":
+		_, err := holdfast.Call[any](ctx, job, job.Queue+".children", job.Data).Result()
+		return err
 	}
 	return nil
 }

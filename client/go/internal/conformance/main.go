@@ -90,6 +90,8 @@ func main() {
 		queue.Handle(worker, serve)
 		say("defaults", fields{"timeout_s": worker.Options().Timeout.Seconds()})
 		worker.Main()
+	case "hoard":
+		run(hoard, holdfast.WorkerOptions{Concurrency: 1})
 	case "pair":
 		one, three := queue+".one", queue+".three"
 		worker := holdfast.NewWorker(hf, &holdfast.WorkerOptions{
