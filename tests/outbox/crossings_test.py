@@ -5,6 +5,7 @@ import pathlib
 from holdfast_queue import Item
 
 from tests.clients.cluster import Cluster
+from tests.clients.faulty_proxy import FAULTS, FaultyProxy
 from tests.harness.node import Node
 from tests.harness.wait import wait_until
 from tests.outbox.case import HOLDFAST, postgres
@@ -21,6 +22,29 @@ class Crossings(GateCase):
             done.append(job.data)
             self.hf.delete(job)
         return done
+
+    def relay_behind_proxy(self) -> FaultyProxy:
+        proxy = FaultyProxy(self.node.address, addresses=5)
+        self.addCleanup(proxy.close)
+        self.relay("--endpoint", proxy.endpoints)
+        self.add(0)
+        self.drain()
+        return proxy
+
+    def test_responses_of_a_proxy_set_no_row_aside(self) -> None:
+        proxy = self.relay_behind_proxy()
+        proxy.fail(*FAULTS, "grpc_12")
+        self.add(1, 2)
+        self.await_obstacle("not as Holdfast")
+        proxy.heal()
+        self.drain()
+        self.assertEqual((self.data(), self.refusals()), ([0, 1, 2], []))
+
+    def test_rows_reach_a_cluster_that_is_slower_than_a_claim(self) -> None:
+        self.relay_behind_proxy().delay_s = 6
+        self.add(1, 2)
+        self.drain()
+        self.assertEqual((self.data(), self.refusals()), ([0, 1, 2], []))
 
     def test_full_queue_keeps_the_order_and_blocks_no_other(self):
         self.hf.update_queue(self.queue, max_bytes=1000)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"holdfast.example/holdfast"
@@ -12,7 +13,11 @@ import (
 	"holdfast.example/holdfast/internal/warnings"
 )
 
-const callTimeout = 5 * time.Second
+const (
+	callTimeout = 5 * time.Second
+	// In a slow cluster, only a longer call can get the outcome of one that has timed out.
+	slowCallTimeout = 30 * time.Second
+)
 
 // patienceFor is how long a call may take before other relays take its claim over.
 func patienceFor(rows []row) time.Duration {
@@ -25,7 +30,11 @@ func patienceFor(rows []row) time.Duration {
 func (r *relay) enqueue(
 	ctx context.Context, c claim, rows []row,
 ) ([]*holdfastv1.EnqueueResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, patienceFor(rows))
+	begin, patience := time.Now(), patienceFor(rows)
+	if r.isSlow.Load() {
+		patience = max(patience, slowCallTimeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	request := &holdfastv1.EnqueueRequest{
 		Queue:             c.Queue,
@@ -42,6 +51,10 @@ func (r *relay) enqueue(
 	}
 	// The rows are committed, so it is too late to reject them for a warning.
 	response, err := r.jobs.Enqueue(warnings.Tolerate(ctx, expected...), request)
+	if len(rows) == 0 || err == nil {
+		r.isSlow.Store(time.Since(begin) > callTimeout/2 &&
+			(err == nil || detailsOf(err).Code == codes.DeadlineExceeded))
+	}
 	return response.GetResults(), err
 }
 

@@ -19,6 +19,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -55,6 +56,7 @@ type relay struct {
 	log     *slog.Logger
 	wakeups chan struct{}
 	health  health
+	isSlow  atomic.Bool // the latest call had a late response, or none
 
 	passes   chan struct{} // a semaphore of passesMax
 	calls    chan struct{} // a semaphore of callsMax
