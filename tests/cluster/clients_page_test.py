@@ -134,6 +134,25 @@ class ClientsPage(unittest.TestCase):
         counts = self.stub.GetQueue(holdfast_pb2.GetQueueRequest(name="mail"), timeout=15).counts
         self.assertEqual((counts.total_deleted, counts.reserved, counts.ready), (1, 0, 0))
 
+    def test_only_holdfasts_own_rejection_ends_a_worker(self):
+        # A server without services responds with a bare UNIMPLEMENTED, like a proxy without routes.
+        proxy = grpc.server(self.enterContext(concurrent.futures.ThreadPoolExecutor(1)))
+        port = proxy.add_insecure_port("127.0.0.1:0")
+        proxy.start()
+        self.addCleanup(proxy.stop, None)
+        stubs = [strict_stub(page.open_channel(f"127.0.0.1:{port}", SERVICE_CONFIG)), self.stub]
+        recovering = types.SimpleNamespace(
+            Reserve=lambda request, timeout: stubs.pop(0).Reserve(request, timeout=timeout),
+            Delete=self.stub.Delete)
+        page.enqueue(self.stub, "mail", b"hello")
+        stop = threading.Event()
+        with self.assertLogs() as logs:
+            page.keep_working(recovering, "mail", lambda _: stop.set(), stop)
+        self.assertIn("UNIMPLEMENTED", logs.output[0])
+        self.assertTrue(stop.is_set())
+        with self.assertRaisesRegex(grpc.RpcError, "INVALID_ARGUMENT"):
+            page.keep_working(self.stub, "", print, threading.Event())
+
     def test_a_job_above_4_mib(self):
         body = bytes(6 << 20)
         self.enqueue("large", body)

@@ -15,7 +15,9 @@ class HoldfastClient
   CAUSES_MAX = 10
   TEMPORARY = [GRPC::Unavailable, GRPC::Unknown, GRPC::Cancelled, GRPC::DeadlineExceeded,
                GRPC::ResourceExhausted, GRPC::Internal, GRPC::DataLoss].freeze
-  CHANNEL = { 'grpc.max_receive_message_length' => 128 << 20,
+  # gRPC also turns a proxy's 401, 403 and 404 into these.
+  REJECTIONS = [GRPC::Unauthenticated, GRPC::PermissionDenied, GRPC::Unimplemented].freeze
+  CHANNEL = { 'grpc.max_receive_message_length' => 128 << 20, 'grpc.enable_retries' => 0,
               'grpc.max_reconnect_backoff_ms' => 1000, 'grpc.enable_http_proxy' => 0 }.freeze
 
   # endpoints: "HOST:PORT,HOST:PORT". For TLS, pass GRPC::Core::ChannelCredentials.
@@ -26,8 +28,9 @@ class HoldfastClient
       raise ArgumentError, 'HOLDFAST_USE_TLS or HOLDFAST_CA asks for TLS: pass credentials'
     end
 
-    @nodes = endpoints.split(',').map do |endpoint|
-      V1::Holdfast::Stub.new(endpoint.strip, credentials, channel_args: CHANNEL.dup)
+    @endpoints = endpoints.split(',').map(&:strip)
+    @nodes = @endpoints.map do |endpoint|
+      V1::Holdfast::Stub.new(endpoint, credentials, channel_args: CHANNEL.dup)
     end
     @metadata = token.to_s.empty? ? {} : { 'authorization' => "Bearer #{token.strip}" }
     @name = "#{Socket.gethostname}:#{Process.pid}"
@@ -179,7 +182,7 @@ class HoldfastClient
     start = now
     begin
       node = @current
-      @nodes[node].public_send(method, request, deadline: Time.now + timeout, metadata: @metadata)
+      attempt(node, method, request, timeout)
     rescue *TEMPORARY
       raise if now - start > RETRY_FOR
 
@@ -187,6 +190,15 @@ class HoldfastClient
       sleep RETRY_PAUSE
       retry
     end
+  end
+
+  # Holdfast's rejections have details. One without them is temporary, and its outcome is unknown.
+  def attempt(node, method, request, timeout)
+    @nodes[node].public_send(method, request, deadline: Time.now + timeout, metadata: @metadata)
+  rescue *REJECTIONS => e
+    raise if e.metadata.key?('grpc-status-details-bin')
+
+    raise GRPC::Unknown, "#{@endpoints[node]} responded, but not as Holdfast (#{e.code}: #{e.details[0, 100].inspect})"
   end
 
   def now

@@ -29,6 +29,7 @@ const CAUSES_MAX: usize = 10;
 /// One connection per node.
 #[derive(Default)]
 pub struct Client {
+    endpoints: Vec<String>,
     nodes: Vec<Node>,
     metadata: MetadataMap,
     name: String,
@@ -41,6 +42,7 @@ impl Client {
     pub fn new(endpoints: &str, token: Option<String>) -> Result<Arc<Self>, Error> {
         let mut client = Self::default();
         for endpoint in endpoints.split(',') {
+            client.endpoints.push(endpoint.trim().into());
             let endpoint = Endpoint::from_shared(format!("http://{}", endpoint.trim()))?;
             let node = Node::new(endpoint.connect_timeout(ATTEMPT).connect_lazy());
             client.nodes.push(node.max_decoding_message_size(128 << 20));
@@ -256,7 +258,8 @@ impl Client {
             let mut request = Request::new(message.clone());
             *request.metadata_mut() = self.metadata.clone();
             let answer = timeout(limit, method(self.nodes[node].clone(), request)).await;
-            match answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer"))) {
+            let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer")));
+            match answer.map_err(|error| classify(error, &self.endpoints[node])) {
                 Err(error) if is_temporary(&error) && start.elapsed() < RETRY_FOR => {}
                 answer => return answer.map(Response::into_inner),
             }
@@ -318,6 +321,22 @@ fn report(kind: &str, message: &str) -> pb::FailureReport {
         r#type: kind.into(),
         message: message.chars().take(REPORT_CHARS_MAX).collect(),
         ..Default::default()
+    }
+}
+
+/// gRPC turns a proxy's 401, 403 and 404 into rejections. Unlike Holdfast's, they have no details.
+/// They are temporary, and their outcome is unknown.
+fn classify(error: Status, endpoint: &str) -> Status {
+    use Code::*;
+    let (code, text) = (error.code(), error.message());
+    match code {
+        Unauthenticated | PermissionDenied | Unimplemented if error.details().is_empty() => {
+            let cause = format!("{code:?}: {text:?}");
+            Status::unknown(format!(
+                "{endpoint} responded, but not as Holdfast ({cause:.120})"
+            ))
+        }
+        _ => error,
     }
 }
 
