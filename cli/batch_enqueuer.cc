@@ -19,7 +19,7 @@ constexpr absl::Duration kBatchNoticeAfter = absl::Seconds(1);
 constexpr absl::Duration kBatchRepeatWithin = absl::Seconds(290);
 constexpr absl::Duration kSlowSource = absl::Milliseconds(100);
 
-// INTERNAL without a reason comes from gRPC or a proxy: the stream was cut.
+// INTERNAL without a reason comes from a node's transport: a proxy has cut the stream.
 bool IsWorthAnotherStream(const absl::Status& status) {
   return IsPassing(status) || (absl::IsInternal(status) && DetailsOf(status).reason.empty());
 }
@@ -52,10 +52,11 @@ absl::Status BatchEnqueuer::RunStreams() {
   Nodes* const nodes = client_->nodes();
   absl::Status noticed;
   for (size_t failures = 0;;) {
-    const Node& node = *nodes->current();
+    Node& node = *nodes->current();
     const MonotonicTime begin = MonotonicTime::Now();
     const uint64_t answered_before = answered();
-    absl::Status status = RunStream(node);
+    absl::Status status = RunStream(*node.Connection());
+    node.Record(answered() > answered_before ? absl::OkStatus() : status);
     if (status.ok()) return error_;
     if (!IsWorthAnotherStream(status)) return status;
     const MonotonicTime now = MonotonicTime::Now();
@@ -99,7 +100,7 @@ absl::Status BatchEnqueuer::RunStream(const Node& node) {
   };
   while (waits() && Receive(stream.get())) continue;
   if (!waits()) context.TryCancel();
-  absl::Status status = FromGrpc(stream->Finish());
+  absl::Status status = FromGrpcAt(node.endpoint(), stream->Finish());
   if (!passing_refusal_.ok()) status = passing_refusal_;
   if (source_ended_ && sequence_ > 0 && open_.empty()) return absl::OkStatus();
   if (status.ok() && (!open_.empty() || (!source_ended_ && error_.ok()))) {

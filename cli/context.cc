@@ -119,7 +119,8 @@ void CliContext::Fail(const absl::Status& status) {
   std::fprintf(stderr, "holdfast: %s%s%s%s\n", Printable(std::string(status.message())).c_str(),
                reason.empty() ? "" : " [", reason.c_str(), reason.empty() ? "" : "]");
   // With a reason a node has answered.
-  if (reason.empty() && (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status))) {
+  if (reason.empty() && !IsForeign(status) &&
+      (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status))) {
     std::fprintf(stderr,
                  "holdfast: no answer from %s. Is a node running there? Set its address with "
                  "--endpoint or HOLDFAST_ENDPOINT\n",

@@ -32,6 +32,7 @@ struct Health {
 // An error names a reason if a node has given it; else none has answered.
 Health FromError(const absl::Status& status, const Client& client) {
   const std::string message(status.message());
+  if (IsForeign(status)) return {.exit_code = kExitUnreachable, .text = message};
   if (DetailsOf(status).reason.empty()) {
     return {.exit_code = kExitUnreachable,
             .text = absl::StrCat("no answer from ", client.options().endpoint, ": ", message)};

@@ -63,6 +63,9 @@ std::shared_ptr<grpc::Channel> OpenChannel(const std::string& target,
   arguments.SetMaxReceiveMessageSize(options.message_bytes_max);
   arguments.SetMaxSendMessageSize(options.message_bytes_max);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  // Callers retry by themselves. If an HTTP error arrives while a stream starts, the retry filter
+  // of gRPC 1.51 drops the stream's cancellation but keeps its lock, so the stream never ends.
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMillis);
   const auto ping_millis = static_cast<int>(absl::ToInt64Milliseconds(options.ping_timeout));
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, ping_millis);

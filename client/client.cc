@@ -15,6 +15,7 @@
 #include "client/endpoint_list.h"
 #include "client/hook.h"
 #include "client/joint_calls.h"
+#include "client/unknown_method.h"
 
 namespace holdfast {
 namespace {
@@ -25,6 +26,7 @@ constexpr absl::Duration kPauseMax = absl::Milliseconds(400);
 constexpr absl::Duration kConnectWithin = absl::Seconds(3);
 constexpr absl::Duration kGiveBackWithin = absl::Seconds(2);
 // Until a leader that a node has named is given up, or a third of the timeout if that is less.
+// A slow cluster gets longer.
 constexpr absl::Duration kLeaderAnswersWithin = absl::Seconds(5);
 // People are told of a node that made them wait for so long.
 constexpr absl::Duration kWorthANotice = absl::Seconds(1);
@@ -71,6 +73,13 @@ bool IsFaultOfNode(const absl::Status& status) {
   return (IsPassing(status) && !IsBusyNode(status)) || absl::IsDeadlineExceeded(status) ||
          absl::IsUnauthenticated(status) || absl::IsUnimplemented(status) ||
          absl::IsInternal(status);
+}
+
+// Whether an earlier attempt's error explains a failed call better than a later one's.
+bool ExplainsMore(const absl::Status& earlier, const absl::Status& later) {
+  // A damaged node stops, and the errors that follow do not say why.
+  if (absl::IsDataLoss(earlier)) return !absl::IsResourceExhausted(later);
+  return IsForeign(earlier) && !IsForeign(later) && DetailsOf(later).reason.empty();
 }
 
 }  // namespace
@@ -150,12 +159,13 @@ void Client::Notice(const Node& node, const absl::Status& why, const Node& next)
 
 void Client::GiveBack(const Attempt& attempt) {
   bool sent = false;
-  Try(*nodes_.current(), MonotonicTime::Now() + kGiveBackWithin, Repeat::kAlways, attempt, &sent)
+  Try(*nodes_.current()->Connection(), MonotonicTime::Now() + kGiveBackWithin, Repeat::kAlways,
+      attempt, {}, &sent)
       .IgnoreError();
 }
 
 absl::Status Client::Try(const Node& node, MonotonicTime deadline, Repeat repeat,
-                         const Attempt& attempt, bool* sent) {
+                         const Attempt& attempt, const Routing& routing, bool* sent) {
   *sent = false;
   if (nodes_.size() > 1 || repeat == Repeat::kIfNothingWasDone) {
     const absl::Duration patience = std::min(kConnectWithin, deadline - MonotonicTime::Now());
@@ -170,9 +180,27 @@ absl::Status Client::Try(const Node& node, MonotonicTime deadline, Repeat repeat
     }
   }
   *sent = true;
+  const auto send = [&] { return SendOnce(node, deadline, attempt, routing); };
+  absl::Status status = send();
+  if (!MayBeUnknownMethod(status) || routing.request == nullptr ||
+      EveryReleaseTakes(std::string(routing.request->GetTypeName()))) {
+    return status;
+  }
+  return ConfirmUnknownMethod(node, status, deadline, send);
+}
+
+absl::Status Client::SendOnce(const Node& node, MonotonicTime deadline, const Attempt& attempt,
+                              const Routing& routing) {
   grpc::ClientContext context;
   context.set_deadline(GrpcDeadline(deadline));
-  return FromGrpc(attempt(node, &context));
+  const MonotonicTime begin = MonotonicTime::Now();
+  absl::Status status = FromGrpcAt(node.endpoint(), attempt(node, &context));
+  // Calls that are not routed may need no disk, or scan a whole queue.
+  if (routing.key != nullptr && (status.ok() || absl::IsDeadlineExceeded(status))) {
+    const absl::Duration took = MonotonicTime::Now() - begin - routing.wait;
+    if (!status.ok() || routing.wait == absl::ZeroDuration()) latency_.Observe(took);
+  }
+  return status;
 }
 
 std::optional<absl::Status> Client::TryLeader(MonotonicTime deadline, const Attempt& attempt,
@@ -180,11 +208,11 @@ std::optional<absl::Status> Client::TryLeader(MonotonicTime deadline, const Atte
   if (routing.key == nullptr || routes_->shards() == 0) return std::nullopt;
   const std::shared_ptr<Node> leader = routes_->Find(routing.key(routes_->shards()));
   if (leader == nullptr) return std::nullopt;
-  const absl::Duration patience = std::min(kLeaderAnswersWithin, options_.timeout / 3);
-  grpc::ClientContext context;
-  context.set_deadline(
-      GrpcDeadline(std::min(deadline, MonotonicTime::Now() + routing.wait + patience)));
-  absl::Status status = FromGrpc(attempt(*leader, &context));
+  const absl::Duration patience =
+      latency_.Limit(std::min(kLeaderAnswersWithin, options_.timeout / 3));
+  absl::Status status =
+      SendOnce(*leader, std::min(deadline, MonotonicTime::Now() + routing.wait + patience), attempt,
+               routing);
   if (IsFaultOfNode(status)) routes_->Avoid(*leader);
   return status;
 }
@@ -212,18 +240,18 @@ absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt&
     }
   }
   for (size_t tries = 1;; ++tries) {
-    const Node& node = *nodes_.current();
+    Node& node = *nodes_.current();
     const MonotonicTime begin = MonotonicTime::Now();
     bool sent = false;
-    const absl::Status status = Try(node, deadline, repeat, attempt, &sent);
-    // A damaged node stops, and the errors that follow do not say why.
-    if (sent && (!absl::IsDataLoss(answer) || absl::IsResourceExhausted(status))) answer = status;
+    const absl::Status status = Try(*node.Connection(), deadline, repeat, attempt, routing, &sent);
+    node.Record(status);
+    if (sent && !ExplainsMore(answer, status)) answer = status;
     const bool passing = IsPassing(status);
     if (!passing && !absl::IsDeadlineExceeded(status)) return status;
     const bool stay = IsBusyNode(status);
     const Node& next = stay ? node : *nodes_.MoveFrom(&node);
     const bool may_repeat = repeat == Repeat::kAlways || !sent || NothingWasDone(status);
-    if (!passing || !may_repeat) return absl::IsDataLoss(answer) ? answer : status;
+    if (!passing || !may_repeat) return ExplainsMore(answer, status) ? answer : status;
     const MonotonicTime now = MonotonicTime::Now();
     absl::Duration wait;
     if (stay || tries % nodes_.size() == 0) {

@@ -39,6 +39,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "client/client_warnings.h"
+#include "client/cluster_latency.h"
 #include "client/credentials.h"
 #include "client/duration.h"
 #include "client/enqueue_options.h"
@@ -183,6 +184,7 @@ class Client {
  private:
   friend class JobHandle;
   friend class JointCalls;
+  friend class Worker;
 
   enum class Repeat : uint8_t { kAlways, kIfNothingWasDone };
   using Attempt = std::function<grpc::Status(const Node&, grpc::ClientContext*)>;
@@ -190,6 +192,7 @@ class Client {
     // Gives the request's key for a number of shards. Empty: it is not routed.
     std::function<std::string(uint32_t)> key = nullptr;
     absl::Duration wait = absl::ZeroDuration();  // that the request allows the server
+    const grpc::protobuf::MessageLite* request = nullptr;
   };
 
   Client(const Options& options, const absl::StatusOr<std::vector<std::string>>& endpoints);
@@ -210,7 +213,7 @@ class Client {
       }
       if (request->request_id().empty()) repeat = Repeat::kIfNothingWasDone;
     }
-    Routing routing;
+    Routing routing = {.request = request};
     if constexpr (requires { request->wait(); }) {
       routing.wait = FromProto(request->wait());
       timeout += routing.wait;
@@ -307,13 +310,17 @@ class Client {
   void GiveBack(const Attempt& attempt);
   // `sent`: whether the node may have got it.
   absl::Status Try(const Node& node, MonotonicTime deadline, Repeat repeat, const Attempt& attempt,
-                   bool* sent);
+                   const Routing& routing, bool* sent);
+  // Makes one attempt, and learns the latency from it.
+  absl::Status SendOnce(const Node& node, MonotonicTime deadline, const Attempt& attempt,
+                        const Routing& routing);
 
   const Options options_;
   ClientWarnings warnings_;
   const absl::Status status_;
   const std::vector<std::string> endpoints_;
   Nodes nodes_;
+  ClusterLatency latency_;
   const std::unique_ptr<Routes> routes_;
   const std::shared_ptr<JointCalls> joint_;  // nullptr: each call travels alone
   absl::once_flag stub_once_;

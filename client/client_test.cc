@@ -188,6 +188,38 @@ TEST_F(ClientTest, HandleKeepsItsLeaseUntilItsFollowUpsAreAccepted) {
   EXPECT_TRUE(absl::IsFailedPrecondition(job.Delete()));
 }
 
+// Has no method but GetNodeInfo.
+class OldAdmin final : public v1::Admin::Service {
+  grpc::Status GetNodeInfo(grpc::ServerContext*, const v1::GetNodeInfoRequest*,
+                           v1::NodeInfo*) override {
+    return grpc::Status::OK;
+  }
+};
+
+TEST_F(ClientTest, BelievesABareUnimplementedOnlyFromANodeAndForANewerMethod) {
+  OldAdmin admin;
+  grpc::ServerBuilder builder;
+  int port = 0;
+  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
+  const auto server = builder.RegisterService(&admin).BuildAndStart();
+  Client old({.endpoint = absl::StrCat("127.0.0.1:", port), .timeout = absl::Seconds(3)});
+  EXPECT_TRUE(absl::IsUnimplemented(old.RerunJob(1).status()));
+  EXPECT_TRUE(IsForeign(old.GetJob(1).status()));
+  Client other({.endpoint = client_->options().endpoint, .timeout = absl::Seconds(3)});
+  EXPECT_TRUE(IsForeign(other.RerunJob(1).status()));
+}
+
+TEST_F(ClientTest, ReplacesAConnectionAfterThreeForeignErrorsInARow) {
+  Node* const node = client_->nodes()->current();
+  const absl::Status foreign = FromGrpc({grpc::UNAVAILABLE, "no healthy upstream"});
+  for (const absl::Status& status : {foreign, absl::OkStatus(), foreign, foreign})
+    node->Record(status);
+  EXPECT_EQ(node->Connection()->channel(), node->channel());
+  node->Record(foreign);
+  EXPECT_NE(node->Connection()->channel(), node->channel());
+  EXPECT_EQ(client_->Enqueue("q", "x").value_or(0), 7u);
+}
+
 TEST_F(ClientTest, SaysWhatIsWrongWithItsEndpoint) {
   Client client({.endpoint = "http://127.0.0.1:7400"});
   const auto response = client.Call(&v1::Holdfast::Stub::Enqueue, request_);

@@ -66,6 +66,12 @@ class WarningNode final : public v1::Holdfast::Service {
     return headers_;
   }
 
+  // The response has no result, so the enqueue fails at once.
+  grpc::Status Enqueue(grpc::ServerContext*, const v1::EnqueueRequest*,
+                       v1::EnqueueResponse*) override {
+    return grpc::Status::OK;
+  }
+
   grpc::Status UpdateQueue(grpc::ServerContext* context, const v1::UpdateQueueRequest*,
                            v1::Queue* queue) override {
     Record(*context);

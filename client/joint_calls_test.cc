@@ -207,7 +207,7 @@ TEST_F(JointCallsTest, JobThatNoNodeTakesFailsNobodyElseAfterALostAnswer) {
 }
 
 TEST_F(JointCallsTest, RefusalByAProxyIsNotRepeatedAlone) {
-  jobs_.refusal_of_many = {grpc::RESOURCE_EXHAUSTED, "too much"};
+  jobs_.refusal_of_many = {grpc::RESOURCE_EXHAUSTED, "Received message larger than max (9 vs. 8)"};
   const std::vector<Enqueued> results = EnqueueAll({"10", "11", "12"});
   for (const size_t i : {1, 2}) EXPECT_TRUE(absl::IsResourceExhausted(results[i].value().status()));
 }

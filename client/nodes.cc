@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "client/endpoint_list.h"
+#include "client/status.h"
 #include "grpcpp/impl/client_unary_call.h"
 #include "grpcpp/impl/rpc_method.h"
 
@@ -10,11 +11,39 @@ namespace holdfast {
 
 Node::Node(const std::string& endpoint, const ChannelOptions& options)
     : endpoint_(endpoint),
+      copy_options_(options),
       channel_(endpoint.empty() ? grpc::CreateChannel("", nullptr)
                                 : OpenChannel(GrpcTarget(endpoint), options)),
       holdfast_(v1::Holdfast::NewStub(channel_)),
       admin_(v1::Admin::NewStub(channel_)),
-      cluster_(v1::Cluster::NewStub(channel_)) {}
+      cluster_(v1::Cluster::NewStub(channel_)) {
+  copy_options_.connection = ChannelOptions::Connection::kOwn;
+}
+
+std::shared_ptr<const Node> Node::Connection() {
+  constexpr uint32_t kForeignInARowMax = 3;
+  constexpr absl::Duration kKeepConnectionFor = absl::Seconds(2);
+  const bool is_bad = foreign_in_a_row_.load() >= kForeignInARowMax;
+  // This pointer owns nothing.
+  if (!is_bad && !is_replaced_.load()) return {std::shared_ptr<const Node>(), this};
+  const absl::MutexLock lock(&mutex_);
+  if (is_bad && MonotonicTime::Now() >= next_copy_) {
+    std::erase_if(copies_, [](const auto& copy) { return copy.use_count() == 1; });
+    copies_.push_back(std::make_shared<Node>(endpoint_, copy_options_));
+    next_copy_ = MonotonicTime::Now() + kKeepConnectionFor;
+    foreign_in_a_row_.store(0);
+    is_replaced_.store(true);
+  }
+  return copies_.back();
+}
+
+void Node::Record(const absl::Status& status) {
+  if (IsForeign(status)) {
+    ++foreign_in_a_row_;
+  } else if (foreign_in_a_row_.load() != 0) {
+    foreign_in_a_row_.store(0);
+  }
+}
 
 grpc::Status Node::Call(const std::string& path, grpc::ClientContext* context,
                         const grpc::protobuf::MessageLite& request,
@@ -25,6 +54,7 @@ grpc::Status Node::Call(const std::string& path, grpc::ClientContext* context,
 }
 
 std::string DescribeMove(const Node& node, const absl::Status& why, const Node& next) {
+  if (IsForeign(why)) return std::string(why.message());
   return absl::StrCat(node.endpoint(), " does not answer (", why.message(), "); trying ",
                       &node == &next ? "again" : next.endpoint());
 }

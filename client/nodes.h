@@ -13,7 +13,10 @@
 #include <string>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "base/monotonic_time.h"
 #include "client/channel.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/holdfast/v1/admin.grpc.pb.h"
@@ -39,12 +42,27 @@ class Node {
                     const grpc::protobuf::MessageLite& request,
                     grpc::protobuf::MessageLite* response) const;
 
+  // The connection for the next attempt: this node, or a copy with a new connection once the last
+  // one keeps giving foreign errors. A proxy may have bound that one to an outdated route.
+  // It can close channels, so it must not be called on a thread of gRPC's.
+  std::shared_ptr<const Node> Connection();
+  // Records the result of an attempt on Connection().
+  void Record(const absl::Status& status);
+
  private:
   const std::string endpoint_;
+  ChannelOptions copy_options_;
   const std::shared_ptr<grpc::Channel> channel_;
   const std::unique_ptr<v1::Holdfast::Stub> holdfast_;
   const std::unique_ptr<v1::Admin::Stub> admin_;
   const std::unique_ptr<v1::Cluster::Stub> cluster_;
+  std::atomic<uint32_t> foreign_in_a_row_{0};
+  std::atomic<bool> is_replaced_{false};
+
+  absl::Mutex mutex_;
+  // The last one is in use. The others stay while an attempt holds them.
+  std::vector<std::shared_ptr<const Node>> copies_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime next_copy_ ABSL_GUARDED_BY(mutex_);
 };
 
 // For people: `node` failed with `why`, and `next`, perhaps the same, is tried.

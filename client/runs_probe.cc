@@ -7,10 +7,11 @@
 
 namespace holdfast {
 
-RunsProbe::RunsProbe(const Node& node, const std::string& queue, OnDone on_done)
+RunsProbe::RunsProbe(const Node& node, const std::string& queue, absl::Duration timeout,
+                     OnDone on_done)
     : on_done_(std::move(on_done)) {
   request_.set_name(queue);
-  context_.set_deadline(GrpcDeadline(absl::Seconds(3)));
+  context_.set_deadline(GrpcDeadline(timeout));
   const auto report = [this](const grpc::Status& status) {
     on_done_(status.ok() ? absl::StatusOr<bool>(queue_.group_runs())
                          : absl::StatusOr<bool>(FromGrpc(status)));

@@ -1,4 +1,4 @@
-// Reads a queue's option group_runs in the background, for at most 3 s.
+// Reads a queue's option group_runs in the background.
 //
 // Thread-safety: thread-compatible. It must not be destroyed on a thread of gRPC's.
 
@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/synchronization/notification.h"
+#include "absl/time/time.h"
 #include "client/nodes.h"
 #include "grpcpp/grpcpp.h"
 
@@ -20,7 +21,7 @@ class RunsProbe {
   using OnDone = std::function<void(const absl::StatusOr<bool>& has_runs)>;
 
   // Calls `on_done` once, on a thread of gRPC's.
-  RunsProbe(const Node& node, const std::string& queue, OnDone on_done);
+  RunsProbe(const Node& node, const std::string& queue, absl::Duration timeout, OnDone on_done);
   // Cancels the call, and waits until `on_done` has returned.
   ~RunsProbe();
 

@@ -27,6 +27,7 @@ absl::Status CheckFitsStream(const v1::CompleteRequest& request) {
 void Settlements::Send(Open* open, WorkStream* stream) {
   if (stream == nullptr) return;
   open->stream = stream;
+  open->sent = MonotonicTime::Now();
   if (open->blocked_since != MonotonicTime::InfiniteFuture()) {
     SendTouch(open->settlement.complete_job().lease(), stream);
   }
@@ -122,7 +123,7 @@ void Settlements::SendTouch(const v1::Lease& lease, WorkStream* stream,
   touch.set_sequence(++sequence_);
   *touch.mutable_touch_jobs()->add_leases() = lease;
   if (progress.has_value()) *touch.mutable_touch_jobs()->mutable_progress() = *progress;
-  touches_[sequence_] = {.lease = KeyOf(lease), .stream = stream};
+  touches_[sequence_] = {.lease = KeyOf(lease), .stream = stream, .sent = MonotonicTime::Now()};
   stream->Settle(touch);
 }
 
@@ -145,7 +146,7 @@ void Settlements::StreamEnded(const WorkStream* stream) {
 std::optional<Settlements::Outcome> Settlements::Take(const v1::SettlementResult& result,
                                                       MonotonicTime now, const WorkStream* in_use) {
   if (const auto touch = touches_.find(result.sequence()); touch != touches_.end()) {
-    Outcome touched = {.lease = touch->second.lease};
+    Outcome touched = {.lease = touch->second.lease, .took = now - touch->second.sent};
     touches_.erase(touch);
     if (result.has_error()) {
       touched.result = Outcome::Result::kNotNow;
@@ -180,7 +181,8 @@ std::optional<Settlements::Outcome> Settlements::Take(const v1::SettlementResult
   }
   const Outcome outcome = {
       .result = Count(open, result) ? Outcome::Result::kDeleted : Outcome::Result::kNotDeleted,
-      .lease = open.key};
+      .lease = open.key,
+      .took = now - open.sent};
   LeaveLimit(&open);
   if (open.keeps_slot) --slots_kept_;
   verdicts_.erase(sent);

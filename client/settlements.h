@@ -63,6 +63,7 @@ class Settlements {
     };
     Result result = Result::kRenewed;
     LeaseKey lease;
+    absl::Duration took = {};  // since it was last sent
   };
   // Whether a job keeps its slot until its verdict has a result. With follow-ups it always does.
   enum class Slot : uint8_t { kFreed, kKept };
@@ -102,6 +103,7 @@ class Settlements {
     v1::Settlement settlement;
     const WorkStream* stream = nullptr;  // that owes the result; nullptr: to be sent
     MonotonicTime send_at;
+    MonotonicTime sent = {};
     bool perhaps_done = false;  // by an earlier attempt whose result is lost
     bool keeps_slot = false;
     LeaseKey key = {};
@@ -115,6 +117,7 @@ class Settlements {
   struct OpenTouch {
     LeaseKey lease;
     const WorkStream* stream = nullptr;
+    MonotonicTime sent = {};
   };
   void Send(Open* open, WorkStream* stream);
   void SendTouch(const v1::Lease& lease, WorkStream* stream,

@@ -2,7 +2,9 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "client/duration.h"
+#include "client/foreign_response.h"
 #include "google/protobuf/any.pb.h"
 #include "google/rpc/error_details.pb.h"
 
@@ -10,6 +12,7 @@ namespace holdfast {
 namespace {
 
 constexpr char kDetailsUrl[] = "holdfast/google.rpc.Status";
+constexpr char kForeignCodeUrl[] = "holdfast/foreign-code";
 
 absl::Status Make(int code, const std::string& message, const std::string& details) {
   if (code == 0) return absl::OkStatus();
@@ -20,15 +23,28 @@ absl::Status Make(int code, const std::string& message, const std::string& detai
 
 }  // namespace
 
-absl::Status FromGrpc(const grpc::Status& status) {
-  // gRPC turns some HTTP/2 error codes into statuses that read like a refusal by the server.
-  const grpc::StatusCode code = status.error_code();
-  if ((code == grpc::INTERNAL || code == grpc::RESOURCE_EXHAUSTED ||
-       code == grpc::PERMISSION_DENIED) &&
-      status.error_details().empty() && absl::StrContains(status.error_message(), "RST_STREAM")) {
-    return absl::UnknownError(status.error_message());
-  }
-  return Make(code, status.error_message(), status.error_details());
+absl::Status FromGrpc(const grpc::Status& status) { return FromGrpcAt("the endpoint", status); }
+
+absl::Status FromGrpcAt(const std::string& endpoint, const grpc::Status& status) {
+  if (status.ok()) return absl::OkStatus();
+  absl::Status plain = Make(status.error_code(), status.error_message(), status.error_details());
+  if (!DetailsOf(plain).reason.empty()) return plain;
+  const std::optional<std::string> response = DescribeForeignResponse(plain);
+  if (!response.has_value()) return plain;
+  absl::Status foreign(absl::IsUnavailable(plain) ? plain.code() : absl::StatusCode::kUnknown,
+                       absl::StrCat(endpoint, " responded, but not as Holdfast (", *response,
+                                    "). Check the address, and any proxy in front of it."));
+  foreign.SetPayload(kForeignCodeUrl, absl::Cord(absl::StatusCodeToString(plain.code())));
+  return foreign;
+}
+
+bool IsForeign(const absl::Status& status) {
+  return status.GetPayload(kForeignCodeUrl).has_value();
+}
+
+bool MayBeUnknownMethod(const absl::Status& status) {
+  return status.GetPayload(kForeignCodeUrl) == absl::Cord("UNIMPLEMENTED") &&
+         !absl::StrContains(status.message(), "(HTTP ");
 }
 
 absl::Status FromRpcStatus(const google::rpc::Status& status) {
@@ -44,6 +60,7 @@ ErrorDetails DetailsOf(const absl::Status& status) {
     google::rpc::ErrorInfo info;
     google::rpc::RetryInfo retry;
     if (any.UnpackTo(&info)) {
+      if (!info.domain().empty() && info.domain() != "holdfast") continue;
       details.reason = info.reason();
       if (info.metadata().count("warning") > 0) details.warning = info.metadata().at("warning");
     } else if (any.UnpackTo(&retry)) {

@@ -19,12 +19,20 @@ struct ErrorDetails {
   std::string warning = {};    // the code, if the reason is WARNING_REJECTED
 };
 
-// Code and message as they are; the details go with it as a payload. A stream that a proxy has
-// reset gives an error that IsPassing, whatever the HTTP/2 error code.
+// Keeps the code and the message, and attaches the details as a payload, unless the error
+// IsForeign.
 absl::Status FromGrpc(const grpc::Status& status);
+// The same, and a foreign error names the endpoint.
+absl::Status FromGrpcAt(const std::string& endpoint, const grpc::Status& status);
 absl::Status FromRpcStatus(const google::rpc::Status& status);
 
 ErrorDetails DetailsOf(const absl::Status& status);
+
+// Whether something other than Holdfast responded, such as a proxy. Whatever it said, the code is
+// UNAVAILABLE or UNKNOWN: the error IsPassing, and the request may have been executed.
+bool IsForeign(const absl::Status& status);
+// Whether a foreign error arrived as UNIMPLEMENTED. An old node's unknown method looks the same.
+bool MayBeUnknownMethod(const absl::Status& status);
 
 // Whether the server said that it did nothing. Only an error with a reason can say so: gRPC itself
 // reports UNAVAILABLE, without one, also when a connection breaks after the request was executed.

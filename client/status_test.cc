@@ -44,8 +44,8 @@ TEST(Status, WithoutOrWithDamagedDetailsHasNone) {
   const ErrorDetails none = DetailsOf(absl::UnavailableError("no answer"));
   EXPECT_EQ(none.reason, "");
   EXPECT_EQ(none.retry_after, absl::ZeroDuration());
-  const absl::Status damaged =
-      FromGrpc(grpc::Status(grpc::StatusCode::INTERNAL, "x", "\xff\xff not a message"));
+  const absl::Status damaged = FromGrpc(grpc::Status(
+      grpc::StatusCode::INTERNAL, "The call ended without a request.", "\xff\xff not a message"));
   EXPECT_TRUE(absl::IsInternal(damaged));
   EXPECT_EQ(DetailsOf(damaged).reason, "");
 }
@@ -68,7 +68,39 @@ TEST(Status, OnlyTheServersReasonSaysThatNothingWasDone) {
 TEST(Status, ResetStreamHasAnUnknownOutcome) {
   for (const auto code : {grpc::INTERNAL, grpc::RESOURCE_EXHAUSTED, grpc::PERMISSION_DENIED}) {
     EXPECT_TRUE(absl::IsUnknown(FromGrpc({code, "Received RST_STREAM with error code 11"})));
-    EXPECT_FALSE(IsPassing(FromGrpc({code, "another cause"})));
+  }
+}
+
+TEST(Status, ForeignErrorIsTemporaryWhateverItsCode) {
+  for (int code = grpc::UNKNOWN; code <= grpc::UNAUTHENTICATED; ++code) {
+    for (const char* text :
+         {"", "Received message larger than max (1752460652 vs. 134217728)", "RBAC: access denied",
+          "upstream connect error: Connection reset",
+          "failed to connect to all addresses; last error: Trying to connect an http1.x server"}) {
+      const absl::Status status = FromGrpc({static_cast<grpc::StatusCode>(code), text});
+      EXPECT_TRUE(IsForeign(status) && IsPassing(status) && !NothingWasDone(status)) << status;
+    }
+  }
+}
+
+TEST(Status, ForeignErrorNamesTheEndpointAndStaysShort) {
+  EXPECT_EQ(
+      FromGrpcAt("a:1", {grpc::UNIMPLEMENTED, "Received http2 header with status: 404"}).message(),
+      "a:1 responded, but not as Holdfast (HTTP 404). Check the address, and any proxy in front of "
+      "it.");
+  const absl::Status status = FromGrpc({grpc::INTERNAL, "\n" + std::string(9000, 'x')});
+  EXPECT_LT(status.message().size(), 300u);
+  EXPECT_EQ(status.message().find('\n'), std::string::npos);
+}
+
+TEST(Status, ErrorOfATransportIsUnchanged) {
+  for (const grpc::Status& own :
+       {grpc::Status(grpc::UNIMPLEMENTED, "This node has no such method."),
+        grpc::Status(grpc::RESOURCE_EXHAUSTED, "Sent message larger than max (9 vs. 8)"),
+        grpc::Status(grpc::DEADLINE_EXCEEDED, "Deadline Exceeded"),
+        grpc::Status(grpc::UNAVAILABLE, "failed to connect to all addresses")}) {
+    EXPECT_EQ(FromGrpc(own),
+              absl::Status(static_cast<absl::StatusCode>(own.error_code()), own.error_message()));
   }
 }
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/leader_hint.h"
-#include "client/status.h"
 
 namespace holdfast {
 namespace {
@@ -127,7 +126,8 @@ void WorkStream::OnReadDone(bool ok) {
   if (!ok) {
     {
       absl::MutexLock lock(&mutex_);
-      closed_ = true;
+      // After a proxy's web page, gRPC gives no status until this side has ended too.
+      if (!std::exchange(closed_, true)) StartWritesDone();
     }
     return RemoveHold();
   }
@@ -147,7 +147,7 @@ void WorkStream::OnDone(const grpc::Status& status) {
     absl::MutexLock lock(&mutex_);
     context_.reset();
   }
-  on_ended_(FromGrpc(status));
+  on_ended_(status);
   self_.reset();
 }
 

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "client/client_warnings.h"
 #include "grpcpp/grpcpp.h"
@@ -23,7 +22,7 @@ namespace holdfast {
 class WorkStream final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::WorkResponse> {
  public:
   using OnResponse = std::function<void(const v1::WorkResponse&)>;
-  using OnEnded = std::function<void(const absl::Status&)>;
+  using OnEnded = std::function<void(const grpc::Status&)>;
 
   // `rejecting`: says which warnings reject the subscription. nullptr: none does.
   static std::shared_ptr<WorkStream> Open(v1::Holdfast::Stub* stub, const v1::Subscribe& subscribe,

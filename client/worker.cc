@@ -13,6 +13,7 @@ namespace {
 constexpr absl::Duration kLookEvery = absl::Milliseconds(50);
 constexpr absl::Duration kWorkerRetryPause = absl::Milliseconds(200);
 constexpr absl::Duration kStopWaitsForOutbox = absl::Seconds(10);
+constexpr absl::Duration kStopWaitsForProxy = absl::Seconds(10);
 constexpr absl::Duration kSendProgressEvery = absl::Seconds(1);
 constexpr uint64_t kFollowersWithoutSlotMax = 1000;
 
@@ -104,12 +105,20 @@ bool Worker::HasBeenIdle(MonotonicTime now) {
 
 bool Worker::IsIdle() { return unstarted_.empty() && running_.empty() && settlements_.empty(); }
 
+absl::Status Worker::CheckPatience(MonotonicTime now) {
+  if (stop_.load()) settling_since_ = std::min(settling_since_, now);
+  const absl::Duration limit =
+      outage_.has_proxy() ? kStopWaitsForProxy : std::max(options_.give_up, kDefaultGiveUp);
+  if (settlements_.empty() || now - settling_since_ < limit)
+    return outage_.Check(options_.give_up, now);
+  return absl::UnavailableError(
+      "the worker stopped before the server confirmed its last jobs; they may run again");
+}
+
 bool Worker::ShouldEnd(MonotonicTime now) {
-  if (!failure_.ok() && running_.empty()) return true;
-  if (now - unreachable_since_ >= options_.give_up && running_.empty()) {
-    failure_ = absl::UnavailableError("the server could not be reached for " +
-                                      absl::FormatDuration(options_.give_up));
-    return true;
+  if (running_.empty()) {
+    failure_.Update(CheckPatience(now));
+    if (!failure_.ok()) return true;
   }
   while (stop_.load() && !unstarted_.empty()) ReturnUnstarted(unstarted_.begin()->first);
   if (!IsIdle()) return false;
@@ -124,13 +133,17 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
   has_subscribed_ = true;
   const MonotonicTime now = MonotonicTime::Now();
   Link& link = links_.at(number);
-  if (!link.answered) link.has_hints = link.stream->HasHint();
+  if (!link.answered) {
+    link.has_hints = link.stream->HasHint();
+    link.node->Record(absl::OkStatus());
+    client_->latency_.Observe(now - link.opened);
+  }
   link.answered = true;
   link.skips_queues |= response.window().skips_queues();
   link.credits -= std::min<uint64_t>(link.credits, response.jobs_size());
   if (number == in_use_) {
     failures_in_a_row_ = 0;
-    unreachable_since_ = MonotonicTime::InfiniteFuture();
+    outage_.End();
     connected_since_ = std::min(connected_since_, now);
   }
   for (const v1::Job& job : response.jobs()) Receive(job, now);
@@ -168,7 +181,8 @@ void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
   using Result = Settlements::Outcome::Result;
   const auto outcome = settlements_.Take(result, now, stream());
   if (!outcome.has_value()) return;
-  const auto [what, lease] = *outcome;
+  const auto [what, lease, took] = *outcome;
+  if (!result.has_error()) client_->latency_.Observe(took);
   if (what == Result::kDeleted) return runs_.Pass(lease);
   if (what == Result::kNotDeleted) return runs_.Break(lease, now);
   const bool must_end = what == Result::kCancelRequested || what == Result::kLeaseEnded;
@@ -240,25 +254,30 @@ std::optional<v1::JobProgress> Worker::TakeProgress(MonotonicTime now, Held* hel
 
 bool Worker::TouchIfDue(MonotonicTime now, Held* held) {
   const std::optional<v1::JobProgress> progress = TakeProgress(now, held);
-  if (held->touch_at > now && !progress.has_value()) return true;
+  const bool is_due = held->touch_at <= now || progress.has_value();
+  if (!is_due && !held->touching) return true;
   const v1::Job& job = held->item->job();
-  settlements_.Touch(job, stream(), progress);
-  held->touch_at = now + FromProto(job.lease_duration()) / 3;
-  return !std::exchange(held->touching, true);
+  const absl::Duration interval = FromProto(job.lease_duration()) / 3;
+  if (is_due) {
+    settlements_.Touch(job, stream(), progress);
+    held->touch_at = now + interval;
+    if (!std::exchange(held->touching, true)) held->touching_since = now;
+  }
+  return now - held->touching_since < client_->latency_.Limit(interval);
 }
 
 MonotonicTime Worker::TouchLeases(MonotonicTime now) {
   MonotonicTime next = MonotonicTime::InfiniteFuture();
   if (stream() == nullptr) return next;
-  bool unanswered = false;
+  absl::Duration overdue;
   for (auto* jobs : {&running_, &unstarted_}) {
     for (auto& [lease, held] : *jobs) {
       if (held.item->cancelled_.load() && !held.item->timed_out()) continue;
-      unanswered |= !TouchIfDue(now, &held);
+      if (!TouchIfDue(now, &held)) overdue = std::max(overdue, now - held.touching_since);
       next = std::min(next, held.touch_at);
     }
   }
-  if (unanswered) SuspectLink(now);
+  if (overdue > absl::ZeroDuration()) SuspectLink(now, overdue);
   return next;
 }
 

@@ -60,6 +60,7 @@
 #include "client/settlements.h"
 #include "client/verdict.h"
 #include "client/work_stream.h"
+#include "client/worker_outage.h"
 
 namespace holdfast {
 
@@ -108,7 +109,8 @@ class Worker {
     // Stop when the server, being reached, has sent nothing for so long and nothing runs;
     // infinite: never.
     absl::Duration idle_exit = absl::InfiniteDuration();
-    // Give up when the server could not be reached for so long.
+    // Give up when the server could not be reached for so long. The default, exactly 60 s, does
+    // not run out while a proxy responds in the server's place. Any other limit does.
     absl::Duration give_up = absl::Seconds(60);
     // Called once each time that the server cannot be reached any more, with the node and what is
     // done about it in the message. May be empty.
@@ -146,7 +148,9 @@ class Worker {
   // not wait for stuck handlers.
   absl::Status Run();
   // Takes no more jobs; Run returns when the running ones are settled. A job whose follow-ups have
-  // waited 10 s for room in the outbox goes back to its queue. Async-signal-safe.
+  // waited 10 s for room in the outbox goes back to its queue. If the last settlements get no
+  // result, Run returns UNAVAILABLE after give_up, or after 10 s of a proxy's errors.
+  // Async-signal-safe.
   void Stop() { stop_.store(true); }
 
   Counts counts() const;
@@ -166,11 +170,13 @@ class Worker {
     bool touching = false;      // the stream in use owes the result of a touch
     uint64_t reports_sent = 0;  // WorkItem::reports_ as of the latest touch; 0 if that was lost
     MonotonicTime progress_at = {};  // the earliest time for the next progress
+    MonotonicTime touching_since = {};
   };
   // A Work stream and the node at its other end.
   struct Link {
     Node* node = nullptr;
-    std::shared_ptr<Node> leader;  // the same node, if a hint has named it
+    std::shared_ptr<Node> leader;            // the same node, if a hint has named it
+    std::shared_ptr<const Node> connection;  // to that node
     std::shared_ptr<WorkStream> stream;
     MonotonicTime opened;
     size_t reported_stuck = 0;         // handlers
@@ -180,6 +186,7 @@ class Worker {
     bool answered = false;
     bool stopped_pushing = false;  // was asked to
     bool given_up = false;         // did not answer the subscription
+    bool was_held = false;         // given up, although it was connected
     bool suspected = false;        // left because it did not answer a touch in time
     bool has_hints = false;        // its node names leaders
     bool follows = false;          // stops pushing, in order to move to the leader
@@ -195,11 +202,13 @@ class Worker {
   // The stream in use; nullptr: none.
   WorkStream* stream() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool ShouldEnd(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // An error if the worker has waited too long for a node. REQUIRES: no handler runs.
+  absl::Status CheckPatience(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool HasBeenIdle(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsIdle() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The progress that the next touch should carry, if any. It then counts as sent.
   static std::optional<v1::JobProgress> TakeProgress(MonotonicTime now, Held* held);
-  // Touches one lease if that is due. False: the previous touch has no result yet.
+  // Touches one lease if that is due. False: the result of a touch is overdue.
   bool TouchIfDue(MonotonicTime now, Held* held) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns when the next one is due.
   MonotonicTime TouchLeases(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -231,8 +240,8 @@ class Worker {
   // Leaves the stream to its results, and the next node is connected to at once. The only node is
   // left only for a leader.
   void MoveFrom(uint64_t number, Link* link) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // A touch is due again, and the one before is not answered.
-  void SuspectLink(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // The result of a touch is overdue.
+  void SuspectLink(MonotonicTime now, absl::Duration waited) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The link has ended with `status`. Returns what on_unreachable is to be told; OK: nothing.
   absl::Status Leave(uint64_t number, const absl::Status& status)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -283,7 +292,9 @@ class Worker {
   bool ending_ ABSL_GUARDED_BY(mutex_) = false;  // handlers' threads return
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
   absl::Status thread_error_ ABSL_GUARDED_BY(mutex_);  // unlike failure_, after a graceful stop
-  MonotonicTime unreachable_since_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfiniteFuture();
+  WorkerOutage outage_ ABSL_GUARDED_BY(mutex_);
+  // Since when a stopping worker has waited only for settlements.
+  MonotonicTime settling_since_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfiniteFuture();
   MonotonicTime next_connect_ ABSL_GUARDED_BY(mutex_);
   // Only Run's thread uses these five.
   std::list<RunsProbe> runs_probes_;

@@ -11,6 +11,7 @@ namespace holdfast {
 namespace {
 
 constexpr int kLateLeasesPerRelease = 1000;
+constexpr absl::Duration kRunsOptionWithin = absl::Seconds(3);
 
 }  // namespace
 
@@ -18,7 +19,10 @@ void Worker::Receive(const v1::Job& job, MonotonicTime now) {
   const LeaseKey lease = KeyOf(job.lease());
   const absl::Duration remaining =
       FromProto(job.has_lease_remaining() ? job.lease_remaining() : job.lease_duration());
-  Held held = {.item = std::make_shared<WorkItem>(job), .touch_at = now + remaining / 3};
+  // In a slow cluster, the job has been on its way for a while, and so will the touch be.
+  const absl::Duration until_touch =
+      std::min(remaining / 3, remaining - 2 * client_->latency_.Limit());
+  Held held = {.item = std::make_shared<WorkItem>(job), .touch_at = now + until_touch};
   if (!unstarted_.emplace(lease, std::move(held)).second) return;
   last_job_ = now;
   ++taken_;
@@ -42,7 +46,7 @@ void Worker::AskAboutRuns(MonotonicTime now) {
   if (link == links_.end()) return;
   for (const std::string& queue : runs_.TakeQuestions(now)) {
     runs_probes_.emplace_back(
-        *link->second.node, queue,
+        *link->second.connection, queue, client_->latency_.Limit(kRunsOptionWithin),
         [this, queue](const absl::StatusOr<bool>& has_runs) { OnRunsOption(queue, has_runs); });
   }
 }

@@ -1,9 +1,13 @@
 // The worker's streams: which one is in use, when it is left, and what follows.
 
 #include <algorithm>
+#include <cstdio>
+#include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/printable.h"
 #include "client/duration.h"
+#include "client/foreign_response.h"
 #include "client/hook.h"
 #include "client/worker.h"
 
@@ -11,7 +15,8 @@ namespace holdfast {
 namespace {
 
 constexpr absl::Duration kReconnectPause = absl::Milliseconds(200);
-// A node answers a subscription at once; it needs this long only if nobody is there.
+constexpr absl::Duration kReconnectPauseAtProxy = absl::Seconds(1);
+// For a subscription, unless the cluster has been slow.
 constexpr absl::Duration kAnswerWithin = absl::Seconds(5);
 // Between two nodes that are left because they do not answer touches; all are slow without a
 // leader.
@@ -31,6 +36,12 @@ void LeaveHintedLeader(const Node& leader, Client* client) {
   client->routes()->Avoid(leader);
   const Node* const current = client->nodes()->current();
   if (current->endpoint() == leader.endpoint()) client->nodes()->MoveFrom(current);
+}
+
+void LogWorkerOutage(const Node& node, const absl::Status& why, const Node& next) {
+  std::string text = DescribeMove(node, why, next);
+  if (!IsForeign(why) && IsClosedByPeer(why)) text += ". Check the TLS options, and any proxy";
+  std::fprintf(stderr, "holdfast: %s\n", Printable(text).c_str());
 }
 
 }  // namespace
@@ -68,12 +79,15 @@ void Worker::Connect(MonotonicTime now) {
   if (routes != nullptr && options_.queues.size() == 1)
     link.leader = routes->Find(options_.queues[0]);
   link.node = link.leader != nullptr ? link.leader.get() : client_->nodes()->current();
+  link.connection = link.node->Connection();
   link.opened = now;
   link.credits = subscribe.credits();
   link.stream = WorkStream::Open(
-      link.node->holdfast(), subscribe,
+      link.connection->holdfast(), subscribe,
       [this, number](const v1::WorkResponse& response) { OnResponse(number, response); },
-      [this, number](const absl::Status& status) { OnStreamEnded(number, status); },
+      [this, number, node = link.node](const grpc::Status& status) {
+        OnStreamEnded(number, FromGrpcAt(node->endpoint(), status));
+      },
       has_subscribed_ ? nullptr : client_->warnings());
   in_use_ = number;
   settlements_.SendDue(MonotonicTime::InfiniteFuture(), link.stream.get());
@@ -102,7 +116,11 @@ void Worker::LookAfterLink(MonotonicTime now) {
     link.stopped_pushing = true;
     link.stream->StopPushing();
   }
-  if (!link.answered && !link.given_up && now - link.opened >= kAnswerWithin) {
+  if (!link.answered && !link.given_up &&
+      now - link.opened >= client_->latency_.Limit(kAnswerWithin)) {
+    link.was_held =
+        link.connection->channel()->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY;
+    if (link.was_held) client_->latency_.Observe(now - link.opened);
     link.given_up = true;
     link.stream->Cancel();
   }
@@ -124,7 +142,7 @@ void Worker::FollowLeader(MonotonicTime now) {
     link.follows = true;
     link.stream->StopPushing();
   } else if (probe_ == nullptr && now >= next_probe_ && taken_ != taken_at_probe_) {
-    probe_ = std::make_unique<HintProbe>(*link.node, queue);
+    probe_ = std::make_unique<HintProbe>(*link.connection, queue);
     next_probe_ = now + kAskForLeaderEvery;
     taken_at_probe_ = taken_;
   }
@@ -148,19 +166,30 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   // The server ends a stream when its token expires. The next stream may have a fresh one.
   const bool token_expired = link.answered && absl::IsUnauthenticated(status);
   if (IsLasting(status) && !token_expired) failure_ = status;
-  const absl::Status why = link.given_up
-                               ? absl::UnavailableError(absl::StrCat(
-                                     "no answer within ", absl::FormatDuration(kAnswerWithin)))
-                               : status;
-  const Node* const next = client_->nodes()->MoveFrom(link.node);
+  link.node->Record(status);
   const MonotonicTime now = MonotonicTime::Now();
+  absl::Status why = status;
+  if (link.given_up) {
+    why = absl::UnavailableError(
+        absl::StrCat("no answer within ", absl::ToInt64Seconds(now - link.opened), "s"));
+  } else if (link.answered && IsForeign(status)) {
+    // The address is right. Many proxies limit how long a stream may last.
+    why = absl::Status(status.code(), "the stream was cut");
+  }
+  const Node* const next = client_->nodes()->MoveFrom(link.node);
+  const bool first = !outage_.has_begun();
+  if (outage_.Record(link.was_held ? absl::DeadlineExceededError(why.message()) : why, now)) {
+    LogWorkerOutage(*link.node, why, *next);
+  }
   // Each node is tried once, then there is a pause.
-  const bool tried_all = ++failures_in_a_row_ % client_->nodes()->size() == 0;
-  next_connect_ = tried_all ? now + kReconnectPause : now;
-  const bool first = unreachable_since_ == MonotonicTime::InfiniteFuture();
-  unreachable_since_ = std::min(unreachable_since_, now);
+  const uint64_t rounds = ++failures_in_a_row_ / client_->nodes()->size();
+  const absl::Duration pause = outage_.has_proxy()
+                                   ? std::min(rounds * kReconnectPause, kReconnectPauseAtProxy)
+                                   : kReconnectPause;
+  next_connect_ = failures_in_a_row_ % client_->nodes()->size() == 0 ? now + pause : now;
   // After a lasting failure, Run returns it and nothing is tried again.
   if (!first || why.ok() || ending_ || !failure_.ok()) return absl::OkStatus();
+  if (IsForeign(why)) return why;
   return absl::Status(why.code(), DescribeMove(*link.node, why, *next));
 }
 
@@ -189,10 +218,11 @@ void Worker::MoveFrom(uint64_t number, Link* link) {
   link->stream->Close();
 }
 
-void Worker::SuspectLink(MonotonicTime now) {
+void Worker::SuspectLink(MonotonicTime now, absl::Duration waited) {
   const auto link = links_.find(in_use_);
   if (link == links_.end() || now - link->second.opened < kStayAtLeast) return;
   if (client_->nodes()->size() == 1 && link->second.leader == nullptr) return;
+  client_->latency_.Observe(waited);
   // The connection may be found dead only after the leases have ended.
   link->second.suspected = true;
   settlements_.StreamEnded(link->second.stream.get());

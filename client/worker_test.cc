@@ -185,7 +185,12 @@ TEST(Worker, SendsAgainWhatABrokenStreamDidNotAnswer) {
 
 TEST(Worker, DoesNotReportARejectionAsAnOutage) {
   ScriptedNode node([](Stream*) {
-    return grpc::Status(grpc::StatusCode::PERMISSION_DENIED, "lacks the permission work");
+    google::rpc::ErrorInfo info;
+    info.set_reason("NOT_PERMITTED");
+    google::rpc::Status details;
+    details.add_details()->PackFrom(info);
+    return grpc::Status(grpc::PERMISSION_DENIED, "lacks the permission work",
+                        details.SerializeAsString());
   });
   Client client({.endpoint = node.address()});
   int outages = 0;

@@ -98,6 +98,7 @@ void Worker::RunHandlers() {
       Verdict verdict = Handle(*item);
       const absl::MutexLock lock(&mutex_);
       if (!Finish(*item, std::move(verdict))) break;
+      item.reset();  // The wait for the next job may be long.
     }
   } catch (const abi::__forced_unwind&) {
     OnThreadEnd(item.get());

@@ -9,8 +9,9 @@
 #include "base/grpc_deadline.h"
 #include "base/status_macros.h"
 #include "client/channel.h"
-#include "client/endpoint_list.h"
+#include "client/nodes.h"
 #include "client/status.h"
+#include "client/unknown_method.h"
 #include "server/services/backup/backup_format.h"
 #include "server/services/backup/shard_decoder.h"
 
@@ -25,11 +26,22 @@ void PauseDownload(absl::Duration pause) {
   if (pause > absl::ZeroDuration()) absl::Notification().WaitForNotificationWithTimeout(pause);
 }
 
-std::unique_ptr<backup::v1::Backup::Stub> OpenBackupStub(const BackupDownload::Options& options,
-                                                         const std::string& endpoint) {
-  return backup::v1::Backup::NewStub(OpenChannel(
-      GrpcTarget(endpoint), {.message_bytes_max = static_cast<int>(kBackupFrameBytesMax),
-                             .credentials = options.credentials}));
+ChannelOptions BackupChannelOptions(const BackupDownload::Options& options) {
+  return {.message_bytes_max = static_cast<int>(kBackupFrameBytesMax),
+          .connection = ChannelOptions::Connection::kOwn,
+          .credentials = options.credentials};
+}
+
+// UNIMPLEMENTED: the node is too old.
+absl::Status CallBackupNode(const Node& node, absl::Duration timeout,
+                            const std::function<grpc::Status(grpc::ClientContext*)>& call) {
+  const MonotonicTime deadline = MonotonicTime::Now() + timeout;
+  const auto send = [&] {
+    grpc::ClientContext context;
+    context.set_deadline(GrpcDeadline(deadline));
+    return FromGrpcAt(node.endpoint(), call(&context));
+  };
+  return ConfirmUnknownMethod(node, send(), deadline, send);
 }
 
 // A node with a damaged disk stops, and another try would only hide the cause.
@@ -72,17 +84,19 @@ absl::Status WithBackupProxyHint(const absl::Status& status) {
 
 absl::Status BackupDownload::BeginAt(const std::string& endpoint) {
   Release();
-  stub_ = OpenBackupStub(options_, endpoint);
+  const Node node(endpoint, BackupChannelOptions(options_));
+  stub_ = backup::v1::Backup::NewStub(node.shared_channel());
   std::random_device random;
   backup::v1::BeginBackupRequest request;
   request.set_backup_id(std::uniform_int_distribution<uint64_t>(1)(random));
   request.set_stale(options_.stale);
   const MonotonicTime deadline = MonotonicTime::Now() + options_.timeout;
   do {
-    grpc::ClientContext context;
-    context.set_deadline(GrpcDeadline(options_.timeout));
     backup::v1::BeginBackupResponse response;
-    const absl::Status status = FromGrpc(stub_->BeginBackup(&context, request, &response));
+    const absl::Status status =
+        CallBackupNode(node, options_.timeout, [&](grpc::ClientContext* context) {
+          return stub_->BeginBackup(context, request, &response);
+        });
     if (absl::IsUnimplemented(status)) {
       return absl::UnimplementedError(
           absl::StrCat(endpoint, " runs a version without online backups: upgrade it first"));
@@ -194,10 +208,12 @@ absl::Status RecordStoredBackup(const BackupDownload::Options& options,
   request.mutable_header()->clear_key_id();
   request.mutable_header()->clear_salt();
   return AtAnyBackupEndpoint(options, [&](const std::string& endpoint) {
-    grpc::ClientContext context;
-    context.set_deadline(GrpcDeadline(options.timeout));
+    const Node node(endpoint, BackupChannelOptions(options));
     backup::v1::RecordBackupResponse response;
-    return FromGrpc(OpenBackupStub(options, endpoint)->RecordBackup(&context, request, &response));
+    return CallBackupNode(node, options.timeout, [&](grpc::ClientContext* context) {
+      return backup::v1::Backup::NewStub(node.shared_channel())
+          ->RecordBackup(context, request, &response);
+    });
   });
 }
 

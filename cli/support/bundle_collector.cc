@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/grpc_deadline.h"
 #include "client/status.h"
+#include "client/unknown_method.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
 #include "server/services/support/shareable.h"
@@ -55,9 +56,13 @@ absl::Status BundleCollector::Call(const Node& endpoint, const std::string& path
   for (int attempt = 0; attempt < 2; ++attempt) {
     const MonotonicTime now = MonotonicTime::Now();
     if (now >= deadline_) return absl::DeadlineExceededError("--time-limit was reached");
-    grpc::ClientContext context;
-    context.set_deadline(GrpcDeadline(std::min(deadline_, now + options_.call_timeout)));
-    status = FromGrpc(endpoint.Call(path, &context, request, response));
+    const MonotonicTime deadline = std::min(deadline_, now + options_.call_timeout);
+    const auto send = [&] {
+      grpc::ClientContext context;
+      context.set_deadline(GrpcDeadline(deadline));
+      return FromGrpcAt(endpoint.endpoint(), endpoint.Call(path, &context, request, response));
+    };
+    status = ConfirmUnknownMethod(endpoint, send(), deadline, send);
     // With a reason, a node has responded, and would do the same again.
     if (!absl::IsUnavailable(status) || !DetailsOf(status).reason.empty()) break;
   }

@@ -134,9 +134,11 @@ class Written(Case):
         header = split(PLAIN.read_bytes())[0].body
         begin = grpc.unary_unary_rpc_method_handler(
             lambda *_: bytes([1 << 3 | 2, len(header)]) + header)
+        read = grpc.unary_unary_rpc_method_handler(lambda _, context: context.abort(
+            grpc.StatusCode.UNIMPLEMENTED, "This node has no such method."))
         node = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [
             grpc.method_handlers_generic_handler("holdfast.backup.v1.Backup",
-                                                 {"BeginBackup": begin})])
+                                                 {"BeginBackup": begin, "ReadBackup": read})])
         address = f"127.0.0.1:{node.add_insecure_port('127.0.0.1:0')}"
         node.start()
         self.addCleanup(node.stop, None)

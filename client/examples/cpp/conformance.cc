@@ -11,6 +11,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 #include "absl/synchronization/notification.h"
 #include "client/client.h"
@@ -65,6 +66,16 @@ holdfast::Verdict Handle(const holdfast::WorkItem& item) {
   Say(fails ? "failed" : "done", task);
   if (fails) throw std::runtime_error(kind);
   return holdfast::Verdict::Done();
+}
+
+holdfast::Verdict Hoard(const holdfast::WorkItem& item) {
+  std::vector<char> memory(20 << 20);
+  volatile char* const bytes = memory.data();  // The compiler must not drop the writes.
+  for (size_t at = 0; at < memory.size(); at += 4096) bytes[at] = 1;
+  Say("held", item.job().body());
+  const std::string kind = Field(item.job().body(), "kind");
+  if (kind == "fail") throw std::runtime_error(kind);
+  return kind == "snooze" ? holdfast::Verdict::Snooze(absl::Hours(1)) : holdfast::Verdict::Done();
 }
 
 void SayDefaults(const holdfast::Worker::Options& options) {
@@ -124,6 +135,9 @@ int main(int argc, char** argv) {
       options = {.queues = {argv[3]}};
       handler = holdfast::conformance::Serve;
       SayDefaults(options);
+    } else if (role == "hoard") {
+      options = {.queues = {argv[3]}};
+      handler = Hoard;
     } else if (role == "endings") {
       options = holdfast::conformance::EndingsOptions(argv[3]);
       handler = holdfast::conformance::ActOutEnding;

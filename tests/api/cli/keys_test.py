@@ -6,6 +6,7 @@ from typing import Any
 
 import grpc
 
+from tests.api.cli.node_error import nested, reject
 from tests.api.http.http_node import HOLDFAST, Node
 from tests.harness.ports import HOST
 from tests.harness.process import run
@@ -91,11 +92,6 @@ class KeysTest(unittest.TestCase):
         self.assertIn(expected, self.cli("jobs", "show", example).stdout)
 
 
-def nested(number: int, content: bytes) -> bytes:
-    """A protobuf field with a short message or text."""
-    return bytes([number << 3 | 2, len(content)]) + content
-
-
 class ScriptedNodeTest(unittest.TestCase):
     """A real node cannot be made to lose a job exactly between two calls, or to be older."""
 
@@ -106,6 +102,9 @@ class ScriptedNodeTest(unittest.TestCase):
             {method: grpc.unary_unary_rpc_method_handler(
                 lambda request, context, method=method: respond(method, request, context))
              for method in ("WaitForJob", "Peek", "DeleteJobs")})])
+        info = grpc.unary_unary_rpc_method_handler(lambda *_: b"")
+        server.add_generic_rpc_handlers(
+            [grpc.method_handlers_generic_handler("holdfast.v1.Admin", {"GetNodeInfo": info})])
         endpoint = f"{HOST}:{server.add_insecure_port(f'{HOST}:0')}"
         server.start()
         self.addCleanup(server.stop, None)
@@ -119,7 +118,7 @@ class ScriptedNodeTest(unittest.TestCase):
         def respond(_: str, request: bytes, context: Any) -> bytes:
             asked.append(request[1] if request[0] == 0x08 else "key")
             if (job := next(script)) is None:
-                context.abort(grpc.StatusCode.NOT_FOUND, "There is no such job.")
+                reject(context, grpc.StatusCode.NOT_FOUND, "JOB_NOT_FOUND", "There is no such job.")
             return nested(1, job or b"")
 
         done = run(HOLDFAST, "--endpoint", self.serve(respond), "jobs", "wait", *NAMED, codes=[3])
@@ -129,8 +128,8 @@ class ScriptedNodeTest(unittest.TestCase):
     def test_a_node_that_ignores_the_key_is_called_too_old(self) -> None:
         complaints = {"WaitForJob": "job_id: 0 is outside of 1..2^53-1.",
                       "Peek": "target: is required.", "DeleteJobs": "job_ids: must not be empty."}
-        endpoint = self.serve(lambda method, _, context: context.abort(
-            grpc.StatusCode.INVALID_ARGUMENT, complaints[method]))
+        endpoint = self.serve(lambda method, _, context: reject(
+            context, grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD", complaints[method]))
         for command in READS + REMOVALS:
             done = run(HOLDFAST, "--endpoint", endpoint, *command.split(), *NAMED, codes=[1])
             self.assertIn("too old to find a job by its dedup key", done.stderr, command)

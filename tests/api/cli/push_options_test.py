@@ -11,6 +11,7 @@ from typing import Any
 import grpc
 
 from tests.api.cli.apply_case import ApplyCase
+from tests.api.cli.node_error import reject
 from tests.api.http.http_node import HOLDFAST
 from tests.api.push.receiver import Receiver
 from tests.harness.ports import HOST
@@ -187,8 +188,9 @@ class OldNode(grpc.GenericRpcHandler):  # type: ignore[misc]
 
         def respond(_: bytes, context: Any) -> bytes:
             if method == "UpdatePush":
-                context.abort(grpc.StatusCode.INVALID_ARGUMENT, "update_mask.paths[1]: must be "
-                              "subscribers, mode, ack_later, ack_time, timeout, concurrency or *")
+                reject(context, grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD",
+                       "update_mask.paths[1]: must be "
+                       "subscribers, mode, ack_later, ack_time, timeout, concurrency or *")
             self.calls.append(method)
             return self.RESPONSES[method]
 

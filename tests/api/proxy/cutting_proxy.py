@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 _DATA, _HEADERS, _RST_STREAM, _GOAWAY, _WINDOW_UPDATE = 0, 1, 3, 7, 8
 _CANCEL = 8
-_END_STREAM_AND_HEADERS = 5
+_END_STREAM, _END_HEADERS = 1, 4
 _PREFACE_BYTES = 24
 
 # Given a stream's id, returns the frames that the client gets when the stream is cut.
@@ -30,8 +30,14 @@ def goaway(code: int) -> Cut:
 def http_status(status: int) -> Cut:
     # A literal :status that is not indexed, so the client's header table stays the server's.
     header = b"\x08\x03%d" % status
-    return lambda stream: (_frame(_HEADERS, stream, header, _END_STREAM_AND_HEADERS)
+    return lambda stream: (_frame(_HEADERS, stream, header, _END_STREAM | _END_HEADERS)
                            + reset(0)(stream))
+
+
+def web_page(stream: int) -> bytes:
+    """A complete response with the status 200. It leaves the request open."""
+    return (_frame(_HEADERS, stream, b"\x88", _END_HEADERS)
+            + _frame(_DATA, stream, b"<html>Back soon</html>", _END_STREAM))
 
 
 class CuttingProxy:

@@ -7,7 +7,7 @@ import json
 import sys
 import unittest
 
-from tests.api.proxy.cutting_proxy import CuttingProxy, goaway, http_status, reset
+from tests.api.proxy.cutting_proxy import CuttingProxy, goaway, http_status, reset, web_page
 from tests.harness.node import Node
 
 HOLDFAST = sys.argv.pop(1)
@@ -58,6 +58,14 @@ class ResetsTest(unittest.TestCase):
         proxy = CuttingProxy(self.node.address, reset(INADEQUATE_SECURITY), 1000, every=2)
         self.through(proxy, "enqueue", "single", "x" * 2000)
         self.assertEqual(self.ready("single"), 1)
+
+    def test_wrong_address_is_named_when_the_users_limit_ends(self) -> None:
+        for cut in http_status(404), web_page:
+            for line in "enqueue q x", "enqueue q --lines -", "work q --give-up 2s -- true":
+                with self.subTest(line, cut=cut):
+                    proxy = CuttingProxy(self.node.address, cut, bytes_max=0)
+                    done = self.through(proxy, "--timeout=2s", *line.split(), stdin="x", codes=[4])
+                    self.assertIn(f"{proxy.address} responded, but not as Holdfast", done.stderr)
 
     def test_worker_goes_on(self):
         self.node.cli("enqueue", "work", "x", "--count", 20)
