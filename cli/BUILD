@@ -9,6 +9,7 @@ holdfast_package(
         "//tests/api/cli:history_test",
         "//tests/api/cli:keys_test",
         "//tests/api/cli:overrides_test",
+        "//tests/api/cli:service_stop_test",
         "//tests/api/cli:warnings_test",
         "//tests/api/cli:workflows_test",
         "//tests/api/manage:transit_test",

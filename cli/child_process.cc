@@ -152,7 +152,19 @@ class GroupEnder {
   bool has_killed_ = false;
 };
 
+// Leaves an ended child as a zombie, whose entry in /proc can still be read.
+bool ChildStillRuns(pid_t pid) {
+  siginfo_t info = {};
+  return waitid(P_PID, static_cast<id_t>(pid), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+         info.si_pid == 0;
+}
+
 }  // namespace
+
+absl::StatusOr<pid_t> SpawnIdleChild(int socket) {
+  // A copy of this program would also get the signal of `pkill holdfast`, which commands do not.
+  return Spawn({"/bin/sh", "-c", "read idle"}, {}, {socket, socket, socket});
+}
 
 absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::string>& command, std::string_view input,
@@ -192,9 +204,10 @@ absl::StatusOr<ChildResult> RunChild(
     output_pipe.Copy();
     error_pipe.Copy();
   };
+  while (ChildStillRuns(*pid)) look(ended_fd);
+  const bool traps_sigterm = HasSigtermIn(*pid, "SigCgt");
   int status = 0;
-  pid_t ended = 0;
-  while ((ended = waitpid(*pid, &status, WNOHANG)) == 0) look(ended_fd);
+  const pid_t ended = waitpid(*pid, &status, 0);
   const int wait_error = errno;
   // The children of an ended command would go on with a job that is handed out again.
   const bool awaits = background == Background::kAwait || ender.has_begun();
@@ -205,7 +218,7 @@ absl::StatusOr<ChildResult> RunChild(
     return absl::InternalError(
         absl::StrCat("could not tell how '", command[0], "' ended: ", std::strerror(wait_error)));
   }
-  ChildResult result = {.killed = ender.has_begun()};
+  ChildResult result = {.killed = ender.has_begun(), .traps_sigterm = traps_sigterm};
   FinishPipes(should_end, &output_pipe, &error_pipe, &result);
   result.left_running = !awaits && group.IsRunning();
   if (WIFSIGNALED(status)) {

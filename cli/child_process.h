@@ -3,6 +3,8 @@
 #ifndef HOLDFAST_CLI_CHILD_PROCESS_H_
 #define HOLDFAST_CLI_CHILD_PROCESS_H_
 
+#include <sys/types.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -30,7 +32,8 @@ struct ChildResult {
   // With ChildOutput::kCopy: the end of its standard output, at most the size of a job's result.
   // If there was more, its first line says so.
   std::string output = {};
-  int output_error = 0;  // the errno if that could not be copied to this process's
+  int output_error = 0;        // the errno if that could not be copied to this process's
+  bool traps_sigterm = false;  // it had a handler for SIGTERM when it ended
 };
 
 // kCopy: the stream is a pipe, which is copied to this process's. If the command leaves children
@@ -57,6 +60,10 @@ absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::pair<std::string, std::string>>& environment,
     const std::function<bool()>& should_end, ChildErrors errors = ChildErrors::kInherit,
     ChildOutput output = ChildOutput::kInherit, Background background = Background::kLeave);
+
+// Starts a shell that does nothing until its peer closes `socket`. Its process group and signals
+// are set up like a command's. The caller must reap it. Errors: as RunChild.
+absl::StatusOr<pid_t> SpawnIdleChild(int socket);
 
 }  // namespace holdfast
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -12,6 +13,15 @@
 #include "absl/strings/ascii.h"
 
 namespace holdfast {
+
+bool HasSigtermIn(pid_t pid, const std::string& set) {
+  std::string status;
+  std::getline(std::ifstream("/proc/" + std::to_string(pid) + "/status"), status, '\0');
+  const std::string key = "\n" + set + ":";
+  const size_t at = status.find(key);
+  if (at == std::string::npos) return false;
+  return (std::strtoull(&status[at + key.size()], nullptr, 16) & (1U << (SIGTERM - 1))) != 0;
+}
 
 void ProcessGroup::Signal(int number) const { kill(-id_, number); }
 

@@ -14,6 +14,9 @@
 
 namespace holdfast {
 
+// Whether SIGTERM is in a signal set of /proc/PID/status, such as "SigCgt". False without /proc.
+bool HasSigtermIn(pid_t pid, const std::string& set);
+
 class ProcessGroup {
  public:
   // `id` is the pid of the group's first process.

@@ -20,6 +20,7 @@
 #include "cli/child_process.h"
 #include "cli/context.h"
 #include "cli/follow_ups.h"
+#include "cli/idle_child.h"
 #include "cli/standard_streams.h"
 #include "client/job_result.h"
 #include "client/worker.h"
@@ -115,26 +116,30 @@ std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& jo
   return environment;
 }
 
-bool LacksBackoff(const std::string& name, CliContext* context) {
-  v1::GetQueueRequest request;
-  request.set_name(name);
-  const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, request);
-  return queue.ok() && FromProto(queue->retry_policy().backoff_min()) == absl::ZeroDuration();
-}
-
-// Remembers LacksBackoff for 10 s, so that a job that succeeds costs no further call.
+// Knows which queues have no backoff of their own.
 // Bounds: one entry for each of the worker's queues. Thread-safety: thread-safe.
 class RecentBackoffs {
  public:
-  bool Lacks(const std::string& queue, CliContext* context) {
+  // Asks the server. During an outage, its last response still applies.
+  bool LacksNow(const std::string& name, CliContext* context) {
+    const absl::StatusOr<v1::Queue> queue = context->client().GetQueue(name);
     const absl::MutexLock lock(&mutex_);
-    auto [entry, is_new] = answers_.try_emplace(queue);
-    Answer& answer = entry->second;
-    if (is_new || MonotonicTime::Now() >= answer.expires) {
-      answer.lacks = LacksBackoff(queue, context);
-      answer.expires = MonotonicTime::Now() + absl::Seconds(10);
-    }
+    Answer& answer = answers_[name];
+    if (IsPassing(queue.status()) || absl::IsDeadlineExceeded(queue.status())) return answer.lacks;
+    answer.lacks =
+        queue.ok() && FromProto(queue->retry_policy().backoff_min()) == absl::ZeroDuration();
+    answer.expires = MonotonicTime::Now() + absl::Seconds(10);
     return answer.lacks;
+  }
+
+  // Uses a response for 10 s, so that a job that succeeds costs no further call.
+  bool Lacks(const std::string& name, CliContext* context) {
+    {
+      const absl::MutexLock lock(&mutex_);
+      const Answer& answer = answers_[name];
+      if (MonotonicTime::Now() < answer.expires) return answer.lacks;
+    }
+    return LacksNow(name, context);
   }
 
  private:
@@ -152,9 +157,9 @@ absl::Duration WorkerBackoff(const v1::Job& job) {
 }
 
 // A queue with a backoff of its own decides when a failed job is tried again.
-Verdict FailedWithBackoff(const v1::Job& job, CliContext* context) {
+Verdict FailedWithBackoff(const v1::Job& job, RecentBackoffs* backoffs, CliContext* context) {
   Verdict verdict = Verdict::Failed();
-  if (LacksBackoff(job.queue(), context)) verdict.delay = WorkerBackoff(job);
+  if (backoffs->LacksNow(job.queue(), context)) verdict.delay = WorkerBackoff(job);
   return verdict;
 }
 
@@ -194,7 +199,8 @@ Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, RecentBa
   const std::string why = absl::StrCat("HOLDFAST_FOLLOW_UPS: ", follow_ups.status().message());
   std::fprintf(stderr, "holdfast work: job %llu failed: %s\n",
                static_cast<unsigned long long>(job.id()), Printable(why).c_str());
-  return FailedWithBackoff(job, context).Because({.type = kFollowUpsRefused, .message = why});
+  return FailedWithBackoff(job, backoffs, context)
+      .Because({.type = kFollowUpsRefused, .message = why});
 }
 
 void WarnOfLostOutput(const v1::Job& job, int error) {
@@ -203,11 +209,34 @@ void WarnOfLostOutput(const v1::Job& job, int error) {
                std::generic_category().message(error).c_str());
 }
 
-Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBackoffs* backoffs,
-               CliContext* context) {
+// Whether a command that exited with 0 did so because all processes were signalled. A supervisor
+// signals them one by one, so the command may have ended before the idle child's turn.
+bool EndedByServiceStop(const IdleChild& idle, const ChildResult& result, absl::Duration ran) {
+  constexpr absl::Duration kWaitMax = absl::Milliseconds(250);
+  constexpr absl::Duration kWaitWhileStopping = absl::Milliseconds(500);
+  // Each thread spends at most 2% of its time on this wait.
+  thread_local MonotonicTime last_wait = MonotonicTime::InfinitePast();
+  // Even without a handler, a command may exit with 0 because its own child was signalled.
+  const absl::Duration earned = result.traps_sigterm ? MonotonicTime::Now() - last_wait : ran;
+  if (idle.AwaitSignal(std::min(earned / 50, kWaitMax))) return true;
+  last_wait = MonotonicTime::Now();
+  return signals_seen.load() > 0 && idle.AwaitSignal(kWaitWhileStopping);
+}
+
+Verdict ReturnAfterServiceStop(const v1::Job& job) {
+  std::fprintf(stderr,
+               "holdfast work: job %llu goes back to its queue, because its command was signalled "
+               "too. To let commands finish, signal only the worker (systemd: KillMode=mixed)\n",
+               static_cast<unsigned long long>(job.id()));
+  return Verdict::Snooze();
+}
+
+Verdict Handle(const WorkArguments& arguments, const WorkItem& item, const IdleChild& idle,
+               RecentBackoffs* backoffs, CliContext* context) {
   const v1::Job& job = item.job();
   const FollowUpFile follow_ups;
   if (follow_ups.path().empty()) WarnOfNoFollowUpFile();
+  const MonotonicTime begin = MonotonicTime::Now();
   const absl::StatusOr<ChildResult> result = RunChild(
       context->command(), job.body(), EnvironmentOf(job, follow_ups, context->endpoint()),
       [&item] { return item.cancelled() || hurry.load(); },
@@ -231,6 +260,8 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBacko
   // A command that traps SIGTERM may exit with 0 in the middle of its work.
   const bool interrupted = result->killed || item.timed_out();
   if (!interrupted && result->exit_code == 0 && result->signal == 0) {
+    if (EndedByServiceStop(idle, *result, MonotonicTime::Now() - begin))
+      return ReturnAfterServiceStop(job);
     if (result->left_running && !arguments.quiet) WarnOfChildren(job, &context->client());
     // The work is done, so failing the job would only repeat it.
     if (result->output_error != 0) WarnOfLostOutput(job, result->output_error);
@@ -249,7 +280,7 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBacko
                  : result->killed ? " after its lease ended"
                                   : "");
   }
-  return FailedWithBackoff(job, context)
+  return FailedWithBackoff(job, backoffs, context)
       .Because({.type = how, .message = LastLineOf(result->errors), .stack = result->errors});
 }
 
@@ -282,15 +313,18 @@ void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
   options.lease = arguments.lease.value_or(absl::ZeroDuration());
   options.jobs_max = arguments.max_jobs;
   options.idle_exit = arguments.idle_exit.value_or(absl::InfiniteDuration());
-  options.give_up = arguments.give_up.value_or(options.give_up);
+  // The nanosecond distinguishes --give-up 60s from the default, which a proxy cannot exhaust.
+  if (arguments.give_up.has_value()) options.give_up = *arguments.give_up + absl::Nanoseconds(1);
   if (arguments.job_timeout > absl::ZeroDuration()) options.job_timeout = *arguments.job_timeout;
   options.on_unreachable = [&arguments](const absl::Status& status) {
-    if (arguments.quiet) return;
+    if (arguments.quiet || IsForeign(status)) return;  // The worker logs foreign errors itself.
     std::fprintf(stderr, "holdfast work: %s\n", Printable(std::string(status.message())).c_str());
   };
   RecentBackoffs backoffs;
-  Worker worker(&context->client(), options,
-                [&](const WorkItem& item) { return Handle(arguments, item, &backoffs, context); });
+  SharedIdleChild idle;
+  Worker worker(&context->client(), options, [&](const WorkItem& item) {
+    return Handle(arguments, item, *idle.Get(), &backoffs, context);
+  });
   running_worker.store(&worker);
   HandleSignals();
   const absl::Status status = worker.Run();
@@ -330,7 +364,8 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
   command->add_option("--max-jobs", arguments->max_jobs, "Exit after this many jobs; 0: no limit")
       ->capture_default_str();
   AddDuration(command, "--give-up", &arguments->give_up,
-              "Exit if the server cannot be reached for this long; default 60s");
+              "Exit if the server cannot be reached for this long; default 60s, but no limit while "
+              "a proxy responds");
   command->add_flag("--record-stderr", arguments->record_stderr,
                     "Keep the end of a failed command's standard error with the job");
   command->add_flag("--wait-for-children", arguments->wait_for_children,

@@ -3,7 +3,10 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 [holdfast_python_test(
     name = name,
     size = "medium",
-    srcs = ["//tests/api/http:node"],
+    srcs = [
+        "node_error.py",
+        "//tests/api/http:node",
+    ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = name + ".py",
@@ -11,6 +14,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 ) for name in [
     "groups_test",
     "keys_test",
+    "service_stop_test",
     "workflows_test",
 ]]
 
@@ -19,6 +23,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     size = "medium",
     srcs = [
         "apply_case.py",
+        "node_error.py",
         "//tests/api/http:node",
         "//tests/api/manage:managed_node.py",
         "//tests/api/push:receiver.py",
