@@ -20,7 +20,8 @@ const ENDINGS = {
   give_up: (signal) => once(signal, 'abort'),
   caused: () => Promise.reject(new Error('outer', { cause: new Error('inner') })),
   garbled: () => Promise.reject(new Error(`garbled \ud800${'x'.repeat(80 << 20)}`)),
-  overflow: () => ENDINGS.overflow(),
+  // Not a tail call, which Bun would run without end.
+  overflow: () => [ENDINGS.overflow()],
   throw_object: () => Promise.reject({ why: 'no such user' }),
   throw_nothing: () => Promise.reject(),
   several: () => Promise.any(['first', 'second'].map((text) => Promise.reject(new Error(text)))),

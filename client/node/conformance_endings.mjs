@@ -57,7 +57,8 @@ const ENDINGS = {
     writeFileSync(`${gate}.${n}`, '');
     throw THROWN.error();
   },
-  crash: () => ENDINGS.crash(),
+  // Not a tail call, which Bun would run without end.
+  crash: () => [ENDINGS.crash()],
   leave_state() {
     if (marks.getStore() !== undefined) throw new Error('an earlier job has left its mark');
     marks.enterWith('mark');

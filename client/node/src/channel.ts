@@ -5,6 +5,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { Client as Channel, credentials } from '@grpc/grpc-js';
 import type { Credentials } from './credentials';
 import { type Endpoint, toText } from './endpoints';
+import { warnOnce } from './options';
 import { expectName } from './server_name';
 
 const OPTIONS = {
@@ -25,6 +26,12 @@ const OPTIONS = {
 };
 
 export function openChannel(endpoint: Endpoint, { tls }: Credentials): Channel {
+  if (process.versions.deno !== undefined) {
+    warnOnce(
+      'Deno is not supported in production: its HTTP/2 client can crash the process when a node ' +
+        'shuts down; use Node.js or Bun',
+    );
+  }
   const target = `dns:${toText(endpoint)}`;
   if (tls === undefined) return new Channel(target, credentials.createInsecure(), OPTIONS);
   const { servername, checkServerIdentity } = expectName(tls.serverName ?? endpoint.host);

@@ -74,7 +74,7 @@ export class HeldJob implements StepKeeper {
     this.lease = message.lease ?? {};
     if (message.steps?.length) this.steps = message.steps.splice(0);
     this.job = new Job(message, new Cancellation(), host);
-    this.runsAlone = Boolean(message.losses || (message.failures && message.counters?.timeouts));
+    this.runsAlone = Boolean(message.losses);
     this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, owner, (news) => {
       if (news === 'cancelled') this.requestCancel();
       else if (news === 'ended') this.lost('its lease has ended', true);

@@ -35,8 +35,8 @@ function nowMicros(): bigint {
 }
 
 /**
- * The table's clock for another thread. In Bun and Deno, a thread's own clock starts with that
- * thread. No heartbeat can be in the future, so the freshest one that was seen gives the difference.
+ * The table's clock for another thread. In Bun, a thread's own clock starts with that thread.
+ * No heartbeat can be in the future, so the freshest one that was seen gives the difference.
  */
 export function clockOf(words: BigUint64Array): () => bigint {
   let behind = 0n;

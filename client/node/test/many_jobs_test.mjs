@@ -23,6 +23,7 @@ import {
 } from '../dist/index.mjs';
 import { all, until } from './cluster.mjs';
 import { collectWarnings } from './logged_warnings.mjs';
+import { startProgram } from './program.mjs';
 
 let node;
 let hf;
@@ -220,12 +221,12 @@ test('a job that always fails its call buries no other job', async (t) => {
   assert.deepEqual([own.length, own.at(-1)], [3, [20]]);
 });
 
-test('jobs whose leases have expired run alone', async (t) => {
-  await hf.updateQueue('expired', ENDLESS);
-  await hf.enqueueMany('expired', range(4));
-  await hf.reserve('expired', { maxJobs: 4, lease: '1s' });
-  await until(async () => (await countsOf('expired')).ready === 4);
-  const { calls, reaches } = start(t, 'expired', () => {}, { concurrency: 1 });
+test('jobs that were lost with their worker run alone', async (t) => {
+  await hf.enqueueMany('lost', range(4));
+  const source = `const crash = () => process.kill(process.pid, 'SIGKILL');
+    Worker.jobs(new Client(endpoints), 'lost', crash, { maxJobs: 4, onDisconnect: 'release' });`;
+  await startProgram(t, source, node.endpoint).ended;
+  const { calls, reaches } = start(t, 'lost', () => {});
   await reaches({ done: 4 });
   assert.equal(calls.length, 4);
 });
