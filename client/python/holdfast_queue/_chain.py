@@ -208,6 +208,8 @@ class Chain:
     def _begin(self, index: int) -> int:
         """Returns the number of follow-ups that were named before the step."""
         self._interruptions.begin(index)
+        if self._job._errors:  # A middleware runs the step again.
+            self._job._free_frames()
         self._skipped, self._raised = False, ""
         if self._job._flow is not None:
             self._names_before[index] = self._job._flow.used
@@ -216,6 +218,7 @@ class Chain:
     def _returned(self, index: int, work: ReturnedWork) -> Any:
         """Judges the final result of a step."""
         self._end_if_forked(None)
+        self._job._notice_stop()
         if self._watch is not None:
             self._watch.end()
         if (flow := self._job._flow) is not None:
@@ -225,10 +228,12 @@ class Chain:
             self._fault = work.unfinished
             raise self._fault
         if work.errors:
+            self._job._note_errors(*work.errors)
             raise decisive(work.errors)
         if (outcome := as_outcome(result)) is not None:
             if not isinstance(outcome, Skip):
                 raise outcome
+            self._job._note_errors(outcome)
             self._handled, self._skipped, self._fault, self._result = True, True, None, None
             return outcome
         if self._is_handler(index):
@@ -253,12 +258,15 @@ class Chain:
     def _raise(self, index: int, error: BaseException, follow_ups_before: int) -> NoReturn:
         """A middleware may forgive an exception, but not an outcome or an unfinished handler."""
         self._end_if_forked(error)
+        self._job._notice_stop()
+        self._job._note_errors(error)
         if self._watch is not None:
             self._watch.end()
         error = decisive([error])
         self._raised = type(error).__name__
         if (flow := self._job._flow) is not None:
             error = error if flow.signal is None else flow.signal()
+            self._job._note_errors(error)
             flow.keep_first(self._names_before.get(index, 0))
         is_handler = self._is_handler(index)
         self._result = None
@@ -334,8 +342,12 @@ class Chain:
     async def _finish(self, index: int, work: ReturnedWork) -> None:
         self._enter_loop()
         with self._interruptions.watch(index):
-            # The job may have gone to another worker while the loop was busy.
-            await work.finish(self._cancelled or index in self._interruptions)
+            try:
+                # The job may have gone to another worker while the loop was busy.
+                await work.finish(self._cancelled or index in self._interruptions)
+            except BaseException:
+                self._job._note_errors(*work.errors)
+                raise
 
     async def _invoke_on_thread(self, index: int) -> Any:
         """A thread cannot be cancelled, so this waits for it in any case."""

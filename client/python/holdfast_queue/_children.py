@@ -8,6 +8,9 @@ Each child has two connections to the worker. `jobs` carries jobs one way, and a
 then progress, log lines, warnings, steps and outcomes the other. Its messages name a job by its
 place in the call. The worker stores each step, and responds with a tuple of the error or None.
 `life` ends in the nursery: a message on it kills the child, and the answer is the exit code.
+
+The nursery runs no handlers, so a SIGTERM that reaches it was sent to every process. The worker
+asks it about that through a third connection, which lasts for one question.
 """
 
 from __future__ import annotations
@@ -29,9 +32,11 @@ from typing import Any, Callable, NoReturn
 
 from . import _signals
 from ._chain import Chain
+from ._child_limits import ChildLimits
 from ._client import flush_clients
 from ._codecs import Codec
 from ._errors import HoldfastError, LeaseLost
+from ._exposure import Exposure
 from ._failures import describe_error
 from ._handlers import Handlers
 from ._job import Job
@@ -43,6 +48,7 @@ from ._runner import Runner
 from ._warnings import Warnings
 
 CANCEL = "cancel"
+NEW_CHILD, WAS_SIGNALLED = b"+", b"?"  # requests to the nursery
 # The arguments of a Job, whether it needs a result, follows another or is cancelled, and its rows.
 Described = tuple[dict[str, Any], bool, bool, bool, list[bytes]]
 _ORPHAN_CHECK_S = 1.0
@@ -152,10 +158,15 @@ class Nursery:
         if self._wake in ready:
             self._wake.recv(4096)
         if self._requests in ready:
-            descriptors = socket.recv_fds(self._requests, 1, 2)[1]
-            if len(descriptors) != 2:
+            request, descriptors, *_ = socket.recv_fds(self._requests, 1, 2)
+            if request == WAS_SIGNALLED:
+                for descriptor in descriptors:
+                    with Connection(descriptor) as asker, contextlib.suppress(EOFError, OSError):
+                        asker.send(_signals.has_ignored_since(asker.recv()))
+            elif len(descriptors) == 2:
+                self._add_child(descriptors[0], Connection(descriptors[1]))
+            else:
                 return False
-            self._add_child(descriptors[0], Connection(descriptors[1]))
         return True
 
     def _add_child(self, jobs: int, life: Connection) -> None:
@@ -192,10 +203,10 @@ class _Notes:
     def __init__(self, jobs: Connection) -> None:
         self._jobs = jobs
         self._pid = os.getpid()
-        self._storing = threading.Lock()
+        self._asking = threading.Lock()
         self.sending = threading.RLock()
         self.places: dict[Job, int] = {}
-        self.stored: queue.SimpleQueue[HoldfastError | None] = queue.SimpleQueue()
+        self.responses: queue.SimpleQueue[Any] = queue.SimpleQueue()
 
     def send(self, kind: str, job: Job, *parts: Any) -> bool:
         if os.getpid() != self._pid:  # A handler's fork would garble the messages.
@@ -215,64 +226,92 @@ class _Notes:
         return any(self.send("warning", job, code, queue, message) for job in list(self.places))
 
     def store(self, job: Job, row: Any) -> HoldfastError | None:
-        with self._storing:
+        with self._asking:
             if self.send("step", job, row.SerializeToString()):
-                return self.stored.get()
+                error: HoldfastError | None = self.responses.get()
+                return error
         return LeaseLost(f"this process no longer runs {job!r}", reason="LEASE_INVALID")
 
+    def ask_if_stopped(self, exposure: Exposure, call: Job) -> bool:
+        if not exposure.is_exposed():
+            return False
+        with self._asking:
+            return self.send("exposed", jobs_of(call)[0]) and bool(self.responses.get())
 
-def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec, warnings: Warnings) -> None:
-    """Runs one call at a time on the main thread, until the worker closes the connection."""
-    jobs = Connection(descriptor)
-    runner = Runner(handlers, warnings, None, None)
-    waiting: queue.SimpleQueue[tuple[Job, Chain] | None] = queue.SimpleQueue()
-    notes = _Notes(jobs)
-    warnings.forward = notes.send_warning
-    sending, places = notes.sending, notes.places
-    pacer = Pacer(notes.send_progress, _PROGRESS_S)
 
-    def unpack(described: list[Described]) -> Job:
-        with sending:
-            places.clear()
+class Child:
+    """Runs one call at a time on the main thread. Another thread reads the worker's messages."""
+
+    def __init__(
+        self, descriptor: int, handlers: Handlers, codec: Codec, warnings: Warnings
+    ) -> None:
+        self._jobs = Connection(descriptor)
+        self._handlers = handlers
+        self._codec = codec
+        self._runner = Runner(handlers, warnings, None, None)
+        self._notes = _Notes(self._jobs)
+        self._pacer = Pacer(self._notes.send_progress, _PROGRESS_S)
+        self._has_call: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        self._call: tuple[Job, Chain] | None = None
+        warnings.forward = self._notes.send_warning
+
+    def serve(self, limits: ChildLimits) -> None:
+        """Returns when the worker closes the connection."""
+        threading.Thread(target=self._read, name="holdfast-child", daemon=True).start()
+        self._jobs.send(None)  # the greeting
+        count = 0
+        while self._has_call.get():
+            count += len(self._notes.places)
+            self._serve_call(limits, count)
+
+    def _serve_call(self, limits: ChildLimits, count: int) -> None:
+        assert self._call is not None
+        outcome = _run(*self._call)
+        flush_clients()  # This process may be killed with jobs that the handler has submitted.
+        _flush_output()
+        with self._notes.sending, contextlib.suppress(OSError):
+            self._call = None
+            self._notes.places.clear()
+            self._jobs.send(("end", limits.reached(count), *outcome))
+
+    def _read(self) -> None:
+        with contextlib.suppress(EOFError, OSError):
+            while True:
+                self._receive(self._jobs.recv())
+        self._has_call.put(False)
+
+    def _receive(self, message: Any) -> None:
+        if isinstance(message, list):
+            self._begin(message)
+            self._has_call.put(True)
+        elif isinstance(message, tuple):
+            self._notes.responses.put(message[0])
+        elif (call := self._call) is not None:
+            job, chain = call
+            if message == CANCEL:
+                job.cancelled.set()
+                chain.cancel()
+            else:  # It cancels one job of a list.
+                jobs_of(job)[message].cancelled.set()
+
+    def _begin(self, described: list[Described]) -> None:
+        notes = self._notes
+        with notes.sending:
             for arguments, needs_result, follows, is_cancelled, rows in described:
-                job = Job(**arguments, codec=codec)
-                job._needs_result, job._follows, job._report = needs_result, follows, pacer.report
+                job = Job(**arguments, codec=self._codec)
+                job._needs_result, job._follows = needs_result, follows
+                job._report = self._pacer.report
                 # The worker keeps the lines, because this process may crash or be killed.
                 job._forward_log = functools.partial(notes.send, "log")
                 job._forward_ending = functools.partial(notes.send, "ending")
                 job._rows, job._store = list(map(messages.Step.FromString, rows)), notes.store
-                places[job] = len(places)
+                notes.places[job] = len(notes.places)
                 if is_cancelled:
                     job.cancelled.set()
-        rules = handlers.collected.get(job.queue)
-        return job if rules is None else JobList(list(places), rules.decode)
-
-    def read() -> None:
-        with contextlib.suppress(EOFError, OSError):
-            job = chain = None
-            while True:
-                message = jobs.recv()
-                if isinstance(message, list):
-                    job = unpack(message)
-                    chain = runner.chain(job)
-                    waiting.put((job, chain))
-                elif isinstance(message, tuple):
-                    notes.stored.put(message[0])
-                elif job is not None and message != CANCEL:  # It cancels one job of a list.
-                    jobs_of(job)[message].cancelled.set()
-                elif job is not None and chain is not None:
-                    job.cancelled.set()
-                    chain.cancel()
-        waiting.put(None)
-
-    threading.Thread(target=read, name="holdfast-child", daemon=True).start()
-    jobs.send(None)  # the greeting
-    while (work := waiting.get()) is not None:
-        outcome = _run(*work)
-        flush_clients()  # This process may be killed with jobs that the handler has submitted.
-        _flush_output()
-        with sending, contextlib.suppress(OSError):
-            jobs.send(outcome)
+        rules = self._handlers.collected.get(job.queue)
+        call = job if rules is None else JobList(list(notes.places), rules.decode)
+        call._ask_if_stopped = functools.partial(notes.ask_if_stopped, Exposure())
+        self._call = call, self._runner.chain(call)
 
 
 def _run(job: Job, chain: Chain) -> tuple[Any, ...]:
@@ -282,13 +321,15 @@ def _run(job: Job, chain: Chain) -> tuple[Any, ...]:
         chain.run()
     except BaseException as error:
         raised = _pack(error)
+        job._note_errors(error)
     ends = []
     for one in jobs_of(job):
         one._ended = True
         noted = [] if raised else [each.SerializeToString() for each in one._follow_ups.messages]
         failure = None if one._failure is None else _pack(one._failure)
         ends.append((noted, one._result, failure, one._progress))
-    return "end", raised, ends
+    job._free_frames(*(one._failure for one in jobs_of(job)))
+    return raised, ends
 
 
 def _pack(error: BaseException) -> dict[str, Any]:

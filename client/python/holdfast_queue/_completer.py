@@ -10,7 +10,6 @@ These are calls of their own, so a refusal cannot affect the Work stream or anot
 
 from __future__ import annotations
 
-import random
 import threading
 import time
 from collections import deque
@@ -19,6 +18,7 @@ from typing import Any, Callable
 from ._blocked import Blocked
 from ._errors import HoldfastError, lacks_room, too_old
 from ._failures import recorded_name, to_report
+from ._forks import jitter
 from ._job import Job
 from ._outcomes import Verdict
 from ._protocol import messages
@@ -124,7 +124,7 @@ class Completer:
         left = self.give_up_at - time.monotonic()
         if error is not None and lacks_room(error) and left > 0:
             longer = min(2 * pause, PAUSE_MAX_S)
-            wait = min(max(pause, error.retry_after) * random.uniform(1, 1.25), left)
+            wait = min(max(pause, error.retry_after) * jitter.uniform(1, 1.25), left)
             is_new = not self._blocked.has(job)
             self._blocked.note(job, error, _load_of(job, verdict))
             self._call_later(wait, lambda: self._queue(job, verdict, longer))

@@ -17,6 +17,7 @@ import hashlib
 import inspect
 import itertools
 import threading
+import weakref
 from collections.abc import Awaitable, Generator, Iterator
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
@@ -95,7 +96,7 @@ class Flow:
     """
 
     def __init__(self, job: Job) -> None:
-        self._job = job
+        self._find_job = weakref.ref(job)  # The job owns its flow.
         self._lock = threading.RLock()
         self._calls, self._decided = fold(job._rows)
         self._row_count = len(job._rows)
@@ -107,6 +108,12 @@ class Flow:
         self._has_raised = False
         self._idle = Alarm()
         self.signal: Callable[[], BaseException] | None = None
+
+    @property
+    def _job(self) -> Job:
+        job = self._find_job()
+        assert job is not None, "every caller holds the job"
+        return job
 
     # --- Names.
 
@@ -179,7 +186,12 @@ class Flow:
             for step, spec in zip(steps, specs):
                 digest = hashlib.sha256(spec.body).hexdigest()[:16] if name is None else ""
                 self._add(step, queue, digest, job=spec, wait_on_failure=waits)
-        return Handle(lambda: self._results(steps) if is_map else self._results(steps)[0])
+
+        # The argument keeps the job for as long as the handle lives.
+        def get(job: Job = self._job) -> Any:
+            return self._results(steps) if is_map else self._results(steps)[0]
+
+        return Handle(get)
 
     def _add(self, step: str, queue: str, digest: str, **fields: Any) -> None:
         sent = self._calls.get(step)
@@ -223,9 +235,11 @@ class Flow:
                 call = self._calls.get(step) or self._used.get(step)
                 failures.append(child_failed(self._decided[step], call.queue if call else ""))
                 self._asked.pop(step, None)
-                self._asked[step] = _running_task()
+                task = _running_task()  # Its traceback will lead back to this flow.
+                self._asked[step] = None if task is None else weakref.ref(task)
         if failures:
             failures[0].failures = failures
+            self._job._note_errors(failures[0])
             raise failures[0]
 
     def _suspend_for_children(self) -> None:
@@ -353,6 +367,8 @@ class Flow:
             self._idle.ring()
 
     def _row(self, name: str, value: Any) -> Any:
+        if self._job._notice_stop():
+            raise HandlerCancelled(f"a signal may have cut the step {name!r} short")
         result = None if value is None else encode_result(self._job._codec, value)
         row = messages.Step(kind=VALUE, name=name, result=result)
         if (why := decode_result(self._job._codec, row)[1]) is not None:

@@ -10,6 +10,7 @@ A job that must follow another one of its group waits in Runs first.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import threading
 import time
@@ -22,16 +23,18 @@ from ._client import Client
 from ._durations import describe, to_proto
 from ._errors import HoldfastError
 from ._events import Event, tell
-from ._failures import message_of
+from ._failures import log_failure, message_of
 from ._feed import Feed, Feeds
 from ._handlers import Handlers
 from ._identity import identity
 from ._job import Job, from_message
+from ._job_list import jobs_of
 from ._leases import Leases
 from ._options import OUTCOMES, Options, WorkerStatus
 from ._outcomes import Bury, HandlerCancelled, JobTimeout, Outcome, Return, Verdict, verdict_of
 from ._processes import Processes
 from ._protocol import COMPLETE_SUSPEND, DISCONNECT_RELEASE
+from ._remains import original_of, summary_of
 from ._results import warn_if_lost
 from ._runner import Runner
 from ._runs import Runs
@@ -43,9 +46,14 @@ log = logging.getLogger("holdfast_queue")
 # So many abandoned handlers give their slots back, or `concurrency` if that is more.
 _ABANDONED_MIN = 10
 SETTLE_S = 5.0
+_CLOSING_S = 5.0  # from a SIGTERM to close()
 _UNREAD_STEPS_DELAY_S = 5.0
 # Jobs that wait for room cost credits only beyond this. It takes many blocked queues to reach it.
 _BLOCKED_MAX = 100_000
+
+
+def _no_timer() -> None:
+    pass
 
 
 @dataclass
@@ -53,7 +61,12 @@ class Run:
     job: Job
     why: str = ""  # it was interrupted: "stop", "timeout", "cancel" or "lost"
     keeps_slot: bool = False  # although it is abandoned
-    timer: Callable[[], None] = lambda: None  # cancels the next step of its timeout
+    timer: Callable[[], None] = _no_timer  # cancels the next step of its timeout
+
+    def drop_timer(self) -> None:
+        """The timer refers to the run, and that cycle would keep the job's body."""
+        self.timer()
+        self.timer = _no_timer
 
 
 class Owner(Protocol):
@@ -268,10 +281,21 @@ class Engine:
 
     def _launch(self, run: Run) -> None:
         if isinstance(self._runner, Processes):
-            self._runner.start(run.job, self._on_end, lambda: self._start_clock(run))
+            self._runner.start(
+                run.job,
+                self._on_handler_end,
+                on_ready=lambda: self._start_clock(run),
+                on_stop=lambda: self._on_signal(run),
+            )
         else:
             self._start_clock(run)
-            self._runner.start(run.job, self._on_end)
+            self._runner.start(run.job, self._on_handler_end)
+
+    def _on_signal(self, run: Run) -> None:
+        """The worker has the signal too. Until it closes, it would take the job straight back."""
+        with self._changed:
+            self._changed.wait_for(lambda: self._closed is not None, _CLOSING_S)
+        self._interrupt(run, "stop")
 
     def _start_clock(self, run: Run) -> None:
         limit = self._handlers.of(run.job).timeout
@@ -297,6 +321,7 @@ class Engine:
             if self._running.pop(job.key, None) is None:
                 return
             self._abandoned[job.key] = run
+            run.drop_timer()
             if run.why != "lost":
                 self._settle(job, self._verdict(run, JobTimeout(self._handlers.of(job).timeout)))
             self._changed.notify_all()
@@ -348,6 +373,26 @@ class Engine:
                 return
         self._interrupt(run, "cancel")
 
+    def _on_handler_end(self, job: Job, error: BaseException | None) -> None:
+        """Frees the handler's memory before its slot, however long the settlement takes."""
+        failed = [(one, one._failure) for one in jobs_of(job) if one._failure is not None]
+        summary = None if error is None else self._summarize(job, job, error)
+        for one, failure in failed:
+            one._failure = self._summarize(job, one, failure)
+        if error is not None or failed or job._errors:
+            job._free_frames(error, *(failure for _, failure in failed))
+        self._on_end(job, summary)
+
+    def _summarize(self, call: Job, job: Job, error: BaseException) -> BaseException:
+        """Logs a failure while error trackers can still read the variables of its frames."""
+        run = self._running.get(call.key)
+        if run is not None and not run.why and not isinstance(error, Outcome):
+            job._was_logged = self._verdict(run, error).kind == "failed"
+            if job._was_logged:
+                with contextlib.suppress(Exception):  # A broken log handler must not keep the job.
+                    log_failure(job, error, with_stack=True)
+        return summary_of(error, keeps_original=self._options.on_event is not None)
+
     def _on_end(self, job: Job, error: BaseException | None) -> None:
         run = self._running.get(job.key) if isinstance(error, Return) else None
         if run is not None and run.why == "timeout":
@@ -356,7 +401,7 @@ class Engine:
             run = self._running.pop(job.key, None)
             self._abandoned.pop(job.key, None)
             if run is not None:
-                run.timer()
+                run.drop_timer()
                 if run.why != "lost":  # under the lock, so that close() waits for the outcome
                     self._settle(job, self._verdict(run, error))
             self._changed.notify_all()
@@ -405,7 +450,7 @@ class Engine:
             kind, error = "cancelled", None
         if kind == "done" and job._keeps_record:
             warn_if_lost(self._warnings, job.queue, job._follow_ups.result_beside(job._result))
-        self._count(kind, job, error or verdict.error)
+        self._count(kind, job, error or original_of(verdict.error))
         self._continue_run(job, deleted=kind == "done")
 
     def _continue_run(self, job: Job, deleted: bool) -> None:
@@ -442,6 +487,7 @@ class Engine:
         """Starts no more jobs. closed: the owner sets it when its close() returns."""
         with self._changed:
             self._closed = closed
+            self._changed.notify_all()
         self._give_back_waiting()
         for settler in self._settlers:
             settler.completer.give_up_at = deadline

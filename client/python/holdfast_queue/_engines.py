@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import logging
+import sys
 import threading
 import time
 from typing import Any
@@ -36,7 +37,7 @@ class Engines:
         shares = handlers.by_slots(options.concurrency)
         self._release_client = client._hold()
         self.runner: Runner | Processes = (
-            Processes(handlers, client.codec, client._warnings)
+            Processes(handlers, client.codec, client._warnings, options.child_limits)
             if options.processes
             else Runner(handlers, client._warnings, self.tell, loop)
         )
@@ -122,7 +123,10 @@ class Engines:
             self.failure = error
         self._feeds.stop(0)  # A worker whose status is "failed" takes no jobs of any queue.
         message = f"the server refuses this worker: {error}"
-        log.error(message)
+        line = f"the worker has stopped, because {message}"
+        log.error(line)
+        if log.disabled:  # By default, logging.config disables all loggers that it does not name.
+            print(line, file=sys.stderr)
         tell(self._options.on_event, Event("refused", message, error=error))
 
     def finished(self) -> None:

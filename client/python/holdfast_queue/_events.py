@@ -31,6 +31,8 @@ class Event:
       "blocked"       an `async def` handler blocked the event loop
       "stuck"         the handler of `job` did not stop when asked, and the worker abandoned it
       "refused"       the server refused the worker, and a retry cannot help: the worker ends
+
+    The traceback of a handler's `error` has its files, functions and lines, but no variables.
     """
 
     kind: str

@@ -83,6 +83,9 @@ class FakeServer:
             raise from_status(status_pb2.Status(**_NO_JOB))
         return job
 
+    def patience(self, usual: float) -> float:
+        return usual
+
     def call(
         self, name: str, request: Any, timeout: float, attempt_timeout: float | None = None
     ) -> Any:

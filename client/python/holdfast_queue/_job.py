@@ -22,6 +22,7 @@ from ._limits import DELAY_MAX_S
 from ._log_tail import LOG_BYTES_MAX, LogTail
 from ._outcomes import as_outcome, decisive
 from ._progress import Reported, to_reported
+from ._remains import free_frames
 from ._results import NO_RESULT
 from ._specs import make_spec, make_specs
 from ._tracing import trace_attributes
@@ -69,6 +70,10 @@ class Job:
     _follows = False  # In its list, an earlier job belongs to its run.
     _failure: BaseException | None = None
     _expires_at = float("inf")  # by time.monotonic; set only for a handler of many jobs
+    _losses = 0  # likewise
+    _errors: Sequence[BaseException] = ()  # whose frames are still to be freed
+    _was_logged = False  # its failure
+    _ask_if_stopped: Callable[[Job], bool] | None = None  # in a child process
     # For workflows. _durable.py describes them.
     _flow: Flow | None = None
     _rows: Sequence[Any] = ()
@@ -317,10 +322,26 @@ class Job:
             raise wrong_type("error", error, "an exception or a text")
         vars(self).setdefault("_failure", decisive([failure]))
 
+    def _note_errors(self, *errors: BaseException) -> None:
+        """Even an error that is caught later can keep the handler's variables in a cycle."""
+        if not self._ended:
+            vars(self).setdefault("_errors", []).extend(errors)
+
+    def _free_frames(self, *errors: BaseException | None) -> None:
+        """Frees the variables that these errors and the noted ones hold."""
+        free_frames([*errors, *vars(self).pop("_errors", ())])
+
+    def _notice_stop(self) -> bool:
+        """Cancels the job if a signal may have cut its work short, and returns whether it did."""
+        if self._ask_if_stopped is None or not self._ask_if_stopped(self):
+            return False
+        self.cancelled.set()
+        return True
+
     def _again(self) -> Job:
         """The same attempt, without what a handler has done to it. That handler may still run."""
         job = copy.copy(self)
-        for name in ("_data", "_log", "_progress", "_failure"):
+        for name in ("_data", "_log", "_progress", "_failure", "_was_logged"):
             vars(job).pop(name, None)
         job.cancelled, job._follow_ups = threading.Event(), FollowUps()
         job._ended, job._result = False, NO_RESULT

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import itertools
 import threading
-import time
 from collections.abc import Collection, Iterator, Mapping, Sequence, Set
 from typing import Any, NoReturn
 
 from ._chain import Chain, Step
 from ._job import Job
-from ._outcomes import Bury, Return, Skip, Verdict
+from ._outcomes import Bury, Return, Skip
 from ._results import encode_result, lost_result
 
 _numbers = itertools.count(1)
@@ -31,7 +30,7 @@ class JobList(Job):
     """Stands for its jobs wherever the worker runs, times or interrupts one job. It has no lease.
 
     decodes: jobs whose bodies the codec cannot read stay away from the handler.
-    first_wait: seconds from a failure to the retry. None: as far as is known, there may be none.
+    waits: by a job's earlier failures, the seconds from the call's failure to its retry.
     """
 
     def __init__(self, jobs: list[Job], decodes: bool) -> None:
@@ -39,7 +38,7 @@ class JobList(Job):
         super().__init__(first.id, first.queue, b"", attempt=first.attempt, failures=first.failures)
         self.jobs = jobs
         self.decodes = decodes
-        self.first_wait: float | None = None
+        self.waits: dict[int, float] = {}
         self.cancelled = _CancelAll(jobs)
         self._key = (0, next(_numbers))
         for job in jobs:
@@ -49,16 +48,6 @@ class JobList(Job):
         if len(self.jobs) == 1:
             return repr(self.jobs[0])
         return f"<{len(self.jobs)} jobs of {self.queue}, the first is {self.id}>"
-
-    def may_end_a_job(self, verdict: Verdict) -> bool:
-        """Whether this verdict may bury a job, or let its ttl end before the retry."""
-        if verdict.kind != "failed":
-            return verdict.kind == "buried"
-        if self.first_wait is None:
-            return True
-        wait = self.first_wait if verdict.delay is None else verdict.delay
-        # The margin covers the jitter, the release and the next hand-out.
-        return min(job._expires_at for job in self.jobs) < time.monotonic() + 2 * wait + 1
 
     def left_out(self) -> Iterator[Job]:
         """The jobs behind a failed one of their group, even if that was lost or of another run."""

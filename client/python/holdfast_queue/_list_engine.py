@@ -27,10 +27,13 @@ from ._feed import Feed, Feeds
 from ._job import Job, from_message
 from ._job_list import JobList, is_cancelled_alone
 from ._outcomes import HandlerCancelled, Outcome, Skip, Verdict, verdict_of
+from ._policies import Retries
+from ._policy_watch import PolicyWatch
 from ._runs import Runs, granted_at
 from ._settler import Settler
 
 _HURRIED_S = 0.1  # long enough for a backlog to arrive
+_REREAD_S = 2.0  # A failed call keeps its slot meanwhile.
 _NEVER = float("inf")
 
 
@@ -38,8 +41,29 @@ _NEVER = float("inf")
 class _Lane:
     collector: Collector
     settler: Settler
+    policy: PolicyWatch
     wakes_at: float = _NEVER
     cancel_timer: Callable[[], None] = lambda: None
+
+    def refresh_policy(self) -> bool:
+        """Returns whether calls may be formed now. Calls of one job need no policy."""
+        return self.collector.rules.max_jobs == 1 or self.policy.refresh()
+
+
+def _share_of(job: Job, call: JobList, verdict: Verdict, retries: Retries | None) -> Verdict | None:
+    """What a call's verdict means for one job. None: only another run, alone, can save the job."""
+    if len(call.jobs) == 1 or verdict.kind not in ("failed", "buried"):
+        return verdict
+    # A last attempt shares a call only if the policy has changed since the call was formed.
+    if retries is None or retries.policy is None or retries.is_last(job.failures, job._losses):
+        return None
+    if verdict.kind == "buried":
+        if not retries.is_limited:
+            return None
+        verdict = Verdict("failed", 0.0, verdict.error)
+    wait = call.waits.get(job.failures, _NEVER) if verdict.delay is None else verdict.delay
+    # The margin covers the jitter, the release and the next hand-out.
+    return None if job._expires_at < time.monotonic() + 2 * wait + 1 else verdict
 
 
 @dataclass
@@ -62,6 +86,8 @@ class _Receiver:
         self.engine.cancel(key, lease_continues)
 
     def tell(self, event: Event) -> None:
+        if event.kind == "connected" and self.lane.policy.retries is None:
+            self.lane.refresh_policy()  # Its warnings should not wait for the first job.
         self.engine.tell(event)
 
     def fail(self, error: HoldfastError) -> None:
@@ -80,7 +106,9 @@ class ListEngine(Engine):
         )
         for queue, rules in self._handlers.collected.items():
             runs = Runs(client._calls, self._changed, lambda _: None, self._after_question)
-            lane = self._lanes[queue] = _Lane(Collector(rules, runs), self._add_settler(client))
+            settler = self._add_settler(client)
+            policy = PolicyWatch(queue, settler.policies, self._warnings, self._go_on)
+            lane = self._lanes[queue] = _Lane(Collector(rules, runs), settler, policy)
             feeds.append(feed(_Receiver(self, lane), self._subscription([queue])))
         if others := [queue for queue in self._handlers.queues if queue not in self._lanes]:
             feeds.append(feed(self, self._subscription(others)))
@@ -120,6 +148,7 @@ class ListEngine(Engine):
     def collect(self, lane: _Lane, jobs: list[Any]) -> None:
         for message in jobs:
             job = from_message(message, self._codec, self._report_progress)
+            job._losses = message.losses
             if message.HasField("expire_time"):
                 ttl_left = from_proto(message.expire_time) - granted_at(message)
                 job._expires_at = time.monotonic() + ttl_left
@@ -128,7 +157,7 @@ class ListEngine(Engine):
                 if self._is_late() or lane.collector.runs.add(job, message) == "return":
                     self._settle(job, RETURNED)
                 else:
-                    lane.collector.add(job, alone=bool(message.failures or message.losses))
+                    lane.collector.add(job)
         self._go_on()
 
     def _next(self) -> Job | None:
@@ -143,6 +172,9 @@ class ListEngine(Engine):
 
     def _next_call(self, lane: _Lane) -> JobList | None:
         collector = lane.collector
+        if collector.is_empty or not lane.refresh_policy():
+            return None
+        collector.follow(lane.policy.retries)
         wait_less = max(collector.rules.max_wait - _HURRIED_S, 0) if self._hurries else 0
         call = collector.next_call(wait_less)
         if call is None and collector.due < lane.wakes_at:
@@ -219,7 +251,11 @@ class ListEngine(Engine):
             return
 
         def ask() -> None:
-            call.first_wait = self._settler.policies.first_wait(call.queue)
+            policy = self._lanes[call.queue].policy
+            policy.read(_REREAD_S)
+            if (retries := policy.retries) is not None:  # It may call the program's backoff.
+                mortal = {job.failures for job in call.jobs if job._expires_at < _NEVER}
+                call.waits = {failures: retries.wait(failures) for failures in mortal}
             then()
 
         try:
@@ -232,13 +268,18 @@ class ListEngine(Engine):
             super()._settle(job, verdict)
             return
         job._ended = True
-        collector = self._lanes[job.queue].collector
-        overtaking, again = collector.end(job).union(job.left_out()), []
-        is_fatal = job.may_end_a_job(verdict)
+        lane = self._lanes[job.queue]
+        collector = lane.collector
+        overtaking, again = collector.end(job, verdict).union(job.left_out()), []
         for one in filter(self._leases.holds, job.jobs):
             own = RETURNED if one in overtaking else self._own_verdict(one, job, verdict)
-            if own is not None or not is_fatal or len(job.jobs) == 1:
-                collector.parked[one] = own or verdict
+            if own is not None:
+                collector.parked[one] = own
+            elif (share := _share_of(one, job, verdict, lane.policy.retries)) is not None:
+                collector.parked[one] = share
+                one._was_logged = job._was_logged and len(job.jobs) == 1
+                if share.kind != verdict.kind:
+                    collector.suspect(one)
             elif self._is_late() or one._cancel_requested or self._leases.was_overdue(one):
                 collector.parked[one] = RETURNED
             elif self._leases.replace(fresh := one._again()):
@@ -246,7 +287,7 @@ class ListEngine(Engine):
                 again.append(fresh)
         collector.run_alone(again)
         self._send(collector.unpark())
-        if again and (error := verdict.error) is not None:
+        if again and not job._was_logged and (error := verdict.error) is not None:
             # The program's log handlers must not run under the lock.
             self._leases.call_later(0, lambda: log_failure(job, error, with_stack=True))
 

@@ -84,6 +84,7 @@ class Loop:
     ) -> None:
         def ended(task: asyncio.Task[Any]) -> None:
             del self._tasks[task]
+            handle.has_ended, handle.task = True, None  # The task's traceback leads to the handle.
             if self._closing:
                 self._close()
             on_result(*outcome_of(task))
@@ -122,11 +123,13 @@ class Task:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self.task: asyncio.Task[Any] | None = None
+        self.has_ended = False
         self.blocked = False
 
     @property
     def done(self) -> bool:
-        return self.task is not None and self.task.done()
+        task = self.task
+        return self.has_ended if task is None else task.done()
 
     def cancel(self) -> None:
         """Thread-safe."""
@@ -154,7 +157,11 @@ def outcome_of(task: asyncio.Task[Any]) -> tuple[Any, BaseException | None]:
     """The result and the error of a task of start_task that has ended."""
     if task.cancelled():
         return None, asyncio.CancelledError()
-    return task.result() if task.exception() is None else (None, task.exception())
+    try:  # Unlike exception(), this makes the task drop its copy of the traceback.
+        outcome: tuple[Any, BaseException | None] = task.result()
+    except BaseException as error:
+        return None, error
+    return outcome
 
 
 async def outlast(futures: Collection[asyncio.Future[Any]], on_cancel: Callable[[], Any]) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from types import TracebackType
 
+from ._child_limits import ChildLimits
 from ._errors import HoldfastError
 from ._events import Listener
 from ._outcomes import Backoff
@@ -25,6 +26,7 @@ class Options:
     on_event: Listener | None
     name: str
     processes: bool
+    child_limits: ChildLimits = field(default_factory=ChildLimits)
     grace: float = 30.0  # between job.cancelled and the moment at which a handler is abandoned
     stop_grace: float = 3.0  # the same at the end of close()
 

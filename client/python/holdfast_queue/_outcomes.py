@@ -13,12 +13,12 @@ After a cancellation, only these outcomes count: a plain return is never a succe
 from __future__ import annotations
 
 import logging
-import random
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Callable
 
 from ._durations import Duration, describe, seconds
+from ._forks import jitter
 from ._limits import DELAY_MAX_S, HOLD_MAX_S
 
 log = logging.getLogger("holdfast_queue")
@@ -142,7 +142,7 @@ def _is_group(error: BaseException) -> bool:
     return any(kind.__name__ == "BaseExceptionGroup" for kind in type(error).__mro__)
 
 
-def _tree(error: BaseException) -> list[Any]:
+def tree(error: BaseException) -> list[Any]:
     """The error, and all groups and exceptions inside it."""
     found: dict[int, Any] = {}
     stack: list[Any] = [error]
@@ -156,12 +156,12 @@ def _tree(error: BaseException) -> list[Any]:
 
 def leaves(error: BaseException) -> list[BaseException]:
     """The exceptions inside nested exception groups, or else the error itself."""
-    return [one for one in _tree(error) if not _is_group(one)]
+    return [one for one in tree(error) if not _is_group(one)]
 
 
 def _is_from_task_group(error: BaseException) -> bool:
     """The groups of asyncio, anyio and trio differ from others only in their messages."""
-    messages = (one.message for one in _tree(error) if _is_group(one))
+    messages = (one.message for one in tree(error) if _is_group(one))
     return any("TaskGroup" in message or "nursery" in message for message in messages)
 
 
@@ -236,7 +236,7 @@ class Backoff:
                 log.exception("the backoff function failed, so the default backoff applies")
                 first = 2.0
         wait = min(self.longest, first * 2.0 ** min(failures - 1, 60))
-        return float(wait * random.uniform(1 - spread, 1 + spread))
+        return float(wait * jitter.uniform(1 - spread, 1 + spread))
 
 
 def verdict_of(error: BaseException | None, stopping: bool) -> Verdict:

@@ -3,16 +3,48 @@
 from __future__ import annotations
 
 import time
-from typing import Any
+from dataclasses import dataclass
 
 from ._calls import Calls
-from ._durations import from_proto
+from ._durations import seconds
 from ._errors import HoldfastError
 from ._outcomes import Backoff
 from ._protocol import messages
+from ._retry_policy import RetryPolicy, policy_from_proto
 from ._warnings import Warnings
 
 _POLICY_S = 60.0  # for how long a queue's policy is kept in mind
+_BACKOFF_MAX_S = 86400.0  # of a policy that sets none
+
+
+@dataclass(frozen=True)
+class Retries:
+    """What happens to the failed jobs of one queue.
+
+    policy: the server's, or None if the token may not read it. own: the worker's, if that applies.
+    """
+
+    policy: RetryPolicy | None
+    own: Backoff | None
+
+    @property
+    def is_limited(self) -> bool:
+        return any(one is not None and one.max_attempts for one in (self.policy, self.own))
+
+    def is_last(self, failures: int, losses: int) -> bool:
+        """Whether a job with this past is known to end at its next failure."""
+        if self.policy is not None and 0 < self.policy.max_attempts <= failures + losses + 1:
+            return True
+        return self.own is not None and 0 < self.own.max_attempts <= failures + 1
+
+    def wait(self, failures: int) -> float:
+        """Seconds from the next failure of a job with so many to its retry, without jitter."""
+        if self.own is not None:
+            return self.own.delay(failures + 1, 0)
+        if self.policy is None:
+            return 0.0
+        first, longest = seconds(self.policy.backoff_min), seconds(self.policy.backoff_max)
+        return min(first * self.policy.multiplier ** min(failures, 100), longest or _BACKOFF_MAX_S)
 
 
 class Policies:
@@ -29,27 +61,35 @@ class Policies:
 
     def decide(self, queue: str) -> bool:
         known = self._known.get(queue)
-        now = time.monotonic()
-        if known is not None and known[0] > now:
+        if known is not None and known[0] > time.monotonic():
             return known[1]
         try:
-            answer = self._calls.call("GetQueue", messages.GetQueueRequest(name=queue), 5.0)
-            policy = answer.retry_policy  # all zeros without one: retried at once, without end
-            waits = from_proto(policy.backoff_min) or from_proto(policy.backoff_max)
-            is_own = not answer.retry_policy_is_default
-            found = bool(policy.max_attempts or waits) and (is_own or self._gives_way)
+            return self.read(queue, 5.0).own is None
+        except HoldfastError:
+            # An outage says nothing about the policy. Our limit is checked at the next hand-out.
+            return known is None or known[1]
+
+    def read(self, queue: str, timeout: float) -> Retries:
+        """Always asks the server. Raises a HoldfastError, except for a missing permission."""
+        timeout = self._calls.patience(timeout)
+        try:
+            answer = self._calls.call("GetQueue", messages.GetQueueRequest(name=queue), timeout)
+        except HoldfastError as error:
+            if error.reason != "NOT_PERMITTED":
+                raise
+            # A token without `inspect` cannot see the policy. Our defaults must not override it.
+            policy, found = None, self._gives_way
+        else:
+            policy = policy_from_proto(answer.retry_policy)  # all zeros without one
+            is_set = bool(policy.max_attempts or policy.backoff_min or policy.backoff_max)
+            found = is_set and (not answer.retry_policy_is_default or self._gives_way)
             self._has_dead_letters[queue] = bool(answer.dead_letter_queue)
             if found:
                 self._warn_if_ignored(queue, policy)
-        except HoldfastError as error:
-            if error.reason != "NOT_PERMITTED":
-                return False  # Our delay does no harm: a policy's max_attempts still counts.
-            # A token without `inspect` cannot see the policy. Our defaults must not override it.
-            found = self._gives_way
-        self._known[queue] = (now + _POLICY_S, found)
-        return found
+        self._known[queue] = (time.monotonic() + _POLICY_S, found)
+        return Retries(policy, None if found else self._backoff)
 
-    def _warn_if_ignored(self, queue: str, policy: Any) -> None:
+    def _warn_if_ignored(self, queue: str, policy: RetryPolicy) -> None:
         if self._warnings is None:
             return
         if (attempts := self._backoff.chosen_attempts) not in (0, policy.max_attempts):
@@ -64,19 +104,3 @@ class Policies:
         if self._warnings is not None and self._has_dead_letters.get(queue):
             detail = detail or f"The worker has max_attempts={self._backoff.max_attempts}."
             self._warnings.warn("worker_skips_dead_letters", queue, detail)
-
-    def first_wait(self, queue: str) -> float | None:
-        """Seconds from a job's first failure to its retry. None: that failure may be its last.
-
-        Always asks, because a change counts.
-        """
-        if self._backoff.max_attempts == 1:
-            return None
-        try:
-            answer = self._calls.call("GetQueue", messages.GetQueueRequest(name=queue), 2.0)
-        except HoldfastError:
-            return None
-        policy = answer.retry_policy
-        if policy.max_attempts == 1:
-            return None
-        return from_proto(policy.backoff_min) if self.decide(queue) else self._backoff.delay(1, 0)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import functools
 import logging
 import os
 import pickle
@@ -14,7 +13,8 @@ import time
 from multiprocessing.connection import Connection, Pipe, wait
 from typing import Any, Callable, Literal
 
-from ._children import CANCEL, Described, Nursery, fork, serve_jobs
+from ._child_limits import ChildLimits
+from ._children import CANCEL, NEW_CHILD, WAS_SIGNALLED, Child, Described, Nursery, fork
 from ._codecs import Codec
 from ._failures import attach_report
 from ._grpc_use import grpc_stopped, restart_grpc
@@ -110,8 +110,11 @@ class _Child:
                 return "ready"
         return "ended" if ready else "hangs"
 
-    def run(self, job: Job) -> BaseException | None:
-        """Returns what the handler raised. Kills a handler that ignores job.cancelled."""
+    def run(self, job: Job, notice_stop: Callable[[], bool]) -> BaseException | None:
+        """Returns what the handler raised. Kills a handler that ignores job.cancelled.
+
+        notice_stop: stops the job if every process has been signalled, and returns whether it did.
+        """
         kill_at, jobs = None, jobs_of(job)
         uncancelled, check_at = set(range(len(jobs))), time.monotonic() + _CANCEL_CHECK_S
         with contextlib.suppress(EOFError, OSError):
@@ -121,8 +124,12 @@ class _Child:
                 if self._jobs in ready:
                     kind, *parts = self._jobs.recv()
                     if kind == "end":
-                        return _apply(jobs, *parts)
-                    self._take_note(kind, jobs[parts[0]], *parts[1:])
+                        self._retire_if(parts[0])
+                        return _apply(jobs, *parts[1:])
+                    if kind == "exposed":
+                        self._jobs.send((notice_stop(),))
+                    else:
+                        self._take_note(kind, jobs[parts[0]], *parts[1:])
                 elif ready:
                     break
                 if time.monotonic() >= check_at:
@@ -136,7 +143,13 @@ class _Child:
                 elif kill_at is not None and time.monotonic() >= kill_at:
                     self.kill()
                     return ProcessEnded("the handler was cancelled, did not stop, and was killed")
+        notice_stop()
         return ProcessEnded(_describe_exit(self.kill()))
+
+    def _retire_if(self, why: str) -> None:
+        if why:
+            log.info("the worker replaces a child process, because %s", why)
+            self.kill()
 
     def _take_note(self, kind: str, job: Job, *parts: Any) -> None:
         if kind == "log":
@@ -170,23 +183,30 @@ class _Child:
 class Processes:
     """Has the methods of a Runner. Thread-safe. Reuses children, and creates them on demand."""
 
-    def __init__(self, handlers: Handlers, codec: Codec, warnings: Warnings) -> None:
+    def __init__(
+        self, handlers: Handlers, codec: Codec, warnings: Warnings, limits: ChildLimits
+    ) -> None:
         """Forks, so call it before the worker's threads start."""
         check_connections(warnings)
         self._warnings = warnings
-        self._serve = functools.partial(
-            serve_jobs, handlers=handlers, codec=codec, warnings=warnings
-        )
+        self._serve = lambda descriptor: Child(descriptor, handlers, codec, warnings).serve(limits)
         self._lock = threading.Lock()
         self._threads = Threads()
         self._idle: list[_Child] = []
         self._busy: dict[Job, _Child] = {}
         self._start_nursery()
 
-    def start(self, job: Job, on_end: OnEnd, on_ready: Callable[[], None]) -> None:
-        """on_ready: called when the job has a child. Forks take turns, so that can take seconds."""
+    def start(
+        self, job: Job, on_end: OnEnd, *, on_ready: Callable[[], None], on_stop: Callable[[], None]
+    ) -> None:
+        """on_ready: called when the job has a child. Forks take turns, so that can take seconds.
+
+        on_stop: called if a signal to every process may have cut the handler's work short.
+        """
         try:
-            self._threads.start(lambda: self._run(job, on_ready), lambda error: on_end(job, error))
+            self._threads.start(
+                lambda: self._run(job, on_ready, on_stop), lambda error: on_end(job, error)
+            )
         except RuntimeError as error:  # The system has no thread left.
             on_end(job, error)
 
@@ -207,14 +227,36 @@ class Processes:
                 self._idle.pop().kill()
             self._end_nursery()
 
-    def _run(self, job: Job, on_ready: Callable[[], None]) -> None:
+    def _run(self, job: Job, on_ready: Callable[[], None], on_stop: Callable[[], None]) -> None:
+        def notice_stop() -> bool:
+            is_stopped = self._was_signalled_since(begin)
+            if is_stopped and not job.cancelled.is_set():
+                log.warning(
+                    "%r is cancelled: a signal to every process may have cut its work short. "
+                    "Signal only the worker, as KillMode=mixed does in systemd",
+                    job,
+                )
+                on_stop()
+            return is_stopped
+
         child = self._busy[job] = self._take()
         on_ready()
-        error = child.run(job)
+        begin = time.monotonic()
+        error = child.run(job, notice_stop)
         with self._lock:
             self._idle.append(self._busy.pop(job))
         if error is not None:
             raise error
+
+    def _was_signalled_since(self, moment: float) -> bool:
+        with contextlib.suppress(EOFError, OSError):
+            ours, theirs = Pipe()
+            with ours:
+                with theirs:
+                    ours.send(moment)
+                    socket.send_fds(self._requests, [WAS_SIGNALLED], [theirs.fileno()])
+                return ours.poll(_EXIT_S) and bool(ours.recv())
+        return False
 
     def _take(self) -> _Child:
         with self._lock:
@@ -245,7 +287,7 @@ class Processes:
         (jobs, its_jobs), (life, its_life) = Pipe(), Pipe()
         # If the nursery has just crashed, the child looks like one that ended at its start.
         with its_jobs, its_life, contextlib.suppress(ConnectionError):
-            socket.send_fds(self._requests, [b"+"], [its_jobs.fileno(), its_life.fileno()])
+            socket.send_fds(self._requests, [NEW_CHILD], [its_jobs.fileno(), its_life.fileno()])
         return _Child(jobs, life, self._warnings)
 
     def _start_nursery(self) -> None:

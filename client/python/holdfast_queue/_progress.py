@@ -75,7 +75,7 @@ def touch_with_progress(calls: Calls, job: Job, progress: Reported) -> bool:
             progress=progress._asdict(),
         )
         try:
-            (result,) = calls.call("Touch", request, _CALL_S).results
+            (result,) = calls.call("Touch", request, calls.patience(_CALL_S)).results
         except HoldfastError as error:
             return not error.retryable
     return not (result.HasField("error") and from_status(result.error).retryable)

@@ -141,7 +141,7 @@ class Runs:
         has_runs, known_s = True, _KNOWN_S
         try:
             request = messages.GetQueueRequest(name=queue)
-            has_runs = self._calls.call("GetQueue", request, 5.0).group_runs
+            has_runs = self._calls.call("GetQueue", request, self._calls.patience(5.0)).group_runs
         except HoldfastError as error:
             if error.reason != "NOT_PERMITTED":
                 timer = threading.Timer(_RETRY_S, self._ask_again, (queue,))

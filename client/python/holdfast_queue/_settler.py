@@ -21,7 +21,7 @@ from ._job import Job
 from ._leases import Leases
 from ._limits import ITEMS_MAX
 from ._options import Options
-from ._outcomes import Bury, JobTimeout, Retry, Verdict, apply_backoff
+from ._outcomes import Bury, Verdict, apply_backoff
 from ._policies import Policies
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
 
@@ -118,20 +118,25 @@ class Settler:
                 if len(batch) > ITEMS_MAX:
                     self._waiting[key] = batch[ITEMS_MAX:]
                     del batch[ITEMS_MAX:]
-            if key[0] == "failed":
-                batch = list(map(self._after_failure, batch, [None, *batch]))
-            for alike in _by_request(batch):
-                self._send(alike)
-            if key[0] == "buried":
-                self._after_burials(batch)
+            self._send_all(batch)
             with self._changed:
                 self._sending.discard(key)
                 self._open -= len(batch)
+                batch.clear()  # An idle thread must not keep the jobs.
                 self._changed.notify_all()
             self._on_progress()
 
+    def _send_all(self, batch: list[_Finished]) -> None:
+        kind = batch[0].verdict.kind
+        if kind == "failed":
+            batch = list(map(self._after_failure, batch))
+        for alike in _by_request(batch):
+            self._send(alike)
+        if kind == "buried":
+            self._after_burials(batch)
+
     def _complete(self, job: Job, verdict: Verdict) -> HoldfastError | None:
-        (error,), unsure = self.call("Complete", complete_request(job, self._name, verdict), 1)
+        (error,), unsure = self.call("Complete", complete_request(job, self._name, verdict), [job])
         return None if unsure and error and error.reason == "JOB_NOT_FOUND" else error
 
     def _completed(
@@ -150,12 +155,10 @@ class Settler:
     def _next_key(self) -> tuple[str, float | None] | None:
         return next((key for key in self._waiting if key not in self._sending), None)
 
-    def _after_failure(self, one: _Finished, previous: _Finished | None) -> _Finished:
+    def _after_failure(self, one: _Finished) -> _Finished:
         verdict = one.verdict
-        if verdict.error is not None:
-            is_shared = previous is not None and previous.verdict is verdict  # by one call's jobs
-            is_plain = isinstance(verdict.error, (Retry, JobTimeout))
-            log_failure(one.job, verdict.error, with_stack=not (is_shared or is_plain))
+        if verdict.error is not None and not one.job._was_logged:
+            log_failure(one.job, verdict.error, with_stack=False)
         if not self.policies.decide(one.job.queue):
             verdict = apply_backoff(verdict, one.job.failures, self._backoff)
             if verdict.kind == "buried":
@@ -175,32 +178,36 @@ class Settler:
 
     def _send(self, batch: list[_Finished]) -> None:
         kind = batch[0].verdict.kind
-        method, request = settlement(batch[0].verdict, [one.job for one in batch], self._name)
-        errors, unsure = self.call(method, request, len(batch))
+        jobs = [one.job for one in batch]
+        method, request = settlement(batch[0].verdict, jobs, self._name)
+        errors, unsure = self.call(method, request, jobs)
         for one, error in zip(batch, errors):
             # A delete whose first answer was lost for long finds nothing to delete.
             done_before = unsure and kind == "done" and error and error.reason == "JOB_NOT_FOUND"
             self._on_settled(one.job, one.verdict, None if done_before else error)
 
-    def call(self, method: str, request: Any, jobs: int) -> tuple[list[HoldfastError | None], bool]:
+    def call(
+        self, method: str, request: Any, jobs: list[Job]
+    ) -> tuple[list[HoldfastError | None], bool]:
         """Returns an error or None for each lease, and whether an attempt's answer was lost."""
         slot = identify(method, request, _CALL_S)
-        outcome = self._repeat(method, request, jobs)
+        give_up = time.monotonic() + max(_PATIENCE_S, *(job._lease for job in jobs))
+        outcome = self._repeat(method, request, len(jobs), give_up)
         if slot:
             slot.free()
         return outcome
 
     def _repeat(
-        self, method: str, request: Any, jobs: int
+        self, method: str, request: Any, jobs: int, give_up: float
     ) -> tuple[list[HoldfastError | None], bool]:
-        give_up = time.monotonic() + _PATIENCE_S
         unsure = False
         waits = method not in ("Complete", "AddSteps")  # Their callers wait without a time limit.
         while True:
             errors: list[HoldfastError | None]
+            timeout = self._calls.patience(_CALL_S)
             try:
                 results = self._calls.call(
-                    method, request, _CALL_S, self._attempt_timeout(), wait_for_room=waits
+                    method, request, timeout, self._attempt_timeout(), wait_for_room=waits
                 ).results
                 errors = [
                     from_status(result.error) if result.HasField("error") else None

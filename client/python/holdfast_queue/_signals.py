@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import threading
+import time
 from collections.abc import Iterable
 from types import FrameType
 from typing import Any
@@ -12,6 +13,7 @@ from typing import Any
 _before: dict[int, Any] = {}  # for each signal that is caught, the handler that it had
 _watches: list[Watch] = []
 _masks: dict[int, Any] = {}  # of the threads that are forking
+_ignored_at: dict[int, float] = {}
 
 
 class Watch:
@@ -53,7 +55,17 @@ def ignore(numbers: Iterable[int]) -> None:
     """Unlike SIG_IGN, this is not inherited by the programs that this process starts."""
     for number in numbers:
         signal.signal(number, signal.SIG_DFL)
-        _catch(number, _do_nothing)
+        _catch(number, _only_note)
+
+
+def is_ignored(number: int) -> bool:
+    """Whether ignore() is still in force."""
+    return signal.getsignal(number) is _only_note
+
+
+def has_ignored_since(moment: float) -> bool:
+    """Whether an ignored signal has arrived since this time of time.monotonic."""
+    return any(arrival >= moment for arrival in list(_ignored_at.values()))
 
 
 def _catch(number: int, handler: Any) -> None:
@@ -63,8 +75,8 @@ def _catch(number: int, handler: Any) -> None:
         signal.signal(number, handler)
 
 
-def _do_nothing(number: int, frame: FrameType | None) -> None:
-    pass
+def _only_note(number: int, frame: FrameType | None) -> None:
+    _ignored_at[number] = time.monotonic()
 
 
 def _on_signal(number: int, frame: FrameType | None) -> None:
@@ -76,7 +88,7 @@ def _on_signal(number: int, frame: FrameType | None) -> None:
 def _restore() -> None:
     while _before:
         number, handler = _before.popitem()
-        if signal.getsignal(number) in (_on_signal, _do_nothing):
+        if signal.getsignal(number) in (_on_signal, _only_note):
             signal.signal(number, handler)
 
 

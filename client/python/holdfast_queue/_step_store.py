@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import random
 import threading
 from typing import Any
 
@@ -10,6 +9,7 @@ from ._blocked import Blocked
 from ._calls import Calls
 from ._completer import BURIED_BY_SERVER, LEASE_ENDED, PAUSE_MAX_S, PAUSE_MIN_S
 from ._errors import HoldfastError, LeaseLost, lacks_room, too_old
+from ._forks import jitter
 from ._job import Job
 from ._leases import Leases
 from ._protocol import messages
@@ -63,11 +63,11 @@ class StepStore:
         while True:
             # The cluster may remember a rejection, so each round needs a new request id.
             request = messages.AddStepsRequest(lease=lease, steps=[row])
-            (error,), _ = self._settler.call("AddSteps", request, 1)
+            (error,), _ = self._settler.call("AddSteps", request, [job])
             if error is None or not lacks_room(error):
                 break
             self._blocked.note(job, error, "steps")
-            if job.cancelled.wait(max(pause, error.retry_after) * random.uniform(1, 1.25)):
+            if job.cancelled.wait(max(pause, error.retry_after) * jitter.uniform(1, 1.25)):
                 break
             pause = min(2 * pause, PAUSE_MAX_S)
         self._blocked.forget(job)

@@ -13,6 +13,7 @@ from typing import Any, Callable, Literal, TypeVar
 
 from . import _checks, _green, _signals
 from ._aio import AsyncClient
+from ._child_limits import child_limits
 from ._client import Client
 from ._durations import Duration, seconds, span
 from ._engines import Engines
@@ -92,6 +93,8 @@ class Worker:
     - `timeout`: how long a handler may take; 0: no limit. Then job.cancelled is set. The job fails
       when the handler ends, or after 30 s.
     - `processes`: runs handlers in child processes, one job at a time in each. See below.
+    - `max_jobs_per_child`, `max_memory_per_child`: with `processes`, replace a child once it has
+      run so many jobs, or if more than so many bytes are resident after a job. No job fails for it.
     - `max_attempts`, `backoff`: for queues without a retry policy. backoff is the wait after the
       first failure, which doubles up to a day, 25 % more or less. It can also be a function of the
       number of failures. With neither, the cluster's default policy applies; if it has none, they
@@ -146,6 +149,8 @@ class Worker:
       fails only its job, and the failure record has the signal or the exit code.
     - A new child that is not ready within 10 s is replaced. Its start does not count toward the
       job's timeout.
+    - Children ignore SIGTERM, but the programs that they start do not. If the signal goes to every
+      process, a job whose handler has run a program or handles SIGTERM goes back without a failure.
     - Middleware runs in the child, and on_event in the worker. Handlers can use the client.
     - Children that a handler forks do not inherit the worker's signal handlers.
     - A fork is safe only while gRPC is stopped, so the worker first disconnects all idle clients,
@@ -170,6 +175,8 @@ class Worker:
         name: str = "",
         processes: bool = False,
         queue_concurrency: Mapping[str, int] | None = None,
+        max_jobs_per_child: int | None = None,
+        max_memory_per_child: int | None = None,
     ) -> None:
         if isinstance(client, (str, list)):
             raise _checks.wrong_type("client", client, "a Client or an AsyncClient")
@@ -187,6 +194,9 @@ class Worker:
             on_event=on_event,
             name=_checks.optional_text(name, "name"),
             processes=_checks.flag(processes, "processes"),
+            child_limits=child_limits(
+                max_jobs_per_child, max_memory_per_child, processes=processes
+            ),
         )
         self.handlers = Handlers(seconds(timeout, "timeout"), middleware, queue_concurrency)
         self._client = client.sync if isinstance(client, AsyncClient) else client
@@ -281,11 +291,15 @@ class Worker:
         in the order of `jobs`, or a dict by job or by id. With any other value, the jobs are done,
         and their records say that the result is lost. Progress, follow-ups and logs are per job.
 
-        **Raising** applies to all jobs, and job.fail(error) to one. A job that has failed before,
-        or was lost with its worker, runs alone in a list of one. If a call with several jobs raises
-        Bury or Skip, or fails on their last attempt, each job runs again alone at once, in the same
-        attempt. That also follows a failure if a ttl may end before the retry, or if the token
-        lacks the permission inspect.
+        **Raising** applies to all jobs, and job.fail(error) to one. A job runs alone, in a list of
+        one, on its last attempt or after it was lost with its worker. Other jobs that have failed
+        share calls with each other. These calls start with one job, and double while they succeed.
+        If a call with several jobs raises Bury or Skip, each job fails, and is retried alone at
+        once.
+
+        After a failed call, a job runs again alone in the same attempt if its ttl may end before
+        the retry, if the policy has just become stricter, or if the token lacks the permission
+        inspect. With unlimited attempts, that also follows Bury and Skip.
 
         **A cancelled job** has job.cancelled set, and the call goes on. The call is cancelled with
         its last job. close() gives back the jobs that are only collected.
@@ -316,7 +330,10 @@ class Worker:
             raise RuntimeError("add handlers before the worker starts")
 
     def start(self) -> None:
-        """Starts working on background threads, until close(). Call that on SIGTERM."""
+        """Starts working on background threads, until close(). Call that on SIGTERM.
+
+        If the server rejects the worker, it stops and logs an error, and its status is "failed".
+        """
         self._start(None).check_sigterm_after(self._sigterm_s)
 
     def _start(self, loop: Any) -> Engines:

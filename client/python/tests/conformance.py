@@ -16,13 +16,13 @@ from collections.abc import Iterable
 from typing import Any
 
 from conformance_endings import act_out
-from conformance_features import drive, pair, plain, say, serve
+from conformance_features import drive, hoard, pair, plain, say, serve
 from conformance_warnings import warn
 
 from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Skip, Unavailable, Worker
 
 TWO_ERRORS = [OSError("first"), OSError("second")]
-WORKERS = {"serve": serve, "plain": plain, "pair": pair, "endings": act_out}
+WORKERS = {"serve": serve, "plain": plain, "pair": pair, "endings": act_out, "hoard": hoard}
 SLOW_S = 3.0  # longer than the suite's lease
 
 

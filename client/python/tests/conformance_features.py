@@ -1,4 +1,4 @@
-"""The roles `serve`, `plain`, `pair` and `drive` of tests/clients/CONTRACT.md."""
+"""The roles `serve`, `plain`, `pair`, `hoard` and `drive` of tests/clients/CONTRACT.md."""
 
 from __future__ import annotations
 
@@ -78,6 +78,23 @@ def pair(client: Client, queue: str) -> None:
     worker.job(queue)(handle)
     worker.job(f"{queue}.one")(handle)
     worker.job(f"{queue}.three", concurrency=3)(handle)
+    worker.run()
+
+
+def hoard(client: Client, queue: str) -> None:
+    worker = Worker(client, concurrency=1)
+
+    @worker.job(queue)
+    def hold(job: Job) -> None:
+        held = b"h" * (20 << 20)
+        say("held", n=job.data["n"])
+        if job.data["kind"] == "fail":
+            raise RuntimeError(f"failed with {len(held)} bytes")
+        if job.data["kind"] == "snooze":
+            raise Snooze("1h")
+        if job.data["kind"] == "suspend":
+            job.call(f"{queue}.children", job.data).result()
+
     worker.run()
 
 

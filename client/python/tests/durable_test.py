@@ -464,6 +464,13 @@ class WorkerTest(NodeTest):
         patch.start()
         self.addCleanup(patch.stop)
 
+    def test_a_step_outlasts_an_outage_while_its_lease_may_hold(self) -> None:
+        outage = HoldfastError("no node responds", reason="UNAVAILABLE", retryable=True)
+        self.intercept("AddSteps", [outage, outage])
+        with mock.patch("holdfast_queue._settler._PATIENCE_S", 0):
+            self.work(lambda job: job.step("s", lambda: job.attempt))
+            self.assertEqual(self.hf.enqueue_and_wait(self.queue, 0, timeout=PATIENCE_S), 1)
+
     def test_steps_and_suspensions_wait_at_a_limit(self) -> None:
         facts: dict[str, Any] = {"code": "RESOURCE_EXHAUSTED", "retryable": True}
         full = HoldfastError("full", reason="DISK_FULL", outcome_known=True, **facts)

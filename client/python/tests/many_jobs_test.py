@@ -8,16 +8,20 @@ import threading
 import warnings
 from collections import Counter, UserList
 from typing import Any
+from unittest import mock
 
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 from opentelemetry import trace
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
+from tests.clients.cluster import Cluster
 
 from holdfast_queue import (
     Bury,
+    Client,
     FakeHoldfast,
+    HoldfastError,
     Item,
     Job,
     ResultLost,
@@ -29,10 +33,13 @@ from holdfast_queue import (
     Worker,
     trace_jobs,
 )
+from holdfast_queue._policies import Policies
 
 EXAMPLE = pathlib.Path(__file__).parent.parent / "examples" / "many_jobs.py"
 SLOW = RetryPolicy(max_attempts=5, backoff_min="1h", backoff_max="1h")
 ONCE = RetryPolicy(max_attempts=1)
+TWICE = RetryPolicy(max_attempts=2, backoff_min=0.01)
+ENDLESS = RetryPolicy(max_attempts="unlimited", backoff_min="1h")
 
 
 class ListTest(NodeTest):
@@ -165,7 +172,6 @@ class CollectingTest(ListTest):
     def test_a_stop_costs_the_jobs_of_a_call_nothing(self) -> None:
         for processes in (False, True):
             self.next_queue()
-            self.hf.update_queue(self.queue, retry_policy=ONCE)
             ids = self.add(range(3))
             handler = lambda jobs: jobs[2].cancelled.wait()  # noqa: E731
             worker = self.serve(handler, stop_timeout=0, processes=processes)
@@ -239,13 +245,13 @@ class VerdictTest(ListTest):
         self.serve(Table)
         self.assertRaisesRegex(ResultLost, "one result for each", self.hf.wait_for_job, ids[0])
 
-    def test_an_error_fails_all_and_then_each_runs_alone(self) -> None:
-        self.hf.update_queue(self.queue, retry_policy=SLOW)
+    def test_an_error_fails_all_and_each_last_attempt_runs_alone(self) -> None:
+        self.hf.update_queue(self.queue, retry_policy=RetryPolicy(2, "1h", "1h"))
         ids = self.add([1, 0, 2])
         self.serve(lambda jobs: [1 / job.data for job in jobs])
         self.expect_states(ids, *["delayed 1"] * 3)
         self.hf.kick_jobs(ids)
-        self.expect_states(ids, "done 1", "delayed 2", "done 1")
+        self.expect_states(ids, "done 1", "buried 2", "done 1")
         self.assertEqual(sorted(self.calls), [[0], [1], [1, 0, 2], [2]])
 
     def test_a_job_that_was_lost_with_its_worker_runs_alone(self) -> None:
@@ -264,14 +270,19 @@ class VerdictTest(ListTest):
         def throw(error: Exception) -> None:
             raise error
 
+        def crash(job: Job) -> None:
+            os.kill(os.getpid(), signal.SIGKILL)
+
         cases = [
-            (ONCE, {}, lambda job: 1 / 0, "buried 1"),
-            (None, {"max_attempts": 1}, lambda job: throw(Retry()), "buried"),
-            (SLOW, {}, lambda job: throw(Bury()), "buried"),
-            (SLOW, {}, lambda job: throw(Skip()), "done"),
-            (ONCE, {"timeout": 1}, lambda job: job.cancelled.wait(), "buried 1"),
-            (ONCE, {"processes": True}, lambda _: os.kill(os.getpid(), signal.SIGKILL), "buried 1"),
-            (ONCE, {"timeout": 1, "grace": 0.1}, lambda job: self.gate.wait(), "buried 1"),
+            (TWICE, {}, lambda job: 1 / 0, "buried 2"),
+            (None, {"max_attempts": 2, "backoff": 0}, lambda job: throw(Retry()), "buried 1"),
+            (SLOW, {}, lambda job: throw(Bury()), "buried 1"),
+            (SLOW, {}, lambda job: throw(Skip()), "done 1"),
+            (ENDLESS, {}, lambda job: throw(Bury()), "buried"),
+            (ENDLESS, {}, lambda job: throw(Skip()), "done"),
+            (TWICE, {"timeout": 1}, lambda job: job.cancelled.wait(), "buried 2"),
+            (TWICE, {"processes": True}, crash, "buried 2"),
+            (TWICE, {"timeout": 1, "grace": 0.1}, lambda job: self.gate.wait(), "buried 2"),
         ]
         for policy, options, poison, state in cases:
 
@@ -287,11 +298,12 @@ class VerdictTest(ListTest):
                 self.hf.update_queue(self.queue, retry_policy=policy)
             ids = self.add([["good"], ["bad"], ["good"]])
             worker = self.serve(handle, **options)
-            self.expect_states(ids, "done", state, "done")
+            attempts, innocent = (1, "done") if policy is ENDLESS else (2, "done 1")
+            self.expect_states(ids, innocent, state, innocent)
             worker.close()
             for job in (self.hf.get_job(one, with_finished=True) for one in ids[::2]):
-                self.assertEqual((job.attempts, job.result), (1, "ran"))
-            self.follow_ups(2 + (state == "done"))
+                self.assertEqual((job.attempts, job.result), (attempts, "ran"))
+            self.follow_ups(2 + state.startswith("done"))
 
     def test_a_ttl_that_ends_before_the_retry_costs_only_the_bad_job(self) -> None:
         def handle(jobs: list[Job], error: Exception) -> None:
@@ -373,6 +385,69 @@ class VerdictTest(ListTest):
         self.assertIn("never ran", self.failure(ids[0]).message)
 
 
+def invert(jobs: list[Job]) -> list[float]:
+    return [1 / job.data for job in jobs]
+
+
+class AttemptsTest(ListTest):
+    def test_a_job_with_one_attempt_reaches_the_handler_once(self) -> None:
+        for options, state in (({}, "buried 1"), ({"max_attempts": 1}, "buried")):
+            self.next_queue()
+            if not options:
+                self.hf.update_queue(self.queue, retry_policy=ONCE)
+            ids = self.add([1, 0, 2])
+            with self.assertLogs("holdfast_queue") as logs:
+                self.serve(invert, **options)
+                self.expect_states(ids, "done", state, "done")
+                wait_until(lambda: "[bulk_runs_alone]" in str(logs.output))
+            self.assertCountEqual(self.calls, [[1], [0], [2]])
+
+    def test_retries_double_their_calls_and_start_over_after_a_failure(self) -> None:
+        self.hf.update_queue(self.queue, retry_policy=SLOW)
+        ids = self.add([1] * 11 + [0] + [1] * 10)
+        for job in self.hf.reserve(self.queue, max_jobs=len(ids)):
+            self.hf.release(job, failed=True, error="an outage")
+        self.expect_states(ids, *["delayed 1"] * len(ids))
+        self.hf.kick_jobs(ids)
+        self.serve(invert, {"max_jobs": 4}, concurrency=1)
+        self.expect_states(ids, *["done 1"] * 11, *["delayed 2"] * 4, *["done 1"] * 7)
+        self.assertEqual(list(map(len, self.calls)), [1, 2, 4, 4, 4, 1, 2, 4])
+
+        self.calls.clear()
+        self.hf.kick_jobs(ids[11:12])
+        self.expect_states(self.add([5] * 4), *["done"] * 4)
+        self.assertEqual(self.calls, [[5] * 4])
+
+    def test_a_policy_that_becomes_stricter_during_a_call_buries_only_the_bad_job(self) -> None:
+        def handle(jobs: list[Job]) -> None:
+            self.hf.update_queue(self.queue, retry_policy=ONCE)
+            invert(jobs)
+
+        ids = self.add([1, 0, 2])
+        self.serve(handle)
+        self.expect_states(ids, "done", "buried 1", "done")
+
+    def test_while_the_policy_cannot_be_read_jobs_run_alone_and_are_not_buried(self) -> None:
+        self.hf.update_queue(self.queue, retry_policy=SLOW)
+        ids = self.add([1, 0, 2])
+        outage = HoldfastError("no node responds", reason="UNAVAILABLE")
+        with mock.patch.object(Policies, "read", side_effect=outage):
+            self.serve(invert, max_attempts=1)
+            self.expect_states(ids, "done", "delayed 1", "done")
+        self.assertCountEqual(self.calls, [[1], [0], [2]])
+
+    def test_a_token_without_inspect_gets_a_warning_and_buries_only_the_bad_job(self) -> None:
+        with Cluster(os.environ["HOLDFAST_BIN"], nodes=1, auth=True) as cluster:
+            token = cluster.create_token("indexer", "work:index,enqueue:index")
+            with Client(cluster.endpoints, token=token) as self.hf:
+                self.queue = "index"
+                with self.assertLogs("holdfast_queue") as logs:
+                    self.serve(lambda jobs: [job.data or Bury() for job in jobs])
+                    wait_until(lambda: "[bulk_attempts_unknown]" in str(logs.output))
+                self.add([1, 0, 2])
+                wait_until(lambda: sorted(self.kinds()) == ["buried", "done", "done"])
+
+
 class RunTest(ListTest):
     def add_run(self, count: int, **options: Any) -> list[int]:
         self.hf.update_queue(self.queue, group_runs=True, group_failure="wait", **options)
@@ -428,10 +503,11 @@ class RunTest(ListTest):
         self.assertEqual(self.calls, [[0]])
 
     def test_jobs_that_run_again_alone_keep_their_order(self) -> None:
-        self.hf.update_queue(self.queue, group_runs=True, group_failure="stop", retry_policy=ONCE)
+        self.hf.update_queue(self.queue, group_runs=True, group_failure="stop")
+        self.hf.update_queue(self.queue, retry_policy=ENDLESS)
         ids = self.add([2, 1, 0, 3], group="a")
-        self.serve(lambda jobs: [1 / job.data for job in jobs], {"max_jobs": 4})
-        self.expect_states(ids, "done", "done", "buried 1", "ready")
+        self.serve(lambda jobs: [job.data or Bury() for job in jobs], {"max_jobs": 4})
+        self.expect_states(ids, "done", "done", "buried", "ready")
         self.assertEqual(self.calls, [[2, 1, 0, 3], [2], [1], [0]])
 
     def test_without_runs_the_jobs_of_a_group_are_independent(self) -> None:

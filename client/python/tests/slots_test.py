@@ -157,6 +157,20 @@ class RejectionTest(unittest.TestCase):
             self.assertEqual((worker.status().state, len(refusals)), ("failed", 1))
 
 
+class BackgroundTest(NodeTest):
+    def test_a_rejected_worker_says_so_even_if_its_logger_is_disabled(self) -> None:
+        self.program("""
+            import logging.config
+            logging.config.dictConfig({"version": 1})
+            worker = Worker(hf, on_event=lambda event: print(event.kind, worker.status().state))
+            worker.job("no such name")(print)
+            worker.start()
+            signal.pause()
+        """)
+        self.expect("refused failed")
+        self.assertIn("the worker has stopped", self.output())
+
+
 class SnoozeTest(NodeTest):
     def test_the_job_waits_without_a_failure_and_holds_its_queue(self) -> None:
         def handle(job: Job) -> None:

@@ -100,6 +100,7 @@ def _storable(returned: Any) -> Any:
 def _is_final(error: BaseException, job: Job, attempts_max: int) -> bool:
     if isinstance(error, Outcome):
         return isinstance(error, Bury)
+    job._notice_stop()
     # A task that gives up at a deploy or at its timeout must get another attempt.
     return not job.cancelled.is_set() and 0 < attempts_max <= job.failures + 1
 
@@ -108,6 +109,7 @@ def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
     is_done = False
     try:
         returned = _call(backend, result)
+        job._notice_stop()
         is_skipped = isinstance(returned, Skip)
         if job.cancelled.is_set() and not is_skipped:
             return returned  # The worker does not count this as a success.

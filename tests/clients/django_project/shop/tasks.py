@@ -1,9 +1,12 @@
 """Tasks and receivers, which print what the tests cannot read from a result."""
 
 import asyncio
+import gc
 import importlib
 import os
+import subprocess
 import sys
+import weakref
 
 import django
 from asgiref.sync import sync_to_async
@@ -17,6 +20,7 @@ from tests.harness.wait import wait_until
 
 framework = importlib.import_module("django.tasks" if django.VERSION[0] >= 6 else "django_tasks")
 task, signals = framework.task, framework.signals
+buffers = []
 
 
 class OutOfStock(Exception):
@@ -104,6 +108,38 @@ def end(how):
     if how.startswith("return "):
         return errors[how.removeprefix("return ")]
     return {"set": {1}, "nan": float("nan"), "large": "x" * 300_000}[how]
+
+
+@task
+def hoard(how: str) -> None:
+    gc.disable()
+    held = {how}
+    buffers.append(weakref.ref(held))
+    raise Skip() if how == "skip" else OutOfStock()
+
+
+@task
+async def hoard_async(how: str) -> None:
+    hoard.func(how)
+
+
+@task
+def hoarded() -> list[bool]:
+    return [one() is not None for one in buffers]
+
+
+@task
+def process_id() -> int:
+    return os.getpid()
+
+
+@task
+def export(code: int) -> str:
+    if current_job().attempt > 1:
+        return "again"
+    script = f"trap 'exit {code}' TERM; echo pids {os.getppid()} $PPID $$.;"
+    subprocess.run(["sh", "-c", script + "while :; do sleep 0.1; done"], check=True)
+    return "cut short"
 
 
 @task

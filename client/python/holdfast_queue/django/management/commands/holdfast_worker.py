@@ -22,6 +22,7 @@ from holdfast_queue.django._isolation import around_middleware
 from holdfast_queue.django._worker_imports import note_worker
 
 _WORKER_OPTIONS = ("concurrency", "processes", "timeout", "stop_timeout", "lease", "name")
+_CHILD_OPTIONS = ("max_jobs_per_child", "max_memory_per_child")
 
 
 def _duration(text: str) -> float | str:
@@ -84,6 +85,13 @@ class Command(BaseCommand):
             help="give a queue its own N slots, apart from --concurrency; several with commas",
         )
         add("--processes", action="store_true", help="run tasks in child processes")
+        add("--max-jobs-per-child", type=int, metavar="N", help="replace a child after N tasks")
+        add(
+            "--max-memory-per-child",
+            type=int,
+            metavar="BYTES",
+            help="replace a child that has more resident memory after a task",
+        )
         add("--timeout", type=_duration, default="1h", help="for a task; default: 1h; 0: none")
         add("--stop-timeout", type=_duration, default="25s", help="after SIGTERM; default: 25s")
         add("--lease", type=_duration, help="how long a dead worker keeps its tasks")
@@ -111,6 +119,9 @@ class Command(BaseCommand):
 
     def _create_worker(self, backend: HoldfastBackend, options: dict[str, Any]) -> Worker:
         check_zero(backend.client._warnings, "", "MAX_ATTEMPTS", backend.settings.max_attempts)
+        for name in _CHILD_OPTIONS:
+            if options[name] is not None and not options["processes"]:
+                raise CommandError(f"--{name.replace('_', '-')} needs --processes")
         middleware = [import_string(path) for path in backend.settings.middleware]
         queues = _queues(backend, options["queue"] or [])
         worker = Worker(
@@ -119,7 +130,7 @@ class Command(BaseCommand):
             queue_concurrency=_queue_concurrency(
                 backend, options["queue_concurrency"] or [], queues
             ),
-            **{name: options[name] for name in _WORKER_OPTIONS},
+            **{name: options[name] for name in _WORKER_OPTIONS + _CHILD_OPTIONS},
         )
         for queue in queues:
             worker.job(queue)(functools.partial(run_job, backend, options["name"]))
