@@ -20,12 +20,15 @@ holdfast_python_test(
     size = "large",
     srcs = [
         "proxied_cluster.py",
+        "recipes.py",
+        "waiting_client.py",
         "//tests/api/contract:helpers",
     ],
     args = ["$(rootpath //server:holdfast)"] + cases,
     data = [
         "//base/warnings:table.toml",
         "//docs:proxies.md",
+        "//docs:sqs.md",
         "//server:holdfast",
     ],
     main = "proxies_test.py",
@@ -37,6 +40,7 @@ holdfast_python_test(
             "Nginx",
             "Haproxy",
             "Placed",
+            "Sqs",
         ],
         [],
     ),

@@ -14,21 +14,15 @@ from typing import Any
 import grpc
 
 from tests.api.contract.stubs import v1
-from tests.harness.cluster import member_settings
+from tests.api.proxy import recipes
 from tests.harness.no_warnings import STRICT, strict_header
 from tests.harness.node import Node
-from tests.harness.ports import accepts, reserve_address, split_address
+from tests.harness.ports import accepts, reserve_address, reserve_port, split_address
 from tests.harness.process import Process, run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 
-PAGE = pathlib.Path("docs/proxies.md").read_text(encoding="utf-8")
 BODY_BYTES_MAX = 5 << 20
 STRICT_HEADERS = (strict_header(),)
-
-
-def block(language: str) -> str:
-    (text,) = re.findall(rf"```{language}\n(.*?)```", PAGE, re.DOTALL)
-    return str(text)
 
 
 def get(node: Node, path: str, token: str) -> str:
@@ -39,17 +33,23 @@ class ProxiedCluster(contextlib.ExitStack):
     def start(self, binary: str) -> None:
         self.folder = pathlib.Path(self.enter_context(temporary_folder()))
         self.certs = self.folder / "certs"
-        words = shlex.split(block("sh"))[1:]
+        (command,) = recipes.blocks("Prepare the nodes")
+        words = shlex.split(re.sub(r"(\d)=\S+", r"\g<0>,127.0.0.\1", command))[1:]
         run(binary, *(self.certs if word == "certs" else word for word in words), env=STRICT)
         self.ca = self.certs / "ca.pem"
         (self.certs / "proxy.pem").write_bytes(
             b"".join((self.certs / name).read_bytes() for name in ("node-1.pem", "node-1.key")))
         self.nodes: list[Node] = []
-        for settings in member_settings(3):
+        # As on the page, the nodes differ only in their hosts: Traefik checks one port on all.
+        self.ports = {port: reserve_port() for port in recipes.NODE_PORTS}
+        members = ",".join(f"{n}=127.0.0.{n}:{self.ports[7400]}" for n in recipes.NODES)
+        for number in recipes.NODES:
+            listen, web, beanstalk = (f"127.0.0.{number}:{port}" for port in self.ports.values())
             self.nodes.append(Node(
                 binary, shards=3, tls_dir=self.certs, auth="required", http_tls_mode="allow",
-                max_body_bytes=BODY_BYTES_MAX, advertise_client=settings["listen"],
-                listen_http=reserve_address(), listen_beanstalk=reserve_address(), **settings))
+                max_body_bytes=BODY_BYTES_MAX, advertise_client=listen, node_id=number,
+                initial_cluster=members, listen=listen, listen_http=web,
+                listen_beanstalk=beanstalk))
             self.callback(self.nodes[-1].close)
         first, *_ = [node.wait_ready() for node in self.nodes]
         admin = first.cli("token", "create", "admin", "--data-dir", first.data).stdout.strip()
@@ -90,38 +90,16 @@ class Proxy(Process):
         self.grpc, self.http, self.beanstalk = (reserve_address() for _ in range(3))
         self.tls = ssl.create_default_context(cafile=cluster.ca)
         folder = pathlib.Path(cluster.enter_context(temporary_folder()))
-        text = self._localized(block(program))
-        if plain_http:
-            text, changes = re.subn(r"(?<=proxy_pass http)s|default-server ssl .*internal\n", "",
-                                    text)
-            assert changes
-        file = folder / "proxy.conf"
-        command: list[object] = ["haproxy", "-db", "-n", 200, "-f", file]
-        if program == "nginx":
-            paths = "".join(f"{kind}_temp_path {folder}/{kind};"
-                            for kind in ("client_body", "proxy", "fastcgi", "scgi", "uwsgi"))
-            text = text.replace("\nhttp {", "\nhttp { access_log off;" + paths)
-            # Root would give its folders to nobody, who does not exist in Bazel's sandbox.
-            command = ["nginx", "-c", file, "-g",
-                       f"user root; daemon off; master_process off; pid {folder}/pid;"]
-        file.write_text(text)
+        listeners = {7400: self.grpc, 443: self.http, 11300: self.beanstalk}
+        site = recipes.Site(folder, cluster.certs, listeners, cluster.ports)
+        command = recipes.install(program, site, plain_http=plain_http)
         super().__init__(command, folder=folder, env={"PATH": os.environ["PATH"] + ":/usr/sbin"})
         cluster.callback(self.close)
-        self.wait_until(lambda: accepts(self.grpc) and accepts(self.http))
+        self.wait_until(lambda: all(map(accepts, listeners.values())))
+        # Traefik listens before it has loaded its certificate and its routes.
+        self.wait_until(lambda: self.send("/readyz").getresponse().status == 200, ignore=OSError)
         channel = cluster.channel(self.grpc)
         self.stub, self.admin = v1.HoldfastStub(channel), v1.AdminStub(channel)
-
-    def _localized(self, text: str) -> str:
-        addresses = {"10.0.0.9:7400": self.grpc, "10.0.0.9:443": self.http,
-                     "10.0.0.9:11300": self.beanstalk}
-        for number, node in enumerate(self.cluster.nodes, 1):
-            for protocol, port in (("grpc", 7400), ("http", 7480), ("beanstalk", 11300)):
-                addresses[f"10.0.0.{number}:{port}"] = node.ports()[protocol]
-        # Any other address is a KeyError, so the proxy never leaves loopback.
-        text = re.sub(r"(?m)^( *(?:bind|listen|server(?: node\d)?) )(\S*:\d+)",
-                      lambda match: match[1] + addresses[match[2]], text)
-        text = re.sub(r"(?m)^ *(user|group) .*", "", text)  # only root can change them
-        return text.replace("/etc/holdfast", str(self.cluster.certs))
 
     def call(self, method: str, **fields: Any) -> Any:
         request = getattr(v1, method + "Request")(**fields)

@@ -1,11 +1,16 @@
 """The configurations of docs/proxies.md, with real proxies and three nodes.
 
     proxies_test.py HOLDFAST [CLASS...]
+
+Bazel runs the classes for Debian's proxies. tests/api/proxy/run installs and tests the others.
 """
 
+import http.client
 import json
 import os
+import pathlib
 import queue
+import re
 import signal
 import sys
 import unittest
@@ -16,6 +21,9 @@ import grpc
 
 from tests.api.contract.stubs import v1
 from tests.api.proxy.proxied_cluster import BODY_BYTES_MAX, Beanstalk, ProxiedCluster, Proxy
+from tests.harness.node import Node
+from tests.harness.ports import ANY_PORT, accepts, reserve_address
+from tests.harness.process import Process
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
@@ -33,11 +41,13 @@ def serving_nodes(proxy: Proxy) -> set[int]:
 
 
 class Case(unittest.TestCase):
+    idle_s = 0
+
     def subscribe(self, proxy: Proxy, name: str) -> tuple[Any, Callable[[Any], None]]:
         """Opens a Work stream. Returns its responses, and a function that sends a request."""
         requests: queue.Queue[Any] = queue.Queue()
         requests.put(v1.WorkRequest(subscribe={"queues": [name], "credits": 1}))
-        responses = proxy.stub.Work(iter(requests.get, None), timeout=2 * PATIENCE_S)
+        responses = proxy.stub.Work(iter(requests.get, None), timeout=self.idle_s + 2 * PATIENCE_S)
         self.addCleanup(responses.cancel)
         self.addCleanup(requests.put, None)
         return responses, requests.put
@@ -95,6 +105,23 @@ class Nginx(Case):
         post.close()
         wait_until(lambda: CLUSTER.waiting_workers(self.queue) == 0)
 
+    def test_dead_client_takes_no_job(self) -> None:
+        # Unlike a cancelled call, a killed process only closes its connection.
+        for protocol in ("grpc", "http", "beanstalk"):
+            with self.subTest(protocol):
+                self.check_dead_client(protocol, f"{self.queue}.{protocol}")
+
+    def check_dead_client(self, protocol: str, name: str) -> None:
+        self.proxy.call("UpdateQueue", queue={"name": name, "max_jobs": 1})
+        command = [sys.executable, "-B", "-m", "tests.api.proxy.waiting_client", protocol,
+                   getattr(self.proxy, protocol), name]
+        env = CLUSTER.nodes[0].client_env | {"TMPDIR": str(self.proxy.folder)}
+        with Process(command, env=env) as client:
+            client.wait_until(lambda: CLUSTER.waiting_workers(name) == 1)
+        wait_until(lambda: CLUSTER.waiting_workers(name) == 0, "the reserve to end")
+        self.proxy.call("Enqueue", queue=name, jobs=[{}])
+        self.assertEqual(self.proxy.call("GetQueue", name=name).counts.ready, 1)
+
     def test_http_serves_the_root_and_the_prefix(self) -> None:
         text = "x" * (1100 << 10)
         for prefix in ("", "/queues"):
@@ -146,6 +173,27 @@ class Nginx(Case):
         jobs = [self.proxy.call("Reserve", queues=[self.queue]).jobs[0] for _ in bodies]
         self.assertTrue([job.body for job in jobs] == bodies)
 
+    def test_request_that_reached_a_node_is_not_repeated(self) -> None:
+        def failed_in_proxy(post: http.client.HTTPSConnection) -> bool:
+            try:
+                return "json" not in post.getresponse().headers.get("Content-Type", "")
+            except ConnectionError:
+                return True
+
+        wait_until(lambda: serving_nodes(self.proxy) == {1, 2, 3})
+        request = v1.ReserveRequest(queues=[self.queue], wait={"seconds": 3600})
+        calls = [self.proxy.stub.Reserve.future(request) for _ in range(3)]
+        posts = [self.proxy.send("/v1/Holdfast/Reserve", {"queues": [self.queue], "wait": "1h"})
+                 for _ in range(3)]
+        wait_until(lambda: CLUSTER.waiting_workers(self.queue) == 6)
+        lost = CLUSTER.nodes[2]
+        lost.kill()
+        self.addCleanup(lambda: lost.start().wait_ready())
+        CLUSTER.nodes[0].cli("enqueue", self.queue, "x", "--count", 12, "--timeout", PATIENCE_S)
+        self.assertTrue(any(map(failed_in_proxy, posts)))
+        self.assertTrue(any("grpc-status-details-bin" not in dict(call.trailing_metadata())
+                            for call in calls if call.exception(PATIENCE_S)))
+
     def test_service_continues_when_a_node_crashes(self) -> None:
         wait_until(lambda: serving_nodes(self.proxy) == {1, 2, 3})
         other = self.enterContext(Proxy(self.program, CLUSTER))
@@ -158,6 +206,9 @@ class Nginx(Case):
             self.proxy.ask("enqueue", self.queue, "grpc")
         # Only the command line retries, so the other protocols wait for the elections.
         self.proxy.ask("queue", "list")
+        if self.program == "traefik":  # It does not retry TCP connections.
+            wait_until(lambda: [Beanstalk(self.proxy, self.queue) for _ in range(3)],
+                       "the health check", ignore=OSError)
         for _ in range(3):
             post = self.proxy.send("/v1/Holdfast/Enqueue", {"queue": self.queue, "jobs": [{}]})
             self.assertEqual(post.getresponse().status, 200)
@@ -167,6 +218,14 @@ class Nginx(Case):
 
 class Haproxy(Nginx):
     program = "haproxy"
+
+
+class Traefik(Nginx):
+    program = "traefik"
+
+
+class Envoy(Nginx):
+    program = "envoy"
 
 
 class Placed(Case):
@@ -181,10 +240,46 @@ class Placed(Case):
         self.assertEqual([each["ready"] for each in queues if each["name"] == "placed"], [4])
 
 
+class Sqs(Case):
+    """The HAProxy of docs/sqs.md."""
+
+    def test_dead_client_takes_no_message(self) -> None:
+        node = self.enterContext(Node(BINARY, listen_sqs=ANY_PORT, listen_http=ANY_PORT))
+        node.cli("queue", "set", "sqs", "--max-attempts", 1)
+        address, file = reserve_address(), node.folder / "haproxy.cfg"
+        page = pathlib.Path("docs/sqs.md").read_text(encoding="utf-8")
+        (text,) = re.findall(r"(?s)```haproxy\n(.*?)```", page)
+        text = re.sub(r"\S*:\d+", node.ports()["sqs"], text)
+        file.write_text(re.sub(r"(?<=bind )\S+", address, text))
+        proxy = self.enterContext(Process(["/usr/sbin/haproxy", "-db", "-n", 200, "-f", file]))
+        proxy.wait_until(lambda: accepts(address))
+
+        def is_waiting() -> bool:
+            return 'waiting_workers{queue="sqs"} 1' in node.request("GET", "/metrics")[1]
+
+        client = http.client.HTTPConnection(address)
+        body = {"QueueUrl": f"http://{address}/000000000000/sqs", "WaitTimeSeconds": 20}
+        client.request("POST", "/", json.dumps(body), {
+            "Content-Type": "application/x-amz-json-1.0",
+            "Authorization": "AWS4-HMAC-SHA256 Credential=x/20300101/r/sqs/aws4_request, "
+                             f"SignedHeaders=host, Signature={'0' * 64}",
+            "X-Amz-Target": "AmazonSQS.ReceiveMessage"})
+        wait_until(is_waiting)
+        client.close()
+        # A long poll ends by itself after 20 s, so the job must arrive before that.
+        node.cli("enqueue", "sqs", "x", "--delay", "5s")
+        wait_until(lambda: not is_waiting())
+        wait_until(lambda: node.ask("queue", "get", "sqs")["counts"]["delayed"] == 0)
+        self.assertEqual(node.ask("queue", "get", "sqs")["counts"]["ready"], 1)
+
+
 class Patience(Case):
+    programs = ("nginx", "haproxy")
+    idle_s = 80
+
     def test_waits_outlast_the_usual_timeouts(self) -> None:
         waits = []
-        for name in ("nginx", "haproxy"):
+        for name in self.programs:
             proxy = self.enterContext(Proxy(name, CLUSTER))
             worker = Beanstalk(proxy, name)
             worker.send("reserve")
@@ -192,21 +287,28 @@ class Patience(Case):
                 v1.ReserveRequest(queues=[name], wait={"seconds": 3600}))
             post = proxy.send("/v1/Holdfast/Reserve", {"queues": [name], "wait": "1h"})
             waits.append((worker, call, post, self.subscribe(proxy, name)[0]))
-            late = {"body": b"late", "delay": {"seconds": 80}}
+            late = {"body": b"late", "delay": {"seconds": self.idle_s}}
             proxy.call("Enqueue", queue=name, jobs=[late] * 4)
         for worker, call, post, responses in waits:
+            self.assertEqual(next(job for each in responses for job in each.jobs).body, b"late")
             self.assertEqual(worker.read(), "late")
             self.assertEqual(call.result(PATIENCE_S).jobs[0].body, b"late")
             self.assertEqual(len(json.load(post.getresponse())["jobs"]), 1)
-            self.assertEqual(next(job for each in responses for job in each.jobs).body, b"late")
 
-    def test_haproxy_drops_a_hanging_node_and_takes_it_back(self) -> None:
-        proxy = self.enterContext(Proxy("haproxy", CLUSTER))
+    def test_health_checks_drop_a_hanging_node_and_take_it_back(self) -> None:
+        for program in self.programs:
+            if program != "nginx":
+                with self.subTest(program), Proxy(program, CLUSTER) as proxy:
+                    self.check_hanging_node(proxy, f"{program}.idle")
+
+    def check_hanging_node(self, proxy: Proxy, name: str) -> None:
         wait_until(lambda: serving_nodes(proxy) == {1, 2, 3})
-        proxy.call("UpdateQueue", queue={"name": "idle", "max_jobs": 1})
-        request = v1.ReserveRequest(queues=["idle"], wait={"seconds": 3600})
+        proxy.call("UpdateQueue", queue={"name": name, "max_jobs": 1})
+        request = v1.ReserveRequest(queues=[name], wait={"seconds": 3600})
         calls = [proxy.stub.Reserve.future(request) for _ in range(3)]
-        wait_until(lambda: CLUSTER.waiting_workers("idle") == len(calls))
+        wait_until(lambda: CLUSTER.waiting_workers(name) == len(calls)
+                   or any(call.done() for call in calls))
+        self.assertEqual([call for call in calls if call.done()], [])
         hanging = CLUSTER.nodes[2]
         hanging.signal(signal.SIGSTOP)
         try:
@@ -215,6 +317,11 @@ class Patience(Case):
         finally:
             hanging.signal(signal.SIGCONT)
         wait_until(lambda: serving_nodes(proxy) == {1, 2, 3}, ignore=grpc.RpcError)
+
+
+class LongPatience(Patience):
+    programs = ("traefik", "envoy")
+    idle_s = 310  # By default, Envoy ends an idle stream after 300 s.
 
 
 if __name__ == "__main__":
