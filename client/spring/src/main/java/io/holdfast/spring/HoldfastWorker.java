@@ -33,6 +33,7 @@ public final class HoldfastWorker implements SmartLifecycle, SmartInitializingSi
   private final Client client;
   private final HoldfastProperties.Worker settings;
   private final boolean autoStartup;
+  private final Liveness liveness;
   private final AtomicInteger threadCount = new AtomicInteger();
   private volatile List<ListenerMethod> methods = List.of();
   private volatile Worker worker; // The latest one, even if it has closed.
@@ -43,6 +44,7 @@ public final class HoldfastWorker implements SmartLifecycle, SmartInitializingSi
     this.client = client;
     this.settings = settings;
     this.autoStartup = autoStartup;
+    liveness = new Liveness(context);
   }
 
   @Override
@@ -62,6 +64,7 @@ public final class HoldfastWorker implements SmartLifecycle, SmartInitializingSi
     if (!isRunning() && hasListeners()) {
       Worker started = builder().build().start();
       worker = started;
+      liveness.workerStarts();
       // A daemon could not set the exit code: the JVM may end with the worker's own thread.
       var watcher = new Thread(() -> watch(started), "holdfast-watcher");
       watcher.setDaemon(false);
@@ -114,12 +117,15 @@ public final class HoldfastWorker implements SmartLifecycle, SmartInitializingSi
         .timeout(settings.timeout())
         .stopTimeout(settings.stopTimeout())
         .threadFactory(this::newThread)
-        .listener(allObservers())
         .use((job, next) -> {
           MDC.put("jobId", Long.toString(job.id())); // The worker resets the MDC after each job.
           MDC.put("jobQueue", job.queue());
           return next.call();
         });
+    var observers = context.getBeanProvider(WorkerListener.class).orderedStream().toList();
+    if (!observers.isEmpty()) { // For a listener, the worker keeps each error until its job ends.
+      builder.listener(combine(observers));
+    }
     methods.forEach(method -> method.addTo(builder));
     context.getBeanProvider(WorkerCustomizer.class).orderedStream()
         .forEach(customizer -> customizer.customize(builder));
@@ -133,8 +139,7 @@ public final class HoldfastWorker implements SmartLifecycle, SmartInitializingSi
     return thread;
   }
 
-  private WorkerListener allObservers() {
-    var observers = context.getBeanProvider(WorkerListener.class).orderedStream().toList();
+  private WorkerListener combine(List<WorkerListener> observers) {
     return (WorkerListener) Proxy.newProxyInstance(WorkerListener.class.getClassLoader(),
         new Class<?>[] {WorkerListener.class}, (proxy, event, arguments) -> {
           if (event.getDeclaringClass() == Object.class) {
@@ -150,12 +155,23 @@ public final class HoldfastWorker implements SmartLifecycle, SmartInitializingSi
     if (error == null) {
       return;
     }
+    reportFailure(started);
     LOG.error("the Holdfast worker has failed, so no @HoldfastListener runs; fix the cause and "
         + "restart the application", error);
     boolean servesRequests = ClassUtils.getAllInterfacesAsSet(context).stream()
         .anyMatch(type -> type.getName().endsWith("WebApplicationContext"));
     if (Objects.requireNonNullElse(settings.exitOnFailure(), !servesRequests)) {
       System.exit(1); // Otherwise the JVM would end with code 0, or idle.
+    }
+  }
+
+  private synchronized void reportFailure(Worker failed) {
+    try {
+      if (worker == failed) {
+        liveness.workerFailed();
+      }
+    } catch (RuntimeException error) {
+      LOG.warn("a listener for the application's liveness has failed", error);
     }
   }
 
