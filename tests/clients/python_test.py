@@ -29,9 +29,11 @@ TESTS = PACKAGE / "tests"
 WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "survival",
+             "foreign", "slow",
              "values", "refusals", "commands", "groups", "workflows", "history", "push", "tracing",
              "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
-             "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings")
+             "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings",
+             "memory", "children", "forks")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3
