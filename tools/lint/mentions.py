@@ -31,6 +31,9 @@ _FOREIGN = {
     "CurlClient", "AWS_ENDPOINT_URL_SQS", "save-dev", "save-optional", "sys_platform", "entrypoint",
     "Node.js", "wildcards", "TransactionTestCase",
     "LoadCredential", "CREDENTIALS_DIRECTORY", "tpm2-device", "StorageClass",
+    # Traefik and Envoy.
+    "HostSNI(", "PathPrefix", "PathPrefix(", "DownstreamTlsContext", "HttpConnectionManager",
+    "HttpProtocolOptions", "TcpProxy", "UpstreamTlsContext",
     # The job queues in docs/coming-from.md.
     "AsyncResult", "acks_late", "apply_async", "autoretry_for", "max_retries", "rate_limit",
     "result_expires", "retry_backoff", "time_limit", "update_state",

@@ -316,6 +316,8 @@ class Patience(Case):
             wait_until(lambda: serving_nodes(proxy) == {1, 2}, ignore=grpc.RpcError)
         finally:
             hanging.signal(signal.SIGCONT)
+            # Until the node reaches a leader again, it cannot check the next test's tokens.
+            hanging.cli("queue", "list", "--timeout", PATIENCE_S)
         wait_until(lambda: serving_nodes(proxy) == {1, 2, 3}, ignore=grpc.RpcError)
 
 
