@@ -29,6 +29,8 @@ from tests.harness.wait import PATIENCE_S, wait_until
 BINARY = os.path.abspath(sys.argv.pop(1))
 CLUSTER = ProxiedCluster()
 CONSOLE = {"X-Holdfast-Console": "1"}
+# This many requests reach every node, even if the order of the nodes changes between rounds.
+TWO_ROUNDS = 6
 
 
 def setUpModule() -> None:
@@ -182,14 +184,14 @@ class Nginx(Case):
 
         wait_until(lambda: serving_nodes(self.proxy) == {1, 2, 3})
         request = v1.ReserveRequest(queues=[self.queue], wait={"seconds": 3600})
-        calls = [self.proxy.stub.Reserve.future(request) for _ in range(3)]
+        calls = [self.proxy.stub.Reserve.future(request) for _ in range(TWO_ROUNDS)]
         posts = [self.proxy.send("/v1/Holdfast/Reserve", {"queues": [self.queue], "wait": "1h"})
-                 for _ in range(3)]
-        wait_until(lambda: CLUSTER.waiting_workers(self.queue) == 6)
+                 for _ in range(TWO_ROUNDS)]
+        wait_until(lambda: CLUSTER.waiting_workers(self.queue) == len(calls + posts))
         lost = CLUSTER.nodes[2]
         lost.kill()
         self.addCleanup(lambda: lost.start().wait_ready())
-        CLUSTER.nodes[0].cli("enqueue", self.queue, "x", "--count", 12, "--timeout", PATIENCE_S)
+        CLUSTER.nodes[0].cli("enqueue", self.queue, "x", "--count", 24, "--timeout", PATIENCE_S)
         self.assertTrue(any(map(failed_in_proxy, posts)))
         self.assertTrue(any("grpc-status-details-bin" not in dict(call.trailing_metadata())
                             for call in calls if call.exception(PATIENCE_S)))
@@ -207,7 +209,7 @@ class Nginx(Case):
         # Only the command line retries, so the other protocols wait for the elections.
         self.proxy.ask("queue", "list")
         if self.program == "traefik":  # It does not retry TCP connections.
-            wait_until(lambda: [Beanstalk(self.proxy, self.queue) for _ in range(3)],
+            wait_until(lambda: [Beanstalk(self.proxy, self.queue) for _ in range(TWO_ROUNDS)],
                        "the health check", ignore=OSError)
         for _ in range(3):
             post = self.proxy.send("/v1/Holdfast/Enqueue", {"queue": self.queue, "jobs": [{}]})
@@ -305,7 +307,7 @@ class Patience(Case):
         wait_until(lambda: serving_nodes(proxy) == {1, 2, 3})
         proxy.call("UpdateQueue", queue={"name": name, "max_jobs": 1})
         request = v1.ReserveRequest(queues=[name], wait={"seconds": 3600})
-        calls = [proxy.stub.Reserve.future(request) for _ in range(3)]
+        calls = [proxy.stub.Reserve.future(request) for _ in range(TWO_ROUNDS)]
         wait_until(lambda: CLUSTER.waiting_workers(name) == len(calls)
                    or any(call.done() for call in calls))
         self.assertEqual([call for call in calls if call.done()], [])
