@@ -26,7 +26,7 @@ constexpr absl::Duration kPauseMax = absl::Milliseconds(400);
 constexpr absl::Duration kConnectWithin = absl::Seconds(3);
 constexpr absl::Duration kGiveBackWithin = absl::Seconds(2);
 // Until a leader that a node has named is given up, or a third of the timeout if that is less.
-// A slow cluster gets longer.
+// A slow cluster gets longer, but a third of the timeout stays for the other nodes.
 constexpr absl::Duration kLeaderAnswersWithin = absl::Seconds(5);
 // People are told of a node that made them wait for so long.
 constexpr absl::Duration kWorthANotice = absl::Seconds(1);
@@ -209,7 +209,8 @@ std::optional<absl::Status> Client::TryLeader(MonotonicTime deadline, const Atte
   const std::shared_ptr<Node> leader = routes_->Find(routing.key(routes_->shards()));
   if (leader == nullptr) return std::nullopt;
   const absl::Duration patience =
-      latency_.Limit(std::min(kLeaderAnswersWithin, options_.timeout / 3));
+      std::min(latency_.Limit(std::min(kLeaderAnswersWithin, options_.timeout / 3)),
+               options_.timeout * 2 / 3);
   absl::Status status =
       SendOnce(*leader, std::min(deadline, MonotonicTime::Now() + routing.wait + patience), attempt,
                routing);

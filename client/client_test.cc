@@ -9,6 +9,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "client/duration.h"
 #include "google/protobuf/descriptor.h"
@@ -207,6 +209,43 @@ TEST_F(ClientTest, BelievesABareUnimplementedOnlyFromANodeAndForANewerMethod) {
   EXPECT_TRUE(IsForeign(old.GetJob(1).status()));
   Client other({.endpoint = client_->options().endpoint, .timeout = absl::Seconds(3)});
   EXPECT_TRUE(IsForeign(other.RerunJob(1).status()));
+}
+
+class HintingAdmin final : public v1::Admin::Service {
+  grpc::Status GetNodeInfo(grpc::ServerContext* context, const v1::GetNodeInfoRequest*,
+                           v1::NodeInfo*) override {
+    context->AddInitialMetadata("holdfast-leader", "self");
+    context->AddInitialMetadata("holdfast-cluster", "c");
+    context->AddInitialMetadata("holdfast-shards", "1");
+    return grpc::Status::OK;
+  }
+};
+
+// Holds calls for the queue "slow". Others get the milliseconds to their deadline as a job id.
+class DeadlineEcho final : public v1::Holdfast::Service {
+  grpc::Status Enqueue(grpc::ServerContext* context, const v1::EnqueueRequest* request,
+                       v1::EnqueueResponse* response) override {
+    while (request->queue() == "slow" && !context->IsCancelled())
+      absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(10));
+    const absl::Duration left = absl::FromChrono(context->deadline()) - absl::Now();
+    response->add_results()->set_job_id(static_cast<uint64_t>(absl::ToInt64Milliseconds(left)));
+    return grpc::Status::OK;
+  }
+};
+
+TEST_F(ClientTest, LeaderNeverGetsTheWholeTimeout) {
+  HintingAdmin admin;
+  DeadlineEcho jobs;
+  grpc::ServerBuilder builder;
+  int port = 0;
+  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
+  const auto server = builder.RegisterService(&admin).RegisterService(&jobs).BuildAndStart();
+  const std::string address = absl::StrCat("127.0.0.1:", port);
+  Client client({.endpoint = address, .timeout = absl::Seconds(3)});
+  client.routes()->Learn("q", {.address = address, .cluster = "c", .shards = 1});
+  EXPECT_FALSE(client.Enqueue("slow", "x").ok());
+  ASSERT_NE(client.routes()->Find("q"), nullptr);
+  EXPECT_LT(client.Enqueue("q", "x").value_or(3000), 2500u);
 }
 
 TEST_F(ClientTest, ReplacesAConnectionAfterThreeForeignErrorsInARow) {
