@@ -32,7 +32,7 @@ type call struct {
 
 	endsAtLimit bool // The caller waits for room itself, so that it can report the wait.
 
-	// If this is set, an attempt goes on after its limit, and the first response of any attempt counts.
+	// If set, an attempt goes on after its limit, and the first response of any attempt counts.
 	responses chan proto.Message
 }
 

@@ -96,7 +96,8 @@ func requireLevel(ctx context.Context, n *node, level int32) *Error {
 }
 
 var firstMethods = strings.Fields(`Enqueue Reserve Delete Release Touch Bury Kick KickJobs Peek
-	ListJobs DeleteJobs PurgeQueue PauseQueue ResumeQueue GetQueue UpdateQueue ListQueues DeleteQueue`)
+	ListJobs DeleteJobs PurgeQueue PauseQueue ResumeQueue GetQueue UpdateQueue
+	ListQueues DeleteQueue`)
 
 func inEveryRelease(method string) bool {
 	name := strings.TrimPrefix(method, "/"+pb.Holdfast_ServiceDesc.ServiceName+"/")

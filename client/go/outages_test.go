@@ -216,16 +216,24 @@ func TestLateResponseToARenewalCounts(t *testing.T) {
 			close(second)
 			<-ctx.Done()
 			ended <- ctx.Err()
+		default:
+			<-ctx.Done()
 		}
 		return nil
 	})
-	f.add(1, holdfast.Lease(9*time.Second))
+	request := &pb.PeekRequest{
+		Target: &pb.PeekRequest_JobId{JobId: f.add(1, holdfast.Lease(18*time.Second))},
+	}
+	expiry := func() time.Time {
+		return must(f.hf.API().Peek(f.ctx, request)).Job.LeaseExpireTime.AsTime()
+	}
 	f.work(holdfast.WorkerOptions{}, func(context.Context, *intJob) error {
-		is(t, <-ended, context.Canceled) // By the first attempt's response.
+		first := expiry()
+		is(t, <-ended, context.Canceled) // Only the first attempt reaches the node.
+		equal(t, expiry().Sub(first) > time.Second, true)
 		return nil
 	})
 	f.await(func() bool { return f.queue().Counts.TotalDeleted == 1 })
-	equal(t, touches.Load(), 2)
 }
 
 func TestCallsWithoutARetryPolicyToRead(t *testing.T) {
