@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -24,6 +25,7 @@ import java.util.stream.Stream;
 final class Leases {
   private static final Duration RETRY = Duration.ofMillis(200);
   private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(1);
+  private static final long HOLD_UP_MS_MAX = 100;
 
   private static final class Held {
     final Attempt attempt;
@@ -123,7 +125,8 @@ final class Leases {
         }
       }
     });
-    return call;
+    // A short lease could expire while it waits behind a slow call.
+    return call.copy().completeOnTimeout(null, HOLD_UP_MS_MAX, TimeUnit.MILLISECONDS);
   }
 
   /** The result is null if the call has failed. */

@@ -31,7 +31,7 @@ final class Pace {
     return allowance > usual.toNanos() ? Duration.ofNanos(allowance) : usual;
   }
 
-  /** Leaves time for the renewal itself, and for one that is in flight before it. */
+  /** Leaves time for the renewal, and for a second attempt. */
   Duration renewalDelay(Duration leaseLeft) {
     long left = leaseLeft.toNanos();
     return Duration.ofNanos(Math.max(left / 10, Math.min(left / 3, left - 2 * allowance())));
