@@ -109,8 +109,14 @@ func inEveryRelease(method string) bool {
 func confirmMissingMethod(
 	ctx context.Context, conn *channel, call *call, first *Error,
 ) (metadata.MD, *Error) {
-	if _, err := pb.NewAdminClient(conn).GetNodeInfo(ctx, &pb.GetNodeInfoRequest{}); err != nil {
+	_, err := pb.NewAdminClient(conn).GetNodeInfo(ctx, &pb.GetNodeInfoRequest{})
+	if err != nil && conn.outcome(err).Reason == "" {
 		return nil, first
+	}
+	if !call.repeatable() {
+		message := fmt.Sprintf("%s is too old for %s, or a proxy has no route for it",
+			conn.node.address, call.method)
+		return nil, &Error{Code: codes.Unimplemented, Message: message, OutcomeUnknown: true}
 	}
 	header, failure := sendOn(ctx, conn, call)
 	if failure != nil && failure.mayLackMethod {

@@ -24,6 +24,7 @@ import (
 
 	"holdfast.example/holdfast"
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/api/pushv1"
 	"holdfast.example/holdfast/holdfasttest"
 )
 
@@ -174,6 +175,25 @@ func TestMissingMethodNeedsANodeAndARepeat(t *testing.T) {
 		return nil
 	})
 	is(t, errorOf(behind.hf.ListSteps(f.ctx, id)), nil)
+}
+
+func TestMissingMethodIsNotConfirmedByAHarmfulRepeat(t *testing.T) {
+	f := start(t)
+	for _, nodeInfo := range []error{nil, fromNode(codes.Unauthenticated, "NOT_AUTHENTICATED")} {
+		var tries atomic.Int32
+		behind, _ := f.guarded(1, func(_ context.Context, method string) error {
+			if method == "GetNodeInfo" {
+				return nodeInfo
+			}
+			tries.Add(1)
+			return errNoRoute
+		})
+		request := &pushv1.RotatePushSecretRequest{}
+		_, err := pushv1.NewPushClient(behind.hf).RotatePushSecret(f.ctx, request)
+		is(t, err, holdfast.ErrOutcomeUnknown)
+		equal(t, status.Code(err), codes.Unimplemented)
+		equal(t, tries.Load(), 1)
+	}
 }
 
 func TestRejectedWorkerLogsItsEnd(t *testing.T) {
