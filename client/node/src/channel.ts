@@ -1,5 +1,6 @@
 // A channel to one node: keepalive, sizes and TLS.
 
+import type { EventEmitter } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import { Client as Channel, credentials } from '@grpc/grpc-js';
@@ -38,6 +39,22 @@ export function openChannel(endpoint: Endpoint, { tls }: Credentials): Channel {
   const secure = credentials.createSsl(tls.ca, tls.key, tls.cert, { checkServerIdentity });
   const name = servername === endpoint.host ? {} : { 'grpc.ssl_target_name_override': servername };
   return new Channel(target, secure, { ...OPTIONS, ...name });
+}
+
+/** By channel: how many users it has besides the first. */
+const holds = new WeakMap<Channel, number>();
+
+/** Keeps the channel open for a stream, because a proxy may drop all streams at our GOAWAY. */
+export function holdChannel(channel: Channel, stream: EventEmitter): void {
+  holds.set(channel, (holds.get(channel) ?? 0) + 1);
+  stream.once('status', () => releaseChannel(channel));
+}
+
+/** The last user closes the channel. */
+export function releaseChannel(channel: Channel): void {
+  const others = holds.get(channel) ?? 0;
+  if (others === 0) channel.close();
+  else holds.set(channel, others - 1);
 }
 
 /** The TLS of a channel, for a connection without grpc-js. Throws if a file cannot be read. */

@@ -1,7 +1,7 @@
 // One node of the cluster: its channel, its calls and its streams.
 
 import type { Client as Channel, ClientDuplexStream, Metadata } from '@grpc/grpc-js';
-import { openChannel } from './channel';
+import { holdChannel, openChannel, releaseChannel } from './channel';
 import { Deadlines } from './deadlines';
 import { Duplex } from './duplex';
 import { type Endpoint, toText } from './endpoints';
@@ -186,6 +186,7 @@ export class Node {
       metadata,
       {},
     );
+    holdChannel(this.open(), call);
     return call.on('metadata', (headers: Metadata) => this.hints.heard(headers, () => queue));
   }
 
@@ -282,12 +283,12 @@ export class Node {
     }
   }
 
-  /** Ends what is open; the next call opens a new channel. */
+  /** The next call opens a new channel. Work streams go on in the old one. */
   private reset(): void {
     this.failures = 0;
     this.enqueues?.close();
     this.enqueues = undefined;
-    this.channel?.close();
+    if (this.channel) releaseChannel(this.channel);
     this.channel = undefined;
     this.attempts.tidy();
   }
