@@ -16,6 +16,7 @@ from ._batch import Batch
 from ._checks import Group
 from ._client import Client
 from ._durations import Duration
+from ._errors import HoldfastError
 from ._follow_ups import FollowUp
 from ._handler_watch import note_wait
 from ._job_fields import JobOptions
@@ -243,7 +244,10 @@ class AsyncClient(AsyncCalls):
             future = self.sync._submit(queue, spec, limit, wait=False)
         except BlockingIOError:  # the buffer is full: a thread waits for room
             future = await asyncio.to_thread(self.sync._submit, queue, spec, limit)
-        await asyncio.wrap_future(future)
+        try:
+            await asyncio.wrap_future(future)
+        except HoldfastError as error:  # The future keeps this one, so outcome() raises a copy.
+            error.__traceback__ = error.__context__ = None
         return future.outcome()
 
     def batch(

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Callable
 from ._codecs import Codec
 from ._durations import Duration
 from ._errors import HoldfastError, from_status, too_old
+from ._handler_watch import note_error
 from ._job_fields import JobOptions
 from ._limits import ITEMS_MAX
 from ._producer import MESSAGE_BYTES_MAX
@@ -144,10 +145,12 @@ class Batch:
                     ]
             except HoldfastError as error:
                 error.results = results + [error] * (len(specs) - len(results))
+                note_error(error)
                 raise
             for result in results:
                 if isinstance(result, HoldfastError):
                     result.results = results
+                    note_error(result)
                     raise result
             self._unconfirmed.remove(ticket)
         return results

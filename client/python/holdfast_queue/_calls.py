@@ -262,7 +262,8 @@ class Calls:
         info = self._exchange(node, probe, probe.request(), _until(deadline))
         if isinstance(info, HoldfastError) and not info._is_from_node:
             return response
-        response = self._exchange(node, method, request, _until(deadline))
+        if method.repeatable:
+            response = self._exchange(node, method, request, _until(deadline))
         if _may_be_old(response):
             node.answered()
             message = f"{node.endpoint} is too old for {method.name}; upgrade it"

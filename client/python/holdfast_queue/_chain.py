@@ -220,7 +220,7 @@ class Chain:
         self._end_if_forked(None)
         self._job._notice_stop()
         if self._watch is not None:
-            self._watch.end()
+            self._job._note_errors(*self._watch.end())
         if (flow := self._job._flow) is not None:
             flow.check_signal()
         result = work.value.result if isinstance(work.value, Ended) else work.value
@@ -261,7 +261,7 @@ class Chain:
         self._job._notice_stop()
         self._job._note_errors(error)
         if self._watch is not None:
-            self._watch.end()
+            self._job._note_errors(*self._watch.end())
         error = decisive([error])
         self._raised = type(error).__name__
         if (flow := self._job._flow) is not None:

@@ -26,7 +26,7 @@ from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
 from ._forks import after_fork, notice_fork
 from ._giving_up import MAY_BE_ADDED
-from ._handler_watch import note_wait
+from ._handler_watch import note_error, note_wait
 from ._history_commands import KEEP_S
 from ._job import Job
 from ._job_fields import JobOptions
@@ -335,6 +335,7 @@ class Client(BatchCommands, TaskCommands):
         for result in results:
             if isinstance(result, BaseException):
                 vars(result)["results"] = results
+                note_error(result)
                 raise result
         return results
 

@@ -429,7 +429,7 @@ class Engine:
         if run.why == "timeout":
             return verdict_of(JobTimeout(self._handlers.of(job).timeout), stopping=False)
         # A job does not pay for an overdue renewal, but it does for an error in its handler.
-        gave_up = isinstance(error, (HandlerCancelled, asyncio.CancelledError))
+        gave_up = job._gave_up_step or isinstance(error, (HandlerCancelled, asyncio.CancelledError))
         is_blameless = run.why == "stop" or (gave_up and self._leases.was_overdue(job))
         return verdict_of(error, stopping=is_blameless)
 

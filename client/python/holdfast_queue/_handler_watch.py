@@ -12,9 +12,11 @@ import contextvars
 import functools
 import os
 import sys
+import weakref
 from types import FrameType
 from typing import Any, Callable
 
+from ._errors import HoldfastError
 from ._outcomes import Skip
 from ._warnings import Warnings
 
@@ -77,14 +79,20 @@ class HandlerWatch:
         self._handler: object = None  # while it runs
         self._tasks: dict[asyncio.Task[Any], tuple[str, int]] = {}  # with their files and lines
         self._has_skipped_branch = False
+        self._errors: set[weakref.ref[BaseException]] = set()
 
     def begin(self, handler: object) -> None:
         """Call it in the handler's context."""
         self._handler = handler
         _current.set(self)
 
-    def end(self) -> None:
+    def end(self) -> list[BaseException]:
+        """Returns the errors of note_error that still exist."""
         self._handler = None
+        return [error for one in self._errors.copy() if (error := one()) is not None]
+
+    def note_error(self, error: BaseException) -> None:
+        self._errors.add(weakref.ref(error, self._errors.discard))
 
     def job_done(self, *, skipped: bool, swallowed: str) -> None:
         """swallowed: the type of an exception that middleware has caught, or ""."""
@@ -117,6 +125,12 @@ def note_wait(queue: str) -> None:
     """The caller, which may be a handler, waits for an unfinished job of this queue."""
     if (watch := _current.get()) is not None:
         watch.note_wait(queue)
+
+
+def note_error(error: BaseException) -> None:
+    """The error is among its own `results`. That cycle would keep a handler that catches it."""
+    if isinstance(error, HoldfastError) and (watch := _current.get()) is not None:
+        watch.note_error(error)
 
 
 class _TaskCreator:

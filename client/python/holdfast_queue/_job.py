@@ -79,6 +79,7 @@ class Job:
     _rows: Sequence[Any] = ()
     _step_count = 0  # the rows that the server has, as far as the worker knows
     _store: Callable[[Job, Any], HoldfastError | None] | None = None
+    _gave_up_step = False  # It was cancelled while a step waited to be stored.
     _ending: Any = None
     _forward_ending: Callable[[Job, bytes], object] | None = None  # from a child process
     _buried_by: HoldfastError | None = None  # The server has buried it at a step.
@@ -324,7 +325,7 @@ class Job:
 
     def _note_errors(self, *errors: BaseException) -> None:
         """Even an error that is caught later can keep the handler's variables in a cycle."""
-        if not self._ended:
+        if errors and not self._ended:
             vars(self).setdefault("_errors", []).extend(errors)
 
     def _free_frames(self, *errors: BaseException | None) -> None:

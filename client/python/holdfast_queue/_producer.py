@@ -304,6 +304,7 @@ class Producer:
                 if queue not in self._queues:
                     del self._causes[queue]
                 self._forget(batch)
+                batch.clear()  # An idle thread must not keep the bodies and errors.
                 self._changed.notify_all()
 
     def _forget(self, jobs: list[_Waiting]) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from typing import Any
 
@@ -15,6 +16,8 @@ from ._leases import Leases
 from ._protocol import messages
 from ._settler import Settler
 from ._step_rows import read_rows
+
+log = logging.getLogger("holdfast_queue")
 
 _PAGE_S = 30.0
 
@@ -40,7 +43,7 @@ class StepStore:
         job._step_count = len(job._rows)
 
     def add(self, job: Job, row: Any) -> HoldfastError | None:
-        """Waits at a limit until the job is cancelled. Returns why the row was not stored."""
+        """Waits at a limit or in an outage until the job is cancelled. None: the row is stored."""
         if job._ended:
             return LeaseLost(f"the handler of {job!r} has ended", reason="LEASE_INVALID")
         error = self._send(job, row)
@@ -64,10 +67,14 @@ class StepStore:
             # The cluster may remember a rejection, so each round needs a new request id.
             request = messages.AddStepsRequest(lease=lease, steps=[row])
             (error,), _ = self._settler.call("AddSteps", request, [job])
-            if error is None or not lacks_room(error):
+            if error is None or not error.retryable or job._ended:
                 break
-            self._blocked.note(job, error, "steps")
+            if lacks_room(error):
+                self._blocked.note(job, error, "steps")
+            else:  # The next round may store the row twice, but readers ignore the copy.
+                log.warning("the step %r of %r is not stored yet: %s", row.name, job, error)
             if job.cancelled.wait(max(pause, error.retry_after) * jitter.uniform(1, 1.25)):
+                job._gave_up_step = True
                 break
             pause = min(2 * pause, PAUSE_MAX_S)
         self._blocked.forget(job)

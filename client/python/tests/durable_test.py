@@ -29,6 +29,8 @@ from holdfast_queue import (
     TemporaryNode,
     Worker,
 )
+from holdfast_queue._leases import Leases
+from holdfast_queue._settler import Settler
 
 Handler = Callable[[Job], Any]
 
@@ -470,6 +472,38 @@ class WorkerTest(NodeTest):
         with mock.patch("holdfast_queue._settler._PATIENCE_S", 0):
             self.work(lambda job: job.step("s", lambda: job.attempt))
             self.assertEqual(self.hf.enqueue_and_wait(self.queue, 0, timeout=PATIENCE_S), 1)
+
+    def refuse_steps(self, rounds: int, meanwhile: Callable[[], None] = lambda: None) -> None:
+        """The settler gives up on AddSteps so many times, as it does after a long outage."""
+        call, counter = Settler.call, itertools.count()
+
+        def giving_up(settler: Settler, method: str, *arguments: Any) -> Any:
+            if method != "AddSteps" or next(counter) >= rounds:
+                return call(settler, method, *arguments)
+            meanwhile()
+            return [HoldfastError("no node responds", retryable=True)], True
+
+        patch = mock.patch.object(Settler, "call", giving_up)
+        patch.start()
+        self.addCleanup(patch.stop)
+
+    def test_a_step_outlasts_any_outage_while_its_lease_is_renewed(self) -> None:
+        self.refuse_steps(2)
+        self.work(lambda job: job.step("s", lambda: job.attempt))
+        self.assertEqual(self.hf.enqueue_and_wait(self.queue, 0, timeout=PATIENCE_S), 1)
+
+    def test_a_job_does_not_pay_for_a_step_that_an_overdue_renewal_has_ended(self) -> None:
+        def miss_renewal() -> None:
+            leases, job, _ = add.call_args.args
+            held = leases._held[job.key]
+            held.ends_at = 0
+            leases._postpone([held])
+
+        self.refuse_steps(1, miss_renewal)
+        with mock.patch.object(Leases, "add", autospec=True, side_effect=Leases.add) as add:
+            self.work(lambda job: job.step("s", lambda: job.failures))
+            self.assertEqual(self.hf.enqueue_and_wait(self.queue, 0, timeout=PATIENCE_S), 0)
+        wait_until(lambda: sorted(self.kinds()) == ["done", "returned"])
 
     def test_steps_and_suspensions_wait_at_a_limit(self) -> None:
         facts: dict[str, Any] = {"code": "RESOURCE_EXHAUSTED", "retryable": True}

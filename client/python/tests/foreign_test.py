@@ -90,6 +90,8 @@ class ForeignTest(NodeTest):
         proxy = self.behind(old_node)
         self.assertRaisesRegex(HoldfastError, "too old", self.hf.call, "ListSteps")
         self.assertEqual(proxy.paths, ["ListSteps", "GetNodeInfo", "ListSteps"])
+        self.assertRaisesRegex(HoldfastError, "too old", self.hf.call, "DemoteMember")
+        self.assertEqual(proxy.paths.count("DemoteMember"), 1)  # It is not safe to repeat.
         self.assertRaisesRegex(HoldfastError, "SERVER_TOO_OLD", self.hf.wait_for_job, 1)
         self.assertRaises(Unavailable, self.hf.call, "GetQueue", timeout=0.5)
 

@@ -14,7 +14,7 @@ from unittest import mock
 
 from node_case import NodeTest, main, wait_until
 
-from holdfast_queue import Bury, ChildFailed, Job, Skip, Snooze, Worker
+from holdfast_queue import AsyncClient, Bury, ChildFailed, HoldfastError, Job, Skip, Snooze, Worker
 from holdfast_queue._remains import free_frames
 from holdfast_queue._settler import Settler
 
@@ -146,6 +146,30 @@ class MemoryTest(NodeTest):
         self.serve(handle)
         self.hf.enqueue(self.queue, 0)
         self.expect_freed(3)
+
+    def test_a_caught_error_of_an_enqueue_frees_them(self) -> None:
+        calls: list[Callable[[Any], Any]] = [
+            lambda hf: hf.enqueue("not a name", 0),
+            lambda hf: hf.enqueue_many("not a name", [0, 1]),
+            lambda hf: hf.batch("not a name").add_many([0, 1]),
+        ]
+
+        def handle(job: Job) -> None:
+            _held = self.hold(job)
+            with contextlib.suppress(HoldfastError):
+                self.fail(calls[job.data](self.hf))
+
+        async def handle_async(job: Job) -> None:
+            _held = self.hold(job)
+            with contextlib.suppress(HoldfastError):
+                self.fail(await calls[job.data](AsyncClient(self.hf)))
+
+        for handler in (handle, handle_async):
+            for number in range(len(calls)):
+                with self.subTest(handler.__name__, call=number):
+                    self.serve(handler, max_attempts=1)
+                    self.hf.enqueue_and_wait(self.queue, number)
+                    self.expect_freed(1)
 
     def test_a_call_for_many_jobs_frees_them(self) -> None:
         def handle(jobs: list[Job]) -> None:

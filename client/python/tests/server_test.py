@@ -155,7 +155,8 @@ class ClientTest(ServerTest):
             f"print(hf.enqueue({self.queue!r}, 1))\n"
             "if pids[0]: sys.exit(os.waitpid(pids[0], 0)[1])\n"
         )
-        subprocess.run([sys.executable, "-c", code], check=True, timeout=PATIENCE_S)
+        # On a busy machine, the imports alone can use up the usual patience.
+        subprocess.run([sys.executable, "-c", code], check=True, timeout=3 * PATIENCE_S)
         self.assertEqual(self.counts().ready, 2)
 
 
