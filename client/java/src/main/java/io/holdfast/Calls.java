@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -92,11 +93,12 @@ final class Calls {
     });
   }
 
-  /** Repeats a call that has ended without a definite response, until the deadline. */
-  static <R> CompletableFuture<R> outlast(Deadline end, Supplier<CompletableFuture<R>> call) {
+  /** Repeats a call while its error means an outage, until the deadline. */
+  static <R> CompletableFuture<R> outlast(
+      Deadline end, Predicate<HoldfastException> isOutage, Supplier<CompletableFuture<R>> call) {
     return call.get().exceptionallyCompose(thrown ->
-        HoldfastException.of(thrown).isUndecided() && !end.passed()
-            ? Futures.pause(PAUSE_MAX).thenCompose(ok -> outlast(end, call))
+        isOutage.test(HoldfastException.of(thrown)) && !end.passed()
+            ? Futures.pause(PAUSE_MAX).thenCompose(ok -> outlast(end, isOutage, call))
             : CompletableFuture.failedFuture(thrown));
   }
 
@@ -191,8 +193,11 @@ final class Calls {
     }
 
     private Duration limitAt(Node node) {
-      Duration share =
-          pace.limit(Times.doubled(limits.attempt, rounds, limits.total)).plus(waitEnd.left());
+      Duration learned = pace.limit(Times.doubled(limits.attempt, rounds, limits.total));
+      // A named leader must leave time for the configured endpoints.
+      Duration most = nodes.isHinted(node) ? Duration.ofMillis(limits.total.toMillis() / 3 * 2)
+          : learned;
+      Duration share = Times.clamp(learned, Duration.ZERO, most).plus(waitEnd.left());
       return repeatable && nodes.canLeave(node)
           ? Times.clamp(share, Duration.ZERO, deadline.left()) : deadline.left();
     }

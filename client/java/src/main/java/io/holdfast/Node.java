@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import com.google.protobuf.Message;
 import io.grpc.CallCredentials;
 import io.grpc.CallOptions;
 import io.grpc.ChannelCredentials;
@@ -100,7 +101,7 @@ final class Node {
   }
 
   /** Makes one attempt. */
-  <Q, R> CompletableFuture<Reply<R>> call(
+  <Q extends Message, R> CompletableFuture<Reply<R>> call(
       MethodDescriptor<Q, R> method,
       Q request,
       int connection,
@@ -110,7 +111,7 @@ final class Node {
   }
 
   /** Makes one attempt. A response completes the future through {@code replies}. */
-  <Q, R> CompletableFuture<Reply<R>> call(
+  <Q extends Message, R> CompletableFuture<Reply<R>> call(
       MethodDescriptor<Q, R> method,
       Q request,
       int connection,
@@ -177,8 +178,8 @@ final class Node {
         .build();
   }
 
-  /** One attempt. It sends its request again only to confirm that the node lacks the method. */
-  private final class Unary<Q, R> extends ClientCall.Listener<R> {
+  /** One attempt. It repeats a harmless request only to confirm that the node lacks the method. */
+  private final class Unary<Q extends Message, R> extends ClientCall.Listener<R> {
     private final CompletableFuture<Reply<R>> reply = new CompletableFuture<>();
     private final MethodDescriptor<Q, R> method;
     private final Q request;
@@ -241,16 +242,20 @@ final class Node {
       if (!Statuses.mayMeanUnknownMethod(status) || OldServers.allHave(method)) {
         reply.completeExceptionally(failure(status, trailers));
       } else if (nodeIsHoldfast) {
-        reply.completeExceptionally(Statuses.unknownMethod());
+        reply.completeExceptionally(Statuses.unknownMethod("This node has no such method."));
       } else {
         // Another connection might lead to another proxy.
         call(AdminGrpc.getGetNodeInfoMethod(), GetNodeInfoRequest.getDefaultInstance(), connection,
             deadline.left(), new Metadata()).whenComplete((info, error) -> {
-              nodeIsHoldfast = error == null;
-              if (nodeIsHoldfast) {
+              // A node that rejects the token is still a node.
+              nodeIsHoldfast = error == null || HoldfastException.of(error).isLasting();
+              if (!nodeIsHoldfast) {
+                reply.completeExceptionally(failure(status, trailers));
+              } else if (Requests.isRepeatable(method, request)) {
                 send();
               } else {
-                reply.completeExceptionally(error);
+                reply.completeExceptionally(Statuses.unknownMethod(
+                    address + " has no such method, or a proxy has no route for it."));
               }
             });
       }

@@ -57,7 +57,8 @@ final class Retries {
   CompletableFuture<Outcome> apply(Job<?> job, Outcome failure) {
     int failures = job.info().getFailures() + 1;
     Deadline leaseEnd = Deadline.after(Leases.outageLimit(job));
-    var known = Calls.outlast(leaseEnd, () -> rules(job.queue())).exceptionally(this::withoutRules);
+    var known = Calls.outlast(leaseEnd, HoldfastException::retryable, () -> rules(job.queue()))
+        .exceptionally(this::withoutRules);
     return known.thenApplyAsync(rules -> {
       boolean server = rules.serverDecides();
       if (!server && maxAttempts > 0 && failures >= maxAttempts) {
@@ -163,7 +164,7 @@ final class Retries {
    * settings, if only an outage hides the policy.
    */
   private RetryRules withoutRules(Throwable error) {
-    boolean serverDecides = !chosen || HoldfastException.of(error).isUndecided();
+    boolean serverDecides = !chosen || HoldfastException.of(error).retryable();
     return new RetryRules(Queue.getDefaultInstance(), serverDecides, maxAttempts);
   }
 

@@ -209,8 +209,8 @@ final class Settler {
     var limits = new Calls.Limits(PATIENCE, Leases.attemptLimit(Stream.of(job)), 0,
         request instanceof CompleteRequest || request instanceof AddStepsRequest);
     return Requests.sendWithId(request, PATIENCE, identified -> untilDefinite(
-        () -> Calls.outlast(leaseEnd, () -> calls.call(method, identified, limits))
-            .thenApply(results),
+        () -> Calls.outlast(leaseEnd, HoldfastException::isUndecided,
+            () -> calls.call(method, identified, limits)).thenApply(results),
         Deadline.after(PATIENCE)));
   }
 

@@ -73,8 +73,8 @@ final class Statuses {
   }
 
   /** For such a status, once the node has shown that it is Holdfast. */
-  static HoldfastException unknownMethod() {
-    return parse(Status.UNIMPLEMENTED.withDescription("This node has no such method."), null);
+  static HoldfastException unknownMethod(String text) {
+    return parse(Status.UNIMPLEMENTED.withDescription(text), null);
   }
 
   private static HoldfastException parse(Status status, Metadata trailers) {

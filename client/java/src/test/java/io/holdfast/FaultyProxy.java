@@ -1,5 +1,8 @@
 package io.holdfast;
 
+import com.google.protobuf.Any;
+import com.google.rpc.ErrorInfo;
+import holdfast.push.v1.PushGrpc;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Grpc;
@@ -12,6 +15,7 @@ import io.grpc.ServerCall;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.protobuf.StatusProto;
 import io.holdfast.v1.AdminGrpc;
 import io.holdfast.v1.HoldfastGrpc;
 import java.io.IOException;
@@ -28,6 +32,8 @@ final class FaultyProxy implements AutoCloseable {
 
   /** Gets a method's name and the number of its call, from 1. Null forwards the call. */
   volatile BiFunction<String, Integer, Status> fault = (method, number) -> null;
+  /** Go out with each forwarded response. Set them before the first call. */
+  final Metadata responseHeaders = new Metadata();
 
   private final Map<String, Integer> calls = new ConcurrentHashMap<>();
   private final ManagedChannel node;
@@ -37,7 +43,8 @@ final class FaultyProxy implements AutoCloseable {
     node = Grpc.newChannelBuilder(endpoint, InsecureChannelCredentials.create())
         .proxyDetector(target -> null).build();
     var builder = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0));
-    for (var api : List.of(HoldfastGrpc.getServiceDescriptor(), AdminGrpc.getServiceDescriptor())) {
+    for (var api : List.of(HoldfastGrpc.getServiceDescriptor(), AdminGrpc.getServiceDescriptor(),
+        PushGrpc.getServiceDescriptor())) {
       var service = ServerServiceDefinition.builder(api);
       for (MethodDescriptor<?, ?> method : api.getMethods()) {
         service.addMethod(method, this::start);
@@ -45,6 +52,13 @@ final class FaultyProxy implements AutoCloseable {
       builder.addService(service.build());
     }
     server = builder.build().start();
+  }
+
+  /** Returns a fault that looks like an error of the node itself. */
+  static Status ofNode(Status status, String reason) {
+    var info = ErrorInfo.newBuilder().setDomain("holdfast").setReason(reason).build();
+    return status.withCause(StatusProto.toStatusException(com.google.rpc.Status.newBuilder()
+        .setCode(status.getCode().value()).addDetails(Any.pack(info)).build()));
   }
 
   String endpoint() {
@@ -67,14 +81,17 @@ final class FaultyProxy implements AutoCloseable {
     if (status == null) {
       return forward(call);
     } else if (status != HANG) {
-      call.close(status, new Metadata());
+      call.close(status, status.getCause() == null
+          ? new Metadata() : Status.trailersFromThrowable(status.getCause()));
     }
     return new ServerCall.Listener<>() {};
   }
 
   private <Q, R> ServerCall.Listener<Q> forward(ServerCall<Q, R> call) {
     ClientCall<Q, R> upstream = node.newCall(call.getMethodDescriptor(), CallOptions.DEFAULT);
-    call.sendHeaders(new Metadata());
+    var headers = new Metadata();
+    headers.merge(responseHeaders);
+    call.sendHeaders(headers);
     upstream.start(new ClientCall.Listener<>() {
       @Override
       public void onMessage(R response) {

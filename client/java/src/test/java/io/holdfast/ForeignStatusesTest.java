@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import holdfast.push.v1.PushGrpc;
+import holdfast.push.v1.RotatePushSecretRequest;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.io.IOException;
@@ -13,6 +15,7 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -22,6 +25,7 @@ class ForeignStatusesTest extends WithJobsHandler {
   private static final List<Status> OF_ENVOY = List.of(Status.UNIMPLEMENTED,
       Status.UNAUTHENTICATED.withDescription("Jwt is missing"),
       Status.PERMISSION_DENIED.withDescription("RBAC: access denied"), Status.RESOURCE_EXHAUSTED);
+  private static final Status OUTAGE = FaultyProxy.ofNode(Status.UNAVAILABLE, "NODE_UNAVAILABLE");
 
   private FaultyProxy proxy;
 
@@ -52,15 +56,24 @@ class ForeignStatusesTest extends WithJobsHandler {
 
   @Test
   void unreadPolicyDoesNotLetTheWorkersLimitBuryTheJob() {
+    failOnceWhilePolicyIsHiddenBy(Status.PERMISSION_DENIED);
+  }
+
+  @Test
+  void unavailableNodeDoesNotLetTheWorkersLimitBuryTheJob() {
+    failOnceWhilePolicyIsHiddenBy(OUTAGE);
+  }
+
+  private void failOnceWhilePolicyIsHiddenBy(Status status) {
     allowAttempts(5);
     add("a");
-    proxy.fault = (method, number) ->
-        method.equals("GetQueue") && number < 10 ? Status.PERMISSION_DENIED : null;
+    proxy.fault = (method, number) -> method.equals("GetQueue") && number < 10 ? status : null;
     try (Client client = behindProxy(Duration.ofSeconds(1))) {
       Worker worker = Worker.builder(client).maxAttempts(1).on(queue, String.class, job -> {
         assertTrue(job.attempt() > 1);
       }).build().start();
-      awaitEnded(worker, Ending.DONE, 1);
+      await(() -> worker.status().ended().get(Ending.DONE) + counts().getBuried() == 1);
+      assertEquals(0, counts().getBuried());
     }
   }
 
@@ -85,6 +98,55 @@ class ForeignStatusesTest extends WithJobsHandler {
       proxy.fault = (method, number) -> number == next ? Status.UNIMPLEMENTED : null;
       client.enqueue(queue, NewJob.of(1).group("g"));
       assertEquals(1, counts().getReady());
+    }
+  }
+
+  @Test
+  void harmfulCallIsNotRepeatedToConfirmAnUnknownMethod() {
+    Status badToken = FaultyProxy.ofNode(Status.UNAUTHENTICATED, "NOT_AUTHENTICATED");
+    try (Client client = behindProxy(PATIENCE)) {
+      int sent = 0;
+      for (Status info : new Status[] {null, badToken, OUTAGE}) {
+        proxy.fault =
+            (method, number) -> method.equals("GetNodeInfo") ? info : Status.UNIMPLEMENTED;
+        var error = expectReason("OUTCOME_UNKNOWN", () -> Futures.await(client.calls.call(
+            PushGrpc.getRotatePushSecretMethod(), RotatePushSecretRequest.getDefaultInstance())));
+        assertEquals(info != OUTAGE, error.code() == Status.Code.UNIMPLEMENTED);
+        assertEquals(++sent, proxy.calls("RotatePushSecret"));
+      }
+    }
+  }
+
+  @Test
+  void stalledLeaderLeavesTimeForTheEndpoints() {
+    proxy.responseHeaders.put(Node.header("holdfast-leader"), proxy.endpoint());
+    proxy.responseHeaders.put(Node.header("holdfast-cluster"), "1");
+    proxy.responseHeaders.put(Node.header("holdfast-shards"), "1");
+    proxy.fault = (method, number) -> method.equals("Enqueue") ? FaultyProxy.HANG : null;
+    try (Client client = Client.builder(node.endpoint()).build()) {
+      client.calls.nodes.routes.learn(queue, proxy.responseHeaders);
+      await(() -> client.calls.nodes.routes.find(queue).isPresent());
+      client.calls.pace.timedOut(PATIENCE);
+      client.enqueue(queue, 1);
+      assertEquals(1, proxy.calls("Enqueue"));
+    }
+  }
+
+  @Test
+  void renewalDoesNotWaitBehindOneThatHangs() {
+    proxy.fault =
+        (method, number) -> method.equals("Touch") && number == 1 ? FaultyProxy.HANG : null;
+    try (Client client = behindProxy(PATIENCE)) {
+      Worker.builder(client).concurrency(2).stopTimeout(Duration.ZERO)
+          .on(queue, String.class, job -> {
+            gate.acquire();
+          }).build().start();
+      // The first renewal hangs for this lease's length, which outlasts the second lease.
+      hf.enqueue(queue, NewJob.of("a").lease(Duration.ofSeconds(18)));
+      await(() -> proxy.calls("Touch") == 1);
+      long id = add(Stream.of(NewJob.of("b").lease(Duration.ofSeconds(9)))).get(0);
+      await(() -> proxy.calls("Touch") > 1 || failures(id) > 0);
+      assertEquals(0, failures(id));
     }
   }
 
