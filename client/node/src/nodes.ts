@@ -193,8 +193,7 @@ export class Nodes implements Service {
       if (this.closed) throw closedError('the client', neverSent);
       const node = leader ?? this.current;
       const sent = performance.now();
-      const usualMs = (node.isHinted ? Math.min : Math.max)(ATTEMPT_MS_MIN, timeoutMs / 3);
-      const patienceMs = this.canLeave(node) ? this.patience.limitMs(usualMs) + waitMs : Infinity;
+      const patienceMs = this.attemptMs(node, timeoutMs) + waitMs;
       const limitMs = Math.min(patienceMs, Math.max(1, deadline - sent));
       try {
         const response = await node.call(method, identified, limitMs);
@@ -232,6 +231,14 @@ export class Nodes implements Service {
     this.closed = true;
     for (const node of this.nodes) node.close();
     this.routes?.close();
+  }
+
+  /** A named leader must leave time for the configured endpoints. */
+  private attemptMs(node: Node, timeoutMs: number): number {
+    if (!this.canLeave(node)) return Infinity;
+    const thirdMs = timeoutMs / 3;
+    if (!node.isHinted) return this.patience.limitMs(Math.max(ATTEMPT_MS_MIN, thirdMs));
+    return Math.min(this.patience.limitMs(Math.min(ATTEMPT_MS_MIN, thirdMs)), 2 * thirdMs);
   }
 
   private leaderFor(method: UnaryMethod, request: object, busyMs: number): Node | undefined {

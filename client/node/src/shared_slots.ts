@@ -174,9 +174,15 @@ export class SharedSlots implements Slots {
       this.concluding += call.jobs.length;
       const policy = await this.sharing.read(call.job.queue);
       this.concluding -= call.jobs.length;
-      for (const [held, verdict] of hit) {
-        const milder = this.spare(held, verdict, policy);
-        if (milder === undefined) held.restartAlone();
+      const spared = hit.map(([held, verdict]) => ({
+        held,
+        milder: this.spare(held, verdict, policy),
+      }));
+      // A run stays together, because an earlier job's failure would send the later ones back.
+      const behind = spared.filter(({ held, milder }) => !milder && runs.isBehind(held));
+      const groups = new Set(behind.map(({ held }) => held.job.group));
+      for (const { held, milder } of spared) {
+        if (milder === undefined || groups.has(held.job.group)) held.restartAlone();
         else verdicts.set(held, milder);
       }
     }

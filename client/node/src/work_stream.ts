@@ -5,6 +5,7 @@ import type { Metadata, ServiceError } from '@grpc/grpc-js';
 import { type HoldfastError, fromServiceError, fromStatus } from './errors';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Node, WorkCall } from './node';
+import { onResponseEnd } from './response_end';
 import type { StreamWatch } from './stream_watch';
 
 export interface StreamOwner {
@@ -58,6 +59,7 @@ export class WorkStream {
     call.on('metadata', (headers: Metadata) => {
       // After an empty error page, grpc-js reports nothing until both directions have ended.
       if (!String(headers.get('content-type')).startsWith('application/grpc')) this.halfClose();
+      else onResponseEnd(call, () => this.halfClose());
     });
     call.on('error', (error: ServiceError) => this.end(fromServiceError(error, name)));
     // A node sends its window before it ends a stream without an error.

@@ -61,6 +61,23 @@ FAULTS.forEach(([summary, fault], i) => {
   });
 });
 
+/** An empty WorkResponse, and then the end of the response without trailers. */
+const cutOff = (delayMs) => (stream) => {
+  stream.respond({ 'content-type': 'application/grpc' });
+  stream.resume().write(Buffer.alloc(5));
+  if (delayMs === 0) stream.end();
+  else setTimeout(() => stream.end(), delayMs);
+};
+
+test('a worker replaces a stream that ends with neither a status nor a reset', async (t) => {
+  const faults = [cutOff(0), cutOff(300), page(200, ''), page(200, 'ok'), page(200, '<html>')];
+  const { hf, messages } = await behindProxy(t, (method) => method === 'Work' && faults.shift());
+  new Worker(hf, 'cut-off', () => 'done');
+  await until(() => faults.length === 0);
+  assert.equal(await direct.enqueueAndWait('cut-off'), 'done');
+  assert.match(messages[0], /not as Holdfast/);
+});
+
 test('a call to a web server fails with a message that names the address', async (t) => {
   const web = createServer((_request, response) => response.end());
   await once(web.listen(0, '127.0.0.1'), 'listening');

@@ -288,6 +288,15 @@ for (const [queue, settings, options, error, again] of [
   });
 }
 
+test('a job with a ttl does not wait for the retry of an earlier job of its run', async (t) => {
+  await hf.updateQueue('ttl-run', { ...RUNS, ...SLOW });
+  await hf.enqueueMany('ttl-run', [0, new Item(1, { ttl: '10m' }), 2], { group: 'g' });
+  const handler = (jobs) => assert.ok(!dataOf(jobs).includes(2));
+  const { calls, settles } = start(t, 'ttl-run', handler, { maxJobs: 3 });
+  await settles(3);
+  assert.deepEqual(calls, [range(3), [0], [1], [2]]);
+});
+
 test('the error of a call is reported, even if each job then succeeds alone', async (t) => {
   await hf.updateQueue('too-many', SLOW);
   await hf.enqueueMany('too-many', range(2), { ttl: '10m' });

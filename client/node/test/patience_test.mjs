@@ -13,7 +13,7 @@ const { Patience } = load('../dist/patience.js');
 const { StreamWatch } = load('../dist/stream_watch.js');
 
 /** Returns a function that makes a call whose attempts take these times, and returns their limits. */
-function fiveNodes(t) {
+function fiveNodes(t, leader) {
   let [now, times, limits] = [0, [], []];
   t.mock.method(performance, 'now', () => now);
   t.mock.method(Node.prototype, 'call', async (_method, _request, limitMs) => {
@@ -23,6 +23,7 @@ function fiveNodes(t) {
     return {};
   });
   const { service } = new Client([1, 2, 3, 4, 5].map((port) => `127.0.0.1:${port}`));
+  t.mock.method(service, 'leaderFor', () => leader);
   return async (...ms) => {
     [times, limits] = [ms, []];
     await service.call('getQueue', {});
@@ -40,6 +41,13 @@ test('a client learns that its cluster is slow, and that it is fast again', asyn
 
 test('a call gets past two silent nodes', async (t) => {
   assert.deepEqual(await fiveNodes(t)(Infinity, Infinity, 1), [5_000, 7_500, 2_500]);
+});
+
+test('a stalled leader leaves time for the configured endpoints', async (t) => {
+  const call = fiveNodes(t, new Node({ host: '127.0.0.1', port: 6 }, {}, { isHinted: true }));
+  await call(4_500);
+  await call(8_000);
+  assert.deepEqual(await call(Infinity, 1), [10_000, 5_000]);
 });
 
 test('a stream that owes a result gets more time while its node responds', async () => {
