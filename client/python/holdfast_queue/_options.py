@@ -36,7 +36,8 @@ class WorkerStatus:
     """The state of a worker.
 
     state: "connecting", "working", "closing" or "closed"; "stuck" while at least `concurrency`
-    handlers are abandoned, or no slot is left; "failed" if the server refuses the worker;
+    handlers are abandoned, or no slot is left; "failed" if the server refuses the worker, or in
+    a process that was forked after its start;
     "blocked" while `blocked` is not empty. A blocked worker is alive, and a restart does not help.
     node: the node that sends jobs; "" if there is none.
     running: handlers. counts: of jobs since the start: "done", "failed", "returned", "buried",

@@ -69,6 +69,10 @@ class Policies:
             # An outage says nothing about the policy. Our limit is checked at the next hand-out.
             return known is None or known[1]
 
+    def knows(self, queue: str) -> bool:
+        """False if decide() could only guess."""
+        return queue in self._known
+
     def read(self, queue: str, timeout: float) -> Retries:
         """Always asks the server. Raises a HoldfastError, except for a missing permission."""
         timeout = self._calls.patience(timeout)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Callable, Optional
 
 from ._blocked import Blocked
@@ -163,6 +163,9 @@ class Settler:
             verdict = apply_backoff(verdict, one.job.failures, self._backoff)
             if verdict.kind == "buried":
                 self.policies.note_limit(one.job.queue)
+        elif self._backoff.chosen_wait and not self.policies.knows(one.job.queue):
+            unlimited = replace(self._backoff, max_attempts=0)  # Only a burial could do harm.
+            verdict = apply_backoff(verdict, one.job.failures, unlimited)
         return _Finished(one.job, verdict)
 
     def _after_burials(self, batch: list[_Finished]) -> None:

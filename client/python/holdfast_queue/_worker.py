@@ -17,6 +17,7 @@ from ._child_limits import child_limits
 from ._client import Client
 from ._durations import Duration, seconds, span
 from ._engines import Engines
+from ._errors import HoldfastError
 from ._events import Listener
 from ._fake import FakeHoldfast
 from ._handlers import (
@@ -34,6 +35,7 @@ from ._outcomes import Backoff
 from ._unlimited import check_zero
 
 # A signal handler can safely do no more than set a flag, so run() looks at it this often.
+_FORKED = "the worker was started before the fork: it runs only in the parent"
 _CHECK_S = 0.1
 # A program has this long to handle SIGTERM. Scripts and tests use `with`, and end by themselves.
 _SIGTERM_S = 5.0
@@ -359,7 +361,7 @@ class Worker:
         if self._engines is None:
             return True
         if self._pid != os.getpid():
-            raise RuntimeError("the worker was started before the fork: it runs only in the parent")
+            raise RuntimeError(_FORKED)
         ended = self._engines.close()
         self._client._workers.discard(self)
         return ended
@@ -416,7 +418,12 @@ class Worker:
 
     def status(self) -> WorkerStatus:
         """For health checks and metrics."""
-        return WorkerStatus() if self._engines is None else self._engines.status()
+        if self._engines is None:
+            return WorkerStatus()
+        if self._pid != os.getpid():
+            error = HoldfastError(_FORKED, reason="CALL_CANCELLED", code="CANCELLED")
+            return WorkerStatus("failed", error=error)
+        return self._engines.status()
 
     def __enter__(self) -> Worker:
         self._sigterm_s = _SIGTERM_IN_BLOCK_S

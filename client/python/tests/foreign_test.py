@@ -156,6 +156,16 @@ class ForeignTest(NodeTest):
 
 
 class ErrorTest(NodeTest):
+    def test_a_failure_keeps_its_backoff_if_the_policy_cannot_be_read(self) -> None:
+        outage = foreign(self.node.endpoint, "HTTP 503")
+        with mock.patch("holdfast_queue._policies.Policies.read", side_effect=outage):
+            self.work(lambda job: 1 / 0, backoff=lambda failures: "1h", max_attempts=1)
+            with mock.patch.object(self.hf._calls, "call", wraps=self.hf._calls.call) as call:
+                self.hf.enqueue(self.queue, 0)
+                self.assertEqual(wait_until(self.kinds)[0], "failed")
+        release = next(one.args[1] for one in call.call_args_list if one.args[0] == "Release")
+        self.assertEqual(release.delay.seconds, 3600)
+
     def test_an_unexpected_error_in_the_stream_fails_the_worker(self) -> None:
         with mock.patch("holdfast_queue._feed.Feed._begin_to_follow", side_effect=MemoryError):
             worker = self.work(print)

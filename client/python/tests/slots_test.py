@@ -158,6 +158,15 @@ class RejectionTest(unittest.TestCase):
 
 
 class BackgroundTest(NodeTest):
+    def test_a_worker_is_not_healthy_in_a_fork(self) -> None:
+        worker = self.work(print)
+        wait_until(lambda: worker.status().state == "working")
+        worker._pid += 1  # A real fork can hang while gRPC runs.
+        status = worker.status()
+        worker._pid -= 1
+        self.assertEqual((status.state, status.node), ("failed", ""))
+        self.assertIn("before the fork", str(status.error))
+
     def test_a_rejected_worker_says_so_even_if_its_logger_is_disabled(self) -> None:
         self.program("""
             import logging.config
