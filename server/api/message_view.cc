@@ -14,6 +14,7 @@
 #include "server/api/message_failure.h"
 #include "server/api/message_filter.h"
 #include "server/api/message_note.h"
+#include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {
 namespace {
@@ -108,6 +109,14 @@ void FillAwaitedJob(const JobView& view, LogTime now, LogDuration shift, v1::Job
   // Only a payload can be damaged.
   CHECK(FillFoundJob(view, JobParts::kRecord, SIZE_MAX, now, shift, out).ok());
   out->clear_lease();
+}
+
+std::string_view OriginOfLetter(const JobView& view) {
+  const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
+  if (!payload.ok() || payload->provenance.empty()) return {};
+  const absl::StatusOr<Provenance> provenance = DecodeProvenance(payload->provenance);
+  if (!provenance.ok() || !provenance->origin.has_value()) return {};
+  return provenance->origin->queue;
 }
 
 }  // namespace holdfast

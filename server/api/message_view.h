@@ -6,6 +6,7 @@
 #define HOLDFAST_SERVER_API_MESSAGE_VIEW_H_
 
 #include <cstdint>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "base/types.h"
@@ -26,6 +27,9 @@ absl::Status FillJobView(const JobView& view, JobDetail detail, LogTime now, Log
 
 // WaitForJobResponse.job, from the answer of Engine::WaitForJob.
 void FillAwaitedJob(const JobView& view, LogTime now, LogDuration shift, v1::Job* out);
+
+// The queue in which a dead letter failed. Empty for other jobs, and without the payload.
+std::string_view OriginOfLetter(const JobView& view);
 
 }  // namespace holdfast
 

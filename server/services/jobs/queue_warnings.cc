@@ -13,11 +13,11 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/warnings/warning_table.h"
+#include "server/api/message_view.h"
 #include "server/api/setting_warnings.h"
 #include "server/api/warning_read.h"
 #include "server/auth/caller.h"
 #include "server/engine/codec/push_codec.h"
-#include "server/services/manage/outbox_move.h"
 #include "server/services/push/subscriber_label.h"
 
 namespace holdfast {

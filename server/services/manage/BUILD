@@ -19,6 +19,7 @@ holdfast_package(
         "dead_letter_census.h",
         "move_calls.h",
         "node_queues.h",
+        "outbox_move.h",
         "suspended_groups.h",
         "task_calls.h",
         "task_warnings.h",

@@ -12,8 +12,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/warnings/warning_table.h"
+#include "server/api/message_view.h"
 #include "server/services/manage/job_scan.h"
-#include "server/services/manage/outbox_move.h"
 #include "server/services/why/wait_words.h"
 
 namespace holdfast {

@@ -18,6 +18,7 @@
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/api/failure.h"
+#include "server/api/message_view.h"
 #include "server/api/outcome_table.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/engine.h"
@@ -192,14 +193,6 @@ void NoteLastDeparture(BlockingEngine* engine, const std::string& source, TaskCu
 }
 
 }  // namespace
-
-std::string_view OriginOfLetter(const JobView& view) {
-  const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
-  if (!payload.ok() || payload->provenance.empty()) return {};
-  const absl::StatusOr<Provenance> provenance = DecodeProvenance(payload->provenance);
-  if (!provenance.ok() || !provenance->origin.has_value()) return {};
-  return provenance->origin->queue;
-}
 
 Failure WhyWorkflowJobStays(const JobView& view) {
   return JobStays(view, AnswerFor(Trouble::kInvalidField),

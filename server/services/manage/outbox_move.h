@@ -21,9 +21,6 @@
 
 namespace holdfast {
 
-// The queue in which a dead letter failed. Empty for other jobs, and without the payload.
-std::string_view OriginOfLetter(const JobView& view);
-
 // For TaskBatch::left_behind.
 Failure WhyWorkflowJobStays(const JobView& view);
 
