@@ -16,6 +16,7 @@ _WALL_CLOCK = {
     "cli/binlog_source.cc": "beanstalkd's binlog stores times of day",
     "cli/group_command.cc": "the age of a job is the time since a time of day",
     "cli/import_command.cc": "beanstalkd's binlog stores times of day",
+    "cli/schedule/schedule_output.cc": "a tick is due at a time of day",
     "cli/support/bundle_command.cc": "a bundle says when it was collected",
     "cli/tree_command.cc": "an open step has run since a time of day",
     "cli/typed_time.cc": "people type times of day",
