@@ -209,8 +209,8 @@ void WarnOfLostOutput(const v1::Job& job, int error) {
                std::generic_category().message(error).c_str());
 }
 
-// Whether a command that exited with 0 did so because all processes were signalled. A supervisor
-// signals them one by one, so the command may have ended before the idle child's turn.
+// Whether a command ended because all processes were signalled. A supervisor signals them
+// one by one, so the command may have ended before the idle child's turn.
 bool EndedByServiceStop(const IdleChild& idle, const ChildResult& result, absl::Duration ran) {
   constexpr absl::Duration kWaitMax = absl::Milliseconds(250);
   constexpr absl::Duration kWaitWhileStopping = absl::Milliseconds(500);
@@ -271,6 +271,11 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, const IdleC
         result->output, IsUtf8(result->output) ? v1::RESULT_FORMAT_TEXT : v1::RESULT_FORMAT_BYTES);
   }
   if (result->killed && !item.cancelled()) return Verdict::Snooze();  // in a hurry
+  // Only while the worker stops, so that a command cannot avoid its failures with signals.
+  if (!interrupted && EndedByServiceStop(idle, *result, MonotonicTime::Now() - begin) &&
+      signals_seen.load() > 0) {
+    return ReturnAfterServiceStop(job);
+  }
   const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
                                               : absl::StrCat("exit code ", result->exit_code);
   if (!arguments.quiet) {

@@ -48,6 +48,19 @@ class ServiceStopTest(unittest.TestCase):
         self.expect_counts("0 done, 0 failed, 1 returned")
         self.assertEqual(self.node.ask("jobs", "show", self.job)["state"], "ready")
 
+    def test_command_that_dies_in_the_stop_costs_no_attempt(self) -> None:
+        self.worker.signal(signal.SIGTERM)
+        self.await_log("waiting for the running commands")
+        for pid in self.idle, self.command:
+            os.kill(pid, signal.SIGUSR1)
+        self.expect_counts("0 done, 0 failed, 1 returned")
+
+    def test_command_that_fails_by_itself_in_the_stop_costs_an_attempt(self) -> None:
+        self.worker.signal(signal.SIGTERM)
+        self.await_log("waiting for the running commands")
+        os.kill(self.command, signal.SIGKILL)
+        self.expect_counts("0 done, 1 failed, 0 returned")
+
     def test_job_goes_back_if_its_command_ends_before_the_others_are_signalled(self) -> None:
         # The pause keeps the result independent of this test's speed.
         self.worker.signal(signal.SIGSTOP)
