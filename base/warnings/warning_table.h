@@ -141,6 +141,11 @@ inline constexpr WarningKind kWarnNoSignalHandler = {
     "no_signal_handler", "0.4.0", false, false,
     "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
     "the middle of their jobs. Stop the worker when the signal arrives."};
+inline constexpr WarningKind kWarnStopSignalsPrograms = {
+    "stop_signals_programs", "0.4.0", false, false,
+    "This worker runs other programs, and systemd will signal them too when it stops "
+    "the service. If one then ends early and its handler returns, the unfinished job "
+    "is deleted. Set KillMode=mixed in the service's unit."};
 inline constexpr WarningKind kWarnWorkLeftRunning = {
     "work_left_running", "0.4.0", false, false,
     "A handler ended while work that it had started was still running. The job counts"
@@ -229,6 +234,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnBulkRunsAlone,
     &kWarnBulkAttemptsUnknown,
     &kWarnNoSignalHandler,
+    &kWarnStopSignalsPrograms,
     &kWarnWorkLeftRunning,
     &kWarnErrorSwallowed,
     &kWarnWaitForOwnWorker,

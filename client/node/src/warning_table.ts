@@ -195,6 +195,13 @@ export const WARNING_KINDS = {
     text: "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in " +
       "the middle of their jobs. Stop the worker when the signal arrives.",
   },
+  stop_signals_programs: {
+    fromServer: false,
+    rejectable: false,
+    text: "This worker runs other programs, and systemd will signal them too when it stops " +
+      "the service. If one then ends early and its handler returns, the unfinished job " +
+      "is deleted. Set KillMode=mixed in the service's unit.",
+  },
   work_left_running: {
     fromServer: false,
     rejectable: false,

@@ -143,6 +143,11 @@ WARNING_KINDS = {
         False, False,
         "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
         "the middle of their jobs. Stop the worker when the signal arrives."),
+    "stop_signals_programs": WarningKind(
+        False, False,
+        "This worker runs other programs, and systemd will signal them too when it stops "
+        "the service. If one then ends early and its handler returns, the unfinished job "
+        "is deleted. Set KillMode=mixed in the service's unit."),
     "work_left_running": WarningKind(
         False, False,
         "A handler ended while work that it had started was still running. The job counts"

@@ -115,6 +115,10 @@ var (
 	NoSignalHandler = Kind{"no_signal_handler", false, false,
 		"Nothing in this process handles SIGTERM, so a deploy will kill its handlers in " +
 			"the middle of their jobs. Stop the worker when the signal arrives."}
+	StopSignalsPrograms = Kind{"stop_signals_programs", false, false,
+		"This worker runs other programs, and systemd will signal them too when it stops " +
+			"the service. If one then ends early and its handler returns, the unfinished job " +
+			"is deleted. Set KillMode=mixed in the service's unit."}
 	WorkLeftRunning = Kind{"work_left_running", false, false,
 		"A handler ended while work that it had started was still running. The job counts" +
 			" as done, even if that work fails. Wait for the work in the handler."}
@@ -192,6 +196,7 @@ var Kinds = []Kind{
 	BulkRunsAlone,
 	BulkAttemptsUnknown,
 	NoSignalHandler,
+	StopSignalsPrograms,
 	WorkLeftRunning,
 	ErrorSwallowed,
 	WaitForOwnWorker,

@@ -106,6 +106,10 @@ enum WarningKind {
   NO_SIGNAL_HANDLER("no_signal_handler", false, false,
       "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
           + "the middle of their jobs. Stop the worker when the signal arrives."),
+  STOP_SIGNALS_PROGRAMS("stop_signals_programs", false, false,
+      "This worker runs other programs, and systemd will signal them too when it stops "
+          + "the service. If one then ends early and its handler returns, the unfinished job "
+          + "is deleted. Set KillMode=mixed in the service's unit."),
   WORK_LEFT_RUNNING("work_left_running", false, false,
       "A handler ended while work that it had started was still running. The job counts"
           + " as done, even if that work fails. Wait for the work in the handler."),
