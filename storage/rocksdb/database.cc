@@ -138,7 +138,7 @@ absl::Status Database::OpenWith(const RocksDbStateStoreOptions& options,
   directory_ = options.directory;
   on_damage_ = options.on_damage;
   background_ = std::make_shared<BackgroundWork>(directory_);
-  db_options.listeners.push_back(background_);
+  db_options.listeners = {background_, gate_};
   static rocksdb::Env* const kSteadyEnv =
       rocksdb::NewCompositeEnv(NewSteadyFiles(rocksdb::FileSystem::Default())).release();
   db_options.env = options.env != nullptr ? options.env : kSteadyEnv;
@@ -198,6 +198,12 @@ absl::StatusOr<std::optional<std::string>> Database::ReadMetaUnopened(
   if (status.IsNotFound()) return std::optional<std::string>();
   if (!status.ok()) return database.Error(status, "read the flush number of the state store");
   return std::optional<std::string>(std::move(value));
+}
+
+absl::Status Database::Ingest(const std::vector<rocksdb::IngestExternalFileArg>& files) {
+  rocksdb::Status status;
+  gate_->WithoutCommits([&] { status = db_->IngestExternalFiles(files); });
+  return Error(status, "add a flush to the state store");
 }
 
 FileEdges Database::Edges(Table table) const {

@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
@@ -25,6 +26,7 @@
 #include "rocksdb/db.h"
 #include "rocksdb/listener.h"
 #include "storage/rocksdb/batch_runs.h"
+#include "storage/rocksdb/commit_gate.h"
 #include "storage/rocksdb/rocksdb_state_store.h"
 #include "storage/state_batch.h"
 
@@ -71,6 +73,9 @@ class Database {
   // The manifest that CURRENT names (RocksDB's errors about it do not); CURRENT itself if none.
   static std::string ManifestPath(const std::string& directory);
 
+  // Adds all files or none. One call at a time.
+  absl::Status Ingest(const std::vector<rocksdb::IngestExternalFileArg>& files);
+
   // Where the table's files begin and end at this moment.
   FileEdges Edges(Table table) const;
 
@@ -95,6 +100,7 @@ class Database {
   std::function<void(const absl::Status&)> on_damage_;
   std::shared_ptr<rocksdb::Cache> cache_;
   std::shared_ptr<BackgroundWork> background_;
+  const std::shared_ptr<CommitGate> gate_ = std::make_shared<CommitGate>();
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb::ColumnFamilyHandle* default_family_ = nullptr;  // RocksDB insists on it; empty.
   std::array<rocksdb::ColumnFamilyHandle*, kTableCount> families_{};

@@ -88,7 +88,7 @@ rocksdb::DBOptions DatabaseOptions(int open_files_max) {
   // At normal CPU priority: at low priority, on a machine busy with other work, they reclaimed
   // nothing of 10 million drained jobs in 80 s. There is little to do: docs/adr/0004.
   o.max_background_jobs = 2;
-  o.max_subcompactions = 1;
+  o.max_subcompactions = 1;  // CommitGate relies on it.
   o.compaction_readahead_size = 512 * kKiB;
   o.writable_file_max_buffer_size = 256 * kKiB;
   // Deleting a table takes a while (steady_files.h), so readers leave it to another thread.
