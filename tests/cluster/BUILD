@@ -203,6 +203,16 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "expected_nodes_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "expected_nodes_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "partial_outage_test",
     size = "medium",
     srcs = [
@@ -424,7 +434,10 @@ holdfast_python_test(
     ("standby_test", "standby_test.py", "Outage", []),
     ("standby_long_test", "standby_test.py", "Restart WayBack", ["slow"]),
     ("failover_test", "failover_test.py", "Recovery", []),
+    ("weak_states_test", "weak_states_test.py", "WeakStatesTest", []),
     ("fence_test", "failover_test.py", "Fence", []),
+    ("failover_guard_test", "failover_guard_test.py", "Evidence", []),
+    ("recover_commands_test", "failover_guard_test.py", "Commands", []),
     ("failover_long_test", "failover_test.py", "NoFence Variants", ["slow"]),
 ]]
 

@@ -194,12 +194,10 @@ class Regions:
     def fail_over(self, standby: int = 10, *, from_living: bool = False) -> Any:
         """Stops a standby, recovers it with a fence, and returns it when it serves.
 
-        With `from_living`, the old cluster may be healthy, which takes one more command.
+        With `from_living`, the old cluster may be healthy, which takes --force.
         """
         self[standby].stop()
-        if from_living:
-            self.recover(standby, "--unsafe")
-        self.recover(standby, "--unsafe", "--fence")
+        self.recover(standby, "--unsafe", "--fence", *(["--force"] if from_living else []))
         return self[standby].start().wait_ready()
 
     def _command(self, *words: object) -> None:
