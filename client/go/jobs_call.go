@@ -129,12 +129,14 @@ func (call *jobsCall) failTogether(run []*collectedJob, shared Verdict) bool {
 	switch {
 	case err != nil:
 		return false
-	case shared.outcome == Failed && len(run) == 1:
-		verdict = applyBackoff(w, run[0].lease.job, shared)
+	case shared.outcome == Failed:
+		runsGoOn := queue.GroupRuns && queue.GroupFailure == pb.GroupFailure_GROUP_FAILURE_NEXT
+		if runsGoOn && run[0].place != nil && shared.delay == nil {
+			verdict = shared.After(0) // Later jobs would pass these in a backoff.
+		}
+		verdict = applyBackoff(w, run[0].lease.job, verdict)
 	case limit == 0:
 		return false
-	case shared.outcome == Failed: // With a backoff, later jobs of the group could pass these.
-		verdict = shared.After(0)
 	default:
 		verdict = Retry(fmt.Errorf("a call with %d jobs returned Bury or Skip, so each will run "+
 			"alone: %v", len(call.jobs), shared)).After(0)
@@ -146,8 +148,10 @@ func (call *jobsCall) failTogether(run []*collectedJob, shared Verdict) bool {
 		return false
 	}
 	for _, job := range run {
-		if job.job.Failure() != nil { // The handler has left out the jobs behind it.
-			break
+		if own := job.job.Failure(); own != nil {
+			job.verdict = verdictOf(own)
+			job.sharesFailure = job.verdict.outcome == Failed
+			break // The handler has left out the jobs behind it.
 		}
 		job.verdict, job.sharesFailure = verdict, true
 		if shared.outcome != Failed {

@@ -389,16 +389,17 @@ func TestCallKeepsTheOrderOfARun(t *testing.T) {
 			}), outcomes{holdfast.Done: 3, holdfast.Failed: 1, holdfast.Snoozed: 2})
 			equal(s, s.counts().Ready, 2)
 		},
-		"shared_error_finds_the_bad_job": func(s *scene) {
+		"shared_error_delays_the_whole_run": func(s *scene) {
 			configure(s)
 			s.fill(4, holdfast.Group("g"))
 			many := holdfast.JobsOptions{MaxJobs: 4, MaxWait: time.Hour}
 			equal(s, s.finish(s.worker(holdfast.WorkerOptions{}, many, rejectOne(errBadRow)), 4),
-				outcomes{holdfast.Done: 1, holdfast.Failed: 1, holdfast.Snoozed: 2})
-			equal(s, s.seen(), [][]int{{0, 1, 2, 3}, {0}, {1}})
+				outcomes{holdfast.Failed: 4})
+			equal(s, s.counts().Delayed, 4)
 		},
 		"shared_error_counts_for_the_whole_run": func(s *scene) {
-			s.configure(&pb.Queue{GroupRuns: true, RetryPolicy: &pb.RetryPolicy{MaxAttempts: 2}})
+			twice := &pb.RetryPolicy{MaxAttempts: 2, BackoffMin: slowRetries.BackoffMin}
+			s.configure(&pb.Queue{GroupRuns: true, RetryPolicy: twice})
 			s.fill(4, holdfast.Group("g"))
 			many := holdfast.JobsOptions{MaxJobs: 4, MaxWait: time.Hour}
 			holdfasttest.Work(s, s.worker(holdfast.WorkerOptions{}, many, rejectOne(errBadRow)))

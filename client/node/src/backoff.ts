@@ -4,7 +4,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Span, describe, fromDuration, toMs, toWaitMs } from './duration';
 import type { HoldfastError } from './errors';
-import type { Queue, RetryPolicy } from './generated/holdfast/v1/queue';
+import { GroupFailure, type Queue, type RetryPolicy } from './generated/holdfast/v1/queue';
 import type { Job } from './job';
 import type { Service } from './nodes';
 import type { Verdict } from './verdicts';
@@ -30,6 +30,8 @@ export interface Policy {
   isHidden: boolean;
   retryPolicy: RetryPolicy;
   deadLetterQueue: string | undefined;
+  /** The queue has runs, and a group does not wait for the retry of a failed job. */
+  runsGoOn: boolean;
   readAt: number;
 }
 
@@ -140,8 +142,9 @@ export class RetryRules {
     const serverDecides = isHidden ? !chosen : !isEmpty && (!retryPolicyIsDefault || !chosen);
     const own = serverDecides ? 0 : (maxAttempts ?? DEFAULT_MAX_ATTEMPTS);
     const attemptsMax = Math.min(retryPolicy.maxAttempts || Infinity, own || Infinity);
+    const runsGoOn = queue?.groupRuns === true && queue.groupFailure === GroupFailure.NEXT;
     const readAt = performance.now();
-    return { serverDecides, attemptsMax, isHidden, retryPolicy, deadLetterQueue, readAt };
+    return { serverDecides, attemptsMax, isHidden, retryPolicy, deadLetterQueue, runsGoOn, readAt };
   }
 
   private ownWait({ failures }: Job): { delayMs: number; error?: unknown } {

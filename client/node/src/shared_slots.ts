@@ -82,6 +82,13 @@ export class SharedSlots implements Slots {
     this.pumpSoon();
   }
 
+  countFailure(held: HeldJob): boolean {
+    const verdict = this.verdicts.get(held);
+    if (verdict?.kind !== 'fail' || held.wasCancelled) return false;
+    void this.conclude(held, verdict);
+    return true;
+  }
+
   cancelled(held: HeldJob): void {
     if (this.collector.delete(held)) this.loop.giveBack(held);
     else if (held.wasCancelled) this.loop.runs.drop(held);
@@ -203,6 +210,9 @@ export class SharedSlots implements Slots {
     const { job, ttlLeftMs } = held;
     // A job is on its last attempt here only if the policy has changed during the call.
     if (!policy || policy.isHidden || job.failures + 1 >= policy.attemptsMax) return undefined;
+    // Later jobs would pass it in a backoff.
+    if (verdict.kind === 'fail' && policy.runsGoOn && job.group)
+      verdict = { ...verdict, delayMs: verdict.delayMs ?? 0 };
     if (ttlLeftMs < Infinity) {
       const { rules } = this.loop.options;
       const delayMs =

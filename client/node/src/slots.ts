@@ -19,6 +19,8 @@ export interface Slots {
   arrived?(held: HeldJob): void;
   /** Takes a job from the runs. */
   add(held: HeldJob): void;
+  /** Settles a job that has left its run early, if it has failed. False: it should go back. */
+  countFailure?(held: HeldJob): boolean;
   /** The job is cancelled, but its lease continues. */
   cancelled(held: HeldJob): void;
   lost(held: HeldJob, why: string): void;

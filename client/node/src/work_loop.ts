@@ -65,7 +65,7 @@ export class WorkLoop implements Conversation, Loop {
     this.runs = new Runs(
       nodes,
       (held) => this.slots.add(held),
-      (held) => this.giveBack(held),
+      (held) => this.slots.countFailure?.(held) || this.giveBack(held),
       () => this.slots.pump(),
     );
     this.slots = isSingle

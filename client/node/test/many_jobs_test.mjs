@@ -440,7 +440,7 @@ test('a long run keeps its order across calls, and so do its follow-ups', async 
 
 for (const [queue, settings, counts] of [
   ['again', ENDLESS, { failed: 0, returned: 1 }],
-  ['again-counted', {}, { failed: 1 }],
+  ['again-counted', {}, { failed: 4 }],
 ]) {
   test(`jobs of a run that must run again alone do so in order: ${queue}`, async (t) => {
     await hf.updateQueue(queue, { groupRuns: true, groupFailure: 'stop', ...settings });
@@ -449,6 +449,26 @@ for (const [queue, settings, counts] of [
     const { calls, reaches } = start(t, queue, handler, { maxJobs: 4 });
     await reaches({ done: 2, buried: 1, ...counts });
     assert.deepEqual(calls, [range(4), [0], [1], [2]]);
+  });
+}
+
+test('a failed call counts for each job of a run', async (t) => {
+  await hf.updateQueue('run-fails', { ...RUNS, retryPolicy: { maxAttempts: 2, backoffMin: '1h' } });
+  await hf.enqueueMany('run-fails', range(3), { group: 'g' });
+  await start(t, 'run-fails', () => assert.fail('down'), { maxJobs: 3 }).settles(3);
+  assert.deepEqual(await failuresOf('run-fails', 'delayed'), ['0:1', '1:1', '2:1']);
+});
+
+for (const [groupFailure, backoffMin] of Object.entries({ wait: '10ms', next: '1h' })) {
+  test(`a run with a bad job keeps its order and its limit: ${groupFailure}`, async (t) => {
+    const [queue, retryPolicy] = [`run-${groupFailure}`, { maxAttempts: 2, backoffMin }];
+    await hf.updateQueue(queue, { groupRuns: true, groupFailure, retryPolicy });
+    await hf.enqueueMany(queue, range(4), { group: 'g' });
+    const handler = (jobs) => assert.ok(!dataOf(jobs).includes(2), 'bad');
+    const { calls, reaches } = start(t, queue, handler, { maxJobs: 4 });
+    await reaches({ done: 3 });
+    assert.deepEqual(calls, [range(4), [0], [1], [2], [3]]);
+    assert.deepEqual(await failuresOf(queue, 'buried'), ['2:2']);
   });
 }
 

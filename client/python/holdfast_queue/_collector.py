@@ -9,7 +9,8 @@ a call was full and succeeds, and returns to 1 when any call fails. So calls gro
 outage, and shrink around a bad job.
 
 With group_runs, a job joins only the call of the job ahead of it, or waits until that one is
-deleted. Its verdict stays parked while the job ahead can still fail.
+deleted. Its verdict stays parked while the job ahead can still fail. If that happens, the job goes
+back, and counts a failure only if it has failed too.
 """
 
 from __future__ import annotations
@@ -161,8 +162,10 @@ class Collector:
         for one in rest:
             if one in self.running:
                 self._overtaking.add(one)
-            elif self.remove(one) or self.parked.pop(one, None) is not None:
+            elif self.remove(one):
                 yield one, RETURNED
+            elif (verdict := self.parked.pop(one, None)) is not None:
+                yield one, verdict if verdict.kind == "failed" else RETURNED
         if following in self.parked:
             yield from self.unpark()
 

@@ -61,6 +61,8 @@ def _share_of(job: Job, call: JobList, verdict: Verdict, retries: Retries | None
         if not retries.is_limited:
             return None
         verdict = Verdict("failed", 0.0, verdict.error)
+    if retries.runs_go_on and job.group is not None and verdict.delay is None:
+        verdict = Verdict("failed", 0.0, verdict.error)  # Later jobs would pass it in a backoff.
     wait = call.waits.get(job.failures, _NEVER) if verdict.delay is None else verdict.delay
     # The margin covers the jitter, the release and the next hand-out.
     return None if job._expires_at < time.monotonic() + 2 * wait + 1 else verdict
@@ -271,11 +273,14 @@ class ListEngine(Engine):
         lane = self._lanes[job.queue]
         collector = lane.collector
         overtaking, again = collector.end(job, verdict).union(job.left_out()), []
+        shares = {one: _share_of(one, job, verdict, lane.policy.retries) for one in job.jobs}
+        # A run stays together, because an earlier job's failure would send the later ones back.
+        repeated = {one.group for one in job.jobs if one._follows and shares[one] is None}
         for one in filter(self._leases.holds, job.jobs):
             own = RETURNED if one in overtaking else self._own_verdict(one, job, verdict)
             if own is not None:
                 collector.parked[one] = own
-            elif (share := _share_of(one, job, verdict, lane.policy.retries)) is not None:
+            elif (share := shares[one]) is not None and one.group not in repeated:
                 collector.parked[one] = share
                 one._was_logged = job._was_logged and len(job.jobs) == 1
                 if share.kind != verdict.kind:

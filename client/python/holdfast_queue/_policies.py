@@ -9,7 +9,7 @@ from ._calls import Calls
 from ._durations import seconds
 from ._errors import HoldfastError
 from ._outcomes import Backoff
-from ._protocol import messages
+from ._protocol import GROUP_FAILURE_NEXT, messages
 from ._retry_policy import RetryPolicy, policy_from_proto
 from ._warnings import Warnings
 
@@ -22,10 +22,12 @@ class Retries:
     """What happens to the failed jobs of one queue.
 
     policy: the server's, or None if the token may not read it. own: the worker's, if that applies.
+    runs_go_on: the queue has runs, and a group does not wait for the retry of a failed job.
     """
 
     policy: RetryPolicy | None
     own: Backoff | None
+    runs_go_on: bool = False
 
     @property
     def is_limited(self) -> bool:
@@ -82,16 +84,17 @@ class Policies:
             if error.reason != "NOT_PERMITTED":
                 raise
             # A token without `inspect` cannot see the policy. Our defaults must not override it.
-            policy, found = None, self._gives_way
+            policy, found, runs_go_on = None, self._gives_way, False
         else:
             policy = policy_from_proto(answer.retry_policy)  # all zeros without one
             is_set = bool(policy.max_attempts or policy.backoff_min or policy.backoff_max)
             found = is_set and (not answer.retry_policy_is_default or self._gives_way)
+            runs_go_on = answer.group_runs and answer.group_failure == GROUP_FAILURE_NEXT
             self._has_dead_letters[queue] = bool(answer.dead_letter_queue)
             if found:
                 self._warn_if_ignored(queue, policy)
         self._known[queue] = (time.monotonic() + _POLICY_S, found)
-        return Retries(policy, None if found else self._backoff)
+        return Retries(policy, None if found else self._backoff, runs_go_on)
 
     def _warn_if_ignored(self, queue: str, policy: RetryPolicy) -> None:
         if self._warnings is None:

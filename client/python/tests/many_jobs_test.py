@@ -510,6 +510,26 @@ class RunTest(ListTest):
         self.expect_states(ids, "done", "done", "buried", "ready")
         self.assertEqual(self.calls, [[2, 1, 0, 3], [2], [1], [0]])
 
+    def test_a_failed_call_counts_for_each_job_of_a_run(self) -> None:
+        ids = self.add_run(3, retry_policy=SLOW)
+        self.serve(lambda jobs: 1 / 0)
+        self.expect_states(ids, *["delayed 1"] * 3)
+
+    def test_a_run_with_a_bad_job_keeps_its_order_and_its_limit(self) -> None:
+        for mode, backoff in (("wait", 0.01), ("next", 3600)):
+            self.next_queue()
+            self.calls.clear()
+            ids = self.add_run(4, retry_policy=RetryPolicy(max_attempts=2, backoff_min=backoff))
+            self.hf.update_queue(self.queue, group_failure=mode)
+            self.serve(lambda jobs: [1 / (job.data - 2) for job in jobs], {"max_jobs": 4})
+            self.expect_states(ids, "done 1", "done 1", "buried 2", "done 1")
+            self.assertEqual(self.calls, [[0, 1, 2, 3], [0], [1], [2], [3]])
+
+    def test_a_job_does_not_expire_behind_the_retry_of_its_run(self) -> None:
+        ids = self.add_run(2, retry_policy=SLOW) + self.add([2], group="a", ttl="10m")
+        self.serve(lambda jobs: 1 / (len(jobs) == 1))
+        self.expect_states(ids, *["done"] * 3)
+
     def test_without_runs_the_jobs_of_a_group_are_independent(self) -> None:
         self.hf.update_queue(self.queue, retry_policy=SLOW)
         ids = self.add([Item(n, group="a") for n in range(3)])
