@@ -118,6 +118,7 @@ func (w *Worker) run(ctx context.Context) error {
 		cancel(ErrStopping)
 	})()
 
+	defer w.watchPrograms()()
 	var feeding sync.WaitGroup
 	feeding.Go(w.warnOfPrefetch)
 	for _, collector := range w.collectors {

@@ -1,5 +1,7 @@
 // The roles `serve`, `plain`, `pair`, `hoard` and `drive` of tests/clients/CONTRACT.md.
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Bury, Item, Retry, Snooze, Worker } from 'holdfast';
@@ -64,6 +66,7 @@ async function holdMemory(job) {
   say('held', { n });
   if (kind === 'fail') throw new Error(`failed with ${memory.length} bytes`);
   if (kind === 'snooze') throw new Snooze('1h');
+  if (kind === 'program') await once(spawn('conformance-program'), 'close');
   if (kind === 'suspend') await job.call(`${job.queue}.children`, { n });
   return memory.at(-1);
 }

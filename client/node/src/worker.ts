@@ -7,6 +7,7 @@ import type { Handler } from './handler';
 import { ForManyJobs, type JobsHandler, type JobsWorkerOptions } from './jobs_handler';
 import type { Lane } from './loop_setup';
 import { OptionNames } from './options';
+import { type StopWatch, watchPrograms } from './program_watch';
 import { AFTER_RUN_MS, AFTER_START_MS, checkSignalsLater } from './signal_check';
 import { watchSignals } from './signals';
 import { tagOf, toFlag } from './values';
@@ -65,6 +66,7 @@ export class Worker<T = unknown> {
   /** One for each lane. A fake has none. */
   private readonly loops: WorkLoop[] = [];
   private failure: HoldfastError | undefined;
+  private stopWatch: StopWatch | undefined;
   private readonly over: Promise<void>;
   private end: () => void = () => undefined;
   private state: 'open' | 'closing' | 'closed' = 'open';
@@ -176,7 +178,9 @@ export class Worker<T = unknown> {
   private start(client: Client): void {
     let ended = 0;
     const onOver = (): void => {
-      if (++ended === this.loops.length) this.end();
+      if (++ended !== this.loops.length) return;
+      if (this.stopWatch) void this.stopWatch().finally(this.end);
+      else this.end();
     };
     const onRefused = (error: HoldfastError): void => this.fail(error);
     try {
@@ -189,6 +193,10 @@ export class Worker<T = unknown> {
       void this.close();
       throw error;
     }
+    // Child processes notice the signal themselves.
+    const [{ pool, host }] = this.lanes;
+    if (pool === undefined && this.loops.length > 0)
+      this.stopWatch = watchPrograms(host.warningLog.log, () => this.status().running > 0);
   }
 
   private checkSignals(delayMs: number): void {

@@ -11,7 +11,7 @@ import logging
 import sys
 import threading
 import time
-from typing import Any
+from typing import Any, Callable
 
 from ._client import Client
 from ._engine import SETTLE_S, Engine
@@ -22,6 +22,7 @@ from ._handlers import Handlers
 from ._list_engine import ListEngine
 from ._options import OUTCOMES, Options, WorkerStatus
 from ._processes import Processes
+from ._program_watch import watch_programs
 from ._runner import Runner
 from ._worker_checks import check_rate, check_sigterm
 
@@ -56,8 +57,13 @@ class Engines:
             for share, slots in shares
         ]
         self._feeds = Feeds([engine.feed for engine in self.all])
+        self._stop_watch: Callable[[], None] = lambda: None
 
     def start(self) -> None:
+        if not self._options.processes:  # Children notice the signal themselves.
+            self._stop_watch = watch_programs(
+                self._calls.warnings, lambda: any(engine.running for engine in self.all)
+            )
         self._feeds.start()
 
     def check_sigterm_after(self, delay: float) -> None:
@@ -162,6 +168,7 @@ class Engines:
         for engine in self.all:
             engine.wait_for_settlers(deadline)
         self._feeds.close()
+        self._stop_watch()
         self._closed.set()
         deadline = time.monotonic() + SETTLE_S
         if running := sum(engine.finish_if_idle(deadline) for engine in self.all):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import subprocess
 import threading
 import time
 from collections.abc import Iterable
@@ -92,6 +93,8 @@ def hoard(client: Client, queue: str) -> None:
             raise RuntimeError(f"failed with {len(held)} bytes")
         if job.data["kind"] == "snooze":
             raise Snooze("1h")
+        if job.data["kind"] == "program":
+            subprocess.run(["conformance-program"], check=True)
         if job.data["kind"] == "suspend":
             job.call(f"{queue}.children", job.data).result()
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"runtime"
 	"strings"
 	"time"
@@ -64,6 +65,8 @@ func hoard(ctx context.Context, job *holdfast.Job[task]) error {
 		return errors.New("the job asks to fail")
 	case "snooze":
 		return holdfast.Snooze(time.Hour)
+	case "program":
+		return exec.Command("conformance-program").Run()
 	case "suspend":
 		_, err := holdfast.Call[any](ctx, job, job.Queue+".children", job.Data).Result()
 		return err

@@ -54,6 +54,7 @@ final class Dispatcher implements Feed.Receiver {
   private final Leases leases;
   private final Settler settler;
   private final PrefetchCheck prefetchCheck;
+  private final ProgramWatch programs;
   private final ExecutorService threads;
   private final Map<String, Runs> runs = new HashMap<>();
   private final List<Slots> allSlots;
@@ -75,6 +76,7 @@ final class Dispatcher implements Feed.Receiver {
     leases = new Leases(calls, loop, this::onLost, this::onCancel);
     settler = new Settler(calls, settings.retries(), settings.subscription().getWorker().getName());
     prefetchCheck = new PrefetchCheck(calls, settings.prefetch());
+    programs = new ProgramWatch(calls.warnings);
     threads = Executors.newCachedThreadPool(factory);
     allSlots = settings.bindings().values().stream().map(Binding::slots).distinct().toList();
     concurrency = allSlots.stream().mapToInt(slots -> slots.size).sum();
@@ -97,6 +99,7 @@ final class Dispatcher implements Feed.Receiver {
   }
 
   void start() {
+    programs.start(() -> !running.isEmpty());
     feeds.forEach(Feed::start);
     collectors.values().forEach(collector -> collector.sharing.read());
   }
@@ -275,6 +278,8 @@ final class Dispatcher implements Feed.Receiver {
       } else if (shared && outcome != failure) {
         attempt.sharing.suspect(attempt);
         settle(attempt, failure);
+      } else if (result.mayBlameWrongJob() && outcome.ending() == Ending.FAILED) {
+        settle(attempt, shared ? attempt.sharing.shareOf(attempt, outcome) : outcome);
       } else if (!shared && waitingGroups.contains(attempt.job.group())) {
         attempt.outcome = outcome;
       } else {
@@ -412,6 +417,7 @@ final class Dispatcher implements Feed.Receiver {
       threads.shutdown();
       feeds.forEach(Feed::close);
       events.close();
+      programs.close();
     } finally {
       if (fatal == null) {
         closed.complete(null);

@@ -87,7 +87,8 @@ final class Retries {
     var repeated = new HashSet<Attempt>();
     var groups = new HashSet<String>();
     for (Attempt attempt : attempts) {
-      if (rules.isLastAttempt(attempt.job) || mayExpire(attempt, failure, rules)) {
+      Outcome share = rules.shareOf(attempt.job, failure);
+      if (rules.isLastAttempt(attempt.job) || mayExpire(attempt, share, rules)) {
         repeated.add(attempt);
         groups.add(attempt.job.group());
       }

@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import io.holdfast.v1.GroupFailure;
 import io.holdfast.v1.Queue;
 import io.holdfast.v1.RetryPolicy;
 import java.time.Duration;
@@ -27,6 +28,13 @@ record RetryRules(Queue queue, boolean serverDecides, int workersLimit) {
 
   boolean isLastAttempt(Job<?> job) {
     return limit() != 0 && job.info().getFailures() + job.info().getLosses() + 1L >= limit();
+  }
+
+  /** Returns a job's share of a failed call. It skips a backoff in which its run would pass it. */
+  Outcome shareOf(Job<?> job, Outcome failure) {
+    boolean runGoesOn = !job.group().isEmpty() && queue.getGroupRuns()
+        && queue.getGroupFailure() == GroupFailure.GROUP_FAILURE_NEXT;
+    return runGoesOn && !failure.release().hasDelay() ? failure.delayed(Duration.ZERO) : failure;
   }
 
   /** Returns the server's wait after this many failures, without the jitter. */

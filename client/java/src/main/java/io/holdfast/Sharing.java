@@ -108,6 +108,11 @@ final class Sharing {
         known -> retries.toRepeat(call.attempts, shared, known), Futures.CALLBACKS);
   }
 
+  /** Requires a job that {@link #toRepeat} has left out, so the rules are known. */
+  Outcome shareOf(Attempt attempt, Outcome failure) {
+    return rules.shareOf(attempt.job, failure);
+  }
+
   void jobEnded(Attempt attempt, Ending ending) {
     if (ending == Ending.DONE || ending == Ending.BURIED || attempt.isDeleted()) {
       suspects.remove(attempt.job.id());

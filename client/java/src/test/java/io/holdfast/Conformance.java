@@ -135,6 +135,7 @@ final class Conformance {
       switch (job.data().kind) {
         case "fail" -> throw new IOException("fail");
         case "snooze" -> throw Verdict.snooze(Duration.ofHours(1));
+        case "program" -> new ProcessBuilder("conformance-program").start().onExit().join();
         case "suspend" -> job.call(job.queue() + ".children", job.data().n, Object.class).result();
         default -> { }
       }

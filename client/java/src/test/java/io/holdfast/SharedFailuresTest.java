@@ -157,6 +157,22 @@ class SharedFailuresTest extends WithJobsHandler {
   }
 
   @Test
+  void failedCallCountsForEachJobOfItsRun() {
+    List<Long> ids = addRunWithOneSlowRetry(GroupFailure.GROUP_FAILURE_WAIT);
+    awaitEnded(many(4, jobs -> failIf(true)).build().start(), Ending.FAILED, 4);
+    assertEquals(List.of(1, 1, 1, 1), ids.stream().map(this::failures).toList());
+    assertEquals(4, counts().getDelayed());
+  }
+
+  @Test
+  void runWithBadJobKeepsItsOrderAndItsLimit() {
+    addRunWithOneSlowRetry(GroupFailure.GROUP_FAILURE_NEXT);
+    awaitEnded(many(4, jobs -> failIf(has(jobs, "c"))).build().start(), Ending.DONE, 3);
+    assertEquals(List.of("abcd", "a", "b", "c", "d"), calls);
+    assertEquals(1, counts().getBuried());
+  }
+
+  @Test
   void runThatSpansCallsKeepsItsOrderAndThatOfItsFollowUps() {
     useRuns();
     add(Stream.of("abcdef".split("")).map(data -> NewJob.of(data).group("g")));
@@ -270,6 +286,13 @@ class SharedFailuresTest extends WithJobsHandler {
     hf.updateQueue(next, q -> {});
     await(() -> hf.getQueue(next).getCounts().getReady() >= count);
     return hf.listJobs(next, JobState.JOB_STATE_READY, String.class).map(Job::data).toList();
+  }
+
+  private List<Long> addRunWithOneSlowRetry(GroupFailure mode) {
+    var policy = RetryPolicy.newBuilder().setMaxAttempts(2)
+        .setBackoffMin(Times.toProto(Duration.ofHours(1)));
+    hf.updateQueue(queue, q -> q.setGroupRuns(true).setGroupFailure(mode).setRetryPolicy(policy));
+    return add(Stream.of("a", "b", "c", "d").map(data -> NewJob.of(data).group("g")));
   }
 
   private void useRuns() {
