@@ -435,6 +435,8 @@ holdfast_python_test(
     ("standby_long_test", "standby_test.py", "Restart WayBack", ["slow"]),
     ("failover_test", "failover_test.py", "Recovery", []),
     ("weak_states_test", "weak_states_test.py", "WeakStatesTest", []),
+    ("stalled_log_test", "stalled_log_test.py", "StalledLogTest", []),
+    ("scrub_test", "scrub_test.py", "ScrubTest", []),
     ("fence_test", "failover_test.py", "Fence", []),
     ("failover_guard_test", "failover_guard_test.py", "Evidence", []),
     ("recover_commands_test", "failover_guard_test.py", "Commands", []),
