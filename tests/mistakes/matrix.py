@@ -18,7 +18,7 @@ import sys
 import time
 from typing import Any
 
-from tests.harness.process import run, temporary_folder
+from tests.harness.process import temporary_folder
 from tests.mistakes.machine import SANDBOX
 from tests.mistakes.procedures import read_procedures
 from tests.mistakes.steps import Plan, Procedure
@@ -27,10 +27,17 @@ QUICK = ("^judge-", "^add/.*/without-auth", "^restore/1-restore/pasted",
          "^restore/.*/without-tls-dir", "^recover/1-recover/killed", "^recover/1-recover/twice",
          "^recover/1-recover/elsewhere")
 _RUN_S_MAX = 900
+_SEGMENT_BYTES_KEPT = 1 << 20  # far more than a run writes
 _TRANSCRIPT_CHARS_SHOWN = 8000
 
 # A run: its name, what it does, and what the run without mistakes has seen.
 Order = tuple[str, Procedure, Plan, Any]
+
+
+def _trim_logs(folder: pathlib.Path) -> None:
+    """Drops preallocated space. Copying and scanning it would be much of the cost of a run."""
+    for file in folder.glob("disks/**/log/*.log"):
+        os.truncate(file, min(file.stat().st_size, _SEGMENT_BYTES_KEPT))
 
 
 class Matrix:
@@ -95,9 +102,7 @@ class Matrix:
             result = json.loads((folder / "result.json").read_text())
         if plan or not self._followers(name):
             shutil.rmtree(folder / "disks", ignore_errors=True)
-        # Each copy would otherwise read the zeros that the logs have preallocated.
-        for segment in folder.glob("disks/**/log/*.log"):
-            run("fallocate", "--dig-holes", segment)
+        _trim_logs(folder)
         return result | {"seconds": time.monotonic() - begin}
 
     def _report(self, name: str, procedure: Procedure, result: Any) -> bool:

@@ -2,8 +2,8 @@
 
 If a mistake is rejected, the operator pastes the advice, and then types the right command. After a
 command on the wrong machine, the right one follows too. Any other mistake goes unnoticed, until a
-later step fails. The operator then returns to the mistake once, and gives up at the next failure.
-The judge looks after each mistake, at each failure, and at the end.
+later step fails. The operator then pastes its advice, returns to the mistake once, and gives up at
+the next failure. The judge looks after each mistake, at each failure, and at the end.
 """
 
 import contextlib
@@ -95,6 +95,7 @@ class Walk:
     def _type_right(self, command: Command) -> Program:
         program = self._world.type(command.line, command.on, is_traced=not self._plan)
         if not self._succeeds(program) and program.wait() not in command.codes:
+            self._paste(program)
             raise Failed(f"{command.line}: exit code {program.wait()}")
         return program
 
