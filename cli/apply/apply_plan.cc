@@ -17,6 +17,7 @@
 #include "cli/apply/schedule_section.h"
 #include "cli/apply/sqs_section.h"
 #include "cli/apply/stored_setup.h"
+#include "cli/apply/url_screen.h"
 #include "cli/group_command.h"
 #include "cli/push_requests.h"
 #include "queue/model/group_record.h"
@@ -33,12 +34,14 @@ std::function<absl::Status(Client*)> ApplyCallOf(const std::string& path, const 
 
 // The names of the stored subscribers that `wanted` lacks.
 std::string DroppedSubscriberNames(const push::v1::GetPushResponse& stored,
-                                   const push::v1::PushSettings& wanted) {
+                                   const push::v1::PushSettings& wanted, const UrlScreen& screen) {
   std::set<std::string> names;
   for (const push::v1::Subscriber& each : stored.settings().subscribers())
     names.insert(each.name());
   for (const push::v1::Subscriber& each : wanted.subscribers()) names.erase(each.name());
-  return absl::StrJoin(names, ", ");
+  return absl::StrJoin(names, ", ", [&screen](std::string* out, const std::string& name) {
+    *out += screen.Name(name);
+  });
 }
 
 class ApplyPlanner {
@@ -274,7 +277,8 @@ class ApplyPlanner {
     if (!declared.has_subscribers && stored->has_settings()) {
       stored->mutable_settings()->clear_subscribers();
     }
-    const std::string dropped = DroppedSubscriberNames(*stored, request.settings());
+    const UrlScreen screen(section);
+    const std::string dropped = DroppedSubscriberNames(*stored, request.settings(), screen);
     if (!options_.prune &&
         request.settings().subscribers_size() < stored->settings().subscribers_size()) {
       return absl::FailedPreconditionError(absl::StrCat(
@@ -290,7 +294,7 @@ class ApplyPlanner {
     for (const PushRotationRequest& rotation : declared.rotations) {
       ApplyStep& rotate = plan_.steps.emplace_back(step);
       rotate.kind = rotation.subscriber.has_value() ? Kind::kSubscriberSecret : Kind::kSecret;
-      rotate.name = rotation.subscriber.value_or("");
+      rotate.name = screen.Name(rotation.subscriber.value_or(""));
       rotate.run = [rotation](Client* client) {
         return SendPushRotation(rotation, client).status();
       };
@@ -304,8 +308,8 @@ class ApplyPlanner {
     step.run = [request](Client* client) { return SendPushUpdate(request, client).status(); };
     step.rehearse = [request](Client* client) { return RehearsePushUpdate(request, client); };
     review_.AddPush(section, stored->settings(), request);
-    Add(stored->has_settings() ? WritePushSection(stored->settings()) : YamlNode(), std::move(step),
-        WritePushSection(request.settings()));
+    Add(stored->has_settings() ? screen.Section(WritePushSection(stored->settings())) : YamlNode(),
+        std::move(step), screen.Section(WritePushSection(request.settings())));
     return absl::OkStatus();
   }
 
@@ -361,7 +365,8 @@ class ApplyPlanner {
     request.set_queue(queue.name());
     ApplyStep step = {.kind = Kind::kPush, .queue = queue.name()};
     step.run = ApplyCallOf<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request);
-    Add(WritePushSection(stored.settings()), std::move(step), YamlNode());
+    Add(UrlScreen(YamlNode()).Section(WritePushSection(stored.settings())), std::move(step),
+        YamlNode());
     return absl::OkStatus();
   }
 

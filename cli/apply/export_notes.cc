@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "base/url.h"
 #include "cli/apply/apply_checks.h"
 #include "cli/apply/push_section.h"
 #include "cli/push_requests.h"
@@ -41,16 +42,18 @@ bool HasFieldsOfANewerNode(const google::protobuf::Message& message) {
   return !message.GetReflection()->GetUnknownFields(message).empty();
 }
 
+std::string ExportNameList(const std::vector<std::string>& names) {
+  const size_t shown = std::min(names.size(), kExportNoteNamesMax);
+  return absl::StrCat(
+      absl::StrJoin(names.begin(), names.begin() + static_cast<ptrdiff_t>(shown), ", "),
+      shown < names.size() ? absl::StrCat(" and ", names.size() - shown, " more") : "");
+}
+
 // Nothing if there are no names.
 void AddExportLine(const char* what, const std::vector<std::string>& names, const char* advice,
                    ExportLines* lines) {
   if (names.empty()) return;
-  const size_t shown = std::min(names.size(), kExportNoteNamesMax);
-  lines->push_back(absl::StrCat(
-      "left out: ", what, " ",
-      absl::StrJoin(names.begin(), names.begin() + static_cast<ptrdiff_t>(shown), ", "),
-      shown < names.size() ? absl::StrCat(" and ", names.size() - shown, " more") : "", ". ",
-      advice));
+  lines->push_back(absl::StrCat("left out: ", what, " ", ExportNameList(names), ". ", advice));
 }
 
 void AddPlacementExportLine(Client* client, ExportLines* lines) {
@@ -120,6 +123,10 @@ void ExportNotes::AddPush(const std::string& queue, const push::v1::PushSettings
                   [](const push::v1::Subscriber& each) { return !each.url().empty(); })) {
     signing_.push_back(queue);
   }
+  if (std::any_of(settings.subscribers().begin(), settings.subscribers().end(),
+                  [](const auto& each) { return HasKeyInPath(SplitUrl(each.url())); })) {
+    with_keys_in_paths_.push_back(queue);
+  }
   if (HasKeptValues(section)) with_kept_values_.push_back(queue);
   // IronMQ's queues are named PROJECT.NAME.
   if (!settings.has_ironmq() && absl::StrContains(queue, '.')) perhaps_iron_.push_back(queue);
@@ -150,6 +157,12 @@ std::vector<std::string> ExportNotes::Lines(Client* client) const {
   AddExportLine("fields that this command line does not know, of", with_unknown_fields_,
                 "Export with the node's version", &lines);
   AddClusterExportLines(client, &lines);
+  if (!with_keys_in_paths_.empty()) {
+    lines.push_back(
+        absl::StrCat("warning: the export shows URLs whose paths look secret, of ",
+                     ExportNameList(with_keys_in_paths_),
+                     ". Before you commit it, replace them with {env: NAME} or {file: PATH}"));
+  }
   return lines;
 }
 

@@ -1,5 +1,5 @@
 // Names what a cluster stores about its queues that holdfast.yaml cannot carry to another cluster.
-// Jobs and counters are not settings, and get no note.
+// Jobs and counters are not settings, and get no note. It also warns of URLs that look secret.
 //
 // Bounds: a line names at most ten queues, groups or schedules, and counts the others.
 // Thread-safety: thread-compatible.
@@ -37,6 +37,7 @@ class ExportNotes {
   std::vector<std::string> paused_schedules_;
   std::vector<std::string> signing_;
   std::vector<std::string> with_kept_values_;
+  std::vector<std::string> with_keys_in_paths_;
   std::vector<std::string> with_default_retry_;
   std::vector<std::string> perhaps_iron_;  // if the node is too old to show it
   std::vector<std::string> with_unknown_fields_;

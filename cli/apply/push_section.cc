@@ -44,7 +44,7 @@ constexpr const char* kSeparatelyNamedPushFields[] = {"error_queue", "ironmq", "
 
 // Also the subscriber's default name.
 std::string PublicTargetOf(const FileSubscriber& subscriber) {
-  return subscriber.url().empty() ? subscriber.queue() : PushUrlWithoutSecrets(subscriber.url());
+  return subscriber.url().empty() ? subscriber.queue() : DefaultNameOfUrl(subscriber.url());
 }
 
 // The stored subscriber that `wanted` continues, or nullptr. It has the same target, so that a kept

@@ -29,7 +29,7 @@ void CollectSectionLeaves(const YamlNode& node, const std::string& path, size_t 
 
 std::optional<std::string> ShownSectionLeaf(const YamlNode* node) {
   if (node == nullptr) return std::nullopt;
-  if (!node->secret.has_value()) return node->text;
+  if (node->kind == YamlNode::Kind::kScalar) return node->text;
   const std::string& hint = node->children[0].text;
   return hint == "true" ? "(secret)" : hint + " (with a secret)";
 }

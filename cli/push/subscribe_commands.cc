@@ -153,7 +153,7 @@ absl::StatusOr<std::string> FindSubscriberName(const std::string& text, Client* 
                                                const std::string& queue) {
   const absl::StatusOr<push::v1::Subscriber> target = ParsePushTarget("subscriber", text, queue);
   if (!target.ok()) return text;
-  const std::string url = PushUrlWithoutSecrets(target->url());
+  const std::string url = DefaultNameOfUrl(target->url());
   push::v1::GetPushRequest request;
   request.set_queue(queue);
   const auto stored = client->Call<push::v1::GetPushResponse>(PushMethodPath("GetPush"), request);

@@ -6,6 +6,7 @@
 #include "base/logging.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
+#include "base/url.h"
 #include "server/auth/calendar.h"
 #include "server/auth/secret.h"
 #include "server/auth/settings_file.h"
@@ -50,11 +51,11 @@ absl::Status JwtCallers::CheckUsableKeys() const {
 }
 
 void JwtCallers::SetProblem(const absl::Status& cause) {
-  // A URL's query may hold a secret.
+  const std::string keys = options_.fetches_jwt_keys()
+                               ? ShownUrl(options_.jwt_keys, UrlForm::kWithPath)
+                               : options_.jwt_keys;
   const std::string source =
-      options_.discovers_jwt_keys()
-          ? "--jwt-issuer " + options_.jwt_issuer
-          : "--jwt-keys " + options_.jwt_keys.substr(0, options_.jwt_keys.find('?'));
+      options_.discovers_jwt_keys() ? "--jwt-issuer " + options_.jwt_issuer : "--jwt-keys " + keys;
   absl::MutexLock lock(&mutex_);
   problem_ = cause;
   if (cause.ok()) return;

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/url.h"
 #include "server/auth/jose_json.h"
 
 namespace holdfast::auth {
@@ -17,14 +18,8 @@ bool IsWebUrl(const std::string& text) {
   return IsHttpsUrl(text) || absl::StartsWithIgnoreCase(text, "http://");
 }
 
-// The scheme, host and port, with the slash that ends them. REQUIRES: `url` has that slash.
-std::string OriginOfUrl(const std::string& url) {
-  return url.substr(0, url.find('/', url.find("://") + 3) + 1);
-}
-
 std::string QuotedKeysUrl(const std::string& url) {
-  const std::string plain = url.substr(0, url.find_first_of("?#"));
-  return absl::StrContains(url, "@") ? "(withheld)" : QuotedJose(plain);
+  return QuotedJose(ShownUrl(url, UrlForm::kWithPath));
 }
 
 }  // namespace
@@ -64,7 +59,7 @@ absl::StatusOr<DiscoveredKeys> OpenIdDiscovery::Read(const std::string& document
   return DiscoveredKeys{
       .url = url,
       .shown = QuotedKeysUrl(url),
-      .is_at_issuer = absl::StartsWithIgnoreCase(url, OriginOfUrl(document_url_))};
+      .is_at_issuer = absl::StartsWithIgnoreCase(url, SplitUrl(document_url_).origin() + "/")};
 }
 
 }  // namespace holdfast::auth

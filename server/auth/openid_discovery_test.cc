@@ -45,7 +45,7 @@ TEST(OpenIdDiscovery, WrongDocumentIsRefusedWithItsCause) {
       {R"({"issuer": "https://idp.test", "jwks_uri": 7})", "no jwks_uri"},
       {R"({"issuer": "https://idp.test", "jwks_uri": "/k?secret"})", "'/k' does not begin"},
       {R"({"issuer": "https://idp.test", "jwks_uri": "http://localhost/k"})", "does not begin"},
-      {R"({"issuer": "https://idp.test", "jwks_uri": "http://a:b?@idp.test/k"})", "(withheld)"},
+      {R"({"issuer": "https://idp.test", "jwks_uri": "http://a:b?@idp.test/k"})", "(URL)"},
   };
   for (const auto& each : cases) {
     const absl::Status status =

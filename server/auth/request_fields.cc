@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/check.h"
+#include "base/url.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "proto/holdfast/v1/enqueue.pb.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
@@ -23,20 +24,8 @@ using google::protobuf::FieldDescriptor;
 
 constexpr size_t kAuditedValueBytesMax = 260;
 
-// Every other part of a URL can hold a secret. The request may be invalid, and with an "@" after
-// the host, what looks like the host may be the start of a password.
-std::string AuditedUrl(const std::string& url) {
-  const size_t colon = url.find("://");
-  if (colon > std::string_view("https").size()) return "(URL)";
-  const size_t end = std::min(url.find_first_of("/?#", colon + 3), url.size());
-  const size_t at = url.rfind('@');
-  if (at != std::string::npos && (at > end || at < colon)) return "(URL)";
-  const size_t begin = at == std::string::npos ? colon + 3 : at + 1;
-  return url.substr(0, colon + 3) + url.substr(begin, std::min(end - begin, kAuditedValueBytesMax));
-}
-
 std::string AuditedSubscriber(const push::v1::Subscriber& subscriber) {
-  if (!subscriber.url().empty()) return AuditedUrl(subscriber.url());
+  if (!subscriber.url().empty()) return ShownUrl(subscriber.url(), UrlForm::kOrigin);
   return IsValidQueueName(subscriber.queue()) ? "queue:" + subscriber.queue() : "(invalid)";
 }
 
@@ -76,7 +65,7 @@ void CollectArguments(const rpc::Message& message, const std::string& prefix,
     if (NamesSubscriber(*field)) {
       const std::string subscriber = reflection.GetString(message, field);
       if (subscriber.find("://") != std::string::npos) {
-        arguments->push_back(name + "=" + AuditedUrl(subscriber));
+        arguments->push_back(name + "=" + ShownUrl(subscriber, UrlForm::kOrigin));
         continue;
       }
     }

@@ -13,6 +13,7 @@
 #include "absl/strings/strip.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
+#include "base/url.h"
 #include "server/config/address.h"
 #include "server/config/serve_config.h"
 
@@ -145,9 +146,7 @@ absl::Status CheckProxyFlags(const ServeConfig& config) {
 }
 
 std::string ProxyUrlWithoutCredentials(const std::string& url) {
-  const size_t at = url.rfind('@');
-  if (at == std::string::npos) return url;
-  return absl::StrCat(url.substr(0, url.find("://") + 3), "***", url.substr(at));
+  return url.empty() ? url : ShownUrl(url, UrlForm::kMaskedLogin);
 }
 
 }  // namespace holdfast

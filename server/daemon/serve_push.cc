@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
+#include "base/url.h"
 #include "server/auth/settings_file.h"
 #include "server/cluster/peers/dns_resolver.h"
 #include "server/config/address.h"
@@ -58,10 +59,8 @@ absl::StatusOr<std::string> ReadProxyCredentials(const std::string& path) {
 }
 
 void WarnOfVisibleProxyPassword(const ServeConfig& config) {
-  const size_t at = config.push_proxy.rfind('@');
-  if (at == std::string::npos) return;
-  const size_t begin = config.push_proxy.find("://") + 3;
-  const std::string credentials = config.push_proxy.substr(begin, at + 1 - begin);
+  const std::string credentials(SplitUrl(config.push_proxy).login);
+  if (credentials.empty()) return;
   const auto has_them = [&](const std::string& word) {
     return absl::StrContains(word, credentials);
   };

@@ -50,6 +50,7 @@ holdfast_fuzz_test(
     deps = [
         ":http_client",
         ":values",
+        "//base",
         "//base:pure",
         "//server/config",
         "@absl",

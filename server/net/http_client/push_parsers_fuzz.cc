@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/check.h"
+#include "base/url.h"
 #include "server/config/push_allow.h"
 #include "server/net/http_client/answer_reader.h"
 #include "server/net/http_client/push_url.h"
@@ -34,8 +35,28 @@ void FuzzUrl(const std::string& text) {
   // libcurl must take every URL that a queue can store.
   const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), &curl_url_cleanup);
   CHECK(curl_url_set(parsed.get(), CURLUPART_URL, origin.c_str(), 0) == CURLUE_OK);
-  const std::string shown = PushUrlWithoutSecrets(text);
+  const std::string shown = DefaultNameOfUrl(text);
   CHECK(shown.starts_with(origin) && shown.find('?') == std::string::npos);
+}
+
+void FuzzShownUrl(const std::string& text) {
+  const UrlParts url = SplitUrl(text);
+  std::string whole;
+  for (const std::string_view part :
+       {url.scheme, url.login, url.host, url.path, url.query, url.fragment})
+    whole += part;
+  CHECK(whole == text && url.host.find_first_of("@/?#") == std::string_view::npos);
+  for (const UrlForm form : {UrlForm::kOrigin, UrlForm::kWithPath}) {
+    CHECK(ShownUrl(text, form).find_first_of("@?#") == std::string::npos);
+  }
+  // As a password, a path or a query, no text shows.
+  for (const std::string& secret :
+       {"http://u:" + text + "@h", "http://h/" + text, "http://h?" + text}) {
+    const std::string shown = ShownUrl(secret, UrlForm::kOrigin);
+    CHECK(shown == "http://h" || shown == "(URL)");
+  }
+  const std::string label = ShownUrl("http://h/k" + text, UrlForm::kLabel);
+  CHECK_EQ(label.size(), std::string_view("http://h/...5f0c21aa").size());
 }
 
 void FuzzAllowList(const std::string& text) {
@@ -82,6 +103,7 @@ void FuzzAnswer(std::string_view text, uint32_t status) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string text(reinterpret_cast<const char*>(data), size);
   holdfast::FuzzUrl(text);
+  holdfast::FuzzShownUrl(text);
   holdfast::FuzzAllowList(text);
   holdfast::FuzzRetryAfter(text);
   for (const uint32_t status : {100u, 200u, 308u, 429u}) holdfast::FuzzAnswer(text, status);

@@ -14,6 +14,7 @@
 #include "absl/strings/str_format.h"
 #include "base/escapes.h"
 #include "base/status_macros.h"
+#include "base/url.h"
 #include "base/utf8.h"
 
 namespace holdfast {
@@ -118,31 +119,26 @@ absl::StatusOr<PushUrl> ParsePushUrl(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
   RETURN_IF_ERROR(CheckUrlIsVisible(text));
-  const size_t colon = text.find("://");
-  const std::string scheme = absl::AsciiStrToLower(std::string(text.substr(0, colon)));
-  if (colon == std::string_view::npos || (scheme != "http" && scheme != "https")) {
+  const UrlParts parts = SplitUrl(text);
+  const std::string scheme = absl::AsciiStrToLower(std::string(parts.scheme));
+  if (scheme != "http://" && scheme != "https://") {
     return absl::InvalidArgumentError("must begin with http:// or https://");
   }
-  PushUrl url = {.is_https = scheme == "https"};
-  text = text.substr(0, text.find('#')).substr(colon + 3);
-  std::string_view authority = text.substr(0, text.find_first_of("/?"));
-  url.target = PercentEncoded(text.substr(authority.size()), kPlainInUrlTargets);
-  if (!url.target.starts_with('/')) url.target.insert(0, 1, '/');
+  PushUrl url = {.is_https = scheme == "https://"};
+  url.target = PercentEncoded(parts.path.empty() ? "/" : parts.path, kPlainInUrlTargets);
+  url.target += PercentEncoded(parts.query, kPlainInUrlTargets);
   // Browsers take it for a slash, and would see another host.
-  if (authority.find('\\') != std::string_view::npos) {
+  if (text.find('\\') < scheme.size() + parts.login.size() + parts.host.size()) {
     return absl::InvalidArgumentError("has a backslash before its path");
   }
-  if (const size_t at = authority.rfind('@'); at != std::string_view::npos) {
-    const std::string_view user = authority.substr(0, at);
-    url.credentials = PercentDecodedLeniently(user);
-    if (!user.empty() && user.find(':') == std::string_view::npos) url.credentials += ':';
-    authority.remove_prefix(at + 1);
-  }
-  RETURN_IF_ERROR(ReadUrlHostAndPort(authority, &url));
+  const std::string_view user = parts.credentials();
+  url.credentials = PercentDecodedLeniently(user);
+  if (!user.empty() && user.find(':') == std::string_view::npos) url.credentials += ':';
+  RETURN_IF_ERROR(ReadUrlHostAndPort(parts.host, &url));
   return url;
 }
 
-std::string PushUrlWithoutSecrets(std::string_view text) {
+std::string DefaultNameOfUrl(std::string_view text) {
   const absl::StatusOr<PushUrl> url = ParsePushUrl(text);
   if (!url.ok()) return "";
   return absl::StrCat(url->is_https ? "https://" : "http://", url->authority,

@@ -34,8 +34,9 @@ struct PushUrl {
 // Errors: INVALID_ARGUMENT. The message continues "the URL ", and has no part of `text`.
 absl::StatusOr<PushUrl> ParsePushUrl(std::string_view text);
 
-// The URL without its credentials and query, which may be secret. Empty if `text` is malformed.
-std::string PushUrlWithoutSecrets(std::string_view text);
+// The URL in its normal form, without credentials and query. Empty if `text` is malformed. Its path
+// may be secret, so use ShownUrl for readers that may not inspect the queue.
+std::string DefaultNameOfUrl(std::string_view text);
 
 }  // namespace holdfast
 

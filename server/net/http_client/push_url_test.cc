@@ -25,7 +25,7 @@ TEST(PushUrl, PartsAreNormalized) {
                            url.credentials),
               parts);
   }
-  EXPECT_EQ(PushUrlWithoutSecrets("https://me:secret@a:8/b?token=secret"), "https://a:8/b");
+  EXPECT_EQ(DefaultNameOfUrl("https://me:secret@a:8/b?token=secret"), "https://a:8/b");
 }
 
 TEST(PushUrl, PastedInvisibleCharactersAreNamed) {

@@ -14,8 +14,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "base/url.h"
 #include "base/utf8.h"
-#include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
 namespace {
@@ -166,19 +166,17 @@ std::vector<std::string> EchoSecretsOf(const PushSubscriber& subscriber) {
       if (LooksLikeKey(piece)) add(piece);
     }
   };
-  const UrlParts url = SplitUrlParts(subscriber.url);
-  const std::string_view target = url.rest.substr(0, url.rest.find('#'));
-  const std::string_view path = target.substr(0, target.find('?'));
+  const UrlParts url = SplitUrl(subscriber.url);
   // A redirect may add or remove the last slash.
-  add_with_keys(path.substr(0, path.find_last_not_of('/') + 1), "/;=");
-  for (const std::string_view parameter : EchoPieces(target.substr(path.size()), "?&")) {
+  add_with_keys(url.path.substr(0, url.path.find_last_not_of('/') + 1), "/;=");
+  for (const std::string_view parameter : EchoPieces(url.query, "?&")) {
     add(parameter);
     add(parameter.substr(parameter.find('=') + 1));
   }
-  if (!url.credentials.empty()) {
-    add(url.credentials);
-    for (const std::string_view piece : EchoPieces(url.credentials, ":")) add(piece);
-    add(EncodedEchoCredentials(url.credentials));
+  if (!url.credentials().empty()) {
+    add(url.credentials());
+    for (const std::string_view piece : EchoPieces(url.credentials(), ":")) add(piece);
+    add(EncodedEchoCredentials(url.credentials()));
   }
   for (const PushHeader& header : subscriber.headers) {
     if (absl::EqualsIgnoreCase(header.name, "content-type") ||

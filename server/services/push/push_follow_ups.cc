@@ -10,10 +10,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "absl/types/span.h"
 #include "base/escapes.h"
 #include "base/status_macros.h"
+#include "base/url.h"
 #include "base/utf8.h"
 #include "queue/model/command.h"
 #include "server/engine/codec/addressed_job_codec.h"
@@ -87,18 +87,16 @@ std::string QuotedForReport(std::string_view text) {
 // The error queue's readers may lack any permission for the job's queue. IronMQ's clients expect
 // the URL, so only one whose path seems to have a key becomes a label.
 std::string WithoutPathKey(const std::string& text) {
-  const UrlParts parts = SplitUrlParts(text);
-  const std::string rest(parts.rest);
-  const std::vector<std::string> segments = absl::StrSplit(rest, absl::ByAnyChar("/#"));
-  const bool has_secret = !parts.credentials.empty() || rest.find('?') != std::string::npos ||
-                          std::ranges::any_of(segments, LooksLikeKey);
+  const UrlParts url = SplitUrl(text);
+  const bool has_secret =
+      !url.credentials().empty() || text.find('?') != std::string::npos || HasKeyInPath(url);
   return has_secret ? SubscriberLabel(text) : text;
 }
 
 std::string ReportedUrlOf(const PushSubscriber& subscriber) {
   if (subscriber.url.empty()) return "ironmq:///" + subscriber.queue;
-  const UrlParts url = SplitUrlParts(subscriber.url);
-  return WithoutPathKey(url.origin + std::string(url.rest.substr(0, url.rest.find_first_of("?#"))));
+  const UrlParts url = SplitUrl(subscriber.url);
+  return WithoutPathKey(url.origin().append(url.path));
 }
 
 std::string ReportedSubscriber(const PushSubscriber& subscriber, const SubscriberStatus& status) {

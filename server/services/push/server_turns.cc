@@ -9,7 +9,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/synchronization/mutex.h"
-#include "server/services/push/subscriber_label.h"
+#include "base/url.h"
 
 namespace holdfast {
 namespace {
@@ -78,7 +78,7 @@ void SharedServer::End(int64_t began, bool is_served, int64_t now) {
 }
 
 std::shared_ptr<SharedServer> SharedServers::Find(std::string_view url) {
-  const std::string origin = absl::AsciiStrToLower(SplitUrlParts(url).origin);
+  const std::string origin = absl::AsciiStrToLower(SplitUrl(url).origin());
   const absl::MutexLock lock(&mutex_);
   if (servers_.size() >= sweep_at_) {
     std::erase_if(servers_, [](const auto& entry) { return entry.second.expired(); });

@@ -12,25 +12,15 @@
 #include <string>
 #include <string_view>
 
-namespace holdfast {
+#include "base/url.h"
 
-// The parts of a URL, still percent-encoded. Text without "://" has only `origin`.
-struct UrlParts {
-  std::string origin = {};            // the scheme, the host and the port
-  std::string_view credentials = {};  // without the "@"
-  std::string_view rest = {};         // the path, the query and the fragment
-};
-// Accepts any text. The result refers to it.
-UrlParts SplitUrlParts(std::string_view text);
+namespace holdfast {
 
 // The name itself, unless it has a URL with credentials, a path or a query. Then it is the scheme,
 // the host and a hash of the name, as in "https://hooks.slack.com/...5f0c21aa".
-// Dashboards store labels, so the result for a name must never change.
-std::string SubscriberLabel(std::string_view name);
-
-// Whether a segment of a path may be a key rather than words: it has at least six bytes with a
-// digit among them, or more than 20 letters in a row.
-bool LooksLikeKey(std::string_view segment);
+inline std::string SubscriberLabel(std::string_view name) {
+  return ShownUrl(name, UrlForm::kLabel);
+}
 
 }  // namespace holdfast
 

@@ -27,15 +27,6 @@ TEST(SubscriberLabel, UrlsGetDistinctLabelsWithOnlyTheirHost) {
             kSubscriberNameBytesMax);
 }
 
-TEST(SubscriberLabel, KeysDifferFromWords) {
-  for (const char* key : {"s3cr3t", "XoPqLmZtRwYvBnKdHsGfJcAe", "1f0c21aa-77b1"}) {
-    EXPECT_TRUE(LooksLikeKey(key)) << key;
-  }
-  for (const char* words : {"", "v2", "HandleOrder.ashx", "order-confirmation-emails"}) {
-    EXPECT_FALSE(LooksLikeKey(words)) << words;
-  }
-}
-
 TEST(SubscriberLabel, StaysTheSameInEveryRelease) {
   EXPECT_EQ(SubscriberLabel("https://hooks.slack.com/services/T01/B02/key"),
             "https://hooks.slack.com/...0eca324a");

@@ -51,6 +51,34 @@ class ApplyPushTest(ApplyCase):
         self.assertNotRegex(shown + export, "HIDDEN|whsec_")
         self.assertIn("no such value to keep", self.apply(export, code=2).stderr)
 
+    def test_no_output_has_a_path_that_is_not_in_the_file(self) -> None:
+        def apply(queues: Any, *flags: str, code: int = 0, end: str = "", secret: int = 0) -> str:
+            (self.node.folder / "url").write_text(f"https://localhost/HIDDEN/b{end}?key")
+            for more in ("--dry-run", "--format", "json"), ():
+                done = self.apply(queues, *flags, *more, code=code, SECRET=SECRETS[secret],
+                                  URL=f"https://localhost/{'HIDDEN/' * 40}a{end}")
+                self.assertNotIn("HIDDEN", done.stdout + done.stderr)
+            return done.stdout + done.stderr
+
+        public = {"url": "https://localhost/public"}
+        unnamed = {"url": {"env": "URL"}, "secret": {"env": "SECRET"}}
+        named = {"name": "team", "url": {"file": "url"}}
+        queues = pushing(public, unnamed, named, secret_per_subscriber=True)
+        self.assertRegex(apply(queues), r"(?s)url: https://localhost/public\n.*url: \(secret\)")
+        self.assertEqual(apply(queues), "no changes\n")
+        self.assertIn("update secret https://localhost/...", apply(queues, secret=1))
+        self.assertIn("- subscribers[2].url: (secret)", apply(queues, end="x"))
+        self.assertIn("than the file: https://localhost/...", apply(pushing(named), code=1))
+        self.assertIn("removes https://localhost/...", apply(pushing(named), "--prune"))
+        self.assertIn("url: https://localhost/...", apply({"q": {}}, "--prune", "--force"))
+
+    def test_an_export_warns_of_a_path_that_looks_secret(self) -> None:
+        for path, warns in ("v1/orders", False), ("hooks/s3cr3t", True):
+            self.apply(pushing({"url": f"https://localhost/{path}"}))
+            notes = self.cli("export").stderr
+            self.assertEqual("paths look secret, of q." in notes, warns)
+            self.assertNotIn(path, notes)
+
     def test_a_change_keeps_the_names_and_secrets_that_it_does_not_mention(self) -> None:
         self.apply(pushing({"url": URL, "name": "billing", "headers": {"Key": "HIDDEN"}}))
         self.cli("push", "rotate", "q")

@@ -58,7 +58,7 @@ void NameSubscribers(std::vector<PushSubscriber>* subscribers) {
   for (PushSubscriber& subscriber : *subscribers) {
     if (!subscriber.name.empty()) continue;
     const std::string stem =
-        subscriber.url.empty() ? subscriber.queue : PushUrlWithoutSecrets(subscriber.url);
+        subscriber.url.empty() ? subscriber.queue : DefaultNameOfUrl(subscriber.url);
     subscriber.name = stem.substr(0, kSubscriberNameBytesMax);
     for (int number = 2; !taken.insert(subscriber.name).second; ++number) {
       subscriber.name =

@@ -296,7 +296,7 @@ Violation CheckPushSettings(const PushSettings& settings, std::string_view queue
 
 PushSettings WithoutPushSecrets(PushSettings settings) {
   for (PushSubscriber& subscriber : settings.subscribers) {
-    subscriber.url = PushUrlWithoutSecrets(subscriber.url);
+    subscriber.url = DefaultNameOfUrl(subscriber.url);
     for (PushHeader& header : subscriber.headers) header.value.clear();
     for (PushSecret& secret : subscriber.secrets) secret.key.clear();
   }

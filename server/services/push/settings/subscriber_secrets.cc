@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 
+#include "base/url.h"
 #include "server/services/push/settings/push_secret.h"
 
 namespace holdfast {
@@ -12,14 +13,9 @@ namespace {
 constexpr LogDuration kSharedSecretOverlap = LogDuration::Seconds(86'400);
 
 // The host, port and path.
-std::string_view PlaceOfSubscriber(const PushSubscriber& subscriber) {
-  std::string_view url = subscriber.url;
-  url = url.substr(0, url.find_first_of("?#"));
-  if (const size_t scheme = url.find("://"); scheme != std::string_view::npos) {
-    url.remove_prefix(scheme + 3);
-  }
-  const size_t credentials = url.substr(0, url.find('/')).rfind('@');
-  return credentials == std::string_view::npos ? url : url.substr(credentials + 1);
+std::string PlaceOfSubscriber(const PushSubscriber& subscriber) {
+  const UrlParts url = SplitUrl(subscriber.url);
+  return std::string(url.host).append(url.path);
 }
 
 bool HasSameNameAndUrl(const PushSubscriber& a, const PushSubscriber& b) {
