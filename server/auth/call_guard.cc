@@ -152,6 +152,10 @@ grpc::Status CallGuard::OnMessage(rpc::Call* call, const rpc::Message& message, 
   if (rule.Has(kOrEnqueue) && !queues.empty() &&
       state->caller->May(Permission::kEnqueue, queues.front())) {
     state->confined.set_scope(state->caller->permissions().ScopeOf(Permission::kEnqueue));
+    if (rule.permission == Permission::kManage &&
+        !state->caller->May(Permission::kManage, queues.front())) {
+      state->confined.ConfineToOwnWorkflows();
+    }
   }
   if (!failure && state->rule->permission == Permission::kEnqueue) {
     const QueueNames targets = BatchTargetsIn(message);

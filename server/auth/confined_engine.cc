@@ -20,6 +20,7 @@
 #include "queue/model/option_table.h"
 #include "queue/model/workflow.h"
 #include "server/auth/batch_lister.h"
+#include "server/auth/child_access.h"
 #include "server/auth/queue_lister.h"
 #include "server/auth/secret.h"
 #include "server/engine/codec/push_codec.h"
@@ -289,6 +290,12 @@ void ConfinedEngine::Ask(Query query, QueryDone done) {
   } else if (!std::holds_alternative<JobQuery>(query) &&
              !std::holds_alternative<JobKeyQuery>(query)) {
     return options_.engine->Ask(std::move(query), std::move(done));
+  }
+  if (only_own_workflows_) {
+    done = [engine = options_.engine, caller = options_.login->caller,
+            inner = std::move(done)](QueryResult found) mutable {
+      RejectForeignChild(engine, caller, std::move(found), std::move(inner));
+    };
   }
   options_.engine->Ask(std::move(query), [scope = std::move(scope),
                                           done = std::move(done)](QueryResult result) mutable {

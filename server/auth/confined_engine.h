@@ -2,6 +2,7 @@
 // class covers everything that a request does not show:
 //
 //   jobs by id, key or lease    are not found unless their queue is in scope
+//   a child that is cancelled   needs `manage`, or must be in its own workflow (child_access.h)
 //   waits for a job             need `enqueue` or `inspect` for its queue, or it is not found
 //   lists of queues or batches  hold only those that the identity may inspect
 //   follow-ups, dead letters    need `enqueue` for their queue. A refusal does not end a stream
@@ -50,6 +51,8 @@ class ConfinedEngine final : public Engine {
 
   explicit ConfinedEngine(Options options) : options_(std::move(options)) {}
   void set_scope(std::string_view scope) { options_.scope = scope; }
+  // From now on, a key finds a child only in a workflow of the identity.
+  void ConfineToOwnWorkflows() { only_own_workflows_ = true; }
   // The next enqueue gives its batch so many follow-ups, which count as stored jobs.
   void set_batch_follow_ups(size_t count) { batch_follow_ups_ = count; }
 
@@ -96,6 +99,7 @@ class ConfinedEngine final : public Engine {
 
   Options options_;
   size_t batch_follow_ups_ = 0;
+  bool only_own_workflows_ = false;
 };
 
 }  // namespace holdfast::auth

@@ -4,8 +4,11 @@ import json
 import unittest
 from typing import Any
 
+import grpc
+from google.protobuf.message_factory import MessageFactory
+
 from tests.api.http.http_node import JSON
-from tests.api.security.secured import SecuredNode
+from tests.api.security.secured import METHODS, SecuredNode
 from tests.api.tls.tls_node import InFolder
 from tests.harness.wait import wait_until
 
@@ -63,6 +66,33 @@ class Children(InFolder):
         node.grpc(node.token("m", "manage:a")).call("DeleteJobs", job_ids=[self.lease["job_id"]])
         wait_until(lambda: node.admin.code("Peek", job_id=child) == "NOT_FOUND")
 
+    def test_a_producer_cannot_cancel_a_child_of_a_foreign_workflow(self) -> None:
+        node, child = self.node, self.suspend()
+        for number, allow in enumerate(("enqueue:b", "enqueue:b,inspect:*,manage:c,work:c")):
+            token = node.token(f"t{number}", allow)
+            self.assertEqual(node.grpc(token).code("DeleteJobs", key=self.key), DENIED)
+            self.assertIn("lacks the permission manage:b",
+                          node.post(token, "Holdfast/DeleteJobs", key=self.key)[1])
+            self.assertNotEqual(node.beanstalk(token).send(f"delete {child}"), "DELETED")
+            self.assertEqual(node.grpc(token).code("WaitForJob", key=self.key, wait="0s"), "OK")
+        self.assertEqual(node.admin.code("Peek", job_id=child), "OK")
+
+    def test_a_grandchild_belongs_to_its_root_and_to_the_workers_above_it(self) -> None:
+        node, child = self.node, self.suspend()
+        lease = node.admin.call("Reserve", queues=["b"], lease="600s")["jobs"][0]["lease"]
+        owners = ["enqueue:a", "work:a", "manage:a", "work:b", "manage:c"]
+        node.admin.call("Complete", **suspension(lease, *"c" * len(owners)))
+        keys = [{"queue": "c", "parent_id": child, "step": str(n)} for n in range(len(owners))]
+        wait_until(lambda: node.admin.code("Peek", key=keys[-1]) == "OK")
+        stranger = node.grpc(node.token("stranger", "enqueue:b,enqueue:c"))
+        self.assertEqual(stranger.code("DeleteJobs", key=keys[0]), DENIED)
+        for allow, key in zip(owners, keys, strict=True):
+            owner = node.grpc(node.token(key["step"], f"enqueue:c,{allow}"))
+            for _ in "first", "repeat":
+                results = owner.call("DeleteJobs", key=key, request_id=allow)["results"]
+                self.assertNotIn("error", results[0])
+            self.assertEqual(node.admin.code("Peek", key=key), "NOT_FOUND")
+
     def test_a_suspension_may_use_twice_the_limit_of_stored_jobs(self) -> None:
         node = self.node
         client = node.grpc(node.token("w", "work:a,enqueue:b", limits={"stored_jobs": 5}))
@@ -76,6 +106,19 @@ class Children(InFolder):
         status, text = self.node.request("POST", "/v1/Holdfast/Enqueue",
                                          body.replace(b"@", b"\xffkey"), headers)
         self.assertEqual(status, 400, text)
+
+    def test_grpc_cannot_spell_the_key_of_a_child(self) -> None:
+        child, admin = self.suspend(), self.node.admin
+        forged = b"\xff" + int(self.lease["job_id"]).to_bytes(8, "big") + b"0"
+        key = {"dedup_key": "@" * len(forged)}
+        for name, fields in (("Enqueue", {"queue": "b", "jobs": [key]}),
+                             ("DeleteJobs", {"key": {"queue": "b", **key}})):
+            request = MessageFactory().GetPrototype(METHODS[f"Holdfast/{name}"][0].input_type)
+            data = request(**fields).SerializeToString().replace(b"@" * len(forged), forged)
+            with self.assertRaisesRegex(grpc.RpcError, "UTF-8"):
+                admin.channel.unary_unary(f"/holdfast.v1.Holdfast/{name}")(
+                    data, metadata=[("authorization", f"Bearer {admin.token}")])
+        self.assertEqual(admin.code("Peek", job_id=child), "OK")
 
 
 if __name__ == "__main__":
