@@ -126,6 +126,12 @@ absl::Status RunTokenCreate(const TokenArguments& arguments, Client* client, Cli
     return absl::FailedPreconditionError(
         "the node is too old for --sqs, and created an ordinary token: revoke it, and upgrade");
   }
+  if (response.tokens_are_optional()) {
+    std::fputs(
+        "holdfast: warning: this node does not require tokens, so a client without one may still "
+        "read and delete all jobs. Set --auth required on every node\n",
+        stderr);
+  }
   if (context->json()) {
     nlohmann::json json = TokenJson(response.token());
     if (!secret.empty()) json[arguments.sqs ? "sqs_secret_access_key" : "secret"] = secret;

@@ -4,16 +4,20 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "base/logging.h"
 #include "base/metrics_text.h"
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
+#include "server/auth/calendar.h"
 #include "server/auth/call_guard.h"
 #include "server/auth/freshness.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/storage_survey.h"
+#include "server/auth/token_expiry.h"
 #include "server/auth/token_service.h"
 #include "server/auth/token_store.h"
 #include "server/net/event_loop.h"
@@ -64,6 +68,10 @@ struct Auth::Parts {
   absl::Status logged_key_problem;
   MonotonicTime next_reload;
   MonotonicTime next_anonymous_log;
+  MonotonicTime next_expiry_survey;
+
+  absl::Mutex mutex;
+  std::vector<std::string> expiry_findings ABSL_GUARDED_BY(mutex);
 };
 
 absl::StatusOr<std::unique_ptr<Auth>> Auth::Create(Options options) {
@@ -128,6 +136,22 @@ void Auth::FollowKeysAndFiles() {
   LogKeyProblem();
 }
 
+void Auth::SurveyExpiry() {
+  Parts& parts = *parts_;
+  const MonotonicTime now = MonotonicTime::Now();
+  if (now < parts.next_expiry_survey) return;
+  parts.next_expiry_survey = now + absl::Seconds(1);
+  std::vector<std::string> findings = TokenExpiryFindings(parts.store.SurveyLives(), CalendarNow());
+  const absl::MutexLock lock(&parts.mutex);
+  parts.expiry_findings.swap(findings);
+}
+
+std::vector<std::string> Auth::ExpiryFindings() const {
+  Parts& parts = *parts_;
+  const absl::MutexLock lock(&parts.mutex);
+  return parts.expiry_findings;
+}
+
 void Auth::Tick() {
   Parts& parts = *parts_;
   parts.store.Poll();
@@ -138,6 +162,7 @@ void Auth::Tick() {
     parts.gatekeeper.anonymous().LogNext();
   }
   parts.gatekeeper.EndLapsedLogins();
+  SurveyExpiry();
   if (parts.survey.IsDue()) {
     std::vector<std::shared_ptr<Caller>> callers = parts.jwts.WithStorageLimits();
     for (const auto& [name, entry] : parts.store.entries()) {

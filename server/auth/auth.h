@@ -58,6 +58,8 @@ class Auth {
   Gatekeeper* gatekeeper();
   // One sentence for each fault that needs an operator.
   std::vector<std::string> Warnings() const;
+  // The sentences of token_expiry.h for this node's clients, up to a second old. They name tokens.
+  std::vector<std::string> ExpiryFindings() const;
   void WriteMetrics(MetricsText* text) const;
 
  private:
@@ -66,6 +68,7 @@ class Auth {
   explicit Auth(Options options);
   void Tick();
   void FollowKeysAndFiles();
+  void SurveyExpiry();
   void LogKeyProblem();
 
   const std::unique_ptr<Parts> parts_;

@@ -65,15 +65,22 @@ class Caller {
   void Revoke() { is_revoked_ = true; }
   bool is_revoked() const { return is_revoked_; }
   void NoteUse() {
-    if (!was_used_.load(std::memory_order_relaxed)) was_used_ = true;
+    if (marks_.load(std::memory_order_relaxed) != (kUsed | kPresented)) marks_ = kUsed | kPresented;
   }
+  // For a request that was rejected because its login has lapsed.
+  void NoteLateUse() { marks_ |= kPresented; }
   // Whether NoteUse was called since the last call of this method.
-  bool TakeUse() { return was_used_.exchange(false); }
+  bool TakeUse() { return (marks_.fetch_and(~kUsed) & kUsed) != 0; }
+  // The same for NoteUse and NoteLateUse.
+  bool TakePresented() { return (marks_.fetch_and(~kPresented) & kPresented) != 0; }
 
  private:
+  static constexpr unsigned kUsed = 1;
+  static constexpr unsigned kPresented = 2;
+
   const Profile profile_;
   std::atomic<bool> is_revoked_{false};
-  std::atomic<bool> was_used_{false};
+  std::atomic<unsigned> marks_{0};
 };
 
 // The part of a call's guard state that handlers use. Anonymous calls have none.

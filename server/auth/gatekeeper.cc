@@ -188,7 +188,10 @@ std::optional<Failure> Gatekeeper::LogIn(const Credentials& credentials, std::st
   record.identity = caller.name();
   made.secret = credentials.secret;
   if (caller.expires() < made.expires) made.expires = caller.expires();
-  if (const auto lapse = made.Lapse()) return Refuse(std::move(record), *lapse);
+  if (const auto lapse = made.Lapse()) {
+    caller.NoteLateUse();
+    return Refuse(std::move(record), *lapse);
+  }
   if (const auto excess = caller.usage().TakeConnection(caller.limits(), &made.seat)) {
     return Refuse(std::move(record), caller.Exceeded(*excess));
   }
@@ -208,7 +211,10 @@ std::optional<Failure> Gatekeeper::Admit(const Login& login, const Rule& rule,
                    .queue = std::string(queue.substr(0, kQueueNameBytesMax))},
                   failure);
   };
-  if (const auto lapse = login.Lapse()) return refuse(*lapse);
+  if (const auto lapse = login.Lapse()) {
+    caller.NoteLateUse();
+    return refuse(*lapse);
+  }
   caller.NoteUse();
   if (login.is_from_catalog && !options_.tokens->freshness().IsCurrent() &&
       !IsServedUnconfirmed(caller, rule)) {

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/logging.h"
 #include "base/printable.h"
 #include "server/api/failure.h"
 #include "server/auth/calendar.h"
@@ -64,10 +65,6 @@ Violation ReadTokenPermissions(const v1::CreateTokenRequest& request, const Toke
 Violation ReadNewToken(const v1::CreateTokenRequest& request, const TokenStore& store,
                        const Caller& creator, v1::Token* token) {
   if (Violation wrong = CheckTokenName(request.name())) return wrong;
-  if (store.entries().size() >= TokenStore::kTokensMax) {
-    return MakeViolation("name", absl::StrCat("exceeds the limit of ", TokenStore::kTokensMax,
-                                              " tokens: revoke some, or use JWTs"));
-  }
   const std::string& certificate = request.certificate_name();
   if (certificate.size() > kCertificateNameBytesMax || Printable(certificate) != certificate) {
     return MakeViolation("certificate_name",
@@ -125,6 +122,25 @@ void TokenService::AsAdmin(rpc::Call* call, std::function<void()> work) {
   });
 }
 
+void TokenService::MakeRoom(rpc::Call* call, std::function<void()> retry) {
+  const std::optional<std::string> expired = store_->FirstExpired();
+  if (!expired.has_value()) {
+    const FieldError full = {"name", absl::StrCat("exceeds the limit of ", TokenStore::kTokensMax,
+                                                  " tokens: revoke some, or use JWTs")};
+    return call->Finish(FailureOf(full).ToGrpc());
+  }
+  store_->Delete(
+      *expired, [call, name = *expired, retry = std::move(retry)](const ExecuteResult& result) {
+        // Another call has deleted it. Either way, each round leaves one expired token fewer.
+        if (result.status.ok() && result.outcome.code == OutcomeCode::kRecordChanged)
+          return retry();
+        if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
+        LogEvent(Severity::kInfo, "token_deleted",
+                 absl::StrCat("deleted the expired token '", name, "' to make room for a new one"));
+        retry();
+      });
+}
+
 TokenStore::Written TokenService::FinishWhenSpread(rpc::Call* call, Trouble on_conflict) {
   return [this, call, on_conflict](const ExecuteResult& result) {
     if (result.status.ok() && result.outcome.code == OutcomeCode::kRecordChanged)
@@ -171,6 +187,11 @@ void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* re
       response->set_secret(NewSecret());
       stored.set_digest(DigestOf(response->secret()));
     }
+    if (store_->entries().size() >= TokenStore::kTokensMax) {
+      return MakeRoom(call,
+                      [this, call, request, response] { CreateToken(call, request, response); });
+    }
+    response->set_tokens_are_optional(!gatekeeper_->is_required());
     *response->mutable_token() = stored.token();
     store_->Create(stored, FinishWhenSpread(call, Trouble::kTokenExists));
   });

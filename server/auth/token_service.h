@@ -36,6 +36,9 @@ class TokenService final : public rpc::Service {
  private:
   // Runs `work` with the current tokens if the caller may still manage them, or finishes the call.
   void AsAdmin(rpc::Call* call, std::function<void()> work);
+  // Deletes one expired token and runs `retry`, or finishes the call. Expired tokens stay until
+  // then, so that their clients get a clear error, and a wrong clock deletes as few as possible.
+  void MakeRoom(rpc::Call* call, std::function<void()> retry);
   TokenStore::Written FinishWhenSpread(rpc::Call* call, Trouble on_conflict);
   std::optional<Failure> CheckSqsToken(const v1::Token& token, const Caller& creator) const;
 

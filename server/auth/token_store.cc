@@ -26,6 +26,9 @@ TokenStore::Entry TokenEntryOf(const CatalogEntry& row) {
   absl::StatusOr<Permissions> permissions =
       Permissions::Parse({token.allow().begin(), token.allow().end()});
   if (!permissions.ok()) return entry;
+  // A sum, because their order does not matter.
+  for (const std::string& each : token.allow())
+    entry.permissions_hash += std::hash<std::string>()(each);
   const v1::Limits& limits = token.limits();
   Caller::Profile profile = {.name = token.name(),
                              .permissions = *std::move(permissions),
@@ -152,6 +155,38 @@ void TokenStore::Install() {
   for (const auto& [name, entry] : gone) {
     if (entry.caller != nullptr) entry.caller->Revoke();
   }
+}
+
+std::optional<std::string> TokenStore::FirstExpired() const {
+  std::optional<std::string> first;
+  const absl::Time now = CalendarNow();
+  std::pair<bool, absl::Time> best = {true, now};
+  for (const auto& [name, entry] : entries_) {
+    if (entry.caller == nullptr || entry.caller->expires() >= now) continue;
+    // Deleting a token that a client still presents would end its finding.
+    const bool is_presented =
+        entry.presented && MonotonicTime::Now() - *entry.presented < now - entry.caller->expires();
+    const std::pair rank(is_presented, entry.caller->expires());
+    if (rank >= best) continue;
+    best = rank;
+    first = name;
+  }
+  return first;
+}
+
+std::vector<TokenLife> TokenStore::SurveyLives() {
+  const MonotonicTime now = MonotonicTime::Now();
+  std::vector<TokenLife> lives;
+  for (auto& [name, entry] : entries_) {
+    if (entry.caller == nullptr) continue;
+    if (entry.caller->TakePresented()) entry.presented = now;
+    lives.push_back({.name = name,
+                     .permissions_hash = entry.permissions_hash,
+                     .created = absl::FromUnixSeconds(entry.stored.token().create_time().seconds()),
+                     .expires = entry.caller->expires(),
+                     .idle = entry.presented ? now - *entry.presented : absl::InfiniteDuration()});
+  }
+  return lives;
 }
 
 void TokenStore::Create(const v1::StoredToken& stored, Written done) {

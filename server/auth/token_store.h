@@ -28,6 +28,7 @@
 #include "base/executor.h"
 #include "base/monotonic_time.h"
 #include "proto/holdfast/auth/v1/auth.pb.h"
+#include "server/auth/token_expiry.h"
 #include "server/auth/token_index.h"
 #include "server/engine/engine.h"
 
@@ -42,6 +43,8 @@ class TokenStore {
     v1::StoredToken stored;
     std::shared_ptr<Caller> caller;  // nullptr: this build cannot read the row
     MonotonicTime next_use_write;
+    std::optional<MonotonicTime> presented;  // to this node, as of the last SurveyLives
+    size_t permissions_hash = 0;
   };
   using Done = std::function<void(const absl::Status&)>;
   using Written = std::function<void(const ExecuteResult&)>;
@@ -59,6 +62,10 @@ class TokenStore {
 
   const std::map<std::string, Entry>& entries() const { return entries_; }
   bool has_had_tokens() const { return has_had_tokens_; }
+  // The name of the token that expired first, if any. Those presented here since then come last.
+  std::optional<std::string> FirstExpired() const;
+  // Describes all tokens. Their idle times are as exact as these calls are frequent.
+  std::vector<TokenLife> SurveyLives();
 
   // kRecordChanged: a name is taken, or another token became the first one.
   void Create(const v1::StoredToken& stored, Written done);

@@ -28,6 +28,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 ) for name in [
     "children_test",
     "discovery_test",
+    "expiry_test",
     "follow_ups_test",
     "history_test",
     "identities_test",
@@ -79,5 +80,18 @@ holdfast_python_test(
         "//server:holdfast",
     ],
     main = "walkthrough_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
+    name = "remembered_test",
+    size = "medium",
+    srcs = ["//tests/api/http:node"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//tests/data:level5/killed.tar.xz",
+    ],
+    main = "remembered_test.py",
     tags = ["no-tsan"],
 )
