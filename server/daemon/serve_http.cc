@@ -16,6 +16,7 @@
 #include "base/logging.h"
 #include "base/monotonic_time.h"
 #include "base/printable.h"
+#include "base/stderr_log.h"
 #include "base/version.h"
 #include "base/warnings/warning_table.h"
 #include "queue/model/feature_level.h"
@@ -75,6 +76,9 @@ void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
   text->Counter("holdfast_forwarded_commands_total", "Commands sent to a leader on another node.")
       .Value(forwarded);
   WriteWarningMetrics(text);
+  text->Counter("holdfast_log_lines_dropped_total",
+                "Log lines that were dropped because their reader did not keep up.")
+      .Value(DroppedLogLines().lines);
   text->Gauge("holdfast_last_backup_timestamp_seconds",
               "When the last complete backup began, as Unix time. 0 if there is none.")
       .Value(node.backups->LastBackupSeconds());
@@ -288,6 +292,7 @@ void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node) {
                     .status = heard.report.status(),
                     .clock_offset_micros = heard.clock.micros};
     if (!heard.status.ok()) *round[other].status.mutable_damage() = DamageOf(heard.status);
+    if (heard.status.ok()) node->layout.NoteZone(other, heard.report.status().zone());
   }
   node->reporter->Tell([node, round = std::move(round), standbys = StandbyRoundOf(reports, *node),
                         asked = MonotonicTime::Now()](const peer::v1::NodeReport& own) mutable {

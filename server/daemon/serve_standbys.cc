@@ -6,6 +6,7 @@
 
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "server/cluster/status/cluster_status.h"
 #include "server/daemon/serve_placement.h"
 
 namespace holdfast {
@@ -47,6 +48,7 @@ StandbyMetrics::Round StandbyRoundOf(const ClusterMonitor::Reports& reports,
       round.reports[other] = {heard.report.status(), now - TimeSinceRequest(heard, wall_micros)};
     } else {
       round.silent.insert(other);
+      if (!DamageOf(heard.status).empty()) round.damaged.insert(other);
     }
   }
   return round;

@@ -161,10 +161,10 @@ TEST_F(MembersTest, AWrongClockIsWarnedOf) {
   EXPECT_LE(std::abs(micros(wrong.clock_offset()) - 2'000'000),
             micros(wrong.clock_uncertainty()) + 1000)
       << wrong.DebugString();
-  ASSERT_EQ(view.warnings_size(), 1);
+  ASSERT_EQ(view.warnings_size(), 2);  // The second is about the even number of voters.
   EXPECT_NE(view.warnings(0).find("ahead of that of node 1"), std::string::npos)
       << view.warnings(0);
-  EXPECT_EQ(View(1).warnings_size(), 1);
+  EXPECT_EQ(View(1).warnings_size(), 2);
   Await("both say so in their logs", [&] {
     return nodes_[0]->Log().find("the clock of node 2 is ") != std::string::npos &&
            nodes_[1]->Log().find("the clock of node 1 is ") != std::string::npos;

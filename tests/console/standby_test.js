@@ -1,4 +1,4 @@
-// The cluster view with a standby that has not joined, is protected, and is dead.
+// The cluster view with a standby that has not joined, is protected, is dead, and is removed.
 
 import assert from 'node:assert/strict';
 import { after, it } from 'node:test';
@@ -31,5 +31,10 @@ it('shows the role, the lag and the protection of a standby', async () => {
   await user.sees('standby 10 is not protected: it cannot be reached');
   await user.page.setViewportSize(PHONE);
   assert(await user.page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+
+  await voter.cli('cluster', 'remove', '10');
+  await user.sees('the last standby was removed');
+  await user.open('');
+  await user.sees('The cluster is left on one disk');
   assert.deepEqual(user.errors, []);
 });

@@ -3,11 +3,13 @@
 #include <cstddef>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
 #include "server/cluster/members/member_change.h"
+#include "server/cluster/members/standbys.h"
 #include "server/cluster/placement/placement_draft.h"
 #include "server/cluster/placement/placement_words.h"
 #include "server/cluster/placement/stopped_shards.h"
@@ -52,6 +54,13 @@ std::string RiskOfFewReplicas(const PlacementDraft& draft, const DraftNode& remo
                       " nodes that each shard needs. Check the node's id, or add a node first");
 }
 
+std::string RiskOfNoStandby(const MembersView& members, NodeId node) {
+  if (StandbysOf(members) != std::vector<NodeId>{node}) return "";
+  return absl::StrCat(NodeInWords(node),
+                      " is the last standby. Without it, no node can take over if this region is "
+                      "lost");
+}
+
 }  // namespace
 
 absl::StatusOr<RemovalPlan> PlanRemoval(const PlacementCase& now, NodeId node) {
@@ -72,7 +81,7 @@ absl::StatusOr<RemovalPlan> PlanRemoval(const PlacementCase& now, NodeId node) {
   ASSIGN_OR_RETURN(plan.members, Changed(now.members, change, up));
   if (plan.members == now.members) return plan;
   plan.risks = {RiskToStoppedShards(draft, stopped, node),
-                RiskOfFewReplicas(draft, draft.nodes()[node])};
+                RiskOfFewReplicas(draft, draft.nodes()[node]), RiskOfNoStandby(now.members, node)};
   std::erase(plan.risks, "");
   return plan;
 }

@@ -16,6 +16,7 @@
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/peers/join.h"
 #include "server/cluster/placement/placement_advice.h"
+#include "server/cluster/status/finding_list.h"
 #include "server/cluster/status/standby_status.h"
 
 namespace holdfast {
@@ -33,7 +34,8 @@ std::string Seconds(int64_t micros) {
 void FillMember(const ClusterMonitor::Heard& heard, v1::Member* member) {
   if (!heard.status.ok()) {
     // For a standby that has taken over, the transport's advice would be to empty its disk.
-    if (member->problem().empty() || heard.has_taken_over) {
+    if (member->problem().empty() || heard.has_taken_over ||
+        (member->has_standby() && !DamageOf(heard.status).empty())) {
       member->set_problem(std::string(heard.status.message()));
     }
     return;
@@ -157,13 +159,16 @@ void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& 
     view->add_warnings(
         absl::StrCat("node ", view->node_id(), ": ", WallClockText(time_ahead_micros)));
   }
+  FindingList findings;
   for (const v1::Member& member : view->members()) {
+    findings.Add(member.node_id(), member.status());
     std::string warning = DiskWarning(member, *view);
     if (!warning.empty()) view->add_warnings(std::move(warning));
     for (const AilmentText& ailment : DescribeAilments(member.status())) {
       view->add_warnings(absl::StrCat("node ", member.node_id(), " ", ailment.text));
     }
   }
+  for (const FindingList::Entry& finding : findings.entries()) view->add_warnings(finding.message);
 }
 
 std::string DamageOf(const absl::Status& refusal) {

@@ -6,6 +6,7 @@
 #define HOLDFAST_SERVER_CLUSTER_STATUS_STANDBY_STATUS_H_
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/types.h"
@@ -27,8 +28,18 @@ struct LeaderReport {
 void AddLeaderReports(NodeId node, const v1::NodeStatus& status,
                       std::vector<LeaderReport>* leaders);
 
+inline constexpr char kStandbyIsDamaged[] =
+    "its data is damaged. Replace its disk, unless it rebuilds itself";
+
+// Why a node could not serve even if it had every change: its data is damaged, or its disk is sick
+// or nearly full. Empty: it could.
+std::string WhyUnfitToServe(const v1::NodeStatus& status);
+// Why its disk has too little room for a failover. Empty: it has enough. A switch-over needs none.
+std::string WhyNoRoomForFailover(const v1::NodeStatus& status);
+
 // Fills in Member.standby, and adds a warning for each standby that is not protected. A shard whose
 // leader is missing, or does not name the standby, leaves it unprotected and its lag unknown.
+// If no majority of the voters can be reached, one standby's warning suggests a failover to it.
 // REQUIRES: the view has its shards, and the status of the members that have responded.
 void FillStandbys(v1::ClusterView* view);
 

@@ -332,7 +332,7 @@ class ManageService final : public rpc::Service, public Inspector {
   CallThread scan_thread_{"scans"};
   CallThread task_thread_{"task-calls"};
   CallThread transit_thread_{"transit"};
-  WhyCalls why_{node_->router(), &workers_};
+  WhyCalls why_{node_->router(), &workers_, collector_->standbys()};
   MoveCalls moves_{&engine_, &tasks_, &task_thread_};
   bool stopped_ = false;
 };

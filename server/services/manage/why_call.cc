@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "queue/model/outcome.h"
 #include "server/api/failure.h"
@@ -70,6 +71,13 @@ std::optional<Failure> FillWhy(const auth::Caller& caller, WaitFacts facts, LogD
   return std::nullopt;
 }
 
+void NoteSlowStandby(const StandbyMetrics& standbys, WaitFacts* facts) {
+  const std::optional<StandbyMetrics::Slow> slow = standbys.Slowest(MonotonicTime::Now());
+  if (!slow.has_value()) return;
+  facts->slow_standby = slow->node;
+  facts->standby_lag = LogDuration::Micros(absl::ToInt64Microseconds(slow->lag));
+}
+
 // A job does not wait for a subscriber that has it, or whose filter rejects it.
 void DropUnawaitedSubscribers(Engine* engine, JobId job, WorkerFacts facts,
                               const std::function<void(WorkerFacts)>& done) {
@@ -124,6 +132,7 @@ void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
       {.engine = engine_, .ask_workers = ask_workers, .may_inspect = may_inspect},
       {.job = subject, .queue = request.queue()}, [this, call, response](WaitFacts facts) {
         --calls_;
+        if (standbys_ != nullptr) NoteSlowStandby(*standbys_, &facts);
         const std::optional<Failure> failure = FillWhy(auth::CallerOf(call), std::move(facts),
                                                        engine_->Info().wall_shift.Now(), response);
         call->Finish(failure.has_value() ? failure->ToGrpc() : grpc::Status::OK);

@@ -12,12 +12,15 @@
 #include "rpc/service.h"
 #include "server/engine/engine.h"
 #include "server/services/manage/cluster_workers.h"
+#include "server/services/metrics/standby_metrics.h"
 
 namespace holdfast {
 
 class WhyCalls {
  public:
-  WhyCalls(Engine* engine, ClusterWorkers* workers) : engine_(engine), workers_(workers) {}
+  // `standbys` may be nullptr.
+  WhyCalls(Engine* engine, ClusterWorkers* workers, const StandbyMetrics* standbys)
+      : engine_(engine), workers_(workers), standbys_(standbys) {}
 
   // Finishes the call. REQUIRES: the caller may inspect the request's queue, if it has one.
   void Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
@@ -26,6 +29,7 @@ class WhyCalls {
  private:
   Engine* const engine_;
   ClusterWorkers* const workers_;
+  const StandbyMetrics* const standbys_;
   std::atomic<int> calls_{0};
 };
 

@@ -6,6 +6,7 @@ holdfast_package(
     end_to_end = ["//tests/api/http:metrics_test"],
     unit = "api",
     deps = [
+        "//base",
         "//base:logging",
         "//base:metrics_text",
         "//base:monotonic_time",
@@ -16,6 +17,7 @@ holdfast_package(
         "//replication/raft",
         "//server/api",
         "//server/cluster/data_dir",
+        "//server/cluster/members",
         "//server/cluster/placement",
         "//server/cluster/status",
         "//server/engine",

@@ -15,6 +15,7 @@
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/status/clock_offset.h"
 #include "server/cluster/status/cluster_status.h"
+#include "server/services/metrics/findings.h"
 
 namespace holdfast {
 namespace {
@@ -71,7 +72,10 @@ void LogLag(NodeId node, uint64_t entries) {
 }  // namespace
 
 void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
+  FindingList findings;
+  for (const auto& [node, report] : round) findings.Add(node.value(), report.status);
   absl::MutexLock lock(&mutex_);
+  findings_ = ProblemsOfFindings(findings);
   if (now < next_round_) return;
   next_round_ = now + kRoundsApart;
   std::map<NodeId, Member> before = std::exchange(members_, {});
@@ -133,6 +137,7 @@ std::vector<NodeProblem> MemberMetrics::Problems() const {
                                                   offset < 0 ? " ms behind" : " ms ahead"));
     }
   }
+  problems.insert(problems.end(), findings_.begin(), findings_.end());
   return problems;
 }
 

@@ -41,7 +41,7 @@ class MemberMetrics {
   // Of all members, including this node.
   using Round = std::map<NodeId, Report>;
 
-  // Ignores a round that comes within 3 s of the last one that counted.
+  // Of a round within 3 s of the last one that counted, it takes only the findings.
   void Observe(const Round& round, MonotonicTime now);
   void WriteMetrics(MetricsText* text) const;
   // As of the last round, without their `since`.
@@ -63,6 +63,7 @@ class MemberMetrics {
   MonotonicTime next_round_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfinitePast();
   std::map<uint32_t, uint64_t> committed_ ABSL_GUARDED_BY(mutex_);  // by shard
   std::map<NodeId, Member> members_ ABSL_GUARDED_BY(mutex_);
+  std::vector<NodeProblem> findings_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast

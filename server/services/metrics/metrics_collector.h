@@ -69,6 +69,7 @@ class MetricsCollector {
   // Blocks for up to `patience` if a survey is due, so it must not run on a loop of the engine.
   MonitorSnapshot Look(absl::Duration patience = absl::Seconds(5));
   MonitorSnapshot Latest();
+  const StandbyMetrics* standbys() const { return options_.standbys; }  // may be nullptr
   // Each scrape adds the problems that `source` returns to holdfast_problems. Waits until the
   // previous source is no longer in use. nullptr: none.
   void CountAlso(std::function<std::vector<ProblemKind>()> source);

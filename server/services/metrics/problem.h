@@ -48,6 +48,14 @@ enum class ProblemKind : uint8_t {
   kBatchOpen,
   kGroupSuspended,
   kWorkflowStranded,
+  // Findings: see findings.h.
+  kNodeOpen,
+  kTokenExpiring,
+  kLogLinesDropped,
+  kOneDisk,
+  kVotersSplit,
+  kStandbyRemoved,
+  kFileDamaged,
 };
 
 enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
@@ -74,7 +82,10 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"worker_stuck", Urgency::kWarning},       {"schedule_doubtful", Urgency::kWarning},
     {"outbox_stuck", Urgency::kWarning},       {"worker_blocked", Urgency::kCritical},
     {"batch_open", Urgency::kWarning},         {"group_suspended", Urgency::kWarning},
-    {"workflow_stranded", Urgency::kWarning},
+    {"workflow_stranded", Urgency::kWarning},  {"node_open", Urgency::kCritical},
+    {"token_expiring", Urgency::kWarning},     {"log_lines_dropped", Urgency::kWarning},
+    {"one_disk", Urgency::kWarning},           {"voters_split", Urgency::kWarning},
+    {"standby_removed", Urgency::kNotice},     {"file_damaged", Urgency::kCritical},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

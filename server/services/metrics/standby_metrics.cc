@@ -16,23 +16,26 @@ namespace {
 
 // From this lag on, a leader may let jobs move without the standby.
 constexpr absl::Duration kProtectionEndsAtLag = absl::Microseconds(StandbyWatch::kSkipAfterMicros);
+// Longer than a round trip between distant regions.
+constexpr absl::Duration kStandbyIsSlowAtLag = absl::Milliseconds(400);
+// Three rounds, because the lag of a slow standby rises and falls.
+constexpr absl::Duration kStandbyStaysSlowFor = absl::Seconds(15);
 
 // Empty if nothing is known to be wrong with the standby's own node.
 std::string FaultOfStandby(const StandbyMetrics::Round& round, NodeId node) {
   if (round.standbys.at(node) == DiskId()) return "it has not joined yet. Start it with --join";
+  if (round.damaged.contains(node)) return kStandbyIsDamaged;
   // In an idle cluster it lacks nothing, but it could not take over.
   if (round.silent.contains(node)) {
     return "it cannot be reached. For the cause, run holdfast cluster status";
   }
-  return "";
+  const auto own = round.reports.find(node);
+  if (own == round.reports.end()) return "";
+  const std::string unfit = WhyUnfitToServe(own->second.status);
+  return unfit.empty() ? WhyNoRoomForFailover(own->second.status) : unfit;
 }
 
-std::string WhyStandbyIsBehind(const StandbyMetrics::Round& round, NodeId node,
-                               absl::Duration lag) {
-  const auto own = round.reports.find(node);
-  if (own != round.reports.end() && own->second.status.disk_sick()) {
-    return "its disk is sick. Repair or replace the disk";
-  }
+std::string WhyStandbyIsBehind(absl::Duration lag) {
   if (lag < kProtectionEndsAtLag || lag == absl::InfiniteDuration()) {
     return "it is still catching up. If this lasts, check its disk and network";
   }
@@ -54,6 +57,7 @@ std::string StandbyMetrics::Judge(const Round& round, NodeId node, MonotonicTime
   std::vector<ShardId> leaderless;
   bool is_protected = true;
   absl::Duration lag;
+  absl::Duration awaited_lag;  // in the shards whose leaders still wait for it
   for (uint32_t shard = 0; shard < round.shards; ++shard) {
     if (round.watched.has_value() && !round.watched->contains(shard)) continue;
     const LeaderReport& leader = leaders[shard];
@@ -65,18 +69,23 @@ std::string StandbyMetrics::Judge(const Round& round, NodeId node, MonotonicTime
     is_protected &= found != nullptr && found->is_protected();
     // A leader may still report on a disk that has been replaced.
     if (found != nullptr && found->has_lag() && standby->disk != DiskId()) {
-      standby->complete_until[shard] = round.reports.at(leader.leader).asked -
-                                       absl::Seconds(found->lag().seconds()) -
-                                       absl::Nanoseconds(found->lag().nanos());
+      const absl::Duration reported =
+          absl::Seconds(found->lag().seconds()) + absl::Nanoseconds(found->lag().nanos());
+      standby->complete_until[shard] = round.reports.at(leader.leader).asked - reported;
+      if (reported < kProtectionEndsAtLag) awaited_lag = std::max(awaited_lag, reported);
     }
     lag = std::max(lag, now - standby->complete_until[shard]);
+  }
+  if (awaited_lag >= kStandbyIsSlowAtLag) {
+    standby->slow_lag = awaited_lag;
+    standby->slow_until = now + kStandbyStaysSlowFor;
   }
   if (std::string fault = FaultOfStandby(round, node); !fault.empty()) return fault;
   if (!leaderless.empty()) {
     return absl::StrCat("this node reaches no leader of ", ShardsInWords(leaderless),
                         ". holdfast cluster status shows which nodes are down");
   }
-  return is_protected && lag < kProtectionEndsAtLag ? "" : WhyStandbyIsBehind(round, node, lag);
+  return is_protected && lag < kProtectionEndsAtLag ? "" : WhyStandbyIsBehind(lag);
 }
 
 void StandbyMetrics::Observe(const Round& round, MonotonicTime now) {
@@ -124,6 +133,17 @@ std::vector<NodeProblem> StandbyMetrics::Problems() const {
   return problems;
 }
 
+std::optional<StandbyMetrics::Slow> StandbyMetrics::Slowest(MonotonicTime now) const {
+  std::optional<Slow> slowest;
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [node, standby] : standbys_) {
+    if (now < standby.slow_until && (!slowest.has_value() || standby.slow_lag > slowest->lag)) {
+      slowest = Slow{.node = node, .lag = standby.slow_lag};
+    }
+  }
+  return slowest;
+}
+
 void StandbyMetrics::WriteMetrics(MonotonicTime now, MetricsText* text) const {
   const auto label = [](NodeId node) { return MetricLabel("member", absl::StrCat(node.value())); };
   const auto lag_of = [now](const Standby& standby) {
@@ -138,7 +158,7 @@ void StandbyMetrics::WriteMetrics(MonotonicTime now, MetricsText* text) const {
     text->Micros(absl::ToInt64Microseconds(lag), label(node));
   }
   text->Gauge("holdfast_standby_protected",
-              "1 if the standby responds, and a failover to it would keep each job in transit.");
+              "1 if the standby could take over, and would keep each job in transit.");
   for (const auto& [node, standby] : standbys_) {
     if (!watches_all_) continue;
     const bool is_protected = standby.cause.empty() && lag_of(standby) < kProtectionEndsAtLag;

@@ -43,9 +43,15 @@ class StandbyMetrics {
     uint32_t shards = 0;
     std::map<NodeId, Report> reports = {};  // including this node's
     std::set<NodeId> silent = {};           // were asked, and did not respond
+    std::set<NodeId> damaged = {};          // of those, the ones that stopped because of damage
     // Set if this node asks only the nodes of these shards. It then exports no samples, and finds
     // problems in these shards only.
     std::optional<std::set<uint32_t>> watched = std::nullopt;
+  };
+
+  struct Slow {
+    NodeId node;
+    absl::Duration lag;
   };
 
   // Forgets the standbys that the round does not name.
@@ -56,6 +62,8 @@ class StandbyMetrics {
   void WriteMetrics(MonotonicTime now, MetricsText* text) const;
   // As of the last round, without their `since`.
   std::vector<NodeProblem> Problems() const;
+  // The standby for which jobs in transit have lately waited longest. nullopt: none is slow.
+  std::optional<Slow> Slowest(MonotonicTime now) const;
 
  private:
   struct Standby {
@@ -66,9 +74,11 @@ class StandbyMetrics {
     std::string cause = {};
     MonotonicTime unprotected_since = MonotonicTime::InfiniteFuture();
     bool is_problem = false;
+    absl::Duration slow_lag = {};
+    MonotonicTime slow_until = MonotonicTime::InfinitePast();
   };
 
-  // Updates `complete_until`, and returns the cause.
+  // Updates `complete_until` and the slowness, and returns the cause.
   static std::string Judge(const Round& round, NodeId node, MonotonicTime now, Standby* standby);
 
   mutable absl::Mutex mutex_;

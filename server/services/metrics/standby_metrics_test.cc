@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/services/metrics/findings.h"
 #include "server/services/metrics/member_metrics.h"
 
 namespace holdfast {
@@ -168,6 +169,38 @@ TEST(MemberMetricsOfStandbys, StandbyThatIsASecondBehindDoesNotLag) {
     metrics.Observe(round, MonotonicTime() + absl::Seconds(second));
     EXPECT_TRUE(metrics.Problems().empty());
   }
+}
+
+TEST_F(StandbyMetricsTest, StandbyThatCouldNotTakeOverIsNotProtected) {
+  v1::NodeStatus& own = round_.reports[kStandby].status;
+  own.set_disk_bytes(100);
+  own.set_failover_bytes(1);
+  EXPECT_EQ(Observe(0), "lag 0.3; protected 0; ");
+  EXPECT_THAT(Observe(10), ::testing::HasSubstr("a failover needs"));
+  own.set_disk_reserve_bytes(1);
+  EXPECT_THAT(Observe(11), ::testing::HasSubstr("nearly full"));
+  own.set_disk_free_bytes(1);
+  EXPECT_EQ(Observe(12), "lag 0.3; protected 1; ");
+  AddFinding(ProblemKind::kFileDamaged, "a bad block", &own);
+  EXPECT_EQ(Observe(13), "lag 0.3; protected 0; ");
+  own.clear_findings();
+  round_.damaged = {kStandby};
+  EXPECT_THAT(Observe(23), ::testing::HasSubstr("damaged"));
+}
+
+TEST_F(StandbyMetricsTest, StandbyIsSlowOnlyWhileLeadersWaitForIt) {
+  const auto slow_ms = [this](int seconds) {
+    Observe(seconds);
+    const auto slow = metrics_.Slowest(At(seconds));
+    return slow.has_value() ? absl::ToInt64Milliseconds(slow->lag) : 0;
+  };
+  EXPECT_EQ(slow_ms(0), 0);
+  Lead(0, 2000);
+  EXPECT_EQ(slow_ms(5), 2000);
+  Lead(0, 0);
+  EXPECT_EQ(slow_ms(10), 2000);
+  Lead(0, 9000);
+  EXPECT_EQ(slow_ms(20), 0);
 }
 
 }  // namespace

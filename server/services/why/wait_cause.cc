@@ -29,20 +29,42 @@ namespace {
 constexpr size_t kWaitCausesMax = 32;
 constexpr const char* kWaitStateNames[kJobStates] = {"ready", "delayed", "reserved", "buried"};
 // In the order of WaitKind.
-constexpr std::string_view kWaitKindNames[] = {
-    "no_leader",      "paused",          "held",
-    "rate",           "max_reserved",    "delay",
-    "backoff",        "buried",          "dead_letter_waits",
-    "group_buried",   "group_retry",     "group_held",
-    "group_limit",    "group_run",       "group_rate",
-    "group_paused",   "subscriber_down", "subscriber_held",
-    "complete_waits", "no_worker",       "workers_busy",
-    "jobs_ahead",     "running",         "cancelling",
-    "awaits_ack",     "target_full",     "too_large",
-    "target_refuses", "in_transit",      "batch_open",
-    "children",       "child_missing",   "sleep",
-    "group_suspended"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kGroupSuspended) + 1);
+constexpr std::string_view kWaitKindNames[] = {"no_leader",
+                                               "paused",
+                                               "held",
+                                               "rate",
+                                               "max_reserved",
+                                               "delay",
+                                               "backoff",
+                                               "buried",
+                                               "dead_letter_waits",
+                                               "group_buried",
+                                               "group_retry",
+                                               "group_held",
+                                               "group_limit",
+                                               "group_run",
+                                               "group_rate",
+                                               "group_paused",
+                                               "subscriber_down",
+                                               "subscriber_held",
+                                               "complete_waits",
+                                               "no_worker",
+                                               "workers_busy",
+                                               "jobs_ahead",
+                                               "running",
+                                               "cancelling",
+                                               "awaits_ack",
+                                               "target_full",
+                                               "too_large",
+                                               "target_refuses",
+                                               "in_transit",
+                                               "batch_open",
+                                               "children",
+                                               "child_missing",
+                                               "sleep",
+                                               "group_suspended",
+                                               "standby_slow"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kStandbySlow) + 1);
 
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
@@ -218,6 +240,18 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
   AddCausesOfBatches(facts, causes);
 }
 
+void AddCauseOfSlowStandby(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  const auto transit = std::ranges::find(*causes, WaitKind::kInTransit, &WaitCause::kind);
+  if (facts.slow_standby == NodeId() || transit == causes->end()) return;
+  causes->insert(transit + 1,
+                 WaitCause{.kind = WaitKind::kStandbySlow,
+                           .message = absl::StrCat(
+                               "each delivery between two shards waits for standby ",
+                               facts.slow_standby.value(), ", which was recently ",
+                               facts.standby_lag.micros() / 1000,
+                               " ms behind. Check its disk, and the link between the regions")});
+}
+
 std::string SummaryOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect) {
   std::string text = absl::StrCat("Job ", facts.subject.job.value());
   if (!facts.status.ok()) {
@@ -303,6 +337,7 @@ std::vector<WaitCause> CausesOf(const WaitFacts& facts, const MayInspectFn& may_
       causes.push_back(CauseOfTransit(lane, facts, may_inspect));
     }
   }
+  AddCauseOfSlowStandby(facts, &causes);
   causes.resize(std::min(causes.size(), kWaitCausesMax));
   return causes;
 }

@@ -52,6 +52,7 @@ enum class WaitKind : uint8_t {
   kChildMissing,
   kSleep,
   kGroupSuspended,
+  kStandbySlow,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);

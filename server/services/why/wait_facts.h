@@ -136,6 +136,9 @@ struct WaitFacts {
   std::vector<LaneFacts> lanes = {};  // those that the subject waits in or for
   std::vector<BatchRow> batches = {};
   CallFacts awaited = {};  // only for a suspended job
+  // No shard knows these, so ReadWaitFacts leaves them to its caller.
+  NodeId slow_standby = {};  // 0: none
+  LogDuration standby_lag = {};
 };
 
 struct WaitSources {

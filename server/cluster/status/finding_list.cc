@@ -1,0 +1,25 @@
+#include "server/cluster/status/finding_list.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace holdfast {
+
+void FindingList::Add(uint64_t node, const v1::NodeStatus& status) {
+  constexpr int kOfAKindMax = 16;
+  for (const v1::Finding& finding : status.findings()) {
+    Entry entry = {.kind = finding.kind(), .node = 0, .message = finding.message()};
+    if (!finding.of_cluster()) {
+      entry.node = node;
+      entry.message = absl::StrCat("node ", node, ": ", finding.message());
+    }
+    if (std::ranges::count(entries_, entry) == 0 &&
+        std::ranges::count(entries_, entry.kind, &Entry::kind) < kOfAKindMax) {
+      entries_.push_back(std::move(entry));
+    }
+  }
+}
+
+}  // namespace holdfast

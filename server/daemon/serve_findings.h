@@ -1,0 +1,21 @@
+// The weak states that this node reports in its status. server/services/metrics/findings.h says
+// where they show.
+
+#ifndef HOLDFAST_SERVER_DAEMON_SERVE_FINDINGS_H_
+#define HOLDFAST_SERVER_DAEMON_SERVE_FINDINGS_H_
+
+#include <functional>
+
+#include "proto/holdfast/v1/admin.pb.h"
+#include "server/config/serve_config.h"
+#include "server/daemon/serve_node.h"
+
+namespace holdfast {
+
+// The result adds the findings, and the facts about security, backups and a failover. It runs on
+// the reporter's thread for every status request, so it must be quick.
+std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, ServedNode* node);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_DAEMON_SERVE_FINDINGS_H_
