@@ -31,7 +31,7 @@ struct ClusterArguments {
 
 void PrintView(CliContext* context, const v1::ClusterView& view) {
   if (context->json()) return context->PrintJson(ClusterJson(view));
-  std::fputs(ClusterText(view).c_str(), stdout);
+  std::fputs(context->Pastable(ClusterText(view)).c_str(), stdout);
 }
 
 template <class Request>
@@ -44,12 +44,20 @@ void CallAndPrint(CliContext* context,
 }
 
 // A fourth voter adds neither safety nor capacity to a cluster that keeps everything everywhere.
-void SuggestPlacement(const v1::ClusterView& view) {
+void SuggestPlacement(const CliContext& context, const v1::ClusterView& view) {
   if (view.replicas() != 0 || view.feature_level() < kLevelOfPlacement.value()) return;
   if (std::ranges::count(view.members(), v1::MEMBER_STATE_VOTER, &v1::Member::state) != 4) return;
-  std::puts(
+  context.Say(context.Pastable(
       "hint: every node keeps every job, so a fourth node adds no capacity. To spread the shards "
-      "over the nodes, run holdfast cluster set --replicas 3");
+      "over the nodes, run holdfast cluster set --replicas 3"));
+}
+
+// The response to a change does not say what the members require.
+void SuggestJoin(CliContext* context, const v1::ClusterView& changed, uint64_t node) {
+  const auto member = std::ranges::find(changed.members(), node, &v1::Member::node_id);
+  if (context->json() || member == changed.members().end() || member->disk_id() != 0) return;
+  const auto view = context->client().Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
+  if (view.ok()) std::fputs(JoinHintText(*view, *member).c_str(), stdout);
 }
 
 // The other nodes use the new address at once, and a cluster without a quorum cannot correct it.
@@ -95,7 +103,18 @@ void RunAddMember(CliContext* context, const ClusterArguments& arguments) {
         arguments.node)));
   }
   PrintView(context, *view);
-  if (!context->json() && !request.learner()) SuggestPlacement(*view);
+  SuggestJoin(context, *view, arguments.node);
+  if (!request.learner()) SuggestPlacement(*context, *view);
+}
+
+void RunReplaceMember(CliContext* context, const ClusterArguments& arguments) {
+  v1::ReplaceMemberRequest request;
+  request.set_node_id(arguments.node);
+  request.set_address(arguments.address);
+  const auto view = context->Call(&v1::Cluster::Stub::ReplaceMember, request);
+  if (!view.has_value()) return;
+  PrintView(context, *view);
+  SuggestJoin(context, *view, arguments.node);
 }
 
 void RunDemoteMember(CliContext* context, const ClusterArguments& arguments) {
@@ -131,7 +150,7 @@ void AddShow(CLI::App* cluster, CliContext* context) {
     const ClusterHealth health = HealthOf(*view);
     if (health.exit_code == kExitOk) return;
     std::fflush(stdout);
-    std::fprintf(stderr, "holdfast: %s\n", health.text.c_str());
+    std::fprintf(stderr, "holdfast: %s\n", context->Pastable(health.text).c_str());
     context->SetExit(health.exit_code);
   };
   cluster->add_subcommand("status", "Shows the state of the members and the shards")
@@ -152,14 +171,10 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
                     "Add a copy in another region, which can take over if this region is lost");
 
   auto replace = std::make_shared<ClusterArguments>();
-  command = AddOnNode(cluster, "replace",
-                      "Replaces the lost disk of a node that is down. Then start it with --join",
-                      replace, [context](const ClusterArguments& arguments) {
-                        v1::ReplaceMemberRequest request;
-                        request.set_node_id(arguments.node);
-                        request.set_address(arguments.address);
-                        CallAndPrint(context, &v1::Cluster::Stub::ReplaceMember, request);
-                      });
+  command = AddOnNode(
+      cluster, "replace",
+      "Replaces the lost disk of a node that is down. Then start it with --join", replace,
+      [context](const ClusterArguments& arguments) { RunReplaceMember(context, arguments); });
   command->add_option("ADDRESS", replace->address, "HOST:PORT, if the address has changed");
 
   AddOnNode(cluster, "promote", "Lets a learner or a standby vote",
@@ -228,8 +243,8 @@ void Upgrade(CliContext* context, uint32_t level) {
   std::fflush(stdout);
   std::fprintf(stderr,
                "holdfast: the members agreed on feature level %u, but some shards do not use it "
-               "yet; check holdfast cluster status\n",
-               raised);
+               "yet; check %s\n",
+               raised, context->Pastable("holdfast cluster status").c_str());
   context->SetExit(kExitUnreachable);
 }
 

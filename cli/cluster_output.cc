@@ -69,6 +69,12 @@ nlohmann::json StatusJson(const v1::NodeStatus& status) {
                         {"last_index", replica.last_index()},
                         {"lag", replica.lag()}});
   }
+  nlohmann::json findings = nlohmann::json::array();
+  for (const v1::Finding& finding : status.findings()) {
+    findings.push_back({{"kind", finding.kind()},
+                        {"message", finding.message()},
+                        {"of_cluster", finding.of_cluster()}});
+  }
   return {
       {"version", status.version()},
       {"feature_level_max", std::max(status.feature_level_max(), 1u)},
@@ -80,6 +86,7 @@ nlohmann::json StatusJson(const v1::NodeStatus& status) {
       {"broken_links", std::vector(status.broken_links().begin(), status.broken_links().end())},
       {"damage", status.damage()},
       {"warnings", std::vector<std::string>(status.warnings().begin(), status.warnings().end())},
+      {"findings", std::move(findings)},
       {"replicas", std::move(replicas)}};
 }
 
@@ -406,6 +413,22 @@ std::string ClusterText(const v1::ClusterView& view) {
     absl::StrAppend(&text, "warning: ", Printable(warning), "\n");
   }
   return text + MemberWarningsText(view);
+}
+
+std::string JoinHintText(const v1::ClusterView& view, const v1::Member& invited) {
+  std::string contact;
+  bool needs_tokens = false;
+  bool needs_tls = false;
+  for (const v1::Member& member : view.members()) {
+    if (member.node_id() == view.node_id()) contact = member.address();
+    needs_tokens |= member.status().requires_tokens();
+    needs_tls |= member.status().requires_tls();
+  }
+  return absl::StrCat("hint: start node ", invited.node_id(), " on an empty data directory, with ",
+                      needs_tls ? "its own certificate in --tls-dir, " : "",
+                      "the other nodes' security settings and: --node-id ", invited.node_id(),
+                      " --listen ", ShellWord(invited.address()), " --join ", ShellWord(contact),
+                      needs_tokens ? " --auth required" : "", "\n");
 }
 
 }  // namespace holdfast

@@ -22,6 +22,9 @@ std::string NumberedText(const char* noun, const std::vector<uint64_t>& numbers)
 nlohmann::json ClusterJson(const v1::ClusterView& view);
 // A table of the members, then what is wrong with them, with the shards and with the clocks.
 std::string ClusterText(const v1::ClusterView& view);
+// A line that says how to start an invited node. It is no command, because only the operator knows
+// the paths on that machine. REQUIRES: the response to GetCluster.
+std::string JoinHintText(const v1::ClusterView& view, const v1::Member& invited);
 
 }  // namespace holdfast
 

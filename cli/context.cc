@@ -1,11 +1,13 @@
 #include "cli/context.h"
 
 #include <cstdio>
+#include <cstdlib>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/printable.h"
+#include "cli/pastable.h"
 #include "cli/typed_time.h"
 #include "client/endpoint_list.h"
 
@@ -27,6 +29,7 @@ void HintAtTls(const absl::Status& status, const ClientCredentials& credentials)
 }  // namespace
 
 void CliContext::AddFlags(CLI::App* app) {
+  app_ = app;
   app->add_option("--endpoint", endpoint_,
                   "HOST:PORT of a node, or of several nodes, separated by commas: the first one "
                   "that answers is used")
@@ -116,7 +119,8 @@ void CliContext::Fail(const absl::Status& status) {
   const bool unreachable =
       absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnknown(status);
   const std::string reason = DetailsOf(status).reason;
-  std::fprintf(stderr, "holdfast: %s%s%s%s\n", Printable(std::string(status.message())).c_str(),
+  std::fprintf(stderr, "holdfast: %s%s%s%s\n",
+               Pastable(Printable(std::string(status.message()))).c_str(),
                reason.empty() ? "" : " [", reason.c_str(), reason.empty() ? "" : "]");
   // With a reason a node has answered.
   if (reason.empty() && !IsForeign(status) &&
@@ -145,6 +149,22 @@ void CliContext::FailItem(const std::string& what, const google::rpc::Status& er
                Printable(std::string(status.message())).c_str(), reason.empty() ? "" : " [",
                reason.c_str(), reason.empty() ? "" : "]");
   SetExit(kExitRefused);
+}
+
+std::string CliContext::Pastable(const std::string& text) const {
+  if (app_ == nullptr) return text;
+  std::string flags;
+  for (const std::string flag :
+       {"--endpoint", "--tls", "--ca", "--cert", "--key", "--server-name", "--token-file"}) {
+    const CLI::Option* const option = app_->get_option(flag);
+    if (option->empty()) continue;
+    const std::string& value = option->results().back();
+    // The next command inherits the environment.
+    const char* const inherited = std::getenv(option->get_envname().c_str());
+    if (inherited != nullptr && value == inherited) continue;
+    absl::StrAppend(&flags, " ", flag, flag == "--tls" ? "=" : " ", ShellWord(value));
+  }
+  return WithConnectionFlags(text, flags);
 }
 
 void CliContext::Say(const std::string& line) const {

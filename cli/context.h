@@ -82,8 +82,11 @@ class CliContext {
   void PrintJson(const nlohmann::json& json) const;
   // Prints a line at once, unless the format is JSON.
   void Say(const std::string& line) const;
+  // `text`, in which each suggested `holdfast cluster` command has this one's connection flags.
+  std::string Pastable(const std::string& text) const;
 
  private:
+  const CLI::App* app_ = nullptr;  // has the global flags
   std::string endpoint_ = "127.0.0.1:7400";
   std::string format_ = "text";
   std::string timeout_ = "15s";

@@ -50,7 +50,8 @@ void ShowProblems(CliContext* context, const MonitorArguments& arguments) {
                     {"since", TimeText(problem.since())},
                     {"queue", problem.queue()},
                     {"node_id", problem.node_id()}});
-    rows.push_back({severity, TimeText(problem.since()), Printable(problem.message())});
+    rows.push_back(
+        {severity, TimeText(problem.since()), context->Pastable(Printable(problem.message()))});
   }
   PrintMonitorList(context, list, rows, "no problems\n");
   if (overview->total_problems() > list.size()) {

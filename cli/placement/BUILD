@@ -20,6 +20,7 @@ holdfast_package(
         "//proto/holdfast/placement/v1:placement",
         "//proto/holdfast/v1",
         "//queue",
+        "//server/cluster/status",
         "@absl",
         "@nlohmann_json//:json",
     ],

@@ -37,7 +37,8 @@ std::optional<plv1::PlacementView> AwaitPlacement(CliContext* context, const Pla
     if (!view.has_value() || !wait.waits || is_reached(*view)) return view;
     const absl::Duration waited = MonotonicTime::Now() - start;
     if (waited >= wait.timeout.value_or(absl::InfiniteDuration())) {
-      std::fputs("holdfast: the wait timed out; holdfast cluster placement shows why\n", stderr);
+      std::fprintf(stderr, "holdfast: the wait timed out; %s shows why\n",
+                   context->Pastable("holdfast cluster placement").c_str());
       context->SetExit(kExitJobPending);
       return view;
     }
@@ -46,7 +47,7 @@ std::optional<plv1::PlacementView> AwaitPlacement(CliContext* context, const Pla
       if (!context->json() && !view->settled()) std::fprintf(stderr, "%s\n", shown.c_str());
       explain_at = waited + kExplainPlacementAfter;
     } else if (waited >= explain_at && !IsPlacementUnderWay(*view)) {
-      if (!context->json()) std::fputs(ShardTroublesText(*view).c_str(), stderr);
+      if (!context->json()) std::fputs(context->Pastable(ShardTroublesText(*view)).c_str(), stderr);
       explain_at = absl::InfiniteDuration();
     }
     // Each call makes the node ask all others, so long waits ask less often.

@@ -54,7 +54,8 @@ void ChangePlacement(CliContext* context, const PlacementArguments& arguments, c
   request.set_dry_run(arguments.dry_run);
   auto outcome = CallPlacement<plv1::PlacementOutcome>(context, method, request);
   if (!outcome.has_value()) return;
-  if (!context->json()) std::fputs(PlacementOutcomeText(*outcome).c_str(), stdout);
+  if (!context->json())
+    std::fputs(context->Pastable(PlacementOutcomeText(*outcome)).c_str(), stdout);
   if (arguments.wait.waits) {
     std::fflush(stdout);
     // The node that answers next may not know of the change yet.
@@ -88,7 +89,8 @@ void RunShowPlacement(CliContext* context, const PlacementArguments& arguments) 
   const auto view = AwaitPlacement(context, arguments.wait, IsViewSettled);
   if (!view.has_value()) return;
   if (context->json()) return context->PrintJson(PlacementJson(*view));
-  std::fputs(PlacementText(*view, FetchStandbyIds(&context->client(), *view)).c_str(), stdout);
+  const std::string text = PlacementText(*view, FetchStandbyIds(&context->client(), *view));
+  std::fputs(context->Pastable(text).c_str(), stdout);
   if (arguments.lists_shards) std::printf("\n%s", PlacedShardsText(*view).c_str());
 }
 

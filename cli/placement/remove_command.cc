@@ -53,7 +53,7 @@ void RunRemovalDryRun(CliContext* context, uint64_t node) {
   const auto plan = FetchRemovalPlan(&context->client(), node);
   if (!plan.ok()) return context->Fail(plan.status());
   if (context->json()) return context->PrintJson(PlacementOutcomeJson(*plan));
-  std::fputs(PlacementOutcomeText(*plan).c_str(), stdout);
+  std::fputs(context->Pastable(PlacementOutcomeText(*plan)).c_str(), stdout);
 }
 
 // A repeated removal succeeds, so a mistyped number would look like success.
@@ -82,31 +82,29 @@ bool ConfirmRemoval(CliContext* context, const RemoveArguments& arguments) {
     return false;
   }
   for (const std::string& risk : risks) {
-    std::fprintf(stderr, "holdfast: warning: %s\n", Printable(risk).c_str());
+    std::fprintf(stderr, "holdfast: warning: %s\n", context->Pastable(Printable(risk)).c_str());
   }
   if (risks.empty() || !asks) return true;
   return AskToConfirm(context, absl::StrCat("remove node ", arguments.node, " permanently"));
 }
 
 // With a number of replicas, a removal goes on after the command, and may have to wait.
-void ExplainRemoval(const v1::ClusterView& view, uint64_t node) {
-  if (view.replicas() == 0) return;
+std::string RemovalOutlookText(const v1::ClusterView& view, uint64_t node) {
+  if (view.replicas() == 0) return "";
   const auto& members = view.members();
   if (std::ranges::count(members, node, &v1::Member::node_id) == 0) {
-    std::puts(absl::StrCat("node ", node, " is not a member now").c_str());
-    return;
+    return absl::StrCat("node ", node, " is not a member now\n");
   }
-  std::puts(absl::StrCat("node ", node, " leaves once its shards have moved. ",
-                         "holdfast cluster placement shows the progress, and what they wait for")
-                .c_str());
+  std::string text =
+      absl::StrCat("node ", node, " leaves once its shards have moved. ",
+                   "holdfast cluster placement shows the progress, and what they wait for\n");
   const int64_t voters = std::ranges::count_if(members, [](const v1::Member& member) {
     return member.state() == v1::MEMBER_STATE_VOTER && member.disk_id() != 0;
   });
-  if (voters >= int64_t{view.replicas()}) return;
-  std::puts(absl::StrCat("warning: each shard should have ", view.replicas(),
-                         " replicas, but will have only ", voters,
-                         ". Add a node (holdfast cluster add)")
-                .c_str());
+  if (voters >= int64_t{view.replicas()}) return text;
+  return absl::StrCat(text, "warning: each shard should have ", view.replicas(),
+                      " replicas, but will have only ", voters,
+                      ". Add a node (holdfast cluster add)\n");
 }
 
 void RunRemoveMember(CliContext* context, const RemoveArguments& arguments) {
@@ -117,8 +115,8 @@ void RunRemoveMember(CliContext* context, const RemoveArguments& arguments) {
   const auto view = context->Call(&v1::Cluster::Stub::RemoveMember, request);
   if (!view.has_value()) return;
   if (context->json()) return context->PrintJson(ClusterJson(*view));
-  std::fputs(ClusterText(*view).c_str(), stdout);
-  ExplainRemoval(*view, arguments.node);
+  const std::string text = ClusterText(*view) + RemovalOutlookText(*view, arguments.node);
+  std::fputs(context->Pastable(text).c_str(), stdout);
 }
 
 }  // namespace

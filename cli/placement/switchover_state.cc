@@ -1,6 +1,7 @@
 #include "cli/placement/switchover_state.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -8,6 +9,7 @@
 #include "cli/cluster_health.h"
 #include "cli/cluster_output.h"
 #include "cli/placement/placement_calls.h"
+#include "server/cluster/status/standby_status.h"
 
 namespace holdfast {
 namespace {
@@ -25,6 +27,11 @@ std::string UnprotectedTargetText(const v1::ClusterView& view, uint64_t node) {
     if (warning.starts_with(opening)) return warning;
   }
   return opening;
+}
+
+std::string UnfitTargetText(const v1::Member& member) {
+  const std::string why = WhyUnfitToServe(member.status());
+  return why.empty() ? "" : absl::StrCat("node ", member.node_id(), " cannot take over: ", why);
 }
 
 // Only a node itself reports its votes. But all voters of a safe shard are up.
@@ -67,8 +74,13 @@ std::string SwitchoverState::Obstacle() const {
   for (const v1::Member& member : view_.members()) {
     // A node that was demoted a moment ago is not protected yet, but may still vote.
     if (!IsTarget(member) || VotesEverywhere(member)) continue;
-    if (member.has_standby() && !member.standby().is_protected()) {
-      reasons.push_back(UnprotectedTargetText(view_, member.node_id()));
+    // An older node calls a standby with a full disk protected.
+    if (std::string unfit = UnfitTargetText(member); member.has_standby() && !unfit.empty()) {
+      reasons.push_back(std::move(unfit));
+    } else if (member.has_standby() && !member.standby().is_protected()) {
+      std::string reason = UnprotectedTargetText(view_, member.node_id());
+      const std::string harmless = WhyNoRoomForFailover(member.status());
+      if (harmless.empty() || !reason.ends_with(harmless)) reasons.push_back(std::move(reason));
     } else if (!member.has_status()) {
       reasons.push_back(absl::StrCat("node ", member.node_id(), " does not respond"));
     }
@@ -88,6 +100,11 @@ std::vector<std::string> SwitchoverState::Warnings() const {
   if (after % 2 == 0) {
     warnings.push_back(absl::StrCat(after, " voters survive no more failures than ", after - 1,
                                     ". Prefer an odd number"));
+  }
+  // A target that already votes is no obstacle, because it may be on the only way back.
+  for (const v1::Member& member : view_.members()) {
+    std::string unfit = UnfitTargetText(member);
+    if (IsTarget(member) && !unfit.empty()) warnings.push_back(std::move(unfit));
   }
   return warnings;
 }

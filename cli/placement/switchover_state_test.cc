@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "queue/model/feature_level.h"
+#include "server/cluster/status/standby_status.h"
 
 namespace holdfast {
 namespace {
@@ -121,6 +122,26 @@ TEST_F(SwitchoverStateTest, ASilentNodeMayVoteUntilEveryShardIsSafeWithoutIt) {
 TEST_F(SwitchoverStateTest, EndpointsPreferTheAddressForClients) {
   placement_.mutable_nodes(4)->set_client_address("public:7400");
   EXPECT_EQ(state_.Endpoints(placement_), "n4:1,public:7400,n6:1");
+}
+
+TEST_F(SwitchoverStateTest, AFullDiskStopsAStandbyButOnlyWarnsOfAVoter) {
+  MemberOf(5)->mutable_status()->set_disk_reserve_bytes(1);
+  const std::string obstacle = state_.Obstacle();
+  EXPECT_TRUE(obstacle.starts_with("node 5 cannot take over: its disk is nearly full")) << obstacle;
+  SetVotes(5, 2);
+  EXPECT_EQ(state_.Obstacle(), "");
+  EXPECT_EQ(state_.Warnings(), std::vector<std::string>{obstacle});
+}
+
+TEST_F(SwitchoverStateTest, NeedsNoRoomForAFailover) {
+  v1::NodeStatus* const status = MemberOf(5)->mutable_status();
+  status->set_disk_bytes(100);
+  status->set_failover_bytes(1);
+  Demote(5)->set_is_protected(false);
+  view_.add_warnings("standby 5 is not protected: " + WhyNoRoomForFailover(*status));
+  EXPECT_EQ(state_.Obstacle(), "");
+  view_.set_warnings(0, "standby 5 is not protected: it is 9 s behind");
+  EXPECT_EQ(state_.Obstacle(), view_.warnings(0));
 }
 
 }  // namespace
