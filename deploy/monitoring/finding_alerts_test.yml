@@ -1,0 +1,44 @@
+# promtool test rules finding_alerts_test.yml
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  # One node's report is enough. A state that was mended, or has only just begun, raises no alert.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_problems{job="node_open",instance="1",kind="node_open"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="node_open",instance="2",kind="node_open"}', values: '0x20'}
+      - {series: 'holdfast_problems{job="mended",instance="1",kind="node_open"}', values: '1x18 0x1'}
+      - {series: 'holdfast_problems{job="new",instance="1",kind="node_open"}', values: '0x19 1'}
+      - {series: 'holdfast_problems{job="token_expiring",instance="1",kind="token_expiring"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="token_expiring",instance="2",kind="token_expiring"}', values: '0x20'}
+      - {series: 'holdfast_problems{job="mended",instance="1",kind="token_expiring"}', values: '1x18 0x1'}
+      - {series: 'holdfast_problems{job="new",instance="1",kind="token_expiring"}', values: '0x19 1'}
+      - {series: 'holdfast_problems{job="log_lines_dropped",instance="1",kind="log_lines_dropped"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="file_damaged",instance="1",kind="file_damaged"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="log_lines_dropped",instance="2",kind="log_lines_dropped"}', values: '0x20'}
+      - {series: 'holdfast_problems{job="file_damaged",instance="2",kind="file_damaged"}', values: '0x20'}
+      - {series: 'holdfast_problems{job="mended",instance="1",kind="log_lines_dropped"}', values: '1x18 0x1'}
+      - {series: 'holdfast_problems{job="mended",instance="1",kind="file_damaged"}', values: '1x18 0x1'}
+      - {series: 'holdfast_problems{job="one_disk",instance="1",kind="one_disk"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="one_disk",instance="2",kind="one_disk"}', values: '0x20'}
+      - {series: 'holdfast_problems{job="mended",instance="1",kind="one_disk"}', values: '1x18 0x1'}
+      - {series: 'holdfast_problems{job="new",instance="1",kind="one_disk"}', values: '0x19 1'}
+      - {series: 'holdfast_problems{job="voters_split",instance="1",kind="voters_split"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="voters_split",instance="2",kind="voters_split"}', values: '0x20'}
+      - {series: 'holdfast_problems{job="mended",instance="1",kind="voters_split"}', values: '1x18 0x1'}
+      - {series: 'holdfast_problems{job="new",instance="1",kind="voters_split"}', values: '0x19 1'}
+      - {series: 'holdfast_problems{job="standby_removed",instance="1",kind="standby_removed"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="standby_removed",instance="2",kind="standby_removed"}', values: '0x20'}
+      - {series: 'holdfast_problems{job="mended",instance="1",kind="standby_removed"}', values: '1x18 0x1'}
+      - {series: 'holdfast_problems{job="new",instance="1",kind="standby_removed"}', values: '0x19 1'}
+    promql_expr_test:
+      - expr: sum by (job, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{job="node_open",alertname="HoldfastNodeOpen"}', value: 1}
+          - {labels: '{job="token_expiring",alertname="HoldfastTokenExpiring"}', value: 1}
+          - {labels: '{job="log_lines_dropped",alertname="HoldfastLogLinesDropped"}', value: 1}
+          - {labels: '{job="file_damaged",alertname="HoldfastFileDamaged"}', value: 1}
+          - {labels: '{job="one_disk",alertname="HoldfastOneDisk"}', value: 1}
+          - {labels: '{job="voters_split",alertname="HoldfastVotersSplit"}', value: 1}
+          - {labels: '{job="standby_removed",alertname="HoldfastStandbyRemoved"}', value: 1}
