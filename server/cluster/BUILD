@@ -53,6 +53,7 @@ holdfast_package(
         "//replication/transport",
         "//rpc",
         "//server/api",
+        "//server/cluster/data_dir",
         "//server/cluster/detours",
         "//server/cluster/members",
         "//server/cluster/moves",

@@ -93,6 +93,8 @@ void NodeReporter::Collect(Done done) {
   if (options_.warnings) {
     for (const std::string& warning : options_.warnings()) status->add_warnings(warning);
   }
+  if (options_.fill_findings) options_.fill_findings(status);
+  if (options_.security) *report.mutable_security() = options_.security();
   cluster_->AskReplicas([this, report = std::move(report),
                          done = std::move(done)](std::vector<ReplicaProgress> replicas) mutable {
     const Membership::View members = membership_->Get();

@@ -46,7 +46,9 @@ class NodeReporter final : public rpc::Service {
     std::function<uint64_t()> slow_sync_ms = nullptr;  // may be empty
     std::function<bool()> log_hangs = nullptr;         // may be empty
     std::string zone = {};
-    std::function<std::string()> damage = nullptr;  // for NodeStatus. May be empty
+    std::function<std::string()> damage = nullptr;                 // for NodeStatus. May be empty
+    std::function<void(v1::NodeStatus*)> fill_findings = nullptr;  // may be empty
+    std::function<peer::v1::NodeSecurity()> security = nullptr;    // may be empty
   };
   NodeReporter(Options options, ClusterNode* cluster, const Membership* membership);
 

@@ -72,6 +72,8 @@ struct ServeConfig {
   bool unflushed_is_explicit = false;
   bool hot_jobs_is_explicit = false;
   TlsConfig tls;
+  bool tls_client_auth_is_explicit = false;
+  bool auth_is_explicit = false;  // or the node follows its cluster (safeguards.h)
   // server/auth/auth_options.h explains these.
   std::string auth = "optional";  // optional, required
   std::string jwt_keys;

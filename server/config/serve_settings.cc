@@ -396,13 +396,17 @@ ServeSetting MemorySetting() {
           .was_in_first_version = false};
 }
 
-ServeSetting SizedByMemory(bool ServeConfig::*is_explicit, ServeSetting setting) {
-  setting.help += ". --memory may lower the default";
+ServeSetting NotingExplicit(bool ServeConfig::*is_explicit, ServeSetting setting) {
   setting.read = [is_explicit, read = setting.read](const std::string& text, ServeConfig* config) {
     config->*is_explicit = true;
     return read(text, config);
   };
   return setting;
+}
+
+ServeSetting SizedByMemory(bool ServeConfig::*is_explicit, ServeSetting setting) {
+  setting.help += ". --memory may lower the default";
+  return NotingExplicit(is_explicit, std::move(setting));
 }
 
 std::vector<ServeSetting> Limits() {
@@ -521,10 +525,12 @@ std::vector<ServeSetting> TlsSettings() {
                  "require (default): TLS only. prefer: also accept plaintext. allow: accept both, "
                  "and connect to other nodes in plaintext",
                  &all, &own);
-  all.push_back(OneWordOf(
-      "tls-client-auth", "optional|required",
-      [](ServeConfig& config) -> std::string& { return config.tls.client_auth; },
-      "Whether TLS clients must present a certificate"));
+  all.push_back(
+      NotingExplicit(&ServeConfig::tls_client_auth_is_explicit,
+                     OneWordOf(
+                         "tls-client-auth", "optional|required",
+                         [](ServeConfig& config) -> std::string& { return config.tls.client_auth; },
+                         "Whether TLS clients must present a certificate")));
   all.insert(all.end(), own.begin(), own.end());
   return all;
 }
@@ -540,9 +546,13 @@ absl::Status ReadJwtKeysRefresh(const std::string& text, ServeConfig* config) {
 
 std::vector<ServeSetting> AuthSettings() {
   return {
-      OneWordOf("auth", "optional|required", &ServeConfig::auth,
-                "Whether clients must authenticate. With optional, a client without credentials "
-                "may do everything except manage tokens"),
+      NotingExplicit(
+          &ServeConfig::auth_is_explicit,
+          OneWordOf(
+              "auth", "optional|required", &ServeConfig::auth,
+              "Whether clients must authenticate. With optional, a client without credentials "
+              "may do everything except manage tokens. If unset, a node of a secured cluster "
+              "requires tokens")),
       FreeText("tokens-dir", "DIR", &ServeConfig::tokens_dir,
                "Accept the secret in each file NAME.token, with the permissions in NAME.allow"),
       FreeText("jwt-keys", "FILE|URL", &ServeConfig::jwt_keys,

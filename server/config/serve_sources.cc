@@ -5,16 +5,14 @@
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
-#include <string_view>
 #include <system_error>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "base/input_file.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "server/config/push_proxy.h"
+#include "server/config/shell_command.h"
 
 namespace holdfast {
 namespace {
@@ -30,16 +28,6 @@ std::string EnvironmentName(const std::string& setting) {
   std::string name = "HOLDFAST_" + setting;
   for (char& c : name) c = c == '-' ? '_' : static_cast<char>(std::toupper(c));
   return name;
-}
-
-// As a shell takes it.
-std::string Quoted(const std::string& value) {
-  const bool is_plain = !value.empty() && std::all_of(value.begin(), value.end(), [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-           std::string_view("_./:=,@%+-").find(c) != std::string_view::npos;
-  });
-  if (is_plain) return value;
-  return absl::StrCat("'", absl::StrReplaceAll(Printable(value), {{"'", "'\\''"}}), "'");
 }
 
 bool HoldsNode(const std::string& directory) {
@@ -168,7 +156,7 @@ std::string ServeSources::Command() const {
     const std::string value = setting.name == "push-proxy"
                                   ? ProxyUrlWithoutCredentials(config_.push_proxy)
                                   : setting.write(config_);
-    absl::StrAppend(&command, " --", setting.name, " ", Quoted(value));
+    absl::StrAppend(&command, " --", setting.name, " ", ShellCommand({value}));
   }
   return command;
 }

@@ -5,7 +5,6 @@
 #include <malloc.h>
 #include <pwd.h>
 #include <signal.h>
-#include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -26,10 +25,13 @@
 #include "base/log_format.h"
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
+#include "base/stderr_log.h"
 #include "base/version.h"
 #include "replication/node/group.h"
 #include "replication/node/log_write.h"
 #include "server/cluster/data_dir/data_dir.h"
+#include "server/cluster/data_dir/security_record.h"
+#include "server/config/safeguards.h"
 #include "server/daemon/binlog_takeover.h"
 #include "server/daemon/clock_keeper.h"
 #include "server/daemon/memory_trimmer.h"
@@ -91,7 +93,7 @@ struct Node {
 };
 
 void SetUpDropInLogging(int verbosity) {
-  auto logger = spdlog::stderr_color_mt("beanstalkd");
+  auto logger = NewStderrLogger("beanstalkd");
   logger->set_formatter(LogFormat("%n: %v"));
   logger->set_level(verbosity > 1    ? spdlog::level::debug
                     : verbosity == 1 ? spdlog::level::info
@@ -144,13 +146,18 @@ NodeEngine::Options DropInEngineOptions(const DropInConfig& config) {
 
 void EndDropInAtOnce(const absl::Status& status) {
   spdlog::critical("cannot continue: {}", status.ToString());
-  spdlog::shutdown();
   _exit(1);  // nothing of a failed disk's state is worth an orderly end
 }
 
 // The stores of a directory that is kept.
 absl::Status OpenKept(const std::string& data_directory, Node* node, NodeEngine::Options* engine) {
   ASSIGN_OR_RETURN(node->data, DataDir::Open(data_directory, {.node = NodeId(1), .shards = 1}));
+  ASSIGN_OR_RETURN(const SecurityRecord security, ReadSecurityRecord(data_directory));
+  if (security.needed() != 0) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        data_directory, " requires ", SafeguardsText(security.needed()),
+        ", which only holdfast serve supports. To open it on purpose, delete its ", kSecurityFile));
+  }
   node->clock = std::make_unique<ClockKeeper>(node->data.get());
   engine->clock = node->clock->clock();
   engine->disk = node->data->identity().disk;
@@ -256,7 +263,6 @@ int ServeDropIn(const DropInConfig& config) {
   auto node = std::make_unique<Node>();
   if (const absl::Status status = Start(config, node.get()); !status.ok()) {
     spdlog::critical("{}", std::string(status.message()));
-    spdlog::shutdown();
     _exit(1);
   }
   spdlog::info("holdfast {} serves on {}, {}", kVersion, node->server->address(),
@@ -272,7 +278,7 @@ int ServeDropIn(const DropInConfig& config) {
     }
   }
   Stop(std::move(node));
-  spdlog::shutdown();
+  spdlog::default_logger()->flush();
   return 0;
 }
 

@@ -44,6 +44,7 @@
 #include "server/daemon/serve_ailments.h"
 #include "server/daemon/serve_damage.h"
 #include "server/daemon/serve_data.h"
+#include "server/daemon/serve_findings.h"
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_memory.h"
 #include "server/daemon/serve_node.h"
@@ -52,6 +53,8 @@
 #include "server/daemon/serve_ports.h"
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_readiness.h"
+#include "server/daemon/serve_safeguards.h"
+#include "server/daemon/serve_scrub.h"
 #include "server/daemon/serve_security.h"
 #include "server/daemon/serve_signals.h"
 #include "server/daemon/serve_sqs.h"
@@ -176,6 +179,7 @@ void KeepMembers(StopReasons* reasons, ServedNode* node) {
     node->engine->SetLoneSyncs(view->members.size() > 1 ? LogWriter::LoneSyncs::kOnThread
                                                         : LogWriter::LoneSyncs::kOnLoop);
     if (view->version == 0) return;
+    SeekSafeguardAgreement(node);
     const ClusterMember* const self = view->Find(node->data->identity().node);
     if (self != nullptr && self->state == MemberState::kLeaving && !std::exchange(leaves, true)) {
       reasons->Post([node] { SendClientsAway(node); });
@@ -240,6 +244,7 @@ std::vector<std::string> NodeWarnings(const ServedNode& node) {
   if (std::string rebuilt = RebuildWarning(node); !rebuilt.empty()) warnings.push_back(rebuilt);
   if (std::string lent = node.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
   if (std::string why = RefusalWarning(*node.data); !why.empty()) warnings.push_back(why);
+  for (std::string& text : node.inviter->Warnings()) warnings.push_back(std::move(text));
   const int64_t heard = node.former_cluster_heard_micros;
   if (heard != 0 &&
       node.cluster->executor()->MonotonicMicros() - heard < kFormerClusterSilentMicros) {
@@ -265,7 +270,9 @@ std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedNode
           .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); },
           .log_hangs = [node] { return node->log->Hangs(); },
           .zone = config.zone,
-          .damage = [node] { return DamageReport(*node); }},
+          .damage = [node] { return DamageReport(*node); },
+          .fill_findings = FindingsSource(config, node),
+          .security = [node] { return node->security->Report(); }},
       node->cluster.get(), node->membership.get());
 }
 
@@ -300,6 +307,7 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
   }
   options.hooks.on_peer_change = [node](size_t loop, const PeerChange& change) {
     LogPeerChange(loop, change);
+    if (loop == 0 && change.kind == PeerChange::Kind::kUp) SeekSafeguardAgreement(node);
     // It may know of members what this node does not.
     if (loop == 0 && change.kind == PeerChange::Kind::kRefused) {
       node->monitor->Ask([](const ClusterMonitor::Reports&) {});
@@ -328,6 +336,7 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
 
 void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   const Identity& identity = node->data->identity();
+  node->inviter = std::make_unique<Inviter>(identity, node->membership.get(), node->names.get());
   node->reporter = MakeReporter(config, node);
   node->monitor = std::make_unique<ClusterMonitor>(
       ClusterMonitor::Options{.cluster_id = identity.cluster.cluster_id,
@@ -336,6 +345,7 @@ void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* no
                               .on_clock = LogClockChange,
                               .on_round =
                                   [reasons, node](const ClusterMonitor::Reports& reports) {
+                                    FollowSafeguards(reports, reasons, node);
                                     CompareStates(reports, reasons, node);
                                     node->disk_watch->OnRound(reports);
                                     MeasureMembers(reports, node);
@@ -377,6 +387,7 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
       /*origin=*/"", [node] { return node->cluster->placement()->table()->settings.replicas; });
   node->bootstrap->ServeReplacements(
       std::bind_front(&ClusterAdmin::ReplaceDamaged, node->admin.get()));
+  node->bootstrap->ServeSecurity([node] { return node->security->Report(); });
   node->upgrade = std::make_unique<FeatureUpgrade>(
       FeatureUpgrade::Parts{.admin = node->admin.get(),
                             .monitor = node->monitor.get(),
@@ -400,7 +411,8 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
                            .disk_free_bytes_min = config.disk_free_bytes_min,
                            .names = node->names.get(),
                            .table = [node] { return node->cluster->placement()->table(); },
-                           .nodes_up = [node] { return SoundNodes(*node); }});
+                           .nodes_up = [node] { return SoundNodes(*node); },
+                           .safeguards = [node] { return node->security->record().needed(); }});
 }
 
 absl::Status OpenNodeStores(StopReasons* reasons, ServedNode* node) {
@@ -408,6 +420,7 @@ absl::Status OpenNodeStores(StopReasons* reasons, ServedNode* node) {
                    SegmentLogStore::Open(&PosixFileSystem(), node->data->log_path(), {}));
   node->ballast = std::make_unique<Ballast>(log.get());
   node->ballast->LendIfFull(DiskSpaceOf(node->data->path()));
+  const StoredFiles* const log_files = log.get();
   node->log = std::make_unique<TimedLogStore>(std::move(log));
   RocksDbStateStoreOptions state;
   state.directory = node->data->state_path();
@@ -417,6 +430,7 @@ absl::Status OpenNodeStores(StopReasons* reasons, ServedNode* node) {
   state.on_warning = [](const char* message) { LogEvent(Severity::kWarning, "rocksdb", message); };
   state.on_damage = [reasons](const absl::Status& status) { reasons->Fail(status); };
   ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
+  node->scrubber = StartScrubber(log_files, node->state->files());
   return absl::OkStatus();
 }
 
@@ -433,7 +447,6 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
     node->data.reset();
     return OpenDataDir(config, reasons, node);
   }));
-  if (node->has_others()) RETURN_IF_ERROR(CheckClusterSecurity(config, *node->tls));
   const Identity& identity = node->data->identity();
   // Until it serves, nothing has to be answered or handed over.
   const StopWhileStarting stop_while_starting;
@@ -558,7 +571,7 @@ int Serve(const ServeConfig& config) {
   if (absl::Status status = StartServing(config, &reasons, node.get()); !status.ok()) {
     if (absl::IsCancelled(status)) {
       spdlog::info("stopped: {}", std::string(status.message()));
-      spdlog::shutdown();
+      spdlog::default_logger()->flush();
       _exit(0);
     }
     // A lone node has nothing to be rebuilt from, and finds the same damage at its next start.
@@ -566,11 +579,11 @@ int Serve(const ServeConfig& config) {
     status = WithRoomToStart(status, config.data_dir);
     spdlog::critical("holdfast cannot start: {}",
                      status.ToString(absl::StatusToStringMode::kWithNoExtraData));
-    spdlog::shutdown();
     // What was begun is left as it is: a crash is always safe, a half-made node's stop is not.
     _exit(ExitCodeAfter(status, config));
   }
   LogStarted(config, *node);
+  FollowSafeguards({}, &reasons, node.get());
   // Even without a quorum: the other nodes may be started only after this one.
   NotifyServiceManager("READY=1\nSTATUS=listening on " + node->grpc->address());
   WatchReadiness(node.get());
@@ -591,7 +604,7 @@ int Serve(const ServeConfig& config) {
     RememberDamage(config.data_dir, failure);
     spdlog::critical("holdfast exits: {}", failure.ToString());
   }
-  spdlog::shutdown();
+  spdlog::default_logger()->flush();
   return failure.ok() ? 0 : 1;
 }
 

@@ -22,6 +22,7 @@
 #include "server/daemon/removed_directory.h"
 #include "server/daemon/serve_damage.h"
 #include "server/daemon/serve_recovery.h"
+#include "server/daemon/serve_safeguards.h"
 #include "server/services/backup/restored_founder.h"
 
 namespace holdfast {
@@ -109,6 +110,8 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
       DataDir::Open(config.data_dir, {.node = NodeId(config.node_id),
                                       .shards = config.shards,
                                       .cluster = is_alone ? Cluster::kAlone : Cluster::kSetLater}));
+  // Without its certificates, the node would wait for the others forever.
+  RETURN_IF_ERROR(CheckSafeguards(config, *node->data));
   if (is_expected) RETURN_IF_ERROR(MarkAsJoining(config));
   if (!node->data->identity().has_cluster()) {
     RETURN_IF_ERROR(EnterCluster(config, restored, reasons, node));
@@ -167,7 +170,7 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
     return absl::FailedPreconditionError(absl::StrCat("--sync interval is for a single node, but ",
                                                       config.data_dir, " belongs to a cluster"));
   }
-  return absl::OkStatus();
+  return AdoptSafeguards(config, node);
 }
 
 }  // namespace holdfast

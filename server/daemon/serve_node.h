@@ -21,6 +21,8 @@
 #include "server/cluster/members/membership.h"
 #include "server/cluster/node_report.h"
 #include "server/cluster/peers/bootstrap.h"
+#include "server/cluster/peers/inviter.h"
+#include "server/cluster/security_keeper.h"
 #include "server/cluster/status/client_counts.h"
 #include "server/cluster/status/cluster_monitor.h"
 #include "server/config/memory_budget.h"
@@ -39,6 +41,7 @@
 #include "server/services/backup/backup_service.h"
 #include "server/services/manage/manager.h"
 #include "server/services/manage/worker_registry.h"
+#include "server/services/metrics/layout_watch.h"
 #include "server/services/metrics/member_metrics.h"
 #include "server/services/metrics/metered_engine.h"
 #include "server/services/metrics/metrics_collector.h"
@@ -50,6 +53,7 @@
 #include "server/services/push/http/http_push_sender.h"
 #include "server/services/push/pusher.h"
 #include "server/services/schedule/recurring_jobs.h"
+#include "storage/scrubber.h"
 
 namespace holdfast {
 
@@ -72,6 +76,8 @@ struct ServedProcess {
 struct ServedData {
   std::unique_ptr<DataDir> data;
   std::string damage;  // that a lone node found before this start
+  std::unique_ptr<SecurityKeeper> security;
+  std::vector<std::string> logged_open_doors;  // on the reporter's thread
   std::unique_ptr<DiskProbe> probe;
   std::unique_ptr<ClockKeeper> clock;
   bool is_new_alone = false;    // this start made the data directory, and a cluster of this node
@@ -80,6 +86,7 @@ struct ServedData {
   std::unique_ptr<TimedLogStore> log;
   std::unique_ptr<Ballast> ballast;
   std::unique_ptr<StateStore> state;
+  std::unique_ptr<Scrubber> scrubber;
 };
 
 // Lives while the node takes part in its cluster.
@@ -89,6 +96,7 @@ struct ServedMember {
   MemberMetrics member_metrics;
   RedundancyMetrics redundancy_metrics;
   StandbyMetrics standby_metrics;
+  LayoutWatch layout;
   PlacementMetrics placement_metrics;
   std::unique_ptr<Membership> membership;
   std::unique_ptr<ClusterNode> cluster;
@@ -100,6 +108,7 @@ struct ServedMember {
   std::unique_ptr<FeatureUpgrade> upgrade;
   std::unique_ptr<ClusterService> service;
   std::unique_ptr<BootstrapService> bootstrap;
+  std::unique_ptr<Inviter> inviter;
 };
 
 // Needs a running engine.

@@ -1,5 +1,6 @@
 #include "server/daemon/serve_security.h"
 
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -16,6 +17,7 @@
 #include "server/config/address.h"
 #include "server/daemon/key_discovery.h"
 #include "server/daemon/serve_push.h"
+#include "server/daemon/serve_safeguards.h"
 #include "server/daemon/serve_sqs.h"
 #include "server/net/http_client/document_fetcher.h"
 
@@ -23,17 +25,15 @@ namespace holdfast {
 namespace {
 
 absl::StatusOr<auth::AuthOptions> ReadAuthOptions(const ServeConfig& config) {
-  auth::AuthOptions settings = {
-      .mode = config.auth == "required" ? auth::Mode::kRequired : auth::Mode::kOptional,
-      .jwt_keys = config.jwt_keys,
-      .jwt_issuer = config.jwt_issuer,
-      .jwt_audience = config.jwt_audience,
-      .jwt_audience_claim = config.jwt_audience_claim,
-      .jwt_claim = config.jwt_claim,
-      .audit_log = config.audit_log,
-      .beanstalk_identity = config.beanstalk_identity,
-      .tokens_dir = config.tokens_dir,
-      .jwt_keys_refresh = config.jwt_keys_refresh};
+  auth::AuthOptions settings = {.jwt_keys = config.jwt_keys,
+                                .jwt_issuer = config.jwt_issuer,
+                                .jwt_audience = config.jwt_audience,
+                                .jwt_audience_claim = config.jwt_audience_claim,
+                                .jwt_claim = config.jwt_claim,
+                                .audit_log = config.audit_log,
+                                .beanstalk_identity = config.beanstalk_identity,
+                                .tokens_dir = config.tokens_dir,
+                                .jwt_keys_refresh = config.jwt_keys_refresh};
   ASSIGN_OR_RETURN(settings.sqs_keys, auth::SqsKeys::Read(config.sqs_key_file));
   if (config.jwt_rules.empty()) return settings;
   if (config.jwt_issuer.empty())
@@ -72,6 +72,20 @@ absl::Status CheckKeyFetcher(const ServeConfig& config) {
     options.url = discovery.document_url();
   }
   return DocumentFetcher::Check(options);
+}
+
+// The address and protocol of each port that other machines can reach.
+std::map<TlsListener, std::string> ExposedPorts(const ServedNode& node) {
+  std::map<TlsListener, std::string> ports;
+  if (!node.has_open_ports) return ports;
+  const auto judge = [&](TlsListener listener, const char* protocol, const std::string& address) {
+    if (!IsForThisMachine(address)) ports[listener] = absl::StrCat(address, " (", protocol, ")");
+  };
+  judge(kGrpcTls, "gRPC", node.grpc->address());
+  if (node.beanstalk != nullptr) judge(kBeanstalkTls, "beanstalkd", node.beanstalk->address());
+  if (node.http != nullptr) judge(kHttpTls, "HTTP", node.http->address());
+  if (node.sqs != nullptr) judge(kSqsTls, "SQS", node.sqs->address());
+  return ports;
 }
 
 }  // namespace
@@ -116,7 +130,8 @@ absl::Status CheckAuthFiles(const ServeConfig& config) {
 }
 
 absl::Status StartAuth(const ServeConfig& config, ServedNode* node) {
-  ASSIGN_OR_RETURN(const auth::AuthOptions settings, ReadAuthOptions(config));
+  ASSIGN_OR_RETURN(auth::AuthOptions settings, ReadAuthOptions(config));
+  settings.mode = RequiresTokens(*node) ? auth::Mode::kRequired : auth::Mode::kOptional;
   auth::Auth::Options options = {.settings = settings,
                                  .data_dir = node->data->path(),
                                  .engine = node->engine->router(),
@@ -143,18 +158,14 @@ absl::Status StartAuth(const ServeConfig& config, ServedNode* node) {
   return absl::OkStatus();
 }
 
+bool ServesOtherMachines(const ServedNode& node) { return !ExposedPorts(node).empty(); }
+
 std::vector<std::string> PlaintextWarnings(const ServedNode& node) {
   std::vector<std::string> warnings;
-  if (!node.has_open_ports) return warnings;
-  const auto judge = [&](TlsListener listener, const char* protocol, const std::string& address) {
-    if (node.tls->mode(listener) == TlsMode::kRequire || IsForThisMachine(address)) return;
-    warnings.push_back(absl::StrCat(address, " (", protocol,
-                                    ") accepts plaintext from other machines: see docs/tls.md"));
-  };
-  judge(kGrpcTls, "gRPC", node.grpc->address());
-  if (node.beanstalk != nullptr) judge(kBeanstalkTls, "beanstalkd", node.beanstalk->address());
-  if (node.http != nullptr) judge(kHttpTls, "HTTP", node.http->address());
-  if (node.sqs != nullptr) judge(kSqsTls, "SQS", node.sqs->address());
+  for (const auto& [listener, port] : ExposedPorts(node)) {
+    if (node.tls->mode(listener) == TlsMode::kRequire) continue;
+    warnings.push_back(port + " accepts plaintext from other machines: see docs/tls.md");
+  }
   return warnings;
 }
 

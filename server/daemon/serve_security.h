@@ -28,6 +28,8 @@ absl::Status CheckAuthFiles(const ServeConfig& config);
 // Errors: those of Auth::Create. REQUIRES: the engine runs.
 absl::Status StartAuth(const ServeConfig& config, ServedNode* node);
 
+// Whether any port listens beyond loopback. Any thread.
+bool ServesOtherMachines(const ServedNode& node);
 // One sentence for each port that accepts plaintext from other machines. Any thread.
 std::vector<std::string> PlaintextWarnings(const ServedNode& node);
 // Those, and the warnings about certificates, token files and JWT keys. Any thread.

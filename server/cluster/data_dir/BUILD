@@ -1,3 +1,4 @@
+load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
 load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
@@ -20,9 +21,20 @@ holdfast_package(
         "//proto/holdfast/v1",
         "//queue",
         "//replication/node",
+        "//server/config",
         "@absl",
         "@nlohmann_json//:json",
         "@spdlog",
         "@xxhash",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "security_record_fuzz",
+    srcs = ["security_record_fuzz.cc"],
+    corpus = "testdata/security_corpus",
+    deps = [
+        ":data_dir",
+        "//base:pure",
     ],
 )

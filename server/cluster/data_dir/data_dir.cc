@@ -294,7 +294,7 @@ absl::Status DataDir::LoadOrCreate(const Wanted& wanted) {
   if (identity_.recovery.has_value()) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the recovery of ", path_,
-        " was interrupted: run holdfast cluster recover --unsafe --data-dir ", path_, " again"));
+        " was interrupted: run the same cluster recover command again, with all its flags"));
   }
   if (!identity_.has_cluster()) {
     if (wanted.cluster == Wanted::Cluster::kAlone) {

@@ -6,6 +6,7 @@
 //   DATA_DIR/state/         storage/state_store
 //   DATA_DIR/placement      which nodes keep each shard, if not all do
 //   DATA_DIR/fenced         a standby has taken over from this node's cluster
+//   DATA_DIR/security.json  whether the cluster requires tokens and TLS (security_record.h)
 //   DATA_DIR/clock.json     the cluster's time, for the next start (saved_clock.h)
 //   DATA_DIR/ports.json     the addresses of the running process; not durable, not read back
 //

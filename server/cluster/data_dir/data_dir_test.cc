@@ -151,7 +151,7 @@ TEST(DataDirectory, ARecoveryThatWasBegunMustEndBeforeItIsUsed) {
   }
   const absl::Status used = DataDir::Open(path, {.node = NodeId(3)}).status();
   EXPECT_TRUE(absl::IsFailedPrecondition(used));
-  EXPECT_NE(used.message().find("cluster recover --unsafe"), std::string::npos) << "what to do";
+  EXPECT_NE(used.message().find("cluster recover command"), std::string::npos) << "what to do";
   {
     const auto dir = DataDir::OpenForRepair(path);
     ASSERT_TRUE(dir.ok()) << dir.status();

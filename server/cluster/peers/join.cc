@@ -14,6 +14,7 @@
 #include "base/grpc_deadline.h"
 #include "base/status_macros.h"
 #include "proto/holdfast/peer/v1/peer.grpc.pb.h"
+#include "server/cluster/data_dir/security_record.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/peers/node_channel.h"
 #include "server/cluster/peers/wait_notice.h"
@@ -48,6 +49,10 @@ absl::Status TakeOver(const peer::v1::JoinResponse& response, const std::string&
                                                       ": start this node without --shards"));
   }
   if (options.on_replicas != nullptr) options.on_replicas(response.replicas());
+  const SecurityRecord security = {.cluster_id = response.cluster_id(),
+                                   .required = response.security().required(),
+                                   .presumed = response.security().presumed()};
+  if (security.needed() != 0) RETURN_IF_ERROR(WriteSecurityRecord(data->path(), security));
   // First: a node that is of a cluster has to know whom to listen to.
   RETURN_IF_ERROR(data->WriteMembers(response.members()));
   return data->SetCluster({.cluster_id = response.cluster_id(),

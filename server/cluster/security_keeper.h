@@ -1,0 +1,70 @@
+// Agrees with the other members on the safeguards that the cluster requires, and keeps them in the
+// data directory (docs/adr/0044-security-is-remembered.md).
+//
+//   enforced ──── no member is known to lack it ───▶ presumed ──── all presume it ───▶ required
+//            ◀─── a member lacks it ────────────────                or one requires it
+//
+// Invariants: (1) a node reports only what it has stored, so a required safeguard is on the disk of
+// every member, even of one that is down; (2) a required safeguard stays required; (3) nothing is
+// stored below kLevelOfSafeguards, or in a drill.
+// Thread-safety: Observe from one thread at a time. The rest is thread-safe, and never waits for
+// the disk.
+
+#ifndef HOLDFAST_SERVER_CLUSTER_SECURITY_KEEPER_H_
+#define HOLDFAST_SERVER_CLUSTER_SECURITY_KEEPER_H_
+
+#include <atomic>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "base/types.h"
+#include "proto/holdfast/peer/v1/peer.pb.h"
+#include "server/cluster/data_dir/security_record.h"
+#include "server/cluster/members/membership.h"
+#include "server/config/safeguards.h"
+
+namespace holdfast {
+
+class SecurityKeeper {
+ public:
+  struct Options {
+    std::string data_dir;
+    std::string cluster_id;
+    NodeId self;
+    SecurityStance stance;
+  };
+  using Reports = std::map<NodeId, peer::v1::NodeSecurity>;
+
+  SecurityKeeper(Options options, SecurityRecord stored)
+      : options_(std::move(options)), record_(std::move(stored)) {}
+
+  // Takes the reports of the members that have just responded, and stores the result. Returns
+  // whether the record has changed. Errors: those of WriteSecurityRecord; the next call retries.
+  absl::StatusOr<bool> Observe(const MembersView& members, const Reports& fresh);
+
+  const SecurityStance& stance() const { return options_.stance; }
+  SecurityRecord record() const;
+  // For other members, and for nodes that join.
+  peer::v1::NodeSecurity Report() const;
+  // Whether this node enforces something that the cluster does not require yet.
+  bool AwaitsAgreement() const { return (stance().enforced & ~record().required) != 0; }
+  // What at least one other member enforced when it last responded.
+  Safeguards enforced_elsewhere() const { return enforced_elsewhere_; }
+
+ private:
+  SecurityRecord Next(const MembersView& members, const Reports& fresh) const;
+
+  const Options options_;
+  Reports latest_;  // of each member that has responded since the start
+  std::atomic<Safeguards> enforced_elsewhere_ = 0;
+  mutable absl::Mutex mutex_;
+  SecurityRecord record_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_CLUSTER_SECURITY_KEEPER_H_

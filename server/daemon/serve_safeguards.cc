@@ -1,0 +1,152 @@
+#include "server/daemon/serve_safeguards.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/logging.h"
+#include "base/status_macros.h"
+#include "server/auth/gatekeeper.h"
+#include "server/cluster/data_dir/security_record.h"
+#include "server/cluster/security_keeper.h"
+#include "server/config/safeguards.h"
+#include "server/daemon/serve_security.h"
+
+namespace holdfast {
+namespace {
+
+absl::StatusOr<SecurityStance> StanceOnData(const ServeConfig& config, const Identity& identity,
+                                            const SecurityRecord& record) {
+  const bool is_copy = record.cluster_id != identity.cluster.cluster_id &&
+                       record.cluster_id != identity.fenced_cluster_id;
+  return StanceOf(config, record.needed(), is_copy ? DataOrigin::kCopy : DataOrigin::kOwn);
+}
+
+// Empty: nothing suggests that this node should require tokens.
+std::string WhyTokensAreExpected(const ServedNode& node) {
+  const SecurityKeeper& keeper = *node.security;
+  if ((keeper.record().required & kTokensGuard) != 0) return "its cluster requires tokens";
+  if ((keeper.enforced_elsewhere() & kTokensGuard) != 0) return "other members require tokens";
+  if (node.auth->gatekeeper()->HasIdentities()) return "it has tokens or accepts JWTs";
+  const bool checks_certificates = (keeper.stance().enforced & kClientCertificatesGuard) != 0;
+  if (checks_certificates && PlaintextWarnings(node).empty()) return "";
+  return ServesOtherMachines(node) ? "other machines can reach it" : "";
+}
+
+void LogNewOpenDoors(ServedNode* node) {
+  std::vector<std::string> doors = OpenDoors(*node);
+  for (const std::string& door : doors) {
+    if (std::ranges::count(node->logged_open_doors, door) > 0) continue;
+    LogEvent(Severity::kWarning, "node_open", door);
+  }
+  node->logged_open_doors = std::move(doors);
+}
+
+void TakeSecurityReports(const SecurityKeeper::Reports& reports, StopReasons* reasons,
+                         ServedNode* node) {
+  const absl::StatusOr<bool> changed = node->security->Observe(*node->membership->Get(), reports);
+  if (!changed.ok()) {
+    spdlog::error("could not store the security settings: {}", changed.status().ToString());
+  } else if (*changed) {
+    SeekSafeguardAgreement(node);
+  }
+  // This happens only if the node's record was deleted, or replaced by an older one.
+  Safeguards required = 0;
+  for (const auto& [member, report] : reports) required |= report.required() & kAllGuards;
+  if (const Safeguards forgotten = node->security->stance().Forgotten(required); forgotten != 0) {
+    return reasons->Fail(absl::FailedPreconditionError(absl::StrCat(
+        "the cluster requires ", SafeguardsText(forgotten),
+        ", but this node's settings do not. Start it again with", SafeguardFlags(forgotten, ""))));
+  }
+  LogNewOpenDoors(node);
+}
+
+}  // namespace
+
+absl::Status CheckSafeguards(const ServeConfig& config, const DataDir& data) {
+  ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(data.path()));
+  return StanceOnData(config, data.identity(), record).status();
+}
+
+absl::Status AdoptSafeguards(const ServeConfig& config, ServedNode* node) {
+  const Identity& identity = node->data->identity();
+  ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(node->data->path()));
+  ASSIGN_OR_RETURN(const SecurityStance stance, StanceOnData(config, identity, record));
+  node->security = std::make_unique<SecurityKeeper>(
+      SecurityKeeper::Options{.data_dir = node->data->path(),
+                              .cluster_id = identity.cluster.cluster_id,
+                              .self = identity.node,
+                              .stance = stance},
+      record);
+  if (node->has_others()) RETURN_IF_ERROR(CheckClusterSecurity(config, *node->tls));
+  if (RequiresTokens(*node) && config.auth != "required") {
+    if (node->has_others() && node->tls->dialer() == nullptr) {
+      return absl::FailedPreconditionError(
+          "the cluster requires tokens, so its nodes need TLS: set --tls-dir, with --tls-mode "
+          "require or prefer. To open this node on purpose, add --auth optional");
+    }
+    spdlog::info("this node requires tokens, because its cluster does");
+  }
+  if (const Safeguards waived = record.required & stance.waived; waived != 0) {
+    spdlog::warn("explicit settings override the cluster's need for {}", SafeguardsText(waived));
+  }
+  return node->security->Observe(*node->membership->Get(), {}).status();
+}
+
+void FollowSafeguards(const ClusterMonitor::Reports& reports, StopReasons* reasons,
+                      ServedNode* node) {
+  SecurityKeeper::Reports fresh;
+  for (const auto& [member, heard] : reports) {
+    if (heard.status.ok()) fresh[member] = heard.report.security();
+  }
+  node->reporter->Post(
+      [fresh = std::move(fresh), reasons, node] { TakeSecurityReports(fresh, reasons, node); });
+}
+
+void SeekSafeguardAgreement(ServedNode* node) {
+  if (node->security->AwaitsAgreement()) node->monitor->Ask([](const ClusterMonitor::Reports&) {});
+}
+
+std::vector<std::string> OpenDoors(const ServedNode& node) {
+  if (!node.has_open_ports) return {};
+  const SecurityStance& stance = node.security->stance();
+  const SecurityRecord record = node.security->record();
+  if (stance.is_drill) {
+    const Safeguards lacking = record.needed() & ~(stance.enforced | stance.moot);
+    return {absl::StrCat(
+        "this copy of a secured cluster runs on loopback without ", SafeguardsText(lacking),
+        ", which is right only for a drill. Otherwise, add", SafeguardFlags(lacking, ""))};
+  }
+  std::vector<std::string> doors;
+  if (const std::string why = RequiresTokens(node) ? "" : WhyTokensAreExpected(node);
+      !why.empty()) {
+    doors.push_back(
+        absl::StrCat("this node lets clients without a token read and delete all jobs, "
+                     "although ",
+                     why, ": set --auth required"));
+  }
+  // The other ports may serve plaintext to this machine, for clients without TLS.
+  constexpr Safeguards kAlways = TlsGuard(kGrpcTls) | TlsGuard(kPeerTls) | kClientCertificatesGuard;
+  if (const Safeguards waived = record.required & stance.waived & kAlways; waived != 0) {
+    doors.push_back(absl::StrCat("this node does not require ", SafeguardsText(waived),
+                                 ", although its cluster does: correct its TLS settings"));
+  } else if (doors.empty() && !PlaintextWarnings(node).empty()) {
+    doors.emplace_back(
+        "tokens and jobs may cross the network unencrypted: require TLS on all ports");
+  }
+  return doors;
+}
+
+bool RequiresTokens(const ServedNode& node) {
+  return (node.security->stance().enforced & kTokensGuard) != 0;
+}
+
+bool RequiresTls(const ServedNode& node) {
+  return node.tls->mode(kGrpcTls) == TlsMode::kRequire && PlaintextWarnings(node).empty();
+}
+
+}  // namespace holdfast
