@@ -24,6 +24,9 @@
 namespace holdfast {
 namespace {
 
+// Long enough for three invitations, or for a handshake on one of a member's streams.
+constexpr absl::Duration kFounderListensFor = absl::Milliseconds(750);
+
 // Where the other nodes are told to reach one that joins. "": that cannot be said.
 std::string JoinAddress(const ServeConfig& config) {
   if (!config.advertise.empty()) return config.advertise;
@@ -109,7 +112,13 @@ BootstrapOptions FounderOptions(const ServeConfig& config, StopReasons* reasons,
 
 std::string JoiningMark(const ServeConfig& config) { return config.data_dir + "/joining"; }
 
-absl::Status JoinAsFounder(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
+absl::Status JoinAsFounder(ServeConfig config, const std::string& inviter, StopReasons* reasons,
+                           ServedNode* node) {
+  if (!inviter.empty()) {
+    spdlog::warn("the cluster at {} expects this node, which joins it despite --initial-cluster",
+                 inviter);
+    config.join.push_back(inviter);
+  }
   if (config.rejoin) RETURN_IF_ERROR(MarkAsJoining(config));
   return JoinCluster(config, reasons, node);
 }
@@ -148,8 +157,12 @@ absl::Status EnterCluster(const ServeConfig& config, const std::optional<Restore
   } else if (config.founder() == nullptr || HasMetCluster(config)) {
     return JoinCluster(config, reasons, node);
   } else {
-    options.join = [&] { return JoinAsFounder(config, reasons, node); };
+    options.join = [&](const std::string& inviter) {
+      return JoinAsFounder(config, inviter, reasons, node);
+    };
   }
+  // A lone node on an empty directory has listened already.
+  if (config.names_other_founders()) options.listen_for = kFounderListensFor;
   node->founds_cluster = true;
   RETURN_IF_ERROR(Bootstrap(options, node->data.get()));
   spdlog::info("this node belongs to cluster {}", node->data->identity().cluster.cluster_id);

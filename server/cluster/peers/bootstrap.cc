@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -16,6 +17,7 @@
 #include "proto/holdfast/peer/v1/peer.grpc.pb.h"
 #include "server/api/failure.h"
 #include "server/cluster/peers/early_server.h"
+#include "server/cluster/peers/founding_guard.h"
 #include "server/cluster/peers/node_channel.h"
 #include "server/cluster/peers/wait_notice.h"
 
@@ -202,7 +204,8 @@ absl::StatusOr<std::optional<InitialCluster>> FoundedWith(const Identity& self, 
 // Says why this node cannot create the cluster yet, or returns "". REQUIRES: no answer has a
 // cluster.
 absl::StatusOr<std::string> FoundingWait(const BootstrapOptions& options, const Identity& self,
-                                         const Asker& asker, const Descriptions& answers) {
+                                         const FoundingGuard& guard, const Asker& asker,
+                                         const Descriptions& answers) {
   const std::string nodes = WantedCluster(options.nodes, options.origin);
   for (const auto& [node, answer] : answers) {
     if (answer.initial_cluster().empty()) {
@@ -213,6 +216,11 @@ absl::StatusOr<std::string> FoundingWait(const BootstrapOptions& options, const 
     RETURN_IF_ERROR(CheckNew(answer, nodes, self.cluster.shards));
   }
   if (!asker.silent().empty()) return "waiting for " + absl::StrJoin(asker.silent(), ", ");
+  if (const std::string own = guard.Obstacle(); !own.empty()) return "this node " + own;
+  for (const auto& [node, answer] : answers) {
+    if (answer.founding_obstacle().empty()) continue;
+    return absl::StrCat("node ", node.value(), " ", answer.founding_obstacle());
+  }
   if (options.nodes.front().node == self.node.value()) return std::string();
   return absl::StrCat("waiting for ", Name(options.nodes.front()), " to create the cluster");
 }
@@ -265,6 +273,7 @@ BootstrapService::BootstrapService(const Identity& identity, const std::vector<I
 
 void BootstrapService::Describe(rpc::Call* call, const DescribeRequest* request,
                                 DescribeResponse* response) {
+  if (guard_ != nullptr && request->to_node_id() != 0) guard_->Note(*request);
   if (request->to_node_id() == 0) {
     call->Finish(FailureOf(absl::InvalidArgumentError("to_node_id is required")).ToGrpc());
   } else if (request->to_node_id() != self_.node_id()) {
@@ -275,6 +284,7 @@ void BootstrapService::Describe(rpc::Call* call, const DescribeRequest* request,
                      .ToGrpc());
   } else {
     *response = self_;
+    if (guard_ != nullptr) response->set_founding_obstacle(guard_->Obstacle());
     call->Finish(grpc::Status::OK);
   }
 }
@@ -321,6 +331,7 @@ void BootstrapService::Join(rpc::Call* call, const peer::v1::JoinRequest* reques
           response->set_cluster_id(self_.cluster().cluster_id());
           response->set_shards(self_.cluster().shards());
           response->set_members(*std::move(members));
+          if (security_ != nullptr) *response->mutable_security() = security_();
           call->Finish(grpc::Status::OK);
         });
 }
@@ -329,20 +340,31 @@ absl::Status Bootstrap(const BootstrapOptions& options, DataDir* data) {
   const Identity& self = data->identity();
   CHECK(!self.has_cluster());
   CHECK(!options.nodes.empty());
+  std::set<NodeId> founders;
+  for (const InitialNode& node : options.nodes) founders.insert(NodeId(node.node));
+  FoundingGuard guard(options.listen_for, std::move(founders));
   BootstrapService service(self, options.nodes, nullptr, options.origin);
-  ASSIGN_OR_RETURN(
-      const std::unique_ptr<EarlyServer> server,
-      EarlyServer::Start(options.listen, &service,
-                         "this node is waiting for the other nodes of its cluster", options.tls));
+  service.GuardWith(&guard);
+  ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
+                   EarlyServer::Start(options.listen, &service,
+                                      "this node is waiting for the other nodes of its cluster",
+                                      options.tls, &guard.greetings()));
   Asker asker(options, self.node);
   WaitNotice notice(options.on_waiting);
   for (uint64_t round = 1;; ++round) {
     ASSIGN_OR_RETURN(const Descriptions answers, asker.Ask());
     ASSIGN_OR_RETURN(auto cluster, FoundedWith(self, options.shards, answers));
+    if (const auto invitation = guard.invitation();
+        invitation.has_value() && !cluster.has_value()) {
+      server->Stop(kAnswerWithin);
+      const bool may_join =
+          options.join != nullptr && invitation->to_node_id() == self.node.value();
+      return may_join ? options.join(invitation->inviting_address()) : ExpectedToJoin(*invitation);
+    }
     std::string member = MemberAmong(answers);
     std::string wait;
     if (member.empty()) {
-      ASSIGN_OR_RETURN(wait, FoundingWait(options, self, asker, answers));
+      ASSIGN_OR_RETURN(wait, FoundingWait(options, self, guard, asker, answers));
       if (wait.empty() || round % kRoundsPerLaterNodes == 0) member = MemberAmongLater(options);
     }
     if (member.empty() && wait.empty()) {
@@ -352,7 +374,7 @@ absl::Status Bootstrap(const BootstrapOptions& options, DataDir* data) {
       // Calls in flight get their answers first.
       server->Stop(kAnswerWithin);
       if (cluster.has_value()) return data->SetCluster(*std::move(cluster));
-      return options.join != nullptr ? options.join() : RefuseSecondCluster(member, self.node);
+      return options.join != nullptr ? options.join("") : RefuseSecondCluster(member, self.node);
     }
     notice.WaitFor(wait);
     if (options.pause(kAskEvery)) {

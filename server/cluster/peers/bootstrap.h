@@ -2,6 +2,7 @@
 //
 //   every new node: listens, and asks all the others who they are, again and again
 //     one of them is of a cluster ─▶ take it over if it has this node's disk, or else ask to join
+//     a cluster invites this node ─▶ ask to join; one dials it as an old member ─▶ wait
 //     all are new and want the same, and this node has the lowest id ─▶ make the cluster
 //
 // A node answers for its cluster from the moment at which that is durable in its data directory,
@@ -33,6 +34,8 @@
 
 namespace holdfast {
 
+class FoundingGuard;
+
 // Answers what a node is, and takes nodes into its cluster. Thread-safety: thread-safe.
 class BootstrapService final : public rpc::Service {
  public:
@@ -55,6 +58,13 @@ class BootstrapService final : public rpc::Service {
       std::function<void(NodeId, DiskId, absl::AnyInvocable<void(absl::StatusOr<bool>) &&>)>;
   void ServeReplacements(ReplaceFn replace) { replace_ = std::move(replace); }
 
+  // Gives the safeguards that a node inherits when it joins. Before the service is served.
+  using SecurityFn = std::function<peer::v1::NodeSecurity()>;
+  void ServeSecurity(SecurityFn security) { security_ = std::move(security); }
+
+  // For a founder. Before the service is served. `guard` outlives it.
+  void GuardWith(FoundingGuard* guard) { guard_ = guard; }
+
   void Describe(rpc::Call* call, const peer::v1::DescribeRequest* request,
                 peer::v1::DescribeResponse* response);
   void Join(rpc::Call* call, const peer::v1::JoinRequest* request,
@@ -64,6 +74,8 @@ class BootstrapService final : public rpc::Service {
   peer::v1::DescribeResponse self_;
   const JoinFn join_;
   ReplaceFn replace_;
+  SecurityFn security_;
+  FoundingGuard* guard_ = nullptr;
   const std::function<uint32_t()> replicas_;
 };
 
@@ -84,9 +96,12 @@ struct BootstrapOptions {
   FeatureLevel level_max = kNewestLevel;  // of the cluster; the same on all
   // HOST:PORT of nodes that may have been added later. If one of them runs, a cluster exists.
   std::vector<std::string> later_nodes = {};
+  // How long the node listens for a cluster that expects it, before it helps to found one.
+  absl::Duration listen_for = absl::ZeroDuration();
   // Called, with the port closed again, if a cluster exists that was not made with this disk. Its
   // result is that of Bootstrap. nullptr: such a cluster is an error.
-  std::function<absl::Status()> join = nullptr;
+  // `inviter`: HOST:PORT of a member that has called, or "".
+  std::function<absl::Status(const std::string& inviter)> join = nullptr;
 };
 
 // Gives the data directory its cluster; serves Bootstrap meanwhile. Blocks until then.

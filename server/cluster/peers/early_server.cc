@@ -17,9 +17,11 @@ EarlyServer::~EarlyServer() { Stop(absl::ZeroDuration()); }
 absl::StatusOr<std::unique_ptr<EarlyServer>> EarlyServer::Start(const std::string& address,
                                                                 const rpc::Service* service,
                                                                 const std::string& why_not,
-                                                                TlsAcceptor* tls) {
+                                                                TlsAcceptor* tls,
+                                                                const rpc::Service* second) {
   std::unique_ptr<EarlyServer> early(new EarlyServer(why_not, tls));
   early->table_.Add(service);
+  if (second != nullptr) early->table_.Add(second);
   early->table_.Add(&early->health_);
   ASSIGN_OR_RETURN(early->listener_, GrpcListener::Open(address, &early->connections_));
   early->listener_->Start(&early->server_);

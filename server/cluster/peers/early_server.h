@@ -1,5 +1,5 @@
-// The gRPC port of a node that is not part of a cluster yet: it serves one service, refuses all
-// other calls with a reason, and reports to health checks that the node is alive and not ready.
+// The gRPC port of a node that is not part of a cluster yet: it serves one or two services, refuses
+// all other calls with a reason, and reports to health checks that the node is alive and not ready.
 //
 // Thread-safety: thread-compatible.
 
@@ -19,12 +19,13 @@ namespace holdfast {
 
 class EarlyServer {
  public:
-  // Listens on `address` (HOST:PORT). `service` outlives the server. Other calls end with
+  // Listens on `address` (HOST:PORT). The services outlive the server. Other calls end with
   // UNAVAILABLE and `why_not`. Errors: UNAVAILABLE: it cannot listen there.
   static absl::StatusOr<std::unique_ptr<EarlyServer>> Start(const std::string& address,
                                                             const rpc::Service* service,
                                                             const std::string& why_not,
-                                                            TlsAcceptor* tls = nullptr);
+                                                            TlsAcceptor* tls = nullptr,
+                                                            const rpc::Service* second = nullptr);
   ~EarlyServer();
 
   // Lets running calls end for at most `limit`, then frees the port.

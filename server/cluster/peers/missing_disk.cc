@@ -3,67 +3,38 @@
 #include <memory>
 #include <optional>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
-#include "replication/transport/greeting.h"
-#include "replication/transport/peer_frame.h"
 #include "rpc/service.h"
+#include "server/api/failure.h"
 #include "server/cluster/peers/early_server.h"
+#include "server/cluster/peers/founding_guard.h"
 
 namespace holdfast {
 namespace {
 
-using peer::v1::PeerFrame;
-
 constexpr absl::Duration kLookEvery = absl::Milliseconds(20);
+constexpr char kChecksForCluster[] =
+    "this node is starting, and checks first whether a cluster expects it";
 
-// Keeps the first greeting that comes on a stream between nodes, and refuses the stream.
-class GreetingCatcher final : public rpc::Service {
+// Receives invitations for a node that has no identity to describe yet.
+class InvitationCatcher final : public rpc::Service {
  public:
-  GreetingCatcher() : Service("holdfast.peer.v1.Peer", rpc::Audience::kNodes) {
-    for (const char* const method : {"Control", "Append", "Forward", "Snapshot"}) {
-      ServeStream(method, [this](rpc::Call* call) {
-        call->Observe(new Reader(this, call));
-        call->StartRead();
-      });
-    }
+  explicit InvitationCatcher(FoundingGuard* guard)
+      : Service("holdfast.peer.v1.Bootstrap", rpc::Audience::kNodes), guard_(guard) {
+    Serve("Describe", &InvitationCatcher::Describe);
   }
 
-  std::optional<peer::v1::Hello> caught() const {
-    absl::MutexLock lock(&mutex_);
-    return caught_;
+  void Describe(rpc::Call* call, const peer::v1::DescribeRequest* request,
+                peer::v1::DescribeResponse* /*response*/) {
+    guard_->Note(*request);
+    call->Finish(FailureOf(absl::UnavailableError(kChecksForCluster)).ToGrpc());
   }
 
  private:
-  class Reader final : public rpc::Observer {
-   public:
-    Reader(GreetingCatcher* catcher, rpc::Call* call) : catcher_(catcher), call_(call) {}
-    void OnRead(const rpc::Received* message) override {
-      PeerFrame frame;
-      if (message != nullptr && ParseGreeting(message->bytes, &frame).ok() && frame.has_hello()) {
-        catcher_->Catch(frame.hello());
-      }
-      call_->Finish(ToStatus({peer::v1::REFUSAL_REASON_STOPPING,
-                              "the node is starting and does not belong to a cluster"}));
-    }
-    void OnDone() override { delete this; }
-
-   private:
-    GreetingCatcher* const catcher_;
-    rpc::Call* const call_;
-  };
-
-  void Catch(const peer::v1::Hello& hello) {
-    absl::MutexLock lock(&mutex_);
-    if (!caught_.has_value()) caught_ = hello;
-  }
-
-  mutable absl::Mutex mutex_;
-  std::optional<peer::v1::Hello> caught_ ABSL_GUARDED_BY(mutex_);
+  FoundingGuard* const guard_;
 };
 
 }  // namespace
@@ -80,16 +51,18 @@ absl::Status ExpectedElsewhere(const peer::v1::Hello& hello, const std::string& 
 }
 
 absl::Status ListenForMembers(const MissingDiskOptions& options) {
-  GreetingCatcher catcher;
-  ASSIGN_OR_RETURN(
-      const std::unique_ptr<EarlyServer> server,
-      EarlyServer::Start(options.listen, &catcher,
-                         "this node is starting, and checks first whether a cluster expects it",
-                         options.tls));
+  FoundingGuard guard(options.listen_for, /*founders=*/{});
+  InvitationCatcher catcher(&guard);
+  ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
+                   EarlyServer::Start(options.listen, &catcher, kChecksForCluster, options.tls,
+                                      &guard.greetings()));
   const MonotonicTime end = MonotonicTime::Now() + options.listen_for;
   while (MonotonicTime::Now() < end) {
     if (options.pause(kLookEvery)) return absl::CancelledError("asked to stop while starting");
-    if (const std::optional<peer::v1::Hello> hello = catcher.caught(); hello.has_value()) {
+    if (const auto invitation = guard.invitation(); invitation.has_value()) {
+      return ExpectedToJoin(*invitation);
+    }
+    if (const auto hello = guard.greetings().caught(); hello.has_value()) {
       return ExpectedElsewhere(*hello, options.data_dir);
     }
   }

@@ -2,8 +2,8 @@
 // not mounted. Left alone, it would make a cluster of its own on the address that the other members
 // know, acknowledge jobs there, and hand out ids a second time.
 //
-// The other members dial a lost one at least once a second, so a node that listens for a moment
-// hears them. Thread-safety: functions without state.
+// The other members dial a lost or invited one at least once a second, so a node that listens for a
+// moment hears them. Thread-safety: functions without state.
 
 #ifndef HOLDFAST_SERVER_CLUSTER_PEERS_MISSING_DISK_H_
 #define HOLDFAST_SERVER_CLUSTER_PEERS_MISSING_DISK_H_
@@ -34,7 +34,7 @@ struct MissingDiskOptions {
 };
 
 // Listens for members of a cluster that dial this node. OK: there are none. Errors: that of
-// ExpectedElsewhere; CANCELLED: `pause` said so; UNAVAILABLE: it cannot listen.
+// ExpectedElsewhere or ExpectedToJoin; CANCELLED: `pause` said so; UNAVAILABLE: it cannot listen.
 absl::Status ListenForMembers(const MissingDiskOptions& options);
 
 }  // namespace holdfast
