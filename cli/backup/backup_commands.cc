@@ -1,5 +1,6 @@
 #include "cli/backup/backup_commands.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -30,10 +31,13 @@
 #include "cli/backup/push_restorer.h"
 #include "cli/backup/queue_restorer.h"
 #include "cli/backup/restored_founders.h"
+#include "cli/backup/restored_start.h"
 #include "cli/context.h"
 #include "cli/progress.h"
 #include "client/endpoint_list.h"
 #include "queue/model/feature_level.h"
+#include "server/config/file_owner.h"
+#include "server/config/shell_command.h"
 #include "server/services/backup/backup_folder.h"
 #include "server/services/backup/backup_keys.h"
 #include "server/services/backup/backup_reader.h"
@@ -58,6 +62,7 @@ struct BackupArguments {
   bool record = false;
   bool list_queues = false;
   std::string data_dir;
+  std::string config_file;
   uint64_t node_id = 1;
   uint32_t generation = 1;
   FounderFlags founders;
@@ -219,23 +224,28 @@ absl::Status ShowBackup(const BackupArguments& arguments, CliContext* context) {
   return absl::OkStatus();
 }
 
-std::string StepsAfterRestore(const BackupArguments& arguments, const NodeRestoreOptions& options,
-                              const RestoredNode& node) {
-  const std::string serve =
-      absl::StrCat("holdfast serve --data-dir ", Printable(arguments.data_dir), " --node-id ",
-                   arguments.node_id);
-  if (options.founders.empty()) {
-    return absl::StrCat("Restored as the new cluster ", node.cluster_id, ".\nStart it: ", serve,
-                        " (without --initial-cluster).\n",
-                        "Add other nodes on empty directories: holdfast cluster add, then holdfast "
-                        "serve --join.\n");
+// `start` is a complete command, or empty.
+std::string StepsAfterRestore(const NodeRestoreOptions& options, const RestoredNode& node,
+                              const std::string& start) {
+  const bool is_alone = options.founders.empty();
+  std::string text =
+      is_alone ? absl::StrCat("Restored as the new cluster ", node.cluster_id, ".\n")
+               : absl::StrCat("Restored ", node.shards.size(), " of ", node.trailer.shards_size(),
+                              " shards for node ", options.node.value(), " (", node.origin, ").\n");
+  struct stat directory = {};
+  if (stat(options.data_dir.c_str(), &directory) == 0 && directory.st_uid == 0) {
+    text += "The directory belongs to root. If the node runs as another user, chown it with -R.\n";
   }
-  const std::string& zone = options.founders.at(options.node).zone;
-  return absl::StrCat("Restored ", node.shards.size(), " of ", node.trailer.shards_size(),
-                      " shards for node ", arguments.node_id, " (", node.origin, ").\n",
-                      "Restore the other nodes with the same flags, and start all of them:\n",
-                      serve, " --initial-cluster ", Printable(arguments.founders.initial_cluster),
-                      zone.empty() ? "" : " --zone ", zone, "\n");
+  if (!is_alone) text += "Restore the other nodes with the same flags, and start all of them:\n";
+  if (start.empty()) {
+    absl::StrAppend(&text, "Start node ", options.node.value(),
+                    " with its usual settings, including those for TLS and tokens, ",
+                    is_alone ? "but without" : "and with this", " initial-cluster.\n");
+  } else {
+    absl::StrAppend(&text, is_alone ? "Start it: " : "", start, "\n");
+  }
+  if (is_alone) text += "Add other nodes on empty directories: see holdfast cluster add --help\n";
+  return text;
 }
 
 absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* context) {
@@ -246,7 +256,14 @@ absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* contex
   ASSIGN_OR_RETURN(options.founders, ParseFounders(arguments.founders, options.node));
   const std::string& replicas = arguments.founders.replicas;
   if (replicas != "all") options.replicas = replicas == "3" ? 3 : 5;
+  ASSIGN_OR_RETURN(std::vector<std::string> words, ActAsOwnerOf(arguments.data_dir));
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path, arguments.access));
+  ASSIGN_OR_RETURN(
+      const std::vector<std::string> serve,
+      RestoredStart(options, arguments.founders, arguments.config_file, reader.header()));
+  words.emplace_back("holdfast");
+  words.insert(words.end(), serve.begin(), serve.end());
+  const std::string start = serve.empty() ? "" : ShellCommand(words);
   const auto run = [&](const BackupProgress& show) { return RestoreNode(options, &reader, show); };
   ASSIGN_OR_RETURN(const RestoredNode node, WithProgress("bytes restored", run));
   WarnIfNoCut(reader.header());
@@ -267,7 +284,7 @@ absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* contex
       *context, json,
       absl::StrCat(
           BackupText(reader.header(), node.trailer, node.on_their_way), "\n",
-          StepsAfterRestore(arguments, options, node),
+          StepsAfterRestore(options, node, start),
           "Then take a new backup. To replace this cluster from an older one, use --generation ",
           arguments.generation + 1, ".\n"));
   return absl::OkStatus();
@@ -429,6 +446,11 @@ void AddRestoreFlags(CLI::App* restore, BackupArguments* arguments) {
   CLI::Option* const data_dir =
       restore->add_option("--data-dir", arguments->data_dir,
                           "A new or empty directory for the first node of a new cluster");
+  restore
+      ->add_option("--config", arguments->config_file,
+                   "That node's settings, to check them and to print its start command")
+      ->type_name("FILE")
+      ->needs(data_dir);
   restore->add_option("--node-id", arguments->node_id, "The id of that node")
       ->capture_default_str()
       ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}))

@@ -7,6 +7,7 @@ import glob
 import os
 import pathlib
 import random
+import re
 import shutil
 import sys
 import time
@@ -19,7 +20,7 @@ from tests.backup.frames import join, split
 from tests.backup.lab import Lab, Server, add_samples
 from tests.backup.twins import run_twins
 from tests.harness.ports import reserve_address
-from tests.harness.process import ProcessFailed
+from tests.harness.process import Process, ProcessFailed, run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
@@ -74,6 +75,26 @@ class Clusters(Case):
         again = self.lab.back_up(second, "again")
         self.assertEqual(again["digest"], backup["digest"])
         self.assertNotEqual(again["cluster_id"], backup["cluster_id"])
+
+    def test_restore_prints_a_complete_start_or_none(self) -> None:
+        folder = pathlib.Path(self.enterContext(temporary_folder()))
+        self.lab.back_up(self.source(), str(folder / "backup"))
+        restore = (BINARY, "backup", "restore", "--data-dir")
+        (start,) = re.findall(r"Start it: (.*)",
+                              run(*restore, folder / "it's $new", folder / "backup").stdout)
+        (folder / "holdfast").symlink_to(BINARY)
+        address = reserve_address()
+        node = self.enterContext(Process(["sh", "-c", f"exec {start}"], env={
+            "PATH": f"{folder}:{os.environ['PATH']}", "HOLDFAST_LISTEN": address,
+            "HOLDFAST_LISTEN_HTTP": "none", "HOLDFAST_LISTEN_BEANSTALK": "none"}))
+        node.wait_until(lambda: "mail" in run(BINARY, "queue", "list", "--endpoint", address,
+                                              codes=range(10)).stdout)
+
+        (folder / "conf").write_text("node-id = 2\n")
+        self.assertIn("set --node-id 2", run(*restore, folder / "old", RECORDED, "--config",
+                                             folder / "conf", codes=[2]).stderr)
+        # An old backup does not say whether its cluster was secured.
+        self.assertNotIn("holdfast serve", run(*restore, folder / "old", RECORDED).stdout)
 
     def test_no_id_or_token_appears_in_both_clusters(self) -> None:
         run_twins(self.lab, 2, SEED)
