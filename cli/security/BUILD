@@ -3,14 +3,25 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/api/tls:files_test"],
+    end_to_end = [
+        "//tests/api/tls:files_test",
+        "//tests/docs:production_test",
+    ],
     exclude = ["bill_of_materials.h"],
     unit = "cold",
     deps = [
         ":bill_of_materials",
         "//base",
+        "//base:monotonic_time",
+        "//base:private_files",
         "//cli",
+        "//proto/holdfast/v1",
+        "//queue",
+        "//server/auth",
+        "//server/cluster/data_dir",
+        "//server/config",
         "//server/net/tls",
+        "//server/services/backup",
         "@absl",
         "@cli11",
         "@nlohmann_json//:json",

@@ -12,6 +12,8 @@
 #include "base/version.h"
 #include "cli/context.h"
 #include "cli/security/bill_of_materials.h"
+#include "cli/security/cluster_check.h"
+#include "cli/security/cluster_prepare.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/certificate_directory.h"
 
@@ -86,6 +88,8 @@ void PrintBillOfMaterials(const CliContext& context) {
 
 void AddSecurityCommands(CLI::App* app, CliContext* context) {
   AddCertCommands(app, context);
+  AddClusterPrepareCommand(app->get_subcommand("cluster"), context);
+  AddClusterCheckCommand(app->get_subcommand("cluster"), context);
   CLI::App* const version = app->get_subcommand("version");
   // Each flag replaces the command's action.
   const auto add = [=](const char* flag, void (*print)(const CliContext&), const char* help) {

@@ -1,4 +1,5 @@
-// `holdfast cert create`, and the flags `--libraries` and `--sbom` of `holdfast version`.
+// `holdfast cert create`, `cluster prepare`, `cluster check`, and the flags `--libraries` and
+// `--sbom` of `holdfast version`.
 
 #ifndef HOLDFAST_CLI_SECURITY_SECURITY_COMMANDS_H_
 #define HOLDFAST_CLI_SECURITY_SECURITY_COMMANDS_H_
@@ -7,7 +8,7 @@
 
 namespace holdfast {
 
-// For RunCli. REQUIRES: `app` has the command `version`.
+// For RunCli. REQUIRES: `app` has the commands `cluster` and `version`.
 void AddSecurityCommands(CLI::App* app, CliContext* context);
 
 }  // namespace holdfast

@@ -1,5 +1,8 @@
 filegroup(
     name = "files",
     srcs = glob(["*"]),
-    visibility = ["//tests/compat/package:__pkg__"],
+    visibility = [
+        "//tests/compat/package:__pkg__",
+        "//tests/docs:__pkg__",
+    ],
 )

@@ -49,3 +49,22 @@ holdfast_python_test(
     "Undo",
     "Zones",
 ]]
+
+holdfast_python_test(
+    name = "production_test",
+    size = "large",
+    srcs = [
+        "machines.py",
+        "reader.py",
+        "//tests/api/readme:page.py",
+        "//tests/harness:python",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//deploy/package:files",
+        "//docs:production.md",
+        "//server:holdfast",
+    ],
+    main = "production_test.py",
+    tags = ["no-tsan"],
+)

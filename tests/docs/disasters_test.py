@@ -84,7 +84,10 @@ class PageTest(unittest.TestCase):
 class Zones(PageTest):
     def test_a_region_can_be_lost(self):
         with self.reader.section(GUIDE, "Use three regions as zones"):
-            self.reader.step()
+            members = "1=10.0.0.1:7400,2=10.1.0.2:7400,3=10.2.0.3:7400"
+            for node, zone in enumerate(("east", "west", "north"), 1):
+                self.reader.start(f"holdfast serve --node-id {node} --zone {zone} "
+                                  f"--initial-cluster {members} --data-dir /var/lib/holdfast")
             self.await_nodes(1, 2, 3)
             self.on(1, "enqueue mail first")
             for _ in range(3):
@@ -201,8 +204,7 @@ class Undo(PageTest):
         self.on(1, "enqueue mail second")
         recover = "holdfast cluster recover --data-dir /var/lib/holdfast"
         wait_until(lambda: "still has a majority" in reader.run(f"{recover} --dry-run", 10))
-        reader.run(f"{recover} --unsafe", 10)
-        reader.run(f"{recover} --unsafe --fence", 10)
+        reader.run(f"{recover} --unsafe --fence --force", 10)
         self.nodes[10].start()
         self.await_fence(*EAST)
 

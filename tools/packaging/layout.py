@@ -80,9 +80,7 @@ def install(programs: Programs, folder: pathlib.Path, prefix: pathlib.Path) -> N
     """Writes all files into `folder`, which is at `prefix` when they are used."""
     commands = programs.commands
     program = f'"{prefix}/bin/holdfast"'.replace("%", "%%")
-    unit = (TEMPLATES / "holdfast.service").read_text(encoding="utf-8")
     files = {
-        "lib/systemd/system/holdfast.service": unit.replace("/usr/bin/holdfast", program).encode(),
         "lib/sysusers.d/holdfast.conf": (TEMPLATES / "sysusers.conf").read_bytes(),
         "share/bash-completion/completions/holdfast": completion.bash(commands).encode(),
         "share/doc/holdfast/holdfast.cdx.json":
@@ -92,6 +90,9 @@ def install(programs: Programs, folder: pathlib.Path, prefix: pathlib.Path) -> N
         "share/holdfast/holdfast.conf": (TEMPLATES / "holdfast.conf").read_bytes(),
         **_manual_pages(programs),
     }
+    for name in ("holdfast.service", "holdfast-backup.service", "holdfast-backup.timer"):
+        unit = (TEMPLATES / name).read_text(encoding="utf-8")
+        files[f"lib/systemd/system/{name}"] = unit.replace("/usr/bin/holdfast", program).encode()
     # Debian's zsh searches different folders below /usr and /usr/local.
     zsh = "vendor-completions" if prefix == pathlib.Path("/usr") else "site-functions"
     files[f"share/zsh/{zsh}/_holdfast"] = completion.zsh(commands).encode()

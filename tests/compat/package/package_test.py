@@ -97,7 +97,8 @@ class PackageTest(unittest.TestCase):
         output("tools/install", "--binary", self.binary, "--no-relay", "~/my 100% prefix/")
         unit = self.folder / "my 100% prefix/lib/systemd/system/holdfast.service"
         # The exit code is 0 even for an unknown key.
-        self.assertNotIn("holdfast", output("systemd-analyze", "verify", "--man=no", unit))
+        backup = [unit.with_name(f"holdfast-backup.{kind}") for kind in ("service", "timer")]
+        self.assertNotIn("holdfast", output("systemd-analyze", "verify", "--man=no", unit, *backup))
         output("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
 
     def test_given_binary_is_installed_even_if_go_fails(self):

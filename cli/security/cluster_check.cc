@@ -1,0 +1,149 @@
+#include "cli/security/cluster_check.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/notification.h"
+#include "base/monotonic_time.h"
+#include "base/printable.h"
+#include "cli/cluster_health.h"
+#include "queue/model/feature_level.h"
+#include "server/auth/calendar.h"
+
+namespace holdfast {
+namespace {
+
+// As in the alert for backups.
+constexpr absl::Duration kCheckedBackupAgeMax = absl::Hours(26);
+constexpr absl::Duration kCheckClusterEvery = absl::Seconds(1);
+
+struct ClusterVerdict {
+  const char* name;
+  const char* success;
+  std::string failure;
+
+  bool ok() const { return failure.empty(); }
+};
+
+std::string WhyMemberIsOpen(const v1::NodeStatus& status) {
+  if (status.feature_level_max() < kLevelOfSafeguards.value()) {
+    return " is too old to report its settings. Upgrade it";
+  }
+  if (!status.requires_tls()) {
+    return " accepts clients without TLS. Set tls-dir, remove any tls-mode, and restart it";
+  }
+  if (!status.requires_tokens()) {
+    return " accepts clients without a token. Set auth = required, and restart it";
+  }
+  for (const v1::Finding& finding : status.findings()) {
+    if (finding.kind() == "node_open") return ": " + finding.message();
+  }
+  return "";
+}
+
+std::vector<ClusterVerdict> JudgeCluster(const v1::ClusterView& view) {
+  return {{"security", "every node requires TLS and tokens", WhyClusterIsOpen(view)},
+          {"backup", "the last one is less than 26 hours old",
+           WhyBackupIsMissing(view, auth::CalendarNow())},
+          {"redundancy", "the cluster can lose any one node", WhyNoNodeCanBeLost(view)}};
+}
+
+void PrintClusterVerdicts(const std::vector<ClusterVerdict>& verdicts, CliContext* context) {
+  nlohmann::json json;
+  for (const ClusterVerdict& verdict : verdicts) {
+    const std::string text = verdict.ok() ? verdict.success : verdict.failure;
+    json[verdict.name] = {{"ok", verdict.ok()}, {"text", text}};
+    context->Say(
+        absl::StrCat(verdict.ok() ? "ok      " : "FAILED  ", verdict.name, ": ", Printable(text)));
+    if (!verdict.ok()) context->SetExit(kExitRefused);
+  }
+  if (context->json()) context->PrintJson(json);
+}
+
+void RunClusterCheck(absl::Duration wait, CliContext* context) {
+  const MonotonicTime deadline = MonotonicTime::Now() + wait;
+  for (;;) {
+    const auto view =
+        context->client().Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
+    const bool is_last = MonotonicTime::Now() >= deadline || context->exit_code() != kExitOk;
+    if (view.ok()) {
+      const std::vector<ClusterVerdict> verdicts = JudgeCluster(*view);
+      if (is_last || std::ranges::all_of(verdicts, &ClusterVerdict::ok)) {
+        return PrintClusterVerdicts(verdicts, context);
+      }
+    } else if (is_last || absl::IsUnauthenticated(view.status()) ||
+               absl::IsPermissionDenied(view.status())) {
+      return context->Fail(view.status());
+    }
+    absl::Notification().WaitForNotificationWithTimeout(kCheckClusterEvery);
+  }
+}
+
+}  // namespace
+
+std::string WhyClusterIsOpen(const v1::ClusterView& view) {
+  std::string unknown;
+  for (const v1::Member& member : view.members()) {
+    const std::string name = absl::StrCat("node ", member.node_id());
+    if (member.has_status()) {
+      if (const std::string why = WhyMemberIsOpen(member.status()); !why.empty()) return name + why;
+    } else if (member.disk_id() != 0 && member.state() != v1::MEMBER_STATE_LEAVING) {
+      // A node that runs without TLS looks like this to the others.
+      unknown = name +
+                " does not respond, so its settings are unknown. Start it with the same "
+                "settings as the others";
+    }
+  }
+  return unknown;
+}
+
+std::string WhyBackupIsMissing(const v1::ClusterView& view, absl::Time now) {
+  int64_t last_seconds = 0;
+  for (const v1::Member& member : view.members()) {
+    last_seconds = std::max(last_seconds, member.status().last_backup_time().seconds());
+  }
+  const absl::Duration age = now - absl::FromUnixSeconds(last_seconds);
+  if (age < kCheckedBackupAgeMax) return "";
+  return absl::StrCat(
+      last_seconds == 0 ? "no node knows of one"
+                        : absl::StrCat("the last one is ", absl::ToInt64Hours(age), " hours old"),
+      ". Enable holdfast-backup.timer, or schedule backups yourself. If the timer is on, read "
+      "journalctl -u holdfast-backup");
+}
+
+std::string WhyNoNodeCanBeLost(const v1::ClusterView& view) {
+  if (const ClusterHealth health = HealthOf(view); health.exit_code != kExitOk) {
+    return health.text + ". Start or replace each failed node: see holdfast cluster status";
+  }
+  int voters = 0;
+  for (const v1::Member& member : view.members()) {
+    if (member.state() == v1::MEMBER_STATE_VOTER) ++voters;
+  }
+  if (voters < 3) {
+    return absl::StrCat("the cluster needs 3 voters to survive the loss of one, but has ", voters,
+                        ". Add nodes: see holdfast cluster add --help");
+  }
+  for (const v1::Member& member : view.members()) {
+    if (!DoesQuorumNeedNode(view, member.node_id())) continue;
+    return absl::StrCat("a shard would stop without node ", member.node_id(),
+                        ": see holdfast cluster placement");
+  }
+  return "";
+}
+
+void AddClusterCheckCommand(CLI::App* cluster, CliContext* context) {
+  CLI::App* const command = cluster->add_subcommand(
+      "check", "Fails if the cluster is open, has no recent backup, or cannot lose a node");
+  const auto wait = std::make_shared<std::optional<absl::Duration>>();
+  AddDuration(command, "--wait", wait.get(), "How long to wait until it passes; default: no wait");
+  command->callback(
+      [wait, context] { RunClusterCheck(wait->value_or(absl::ZeroDuration()), context); });
+}
+
+}  // namespace holdfast
