@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "storage/state_batch.h"
+#include "storage/stored_files.h"
 
 namespace holdfast {
 
@@ -192,6 +193,9 @@ class StateStore {
   virtual void Reclaim() = 0;
 
   virtual StateStats Stats() const = 0;
+
+  // Null if the store has no files.
+  virtual const StoredFiles* files() const { return nullptr; }
 };
 
 }  // namespace holdfast

@@ -189,4 +189,19 @@ absl::StatusOr<RecoveredLog> RecoverLog(FileSystem* files, const std::string& di
   return Recoverer(files, directory).Run(std::move(sequences));
 }
 
+absl::Status VerifySegment(const File& file, const std::string& path, uint64_t end, ReadPace pace) {
+  const absl::StatusOr<SegmentHeader> header = SegmentReader::ReadHeader(file);
+  if (!header.ok()) return At(header.status(), path, 0);
+  SegmentReader reader(&file, *header);
+  for (uint64_t offset = kSegmentHeaderBytes; offset < end;) {
+    const absl::StatusOr<RecordFound> found = reader.ReadRecord(offset, end);
+    if (!found.ok()) return At(found.status(), path, offset);
+    if (!found->valid) return DamageAt(found->problem, path, offset);
+    const uint64_t bytes = RecordBytes(found->header.payload_bytes);
+    if (!pace(bytes)) break;
+    offset += bytes;
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace holdfast

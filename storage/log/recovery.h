@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "storage/file_system.h"
 #include "storage/log/entry_index.h"
+#include "storage/stored_files.h"
 
 namespace holdfast {
 
@@ -55,6 +56,9 @@ struct RecoveredLog {
 // another format version; others from the disk.
 absl::StatusOr<RecoveredLog> RecoverLog(FileSystem* files, const std::string& directory,
                                         std::vector<uint64_t> sequences);
+
+// Checks the header of one segment, and its records before `end`. Errors as for RecoverLog.
+absl::Status VerifySegment(const File& file, const std::string& path, uint64_t end, ReadPace pace);
 
 }  // namespace holdfast
 

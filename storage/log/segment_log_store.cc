@@ -11,6 +11,7 @@
 #include "storage/batch_check.h"
 #include "storage/log/entry_reader.h"
 #include "storage/log/record_format.h"
+#include "storage/log/segment_reader.h"
 
 namespace holdfast {
 namespace {
@@ -107,7 +108,8 @@ absl::StatusOr<std::unique_ptr<SegmentLogStore>> SegmentLogStore::Open(
   SegmentLogStore& opened = *store;
   absl::MutexLock writing(&opened.writing_);
   for (const std::string& name : names) {
-    if (ParseSpareFileName(name, &number)) RETURN_IF_ERROR(opened.pool_.Adopt(name, number));
+    if (options.read_only || !ParseSpareFileName(name, &number)) continue;
+    RETURN_IF_ERROR(opened.pool_.Adopt(name, number));
   }
   RETURN_IF_ERROR(opened.TakeOver(std::move(log)));
   return store;
@@ -121,8 +123,13 @@ absl::Status SegmentLogStore::TakeOver(RecoveredLog log) {
     absl::MutexLock lock(&mutex_);
     index_ = std::move(log.index);
     for (const RecoveredSegment& segment : log.segments) {
-      segments_.push_back({segment.sequence, segment.path, segment.file, segment.file_bytes});
+      segments_.push_back(
+          {segment.sequence, segment.path, segment.file, segment.file_bytes, segment.end});
     }
+  }
+  if (options_.read_only) {
+    stopped_ = absl::FailedPreconditionError("the log is open only for reading");
+    return absl::OkStatus();
   }
   if (!log.segments.empty()) {
     const RecoveredSegment& last = log.segments.back();
@@ -351,6 +358,7 @@ void SegmentLogStore::Publish(const LogBatch& batch, size_t begin) {
   }
   positions_.clear();
   writer_->Keep();
+  segments_.back().end = writer_->end();
 }
 
 absl::Status SegmentLogStore::BeginSegment(uint64_t capacity_bytes, uint64_t previous_end) {
@@ -391,7 +399,8 @@ absl::Status SegmentLogStore::TryBeginSegment(uint64_t capacity_bytes, uint64_t 
   writer_ = *std::move(writer);
   absl::MutexLock lock(&mutex_);
   index_.AddSegment(header.sequence);
-  segments_.push_back({header.sequence, path, std::move(spare.file), spare.capacity_bytes});
+  segments_.push_back(
+      {header.sequence, path, std::move(spare.file), spare.capacity_bytes, writer_->end()});
   spare_bytes_ = pool_.file_bytes();
   return absl::OkStatus();
 }
@@ -494,6 +503,32 @@ LogIndex SegmentLogStore::LastBehind(ShardId shard, uint64_t bytes) const {
     if (i != written) behind += segments_[i].file_bytes;
   }
   return index_.LastThrough(shard, segments_[i].sequence);
+}
+
+std::vector<std::string> SegmentLogStore::ListFiles() const {
+  absl::MutexLock lock(&mutex_);
+  std::vector<std::string> paths;
+  for (const Segment& segment : segments_) paths.push_back(segment.path);
+  return paths;
+}
+
+absl::Status SegmentLogStore::VerifyFile(const std::string& path, ReadPace pace) const {
+  const auto end = [&]() -> uint64_t {
+    absl::MutexLock lock(&mutex_);
+    const auto segment = std::ranges::find(segments_, path, &Segment::path);
+    return segment == segments_.end() ? 0 : segment->end;
+  };
+  // By name, because a file that was deleted from outside stays readable while it is open.
+  const auto file = files_->Open(path, OpenMode::kRead);
+  if (absl::IsNotFound(file.status())) return absl::DataLossError(file.status().message());
+  RETURN_IF_ERROR(file.status());
+  // An open file would keep the space of a freed segment, so look once in each megabyte.
+  uint64_t unchecked = 0;
+  return VerifySegment(**file, path, end(), [&](uint64_t bytes) {
+    unchecked += bytes;
+    return unchecked < BufferedReader::kBytesMax ||
+           (pace(std::exchange(unchecked, 0)) && end() > 0);
+  });
 }
 
 }  // namespace holdfast

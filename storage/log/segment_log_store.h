@@ -22,6 +22,7 @@
 #include "storage/log/segment_pool.h"
 #include "storage/log/segment_writer.h"
 #include "storage/log_store.h"
+#include "storage/stored_files.h"
 
 namespace holdfast {
 
@@ -35,6 +36,8 @@ struct SegmentLogOptions {
   size_t spare_segments_max = 4;
   // A secret number for the log's records when the log is first made; 0: drawn from the system.
   uint64_t salt = 0;
+  // The open changes no segment, and writes fail with FAILED_PRECONDITION.
+  bool read_only = false;
 };
 
 // See LogStore for the contract.
@@ -48,7 +51,7 @@ struct SegmentLogOptions {
 // The preallocated space doubles as the node's ballast. On a full disk the log *lends* it: it cuts
 // its spare, continues in small segments, and keeps less for other replicas (LastBehind). It begins
 // to lend by itself when a segment and a spare do not fit, and ends only in TakeRoomBack.
-class SegmentLogStore final : public LogStore {
+class SegmentLogStore final : public LogStore, public StoredFiles {
  public:
   // Opens the log in `directory` (made if it is not there) and holds its lock. Everything found is
   // verified. Errors: DATA_LOSS (damage below what was synced; names file, offset and what),
@@ -77,6 +80,9 @@ class SegmentLogStore final : public LogStore {
   // lends its room, `bytes` shrinks in proportion to the segments.
   LogIndex LastBehind(ShardId shard, uint64_t bytes) const override;
 
+  std::vector<std::string> ListFiles() const override;
+  absl::Status VerifyFile(const std::string& path, ReadPace pace) const override;
+
   // Any thread may call these three. The first two wait for a write that is under way.
   //
   // Frees what the log can do without, also if it lends already. Errors stop the log.
@@ -93,6 +99,7 @@ class SegmentLogStore final : public LogStore {
     std::string path;
     std::shared_ptr<File> file;
     uint64_t file_bytes = 0;
+    uint64_t end = 0;  // of the records that no longer change
   };
   // Before record `record` of the batch a segment of that size must be begun.
   struct PlannedSwitch {

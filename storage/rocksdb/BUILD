@@ -18,6 +18,7 @@ holdfast_package(
         "file_survey.h",
         "idle_cache.h",
         "index_cuts.h",
+        "live_files.h",
         "reclaimer.h",
         "rocksdb_snapshot.h",
         "staged_files.h",

@@ -53,15 +53,6 @@ class WarningLogger final : public rocksdb::Logger {
 
 bool GivesPlace(const std::string& message) { return absl::StrContains(message, " offset "); }
 
-// The one place of a table that its checksums leave out: a number that older versions of RocksDB
-// changed in place, and that is always 0 here. RocksDB refuses others when it opens the database.
-rocksdb::Status CheckSequenceNumber(const rocksdb::TableProperties& properties) {
-  const auto& collected = properties.user_collected_properties;
-  const auto it = collected.find("rocksdb.external_sst_file.global_seqno");
-  if (it == collected.end() || it->second == std::string(8, '\0')) return rocksdb::Status::OK();
-  return rocksdb::Status::Corruption("global seqno is not 0");
-}
-
 // RocksDB says at which offset of which file a block is damaged. Of the parts that a table has once
 // it says neither file nor offset. Names the tables that cannot be opened by themselves, and the
 // part; empty if there are none.
@@ -99,6 +90,13 @@ absl::Status DamageNamed(const rocksdb::Status& status, const std::string& what,
 }
 
 }  // namespace
+
+rocksdb::Status CheckSequenceNumber(const rocksdb::TableProperties& properties) {
+  const auto& collected = properties.user_collected_properties;
+  const auto it = collected.find("rocksdb.external_sst_file.global_seqno");
+  if (it == collected.end() || it->second == std::string(8, '\0')) return rocksdb::Status::OK();
+  return rocksdb::Status::Corruption("global seqno is not 0");
+}
 
 std::string Database::ManifestPath(const std::string& directory) {
   std::string name;
@@ -148,6 +146,9 @@ absl::Status Database::OpenWith(const RocksDbStateStoreOptions& options,
   for (const Table table : kAllTables) {
     families.emplace_back(TableName(table), TableOptions(table, cache_));
   }
+  for (rocksdb::ColumnFamilyDescriptor& family : families) {
+    family.options.disable_auto_compactions = options.compactions_max == 0;
+  }
   const std::string manifest = ManifestPath(options.directory);  // Opening makes a new one.
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
@@ -170,6 +171,11 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const RocksDbStateStore
                                                          Missing missing) {
   std::shared_ptr<Database> database(new Database());
   rocksdb::DBOptions db_options = DatabaseOptions(options.open_files_max);
+  if (options.read_only) {
+    db_options.info_log = std::make_shared<SilentLogger>();
+    RETURN_IF_ERROR(database->OpenWith(options, std::move(db_options), Access::kReadOnly));
+    return database;
+  }
   // RocksDB keeps one job for memtables, which stay empty.
   db_options.max_background_jobs = options.compactions_max + 1;
   if (missing == Missing::kCreate && !std::filesystem::exists(options.directory + "/CURRENT")) {

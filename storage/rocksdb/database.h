@@ -35,6 +35,10 @@ namespace holdfast {
 inline rocksdb::Slice SliceOf(std::string_view s) { return rocksdb::Slice(s.data(), s.size()); }
 inline std::string_view ViewOf(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
 
+// The one place of a table that its checksums leave out: a number that older versions of RocksDB
+// changed in place, and that is always 0 here. RocksDB refuses others when it opens the database.
+rocksdb::Status CheckSequenceNumber(const rocksdb::TableProperties& properties);
+
 // Notes errors and bytes of background work. Thread-safe.
 class BackgroundWork final : public rocksdb::EventListener {
  public:

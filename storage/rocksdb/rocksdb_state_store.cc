@@ -27,6 +27,7 @@
 #include "storage/rocksdb/dead_rows.h"
 #include "storage/rocksdb/flush_mark.h"
 #include "storage/rocksdb/idle_cache.h"
+#include "storage/rocksdb/live_files.h"
 #include "storage/rocksdb/prefix_map.h"
 #include "storage/rocksdb/reclaimer.h"
 #include "storage/rocksdb/rocksdb_snapshot.h"
@@ -77,6 +78,7 @@ class RocksDbStateStore final : public StateStore {
       : incoming_(options.directory + "/incoming"),
         staged_(options.directory + "/staged"),
         database_(std::move(database)),
+        live_files_(database_.get(), options.directory),
         mark_(std::move(mark)),
         flush_number_(flush_number),
         map_(std::make_shared<const PrefixMap>(std::move(map))),
@@ -104,6 +106,7 @@ class RocksDbStateStore final : public StateStore {
   }
   void Reclaim() override;
   StateStats Stats() const override;
+  const StoredFiles* files() const override { return &live_files_; }
 
  private:
   absl::Status Health() const;
@@ -118,6 +121,7 @@ class RocksDbStateStore final : public StateStore {
   const std::string incoming_;  // Where files are written before RocksDB takes them over.
   const std::string staged_;    // The same for stagings.
   const std::shared_ptr<Database> database_;
+  const LiveFiles live_files_;
   const std::unique_ptr<FlushMark> mark_;  // Of the flushing thread.
   uint64_t flush_number_;                  // Of the flushing thread.
   std::shared_ptr<const PrefixMap> map_;   // Of the flushing thread; what is published.
@@ -405,8 +409,10 @@ absl::StatusOr<std::unique_ptr<StateStore>> OpenRocksDbStateStore(
     ASSIGN_OR_RETURN(flush_number, ReadFlushNumber(options, 0));
   }
   ASSIGN_OR_RETURN(PrefixMap map, ReadAddresses(*database, options.directory));
-  RETURN_IF_ERROR(EmptyDirectory(options.directory + "/incoming"));
-  RETURN_IF_ERROR(EmptyDirectory(options.directory + "/staged"));
+  if (!options.read_only) {
+    RETURN_IF_ERROR(EmptyDirectory(options.directory + "/incoming"));
+    RETURN_IF_ERROR(EmptyDirectory(options.directory + "/staged"));
+  }
   return std::make_unique<RocksDbStateStore>(options, std::move(database), std::move(mark),
                                              flush_number, std::move(map));
 }

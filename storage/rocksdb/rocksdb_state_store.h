@@ -29,13 +29,15 @@ struct RocksDbStateStoreOptions {
   std::string directory;
   uint64_t block_cache_bytes = uint64_t{64} << 20;
   int open_files_max = 512;
-  int compactions_max = 1;  // at the same time, [1, 6]
+  int compactions_max = 1;  // at the same time, [0, 6]. 0 suits a recovery, which must not copy jobs
   // For tests: where RocksDB does its I/O; not owned; null for the real file system.
   rocksdb::Env* env = nullptr;
   // Gets RocksDB's warnings and errors, on any thread. Null: they go to a file in the directory.
   void (*on_warning)(const char* message) = nullptr;
   // Gets the error of each read that finds damage, on the reader's thread. May be null.
   std::function<void(const absl::Status&)> on_damage = nullptr;
+  // The open changes no file of an existing store. Only Snapshot and Stats may be called.
+  bool read_only = false;
 };
 
 // Opens the store as its last completed flush left it, or creates an empty one. Reads the
