@@ -7,6 +7,7 @@ holdfast_package(
         "check.*",
         "coding.h",
         "grpc_deadline.h",
+        "line_writer.*",
         "log_format.*",
         "log_limit.h",
         "logging.*",
@@ -18,6 +19,7 @@ holdfast_package(
         "prng.h",
         "shrink.h",
         "spare_poller.*",
+        "stderr_log.*",
         "string_hash.h",
         "types.h",
     ],
@@ -97,13 +99,17 @@ holdfast_library(
 holdfast_library(
     name = "logging",
     srcs = [
+        "line_writer.cc",
         "log_format.cc",
         "logging.cc",
+        "stderr_log.cc",
     ],
     hdrs = [
+        "line_writer.h",
         "log_format.h",
         "log_limit.h",
         "logging.h",
+        "stderr_log.h",
     ],
     unit = "cold",
     deps = [

@@ -3,7 +3,6 @@
 #include <google/protobuf/stubs/logging.h>
 #include <grpc/support/log.h>
 #include <spdlog/sinks/base_sink.h>
-#include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -28,13 +27,14 @@
 #include "base/log_format.h"
 #include "base/log_limit.h"
 #include "base/printable.h"
+#include "base/stderr_log.h"
 
 namespace holdfast {
 namespace {
 
 // spdlog has no fields, but it formats a message on the thread that logs it.
 thread_local const std::vector<LogField>* current_fields = nullptr;
-// Never freed: libraries may log after spdlog::shutdown.
+// Never freed: libraries may log while the process exits.
 const std::shared_ptr<spdlog::logger>* event_logger = nullptr;
 const std::shared_ptr<spdlog::logger>* audit_logger = nullptr;
 spdlog::level::level_enum first_level = spdlog::level::info;
@@ -155,13 +155,12 @@ void LogForProtobuf(google::protobuf::LogLevel level, const char* /*file*/, int 
 }  // namespace
 
 void SetUpLogging(const std::string& level, LogStyle style) {
-  auto logger = spdlog::stderr_color_mt("holdfast");
+  auto logger = NewStderrLogger("holdfast");
   logger->set_formatter(std::make_unique<ServeFormatter>(style));
   first_level = spdlog::level::from_str(level);
   logger->set_level(first_level);
-  logger->flush_on(spdlog::level::info);
   event_logger = new std::shared_ptr<spdlog::logger>(logger);
-  audit_logger = new std::shared_ptr<spdlog::logger>(logger->clone("audit"));
+  audit_logger = new std::shared_ptr<spdlog::logger>(logger->clone(kAuditLoggerName));
   spdlog::set_default_logger(std::move(logger));
   gpr_set_log_function(LogForGrpc);
   google::protobuf::SetLogHandler(LogForProtobuf);

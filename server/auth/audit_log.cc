@@ -10,6 +10,7 @@
 #include "base/errno_status.h"
 #include "base/logging.h"
 #include "base/printable.h"
+#include "base/stderr_log.h"
 #include "server/auth/calendar.h"
 #include "server/auth/secret.h"
 
@@ -50,6 +51,8 @@ AuditLog::~AuditLog() {
   loop_.Stop();
   Flush();
 }
+
+uint64_t AuditLog::dropped() const { return dropped_ + DroppedLogLines().audit_records; }
 
 void AuditLog::RecordAction(AuditRecord record) {
   ShortenAuditRecord(&record);

@@ -59,7 +59,8 @@ class AuditLog {
   void RecordRefusal(AuditRecord record);
 
   uint64_t refusals() const { return refusals_; }
-  uint64_t dropped() const { return dropped_; }
+  // Including those that the node's log has dropped.
+  uint64_t dropped() const;
 
  private:
   struct Line {

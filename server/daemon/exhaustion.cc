@@ -1,5 +1,6 @@
 #include "server/daemon/exhaustion.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <unistd.h>
@@ -43,7 +44,9 @@ std::atomic<bool> logs_exhaustion_as_json = false;
                 now.hour(), now.minute(), now.second(),
                 is_json ? R"(Z","level":"critical","message":")" : "+00:00 critical ", why, note,
                 is_json ? "\"}" : "");
-  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, line, std::strlen(line));
+  if (pollfd room = {STDERR_FILENO, POLLOUT, 0}; poll(&room, 1, 1000) != 0) {
+    [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, line, std::strlen(line));
+  }
   _exit(1);
 }
 

@@ -122,7 +122,6 @@ StopWhileStarting::StopWhileStarting()
         while (poll(fds, 2, -1) < 0) continue;
         if (fds[1].revents == 0) {
           spdlog::info("stopped: asked to stop before the node started");
-          // Not shutdown(): the start still logs.
           spdlog::default_logger()->flush();
           _exit(0);
         }

@@ -15,8 +15,6 @@ StopLimit::StopLimit(absl::Duration limit, std::string why)
             "a crash, which loses nothing acknowledged",
             absl::ToDoubleSeconds(limit), what_.load(std::memory_order_relaxed));
         if (!why.empty()) spdlog::critical("holdfast exits: {}", why);
-        // Not shutdown(): other threads may still log.
-        spdlog::default_logger()->flush();
         _exit(1);
       }) {}
 
