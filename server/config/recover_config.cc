@@ -1,9 +1,17 @@
 #include "server/config/recover_config.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
 #include <iostream>
+#include <system_error>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "base/quantity.h"
+#include "base/status_macros.h"
+#include "server/config/serve_sources.h"
 #include "server/config/unexpected_flag.h"
 
 namespace holdfast {
@@ -56,6 +64,61 @@ void AddRecoveryTlsFlags(CLI::App* app, TlsConfig* tls) {
       ->envname("HOLDFAST_TLS_CLIENT_CA");
 }
 
+// The settings that only the environment has. It may be set for this one command.
+std::vector<std::string> ServeFlagsFromEnvironment(const CLI::App& app) {
+  std::vector<std::string> flags;
+  for (const ServeSetting& setting : ServeSettings()) {
+    const std::string flag = "--" + setting.name;
+    // The URL of a proxy may contain a password.
+    if (flag == "--node-id" || flag == "--initial-cluster" || flag == "--push-proxy") continue;
+    const std::string variable =
+        "HOLDFAST_" + absl::AsciiStrToUpper(absl::StrReplaceAll(setting.name, {{"-", "_"}}));
+    const char* const value = std::getenv(variable.c_str());
+    if (value == nullptr || *value == '\0' || app.get_option_no_throw(flag) != nullptr) continue;
+    flags.insert(flags.end(), {flag, value});
+  }
+  return flags;
+}
+
+absl::StatusOr<ServeConfig> ReadAsServeDoes(const std::vector<std::string>& flags) {
+  std::vector<const char*> argv(flags.size() + 1, "serve");
+  std::ranges::transform(flags, argv.begin() + 1,
+                         [](const std::string& flag) { return flag.c_str(); });
+  ServeSources sources;
+  try {
+    sources.ParseFlags(static_cast<int>(argv.size()), argv.data());
+  } catch (const CLI::ParseError& error) {
+    return absl::InvalidArgumentError(error.what());
+  }
+  return sources.Read();
+}
+
+absl::Status TakeNodeSettings(const CLI::App& app, RecoverConfig* config) {
+  const bool has_file = !config->config_file.empty();
+  if (std::error_code error; !std::filesystem::is_regular_file(config->config_file, error)) {
+    config->config_file.clear();
+  }
+  std::vector<std::string> flags;
+  for (const std::string flag :
+       {"--data-dir", "--config", "--tls-dir", "--tls-cert", "--tls-key", "--tls-client-ca"}) {
+    if (app.count(flag) == 0) continue;
+    const std::string value = app.get_option(flag)->results().back();
+    flags.insert(flags.end(), {flag, value});
+    if (flag == "--data-dir" || (flag == "--config" && config->config_file.empty())) continue;
+    config->shared_flags.insert(config->shared_flags.end(), {flag, value});
+  }
+  config->serve_flags = ServeFlagsFromEnvironment(app);
+  const absl::StatusOr<ServeConfig> node = ReadAsServeDoes(flags);
+  // A wrong variable that only `serve` needs must not stop a recovery.
+  if (!node.ok() && !has_file) return absl::OkStatus();
+  RETURN_IF_ERROR(node.status());
+  config->data_dir = node->data_dir;
+  config->tls = node->tls;
+  if (has_file && node->node_id_is_explicit) config->node_id = node->node_id;
+  config->names_other_founders = node->names_other_founders() && !node->rejoin;
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 ParsedRecover ParseRecover(int argc, const char* const* argv) {
@@ -73,6 +136,10 @@ ParsedRecover ParseRecover(int argc, const char* const* argv) {
   app.add_option("--data-dir", config.data_dir, "Where the node keeps its data")
       ->envname("HOLDFAST_DATA_DIR")
       ->capture_default_str();
+  app.add_option("--config", config.config_file,
+                 "The node's configuration file, for its data directory and certificates")
+      ->type_name("FILE")
+      ->envname("HOLDFAST_CONFIG");
   CLI::Option* const show = app.add_flag(
       "--dry-run", dry_run,
       "Show the node's copies, their queues and the nodes that have others, and change nothing");
@@ -83,6 +150,9 @@ ParsedRecover ParseRecover(int argc, const char* const* argv) {
                "For a failover to a standby: each node of the old cluster stops for good once it "
                "reaches this one. Leave it out in a drill")
       ->excludes("--shard");
+  app.add_flag("--force", config.force,
+               "Recover although other nodes still serve, have newer data, were recovered, or "
+               "reject this one. This can lose jobs, or run them in two clusters");
   app.add_option("--generation", config.generation,
                  "With --shard, the number of this recovery; default: the next that this node "
                  "knows. Without, 2 for the second recovery or restore of the same cluster, and so "
@@ -101,6 +171,10 @@ ParsedRecover ParseRecover(int argc, const char* const* argv) {
   if (!unsafe && !dry_run) {
     std::cerr << "acknowledged jobs may be lost: run this with --dry-run on each surviving node, "
                  "then with --unsafe on the one that has the most\n";
+    return {.config = std::nullopt, .exit_code = 2};
+  }
+  if (const absl::Status status = TakeNodeSettings(app, &config); !status.ok()) {
+    std::cerr << "holdfast cluster recover: " << status.message() << "\n";
     return {.config = std::nullopt, .exit_code = 2};
   }
   config.action = unsafe ? RecoverConfig::Action::kRecover : RecoverConfig::Action::kShow;

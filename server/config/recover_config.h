@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "server/config/tls_config.h"
@@ -37,7 +38,16 @@ struct RecoverConfig {
   uint32_t generation = 0;
   // For a whole node that is a standby: the nodes of the old cluster stop when they reach it.
   bool fence = false;
-  TlsConfig tls;  // of the node, to ask the other members
+  bool force = false;  // overrides the objections of server/cluster/recovery/recovery_verdict.h
+
+  // From the node's settings: flags, then the environment, then its configuration file.
+  TlsConfig tls;            // to ask the other members
+  std::string config_file;  // empty: none, or one that cannot be read again, such as a pipe
+  uint64_t node_id = 0;     // 0: no configuration file was read, or no setting names the node
+  bool names_other_founders = false;  // so a recovered node would not start with these settings
+  // Give these settings, but for the directory and the id, to this command and to `serve`.
+  std::vector<std::string> shared_flags;
+  std::vector<std::string> serve_flags;  // in addition, for `serve` only
 
   enum class Format : uint8_t { kText, kJson } format = Format::kText;
 };

@@ -1,5 +1,7 @@
 #include "server/config/recover_config.h"
 
+#include <cstdlib>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -54,6 +56,32 @@ TEST(RecoverFlags, GraceIsForAShardAndGenerationForBothKinds) {
   EXPECT_EQ(Parse({"--unsafe", "--shard", "1", "--grace", "soon"}).exit_code, 2);
   EXPECT_EQ(Parse({"--unsafe", "--shard", "1", "--grace", ""}).exit_code, 2);
   EXPECT_EQ(Parse({"--unsafe", "--grace", "2m"}).exit_code, 2);
+}
+
+TEST(RecoverFlags, FlagsOverrideTheEnvironmentWhichOverridesTheNodesFile) {
+  const std::string file = ::testing::TempDir() + "/recover.conf";
+  std::ofstream(file) << "data-dir = d\nnode-id = 10\ntls-dir = file\nauth = required\n";
+  RecoverConfig config = Parse({"--unsafe", "--config", file.c_str()}).config.value();
+  EXPECT_EQ(config.data_dir, "d");
+  EXPECT_EQ(config.node_id, 10u);
+  EXPECT_EQ(config.tls.directory, "file");
+  setenv("HOLDFAST_TLS_DIR", "variable", 1);
+  setenv("HOLDFAST_ZONE", "west", 1);
+  config = Parse({"--unsafe", "--config", file.c_str(), "--data-dir", "copy"}).config.value();
+  unsetenv("HOLDFAST_TLS_DIR");
+  unsetenv("HOLDFAST_ZONE");
+  EXPECT_EQ(config.data_dir, "copy");
+  EXPECT_EQ(config.tls.directory, "variable");
+  EXPECT_EQ(config.shared_flags,
+            (std::vector<std::string>{"--config", file, "--tls-dir", "variable"}));
+  EXPECT_EQ(config.serve_flags, (std::vector<std::string>{"--zone", "west"}));
+}
+
+TEST(RecoverFlags, MissingFileIsAnErrorButAWrongVariableOfServeIsNot) {
+  EXPECT_EQ(Parse({"--unsafe", "--config", "missing.conf"}).exit_code, 2);
+  setenv("HOLDFAST_SHARDS", "many", 1);
+  EXPECT_EQ(Parse({"--unsafe", "--tls-dir", "t"}).config.value().tls.directory, "t");
+  unsetenv("HOLDFAST_SHARDS");
 }
 
 TEST(RecoverFlags, HelpIsNoError) {

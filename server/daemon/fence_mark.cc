@@ -20,11 +20,8 @@ absl::Status FencedError(const DataDir& data, const std::string& standby) {
   return NoLongerMemberError(absl::StrCat(
       "node ", node, " is fenced: ", standby, " has taken over from cluster ",
       data.identity().cluster.cluster_id, ". The data in ", data.path(),
-      " is outdated, but is not deleted. To use this machine again, add it to the new cluster "
-      "(holdfast cluster add ",
-      node,
-      " HOST:PORT --standby) and start it on an empty --data-dir, with --join and without "
-      "--initial-cluster"));
+      " is outdated, but is not deleted. To use this machine again, add it to the new cluster as a "
+      "standby, and start it on an empty --data-dir, with --join and without --initial-cluster"));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,15 +17,19 @@
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "queue/model/feature_level.h"
-#include "server/cluster/placement/placement_words.h"
 #include "server/cluster/recovery/prepared_recovery.h"
 #include "server/cluster/recovery/recovery_check.h"
 #include "server/cluster/recovery/recovery_survey.h"
+#include "server/cluster/recovery/recovery_verdict.h"
+#include "server/config/file_owner.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/clock_keeper.h"
+#include "server/daemon/fence_mark.h"
+#include "server/daemon/recover_advice.h"
 #include "server/daemon/recover_report.h"
 #include "server/daemon/recover_stakes.h"
 #include "server/daemon/recover_whole.h"
+#include "server/daemon/recovered_start.h"
 #include "server/daemon/stopped_node.h"
 #include "server/net/tls/node_tls.h"
 #include "server/services/backup/backup_keys.h"
@@ -38,13 +43,7 @@ namespace {
 constexpr absl::Duration kRecoverAsksEvery = absl::Milliseconds(250);
 constexpr char kNotFencedWarning[] =
     "the old cluster is not fenced, which is right for a drill. Start a drill's copy on an "
-    "isolated network, with another --listen and with --push-allow none. For a real failover, run "
-    "this command again with --fence";
-constexpr char kFenceRefusal[] =
-    "the old cluster still has a majority for every shard, and --fence would stop it. If it still "
-    "serves, start this standby again, and use holdfast cluster switchover, which loses nothing. "
-    "To fail over anyway, stop the old nodes first. If you cannot, run this command without "
-    "--fence, and then again with it";
+    "isolated network, with another --listen and with --push-allow none. For a real failover, ";
 
 absl::StatusOr<std::unique_ptr<NodeTls>> OpenRecoveryTls(const TlsConfig& tls, NodeId node) {
   ServeConfig settings;
@@ -70,16 +69,13 @@ std::vector<ShardId> ShardsToRecover(const RecoverConfig& config, const StoppedN
   return shards;
 }
 
-std::string WhatNextForNode(const StoppedNode& node, uint32_t generation) {
-  const uint64_t id = node.identity().node.value();
+std::string WhatNextForNode(const StoppedNode& node, const std::string& start,
+                            uint32_t generation) {
   return absl::StrCat(
-      "node ", id, " is the only member of the new cluster ", node.identity().cluster.cluster_id,
-      ".\nAll leases have ended, and job ids and tokens have advanced.\n"
-      "Start it: holdfast serve --data-dir ",
-      node.data->path(), " --node-id ", id,
-      " (without --initial-cluster).\n"
-      "Then add other nodes on empty data directories: holdfast cluster add, then holdfast serve "
-      "--join.\n"
+      "node ", node.identity().node.value(), " is the only member of the new cluster ",
+      node.identity().cluster.cluster_id,
+      ".\nAll leases have ended, and job ids and tokens have advanced.\n", start,
+      "Then add other nodes on empty data directories: holdfast cluster add --help\n"
       "The new cluster refuses the data directories of the old cluster's other nodes.\n"
       "Take a new backup. To replace this cluster from another old node or an older backup, use "
       "--generation ",
@@ -103,36 +99,53 @@ std::string WhatNextForShard(const RecoverConfig& config, ShardId shard, uint32_
 // One run of the command.
 class RecoverCommand {
  public:
-  RecoverCommand(const RecoverConfig* config, StoppedNode* node);
+  RecoverCommand(const RecoverConfig* config, StoppedNode* node, const RecoverAdvice* advice);
 
   absl::Status Run();
 
  private:
   bool is_dry_run() const { return config_.action == RecoverConfig::Action::kShow; }
   const SecureDialer* dialer() const { return tls_ == nullptr ? nullptr : tls_->dialer(); }
+  // An earlier version, which could start below this level, would not know the request.
+  bool checks_at_start() const {
+    return !config_.force && !verdict_.is_drill && node_.members.level >= kLevelOfSafeguards;
+  }
+  PreparedRecovery::YieldsTo yields_to() const {
+    return config_.backup.empty() && !config_.from_nothing ? PreparedRecovery::YieldsTo::kNewerCopy
+                                                           : PreparedRecovery::YieldsTo::kAnyCopy;
+  }
 
   // Asks the members until each shard is clearly lost or not. Returns those that are not.
-  std::vector<std::pair<ShardId, ShardFinding>> FindLivingShards(uint32_t generation);
+  std::map<ShardId, ShardFinding> FindLivingShards(uint32_t generation);
+  RecoveryEvidence GatherEvidence(uint32_t generation);
+  // Errors: FAILED_PRECONDITION if the verdict refuses. A dry run only warns.
+  absl::Status Judge(const RecoveryEvidence& evidence);
+  absl::Status Refuse(const absl::Status& why);
   absl::Status WarnOfPreparedShards();
   void AdviseOnWorkflows();
-  absl::Status Fence();
+  void ReportFence();
+  std::string ReportStart(const RecoverAdvice::Start& start);
+  absl::Status MakeNewCluster();
   absl::Status RunOnlyFence();
   absl::Status RunForNode();
   absl::Status RunForShard(ShardId shard);
-  // Errors: FAILED_PRECONDITION if the shard is alive. A dry run only says so.
   absl::Status CheckShardIsLost(uint32_t generation);
   absl::Status Prepare(ShardRecovery recovery, uint32_t generation);
 
   const RecoverConfig& config_;
   StoppedNode& node_;
+  const RecoverAdvice& advice_;
   RecoverReport report_;
   std::unique_ptr<NodeTls> tls_;
   RecoverySurvey survey_;
+  RecoveryVerdict verdict_;
 };
 
-RecoverCommand::RecoverCommand(const RecoverConfig* config, StoppedNode* node)
+RecoverCommand::RecoverCommand(const RecoverConfig* config, StoppedNode* node,
+                               const RecoverAdvice* advice)
     : config_(*config),
       node_(*node),
+      advice_(*advice),
       report_(config->format, node, ShardsToRecover(*config, *node)),
       survey_{.members = node->members} {
   // The environment may name files that only the running node has.
@@ -151,25 +164,26 @@ absl::Status RecoverCommand::Run() {
   return absl::OkStatus();
 }
 
-std::vector<std::pair<ShardId, ShardFinding>> RecoverCommand::FindLivingShards(
-    uint32_t generation) {
+std::map<ShardId, ShardFinding> RecoverCommand::FindLivingShards(uint32_t generation) {
   const std::vector<ShardId>& shards = report_.shards();
   // A leader that does not last is no reason to wait again, so this ends within a few rounds.
   std::vector<std::pair<ShardId, RecoveryWatch>> open;
   open.reserve(shards.size());
   for (const ShardId shard : shards) open.emplace_back(shard, RecoveryWatch(absl::ZeroDuration()));
-  std::vector<std::pair<ShardId, ShardFinding>> living;
+  std::map<ShardId, ShardFinding> living;
   const MonotonicTime begin = MonotonicTime::Now();
   for (const absl::Notification never;; never.WaitForNotificationWithTimeout(kRecoverAsksEvery)) {
-    survey_ = SurveyForRecovery(node_.identity(), survey_.members, dialer());
+    survey_ = SurveyForRecovery(node_.identity(), survey_.members, dialer(), OwnAddress::kAsk);
     std::vector<std::pair<ShardId, RecoveryWatch>> undecided;
     for (auto& [shard, watch] : open) {
       RecoveryCase known = node_.CaseOf(shard, survey_.members);
       known.generation = generation;
+      // After an interruption, this node may already be its own majority.
+      if (node_.identity().recovery.has_value()) known.own.reset();
       const ShardFinding finding = FindShardLife(known, survey_.responding);
       const RecoveryWatch::Decision decision =
           watch.Observe({.life = finding.life, .elapsed = MonotonicTime::Now() - begin});
-      if (decision == RecoveryWatch::Decision::kRefuse) living.emplace_back(shard, finding);
+      if (decision == RecoveryWatch::Decision::kRefuse) living.emplace(shard, finding);
       if (decision == RecoveryWatch::Decision::kWait) undecided.emplace_back(shard, watch);
     }
     open = std::move(undecided);
@@ -182,6 +196,39 @@ std::vector<std::pair<ShardId, ShardFinding>> RecoverCommand::FindLivingShards(
     if (!config_.shard.has_value()) report_.AddLostTransfers(stakes.lost);
   }
   return living;
+}
+
+RecoveryEvidence RecoverCommand::GatherEvidence(uint32_t generation) {
+  RecoveryEvidence evidence = {.is_forced = config_.force, .living = FindLivingShards(generation)};
+  if (config_.fence) evidence.scope = RecoveryEvidence::Scope::kNodeWithFence;
+  if (config_.shard.has_value()) evidence.scope = RecoveryEvidence::Scope::kShard;
+  for (const ShardId shard : report_.shards())
+    evidence.kept[shard] = node_.KeptOf(shard, yields_to());
+  evidence.responding = survey_.responding;
+  evidence.rejecting = survey_.rejecting;
+  evidence.recovered = survey_.recovered;
+  evidence.original_runs = survey_.original_runs;
+  evidence.was_copied = node_.WasCopied();
+  // A later generation shows that the operator knows of the earlier failover.
+  evidence.is_fenced = config_.generation < 2 && IsNoLongerMember(CheckNotFenced(*node_.data));
+  return evidence;
+}
+
+absl::Status RecoverCommand::Refuse(const absl::Status& why) {
+  if (!is_dry_run()) return {why.code(), absl::StrCat("nothing was changed: ", why.message())};
+  report_.Warn(absl::StrCat("--unsafe would be refused: ", why.message()));
+  report_.Set("would_refuse", true);
+  return absl::OkStatus();
+}
+
+absl::Status RecoverCommand::Judge(const RecoveryEvidence& evidence) {
+  verdict_ = WeighRecovery(evidence);
+  if (verdict_.refusal() != nullptr) {
+    return Refuse(absl::FailedPreconditionError(advice_.Refusal(verdict_, survey_.members)));
+  }
+  if (is_dry_run()) report_.Set("would_refuse", false);
+  for (const RecoveryObjection& objection : verdict_.objections) report_.Warn(objection.fact);
+  return absl::OkStatus();
 }
 
 // A forgotten --shard --empty would otherwise take the jobs that the dry run lists, without a word.
@@ -206,15 +253,18 @@ void RecoverCommand::AdviseOnWorkflows() {
   report_.Set("workflow_advice", kWorkflowRepairAdvice);
 }
 
-absl::Status RecoverCommand::Fence() {
-  RETURN_IF_ERROR(node_.data->FenceFormerCluster());
+std::string RecoverCommand::ReportStart(const RecoverAdvice::Start& start) {
+  if (!start.command.empty()) report_.Set("start_command", start.command);
+  return start.lines;
+}
+
+void RecoverCommand::ReportFence() {
   const std::string& fenced = node_.identity().fenced_cluster_id;
   report_.Set("fenced_cluster_id", fenced);
   report_.Say(absl::StrCat("Cluster ", fenced,
                            " is fenced: each of its nodes stops for good once it reaches this node "
                            "at its old address.\nUntil then they may still serve, so point your "
                            "clients at this node.\n"));
-  return absl::OkStatus();
 }
 
 // The old nodes accept a fence only from a standby. One that has been recovered can still add it.
@@ -227,100 +277,107 @@ absl::Status RecoverCommand::RunOnlyFence() {
         "nothing was changed: --fence works only on a standby, and node ", identity.node.value(),
         " is not one. Leave out --fence, and make sure that the old nodes stay stopped"));
   }
+  survey_ = SurveyForRecovery(identity, survey_.members, dialer(), OwnAddress::kAsk);
+  RETURN_IF_ERROR(Judge({.scope = RecoveryEvidence::Scope::kNodeWithFence,
+                         .is_forced = config_.force,
+                         .original_runs = survey_.original_runs}));
   report_.Set("recovered_cluster_id", identity.cluster.cluster_id);
   report_.Warn(absl::StrCat("this node has already taken over from cluster ",
                             identity.former_cluster_id,
-                            ", so --fence only fences that one. To recover the present cluster, "
-                            "leave out --fence"));
-  return is_dry_run() ? absl::OkStatus() : Fence();
+                            ", so --fence only fences that one, whose later changes are lost. To "
+                            "recover the present cluster, leave out --fence"));
+  if (is_dry_run()) return absl::OkStatus();
+  RETURN_IF_ERROR(node_.data->FenceFormerCluster());
+  if (config_.force) RETURN_IF_ERROR(CancelStartCheck(*node_.data));
+  report_.Say(ReportStart(advice_.ToServe()));
+  ReportFence();
+  return absl::OkStatus();
+}
+
+absl::Status RecoverCommand::MakeNewCluster() {
+  const bool is_standby = IsStandbyNode(node_);
+  const std::string former = node_.identity().cluster.cluster_id;
+  if (checks_at_start() && !node_.identity().recovery.has_value()) {
+    RETURN_IF_ERROR(RequestStartCheck(*node_.data, survey_.members));
+  }
+  const uint32_t generation = std::max(config_.generation, 1u);
+  ASSIGN_OR_RETURN(
+      const UnreadableShards unreadable,
+      RecoverWholeNode(&node_, generation, config_.fence ? Fencing::kYes : Fencing::kNo));
+  ShardInventory inventory;
+  for (const ShardId shard : report_.shards()) {
+    RETURN_IF_ERROR(inventory.Add(shard, *node_.state->Snapshot()));
+  }
+  report_.AddLostTransfers(inventory.Lost());
+  const bool has_fence = node_.identity().fenced_cluster_id == former;  // also from an earlier run
+  const bool may_be_drill = !has_fence && (is_standby || verdict_.is_drill);
+  report_.Say(WhatNextForNode(
+      node_, ReportStart(may_be_drill ? advice_.ToDrill() : advice_.ToServe()), generation));
+  if (has_fence) {
+    ReportFence();
+  } else if (is_standby) {
+    report_.Warn(kNotFencedWarning +
+                 (verdict_.is_drill
+                      ? "run this command again with --fence"
+                      : "add the fence: " + advice_.Recover({"--unsafe", "--fence"})));
+  }
+  AdviseOnWorkflows();
+  for (const auto& [shard, result] : unreadable) {
+    report_.Warn(absl::StrCat("shard ", shard.value(), " is damaged, so ",
+                              result.may_repeat_tokens
+                                  ? "its leases stay and its jobs may get tokens a second time"
+                                  : "its reserved jobs return only when their leases expire",
+                              ". Prefer another node or a backup: ", result.damage.message()));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status RecoverCommand::RunForNode() {
-  const bool is_standby = IsStandbyNode(node_);
-  if (config_.fence && !is_standby) return RunOnlyFence();
+  if (config_.fence && !IsStandbyNode(node_)) return RunOnlyFence();
   const bool is_alone = IsAlone(node_);
-  std::vector<ShardId> living;
-  for (const auto& [shard, finding] : FindLivingShards(UINT32_MAX)) living.push_back(shard);
-  // After an interruption, this node may already be its own majority.
-  const bool has_majority = !living.empty() && !survey_.responding.empty();
-  report_.Set("has_majority", has_majority);
-  const bool is_old_cluster_whole = has_majority && living.size() == report_.shards().size();
-  if (config_.fence && is_old_cluster_whole && !node_.identity().recovery.has_value()) {
-    if (!is_dry_run()) {
-      return absl::FailedPreconditionError(absl::StrCat("nothing was changed: ", kFenceRefusal));
-    }
-    report_.Warn(absl::StrCat("--unsafe would be refused: ", kFenceRefusal));
-  } else if (has_majority) {
-    std::ranges::sort(living);
-    report_.Warn(absl::StrCat(
-        "the old cluster still has a majority for ", ShardsInWords(living),
-        ", so that needs no recovery. A recovery makes a second cluster that hands out the same "
-        "jobs, and this node can never return to the old one",
-        config_.fence ? ". Once this node starts, its fence stops that cluster" : "",
-        node_.RowOf(living.front()).voters.empty() || is_standby
-            ? ""
-            : ". To recover only a stopped shard, add --shard with its number"));
+  RecoveryEvidence evidence = GatherEvidence(UINT32_MAX);
+  // A single voter is its own majority, and leaves no cluster behind.
+  if (survey_.responding.empty()) evidence.living.clear();
+  report_.Set("has_majority", !evidence.living.empty());
+  RETURN_IF_ERROR(Judge(evidence));
+  if (const absl::Status able = CheckWholeRecovery(node_); !able.ok() && !is_alone) {
+    RETURN_IF_ERROR(Refuse(able));
   }
   RETURN_IF_ERROR(WarnOfPreparedShards());
   if (is_dry_run()) return absl::OkStatus();
+  if (config_.force) RETURN_IF_ERROR(CancelStartCheck(*node_.data));
   if (is_alone) {
     report_.Say("Nothing to do: this node is already the only member. Ids and tokens stay.\n");
+    if (config_.force) report_.Say("It will start even if another cluster has the same jobs.\n");
   } else {
-    const uint32_t generation = std::max(config_.generation, 1u);
-    ASSIGN_OR_RETURN(const UnreadableShards unreadable, RecoverWholeNode(&node_, generation));
-    ShardInventory inventory;
-    for (const ShardId shard : report_.shards()) {
-      RETURN_IF_ERROR(inventory.Add(shard, *node_.state->Snapshot()));
-    }
-    report_.AddLostTransfers(inventory.Lost());
-    report_.Say(WhatNextForNode(node_, generation));
-    if (config_.fence) {
-      RETURN_IF_ERROR(Fence());
-    } else if (is_standby) {
-      report_.Warn(kNotFencedWarning);
-    }
-    AdviseOnWorkflows();
-    for (const auto& [shard, status] : unreadable) {
-      report_.Warn(absl::StrCat("shard ", shard.value(),
-                                " is damaged, so its leases stay and its jobs may get tokens a "
-                                "second time. Prefer another node or a backup: ",
-                                status.message()));
-    }
+    RETURN_IF_ERROR(MakeNewCluster());
   }
   report_.Set("recovered_cluster_id", node_.identity().cluster.cluster_id);
   return absl::OkStatus();
 }
 
 absl::Status RecoverCommand::CheckShardIsLost(uint32_t generation) {
-  const auto living = FindLivingShards(generation);
-  report_.Set("has_majority", !living.empty() && living[0].second.life != ShardLife::kRecovered);
-  if (living.empty()) {
-    if (survey_.responding.empty() && !survey_.silent.empty()) {
-      report_.Warn(
-          "no other node responded, so the shard may still be serving. This node checks again "
-          "when it starts. If the cluster uses TLS, add --tls-dir to check now");
-    }
-    return absl::OkStatus();
+  const RecoveryEvidence evidence = GatherEvidence(generation);
+  report_.Set("has_majority", !evidence.living.empty() &&
+                                  evidence.living.begin()->second.life != ShardLife::kRecovered);
+  RETURN_IF_ERROR(Judge(evidence));
+  if (verdict_.objections.empty() && survey_.responding.empty() && !survey_.silent.empty()) {
+    report_.Warn(
+        "no other node responded, so the shard may still be serving. This node checks again when "
+        "it starts");
   }
-  const auto& [shard, finding] = living.front();
-  const std::string why = absl::StrCat(
-      FindingInWords(shard, finding),
-      finding.life == ShardLife::kRecovered
-          ? ". Start this node as before, so that it learns of that"
-          : ", so it needs no recovery. Start this node as before, and check the number with "
-            "holdfast cluster placement --shards");
-  if (!is_dry_run()) return absl::FailedPreconditionError("nothing was changed: " + why);
-  report_.Warn("--unsafe would be refused: " + why);
   return absl::OkStatus();
 }
 
 absl::Status RecoverCommand::Prepare(ShardRecovery recovery, uint32_t generation) {
   ClockKeeper clock(node_.data);
   recovery.engine.clock = clock.clock();
-  const PreparedRecovery note = {.generation = generation,
-                                 .grace = config_.grace,
-                                 .disk = node_.identity().disk,
-                                 .incarnation = node_.identity().incarnation};
+  const PreparedRecovery note = {
+      .generation = generation,
+      .grace = config_.grace,
+      .disk = node_.identity().disk,
+      .incarnation = node_.identity().incarnation,
+      .yields_to = checks_at_start() ? yields_to() : PreparedRecovery::YieldsTo::kNone};
   return node_.InScratch(
       [&](const RecoveryStores& scratch) {
         return PrepareShard(recovery, node_.stores(), scratch);
@@ -362,6 +419,10 @@ absl::Status RecoverCommand::RunForShard(ShardId shard) {
       node_.MayInstall(shard, prepared[shard]) ? prepared[shard].generation : 0;
   const uint32_t has = std::max(installed, waiting);
   if (has >= generation) {
+    if (config_.force && waiting > 0) {
+      prepared[shard].yields_to = PreparedRecovery::YieldsTo::kNone;
+      RETURN_IF_ERROR(RewritePrepared(*node_.data, shard, prepared[shard]));
+    }
     report_.Say(absl::StrCat("Nothing to do: this node has generation ", has, " of shard ",
                              shard.value(), ". To recover it once more, add --generation ", has + 1,
                              ".\n"));
@@ -384,21 +445,33 @@ absl::Status RecoverCommand::RunForShard(ShardId shard) {
   }
   report_.Say(
       "Start this node as before. The cluster then copies the shard to other nodes.\n"
-      "Recover this shard on no other node, and remove the lost ones: holdfast cluster remove.\n");
+      "Recover this shard on no other node, and remove the lost ones: holdfast cluster remove "
+      "--help\n");
   AdviseOnWorkflows();
   report_.Set("recovered_generation", std::max(has, generation));
   return absl::OkStatus();
 }
 
 absl::Status OpenAndRecover(const RecoverConfig& config) {
+  ASSIGN_OR_RETURN(std::vector<std::string> as_owner,
+                   ActAsOwnerOf(config.data_dir + "/identity.json"));
   ASSIGN_OR_RETURN(const std::unique_ptr<DataDir> data, DataDir::OpenForRepair(config.data_dir));
   const uint32_t shards = data->identity().cluster.shards;
   if (config.shard.has_value() && *config.shard >= shards) {
     return absl::InvalidArgumentError(
         absl::StrCat("there is no shard ", *config.shard, ": the cluster has 0 to ", shards - 1));
   }
-  ASSIGN_OR_RETURN(StoppedNode node, StoppedNode::Open(data.get()));
-  return RecoverCommand(&config, &node).Run();
+  if (config.node_id != 0 && NodeId(config.node_id) != data->identity().node) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(config.data_dir, " belongs to node ", data->identity().node.value(),
+                     ", but the settings are those of node ", config.node_id,
+                     ": correct --config or --data-dir"));
+  }
+  const auto mode = config.action == RecoverConfig::Action::kShow ? StoppedNode::Access::kReadOnly
+                                                                  : StoppedNode::Access::kReadWrite;
+  ASSIGN_OR_RETURN(StoppedNode node, StoppedNode::Open(data.get(), mode));
+  const RecoverAdvice advice(&config, &node, std::move(as_owner));
+  return RecoverCommand(&config, &node, &advice).Run();
 }
 
 }  // namespace

@@ -1,11 +1,13 @@
 // `holdfast cluster recover`, on a node that does not run.
 //
-// Without --shard, the node becomes the only member of a new cluster (recover_whole.h). The old
-// cluster is untouched, so a majority there only causes a warning.
+// It asks the other members, and weighs their responses (recovery_verdict.h). A dry run stops
+// there, and changes no file.
 //
-// With --shard, the node stays in its cluster. The command refuses a shard that is alive, as far as
-// it can ask the other members. It only prepares the recovery: the node's next start checks again,
-// and installs or discards it (serve_recovery.h).
+// Without --shard, the node becomes the only member of a new cluster (recover_whole.h). Its first
+// start checks again (recovered_start.h).
+//
+// With --shard, the node stays in its cluster. The command only prepares the recovery: the node's
+// next start checks again, and installs or discards it (serve_recovery.h).
 
 #ifndef HOLDFAST_SERVER_DAEMON_RECOVER_H_
 #define HOLDFAST_SERVER_DAEMON_RECOVER_H_

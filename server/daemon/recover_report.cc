@@ -68,7 +68,9 @@ void RecoverReport::AddPositions() {
   Say(absl::StrFormat("%-6s %-8s %8s %12s %12s %12s  %s\n", "SHARD", "ROLE", "TERM", "LAST",
                       "COMMITTED", "FLUSHED", "LAST ENTRY AT"));
   for (const ShardId shard : shards_) {
-    const CopyPosition& position = node_->positions[shard.value()];
+    CopyPosition position = node_->positions[shard.value()];
+    // An interrupted recovery has added entries, whose times would understate the loss.
+    if (node_->identity().recovery.has_value()) position.time = LogTime();
     const char* const role = RoleIn(position, node_->replica());
     json_["shards"].push_back({{"shard", shard.value()},
                                {"role", role},

@@ -1,5 +1,6 @@
 #include "server/daemon/recover_whole.h"
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,13 +10,13 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "base/disk_space.h"
 #include "base/mutant.h"
 #include "base/status_macros.h"
 #include "server/cluster/data_dir/damage_files.h"
 #include "server/cluster/data_dir/small_files.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/daemon/clock_keeper.h"
-#include "server/services/backup/shard_advance.h"
 #include "server/services/backup/state_restorer.h"
 
 namespace holdfast {
@@ -63,12 +64,16 @@ absl::StatusOr<std::vector<uint64_t>> CountersBeforeAdvance(const StoppedNode& n
     if (counters.size() != node.positions.size() + 1) {
       return absl::DataLossError(path + " is damaged: delete it, and run the command again");
     }
-    if (counters.back() <= steps) return counters;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "this recovery was interrupted: run it again with --generation ", counters.back()));
-  }
-  for (const CopyPosition& position : node.positions) {
-    ASSIGN_OR_RETURN(counters.emplace_back(), NextSequenceOf(position.shard, *node.state));
+    if (counters.back() == steps) return counters;
+    if (counters.back() > steps) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "this recovery was interrupted: run it again with --generation ", counters.back()));
+    }
+    counters.pop_back();
+  } else {
+    for (const CopyPosition& position : node.positions) {
+      ASSIGN_OR_RETURN(counters.emplace_back(), NextSequenceOf(position.shard, *node.state));
+    }
   }
   counters.push_back(steps);
   RETURN_IF_ERROR(ReplaceFile(node.data->path(), kRecoveryIdsFile,
@@ -92,17 +97,12 @@ absl::StatusOr<UnreadableShards> AdvanceAllShards(const StoppedNode& node,
                                   .shards = node.identity().cluster.shards,
                                   .self = node.replica(),
                                   .steps = steps - done};
-    absl::Status status = node.InScratch([&](const RecoveryStores& scratch) {
-      return AdvanceShard(advance, node.stores(), scratch.state);
-    });
-    // One bad sector must not cost the last copy of all other jobs.
-    if (absl::IsDataLoss(status)) {
-      unreadable[shard] = status;
-      status = AdvanceOnlyIds(advance, node.state.get());
-    }
+    const absl::StatusOr<AdvanceResult> result = AdvanceShard(advance, node.stores());
+    if (result.ok() && !result->damage.ok()) unreadable[shard] = *result;
+    const absl::Status& status = result.status();
     if (status.ok()) continue;
     return absl::Status(status.code(),
-                        absl::StrCat("could not rewrite shard ", shard.value(), ": ",
+                        absl::StrCat("could not advance shard ", shard.value(), ": ",
                                      status.message(), ". Fix that, and run the command again"));
   }
   return unreadable;
@@ -119,10 +119,20 @@ bool IsStandbyNode(const StoppedNode& node) {
   return self != nullptr && self->is_standby;
 }
 
-absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps) {
+absl::Status CheckWholeRecovery(const StoppedNode& node) {
+  ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*node.data));
+  RETURN_IF_ERROR(CheckHasAllShards(node, prepared));
+  const std::optional<DiskSpace> space = DiskSpaceOf(node.data->state_path());
+  // An interrupted recovery has used some of its room, and cannot go back.
+  if (!space.has_value() || node.identity().recovery.has_value()) return absl::OkStatus();
+  return CheckRecoveryRoom(node.identity().cluster.shards, *node.log, *node.state,
+                           space->free_bytes);
+}
+
+absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps,
+                                                  Fencing fencing) {
   DataDir* const data = node->data;
   ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*data));
-  RETURN_IF_ERROR(CheckHasAllShards(*node, prepared));
   const ClusterMember self = OnlyMember(*node);
   ASSIGN_OR_RETURN(const InitialCluster drawn,
                    MakeCluster(node->identity().cluster.shards,
@@ -133,6 +143,7 @@ absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t st
     const auto role = IsStandbyNode(*node) ? DataDir::Role::kStandby : DataDir::Role::kOther;
     RETURN_IF_ERROR(data->BeginRecovery(made, role));
   }
+  if (fencing == Fencing::kYes) RETURN_IF_ERROR(data->FenceFormerCluster());
   for (const auto& [shard, recovery] : prepared) {
     if (node->MayInstall(shard, recovery)) RETURN_IF_ERROR(node->Install(shard, recovery));
     RETURN_IF_ERROR(RemovePrepared(*data, shard));

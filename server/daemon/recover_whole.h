@@ -22,18 +22,26 @@
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "server/daemon/stopped_node.h"
+#include "server/services/backup/shard_advance.h"
 
 namespace holdfast {
 
-// The shards that could not be read whole, with the error. Only their ids have advanced.
-using UnreadableShards = std::map<ShardId, absl::Status>;
+// The shards that could not be read whole.
+using UnreadableShards = std::map<ShardId, AdvanceResult>;
 
 // Whether the node is a standby, or was one when a recovery began that has not ended.
 bool IsStandbyNode(const StoppedNode& node);
 
-// Ids and tokens advance by `steps` × 2^32. Errors: FAILED_PRECONDITION if the node lacks a shard;
-// those of the steps above.
-absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps);
+// Writes nothing. Errors: FAILED_PRECONDITION if the node lacks a shard; RESOURCE_EXHAUSTED if its
+// disk lacks the room to begin.
+absl::Status CheckWholeRecovery(const StoppedNode& node);
+
+enum class Fencing : uint8_t { kNo, kYes };
+
+// Ids and tokens advance by `steps` × 2^32. The fence is stored first, so it survives a crash.
+// Errors: those of the steps above. REQUIRES: CheckWholeRecovery, and IsStandbyNode for a fence.
+absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps,
+                                                  Fencing fencing);
 
 }  // namespace holdfast
 

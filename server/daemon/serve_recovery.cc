@@ -21,7 +21,9 @@
 #include "server/cluster/recovery/prepared_recovery.h"
 #include "server/cluster/recovery/recovery_check.h"
 #include "server/cluster/recovery/recovery_survey.h"
+#include "server/cluster/recovery/recovery_verdict.h"
 #include "server/daemon/cluster_entry.h"
+#include "server/daemon/recovered_start.h"
 #include "server/daemon/serve_notify.h"
 #include "server/daemon/stopped_node.h"
 
@@ -52,6 +54,7 @@ class RecoverySettler {
   absl::Status Discard(ShardId shard, const std::string& why) const;
   absl::Status FinishInstall(ShardId shard, uint32_t generation);
   bool ReachesCluster() const;
+  RecoveryVerdict Weigh(ShardId shard, const PreparedRecovery& recovery) const;
   absl::Status DecideWaiting();
   bool IsReplacingLivingShard();
   void ReportWait(Severity severity, const std::string& why);
@@ -115,7 +118,9 @@ RespondingNode RecoverySettler::OwnReplicas() const {
   for (const CopyPosition& copy : node_.positions) {
     if (copy.last == LogIndex() || node_.is_damaged) continue;
     own.replicas[copy.shard] = {.term = copy.term,
-                                .votes = raft::IsVoter(copy.configuration, node_.replica())};
+                                .votes = raft::IsVoter(copy.configuration, node_.replica()),
+                                .last = copy.last,
+                                .committed = copy.committed};
   }
   // So two nodes never begin the same generation.
   for (const auto& [shard, waiting] : waiting_) {
@@ -130,6 +135,15 @@ bool RecoverySettler::ReachesCluster() const {
   return waiting_.contains(first) || survey_.responding.size() >= survey_.silent.size() ||
          FindShardLife(node_.CaseOf(first, survey_.members), survey_.responding).life !=
              ShardLife::kLost;
+}
+
+RecoveryVerdict RecoverySettler::Weigh(ShardId shard, const PreparedRecovery& recovery) const {
+  return WeighRecovery({.scope = RecoveryEvidence::Scope::kShard,
+                        .is_forced = recovery.yields_to == PreparedRecovery::YieldsTo::kNone,
+                        .kept = {{shard, node_.KeptOf(shard, recovery.yields_to)}},
+                        .responding = survey_.responding,
+                        .rejecting = survey_.rejecting,
+                        .recovered = survey_.recovered});
 }
 
 absl::Status RecoverySettler::DecideWaiting() {
@@ -147,8 +161,17 @@ absl::Status RecoverySettler::DecideWaiting() {
     round.life = finding.life;
     const RecoveryWatch::Decision decision = waiting.watch.Observe(round);
     all_are_lost &= decision != RecoveryWatch::Decision::kWait;
-    if (decision != RecoveryWatch::Decision::kRefuse) continue;
-    RETURN_IF_ERROR(Discard(shard, FindingInWords(shard, finding)));
+    if (decision == RecoveryWatch::Decision::kWait) continue;
+    const RecoveryVerdict verdict = Weigh(shard, waiting.recovery);
+    const RecoveryObjection* const refusal = verdict.refusal();
+    const bool is_lost = decision == RecoveryWatch::Decision::kRecover;
+    if (is_lost && refusal == nullptr) continue;
+    if (is_lost && refusal->kind == RecoveryObjection::Kind::kHandshake) {
+      ReportWait(Severity::kError, refusal->fact + ". Check the certificates");
+      all_are_lost = false;
+      continue;
+    }
+    RETURN_IF_ERROR(Discard(shard, is_lost ? refusal->fact : FindingInWords(shard, finding)));
     refused.push_back(shard);
   }
   for (const ShardId shard : refused) waiting_.erase(shard);
@@ -182,8 +205,8 @@ bool RecoverySettler::IsReplacingLivingShard() {
     ReportWait(Severity::kError,
                absl::StrCat("it has recovered a shard, but the earlier generation of ",
                             FindingInWords(shard, finding),
-                            ". To keep that one, replace this node's disk: holdfast cluster "
-                            "replace. To keep the recovered one, stop those nodes"));
+                            ". To keep that one, replace this node's disk. "
+                            "To keep the recovered one, stop those nodes"));
     return true;
   }
   return false;
@@ -213,6 +236,7 @@ void RecoverySettler::ReportWait(Severity severity, const std::string& why) {
 
 absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
                               const ServedNode& node) {
+  RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, node));
   ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*node.data));
   if (prepared.empty()) return absl::OkStatus();
   absl::StatusOr<StoppedNode> stopped = StoppedNode::Open(node.data.get());

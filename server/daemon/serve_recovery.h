@@ -1,6 +1,7 @@
 // Settles the prepared recoveries of shards (recover.h) before a node serves.
 //
 //   the shard has a leader or a majority   the recovery is discarded, and the old replica stays
+//   another node has a newer copy          the same (recovery_verdict.h)
 //   it is lost (recovery_check.h)          the recovery is installed
 //   neither is clear yet                   the node waits, and reports its replicas to such nodes
 //
@@ -20,6 +21,7 @@
 
 namespace holdfast {
 
+// Begins with the check of a whole node (recovered_start.h), and returns its errors too.
 // Returns at once if nothing was prepared. Errors: CANCELLED; UNAVAILABLE if it cannot listen;
 // those of the stores. REQUIRES: this start has opened the data directory, but not its stores.
 absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,

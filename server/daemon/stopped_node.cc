@@ -1,9 +1,12 @@
 #include "server/daemon/stopped_node.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
@@ -35,7 +38,8 @@ absl::Status UseScratchStores(const std::string& folder,
 
 }  // namespace
 
-absl::StatusOr<StoppedNode> StoppedNode::Open(DataDir* data) {
+absl::StatusOr<StoppedNode> StoppedNode::Open(DataDir* data, Access mode) {
+  const bool read_only = mode == Access::kReadOnly;
   StoppedNode node;
   node.data = data;
   ASSIGN_OR_RETURN(node.members, KnownMembers(*data));
@@ -43,8 +47,12 @@ absl::StatusOr<StoppedNode> StoppedNode::Open(DataDir* data) {
   node.table = PlacementTable();
   if (!placement.empty()) node.table = DecodePlacement(placement);
   node.is_damaged = access(DamageMarkOf(data->path()).c_str(), F_OK) == 0;
-  ASSIGN_OR_RETURN(node.log, SegmentLogStore::Open(&PosixFileSystem(), data->log_path(), {}));
-  ASSIGN_OR_RETURN(node.state, OpenRocksDbStateStore({.directory = data->state_path()}));
+  ASSIGN_OR_RETURN(node.log, SegmentLogStore::Open(&PosixFileSystem(), data->log_path(),
+                                                   {.read_only = read_only}));
+  // A compaction would need room, and could fail on a damaged block.
+  ASSIGN_OR_RETURN(node.state, OpenRocksDbStateStore({.directory = data->state_path(),
+                                                      .compactions_max = 0,
+                                                      .read_only = read_only}));
   ASSIGN_OR_RETURN(node.positions,
                    Positions(node.identity().cluster.shards, *node.log, *node.state));
   return node;
@@ -82,6 +90,27 @@ RecoveryCase StoppedNode::CaseOf(ShardId shard, const MembersView& latest) const
   return known;
 }
 
+RecoveryEvidence::Kept StoppedNode::KeptOf(ShardId shard,
+                                           PreparedRecovery::YieldsTo yields_to) const {
+  if (yields_to == PreparedRecovery::YieldsTo::kAnyCopy) {
+    return {.term = Term(uint64_t{RowOf(shard).generation} << kGenerationShift)};
+  }
+  const CopyPosition& copy = positions[shard.value()];
+  return {.term = copy.term, .last = copy.last, .committed = copy.committed};
+}
+
+bool StoppedNode::WasCopied() const {
+  // Each start replaces identity.json, but so does the beginning of a recovery.
+  const std::string path =
+      data->path() + (identity().recovery.has_value() ? "/LOCK" : "/identity.json");
+  struct statx file = {};
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_BTIME | STATX_MTIME, &file) != 0) return false;
+  // Only a copy can be created after it was last written.
+  return (file.stx_mask & STATX_BTIME) != 0 &&
+         std::pair(file.stx_btime.tv_sec, file.stx_btime.tv_nsec) >
+             std::pair(file.stx_mtime.tv_sec, file.stx_mtime.tv_nsec);
+}
+
 bool StoppedNode::HasInstalled(ShardId shard, const PreparedRecovery& recovery) const {
   return recovery.generation > 0 &&
          GenerationOf(positions[shard.value()].term) >= recovery.generation;
@@ -115,11 +144,6 @@ absl::Status StoppedNode::InScratch(
   if (status.ok()) status = keep(folder + "/state");
   status.Update(RemoveRecoveryFiles(folder));
   return status;
-}
-
-absl::Status StoppedNode::InScratch(
-    absl::FunctionRef<absl::Status(const RecoveryStores&)> use) const {
-  return InScratch(use, [](const std::string&) { return absl::OkStatus(); });
 }
 
 void EndRecoveryAtOnce(const absl::Status& status) {

@@ -20,14 +20,16 @@
 #include "server/cluster/placement/placement_table.h"
 #include "server/cluster/recovery/prepared_recovery.h"
 #include "server/cluster/recovery/recovery_check.h"
+#include "server/cluster/recovery/recovery_verdict.h"
 #include "server/engine/node/node_engine.h"
 #include "server/services/backup/replica_copy.h"
 
 namespace holdfast {
 
 struct StoppedNode {
+  enum class Access : uint8_t { kReadOnly, kReadWrite };
   // Errors: those of the directory and the stores.
-  static absl::StatusOr<StoppedNode> Open(DataDir* data);
+  static absl::StatusOr<StoppedNode> Open(DataDir* data, Access mode = Access::kReadWrite);
 
   const Identity& identity() const { return data->identity(); }
   ReplicaId replica() const;
@@ -38,6 +40,11 @@ struct StoppedNode {
   PlacementRow RowOf(ShardId shard) const;
   // `latest`: the members, as a survey has found them.
   RecoveryCase CaseOf(ShardId shard, const MembersView& latest) const;
+  // The position that the other nodes' copies must not pass.
+  RecoveryEvidence::Kept KeptOf(ShardId shard, PreparedRecovery::YieldsTo yields_to) const;
+  // Whether a tool that keeps file times, such as cp -a, has made the directory, and no node has
+  // run on it since. False if the file system does not record when files are created.
+  bool WasCopied() const;
   // Whether the node's replica has that recovery's generation, or a later one.
   bool HasInstalled(ShardId shard, const PreparedRecovery& recovery) const;
   // Whether it is whole, not installed, and the node has not served since it was prepared.
@@ -50,7 +57,6 @@ struct StoppedNode {
   // folder of their state. Removes what is left. Returns the first error.
   absl::Status InScratch(absl::FunctionRef<absl::Status(const RecoveryStores&)> use,
                          absl::FunctionRef<absl::Status(const std::string&)> keep) const;
-  absl::Status InScratch(absl::FunctionRef<absl::Status(const RecoveryStores&)> use) const;
 
   DataDir* data = nullptr;
   MembersView members;

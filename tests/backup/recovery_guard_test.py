@@ -117,6 +117,14 @@ class Start(Placed):
         for shard in (1, 2, 3):
             self.assertIn(f"recovery of shard {shard} was refused", warnings)
 
+    def test_start_discards_a_recovery_if_a_better_copy_has_returned(self) -> None:
+        first, second, _, fourth = self.nodes
+        self.stop_all()
+        recover(fourth, "--unsafe", "--shard", 0, "--backup", self.backup, "--grace", 0)
+        first.start().ports()
+        await_log(fourth.start(), "because node 1 has newer data of shard 0")
+        self.expect_jobs(second.start().wait_ready(), 0)
+
 
 class LaterStart(Placed):
     def test_recovery_is_void_once_a_version_that_ignores_it_has_served(self) -> None:
@@ -138,7 +146,9 @@ class LaterStart(Placed):
         fourth.stop()
         for node in (second, third):
             node.kill()
-        recover(fourth, "--unsafe", "--shard", 0, "--empty", "--grace", 0)
+        flags = ("--unsafe", "--shard", 0, "--empty", "--grace", 0)
+        self.assertIn("node 1 has newer data of shard 0", recover(fourth, *flags, code=1).stderr)
+        recover(fourth, *flags, "--force")
         # The node installs the recovery, and then fails to start.
         settings = dict(fourth.settings)
         fourth.settings |= {"initial_cluster": None, "sync": "interval:10"}
@@ -152,7 +162,7 @@ class LaterStart(Placed):
 
 
 class Whole(unittest.TestCase):
-    def test_whole_node_warns_of_a_majority_and_leaves_it_alone(self) -> None:
+    def test_whole_node_beside_a_majority_needs_force(self) -> None:
         with Cluster(BINARY, 3, "--shards", 2, "--replicas", 3, tls=True) as cluster:
             first, _, third = cluster
             first.cli("cluster", "placement", "--wait", "--wait-timeout", PATIENCE_S)
@@ -161,12 +171,14 @@ class Whole(unittest.TestCase):
             third.stop()
             tls = ("--tls-dir", cluster.folder / "tls")
             recover(third, "--unsafe", "--shard", 1, *tls, code=1)
-            self.assertFalse(dry_run(third)["has_majority"], "it cannot ask without a certificate")
+            self.assertIn("nodes 1 and 2 rejected the handshake",
+                          recover(third, "--unsafe", "--shard", 1, code=1).stderr)
             shown = dry_run(third, *tls)
             self.assertEqual([(queue["name"], queue["ready"]) for queue in shown["queues"]],
                              [("mail", 1)])
+            self.assertIn("add --shard", recover(third, "--unsafe", *tls, code=1).stderr)
             self.assertIn("still has a majority for shards 0 and 1",
-                          recover(third, "--unsafe", *tls).stderr)
+                          recover(third, "--unsafe", "--force", *tls).stderr)
             self.assertEqual(first.ask("queue", "show", "mail")["counts"]["ready"], 1)
 
 

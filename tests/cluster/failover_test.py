@@ -117,8 +117,8 @@ class Recovery(StandbyCase):
         self.assertNotEqual(standby.start().wait(), 0)
         self.assertIn("interrupted", standby.log_tail())
 
-        for _ in range(2):  # The second run finds nothing to do.
-            report = json.loads(regions.recover(10, "--unsafe", "--fence", "--format=json").stdout)
+        for flags in ([], ["--fence"]):  # The fence is remembered. The second run changes nothing.
+            report = json.loads(regions.recover(10, "--unsafe", *flags, "--format=json").stdout)
             self.assertEqual(report["fenced_cluster_id"], old_cluster)
         standby.start().wait_ready()
         self.assertEqual(self.ready_bodies(standby, "q"), [b"kept"])
@@ -196,7 +196,7 @@ class NoFence(StandbyCase):
         self.assertEqual(identity_of(regions[3]), before)
 
         regions[10].stop()
-        self.assertIn("not fenced", regions.recover(10, "--unsafe").stderr)
+        self.assertIn("not fenced", regions.recover(10, "--unsafe", "--force").stderr)
         new_cluster = self.status(regions[10].start().wait_ready())["cluster_id"]
         regions[3].start()
         for node in regions.nodes_in("east"):

@@ -8,6 +8,7 @@ holdfast_package(
     deps = [
         "//base",
         "//base:grpc",
+        "//base:monotonic_time",
         "//base:pure",
         "//proto/holdfast/peer/v1:peer",
         "//replication/raft",

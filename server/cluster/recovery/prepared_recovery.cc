@@ -1,13 +1,11 @@
 #include "server/cluster/recovery/prepared_recovery.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <system_error>
-#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
@@ -31,32 +29,17 @@ PreparedRecovery DecodePreparedNote(const std::string& text) {
   for (const char* const key : {"generation", "grace_ms", "disk_id", "incarnation"}) {
     if (!note.contains(key) || !note[key].is_number_unsigned()) return {};
   }
+  using YieldsTo = PreparedRecovery::YieldsTo;
+  YieldsTo yields_to = YieldsTo::kNone;
+  for (const YieldsTo known : {YieldsTo::kNewerCopy, YieldsTo::kAnyCopy}) {
+    if (note.contains("yields_to") && note["yields_to"] == static_cast<int>(known))
+      yields_to = known;
+  }
   return {.generation = note["generation"].get<uint32_t>(),
           .grace = absl::Milliseconds(note["grace_ms"].get<int64_t>()),
           .disk = DiskId(note["disk_id"].get<uint64_t>()),
-          .incarnation = note["incarnation"].get<uint64_t>()};
-}
-
-absl::Status GiveToNodesUser(const DataDir& data) {
-  struct stat owner = {};
-  const std::string identity = data.path() + "/identity.json";
-  if (stat(identity.c_str(), &owner) != 0) return ErrnoStatus(errno, "stat " + identity);
-  if (geteuid() != 0 || owner.st_uid == 0) return absl::OkStatus();
-  std::vector<std::string> paths;
-  std::error_code error;
-  for (std::filesystem::recursive_directory_iterator file(AllPreparedOf(data), error), end;
-       !error && file != end; file.increment(error)) {
-    paths.push_back(file->path().string());
-  }
-  if (error) return ErrnoStatus(error.value(), "list " + AllPreparedOf(data));
-  // A folder comes after its files, so its new owner cannot exchange them meanwhile.
-  paths.insert(paths.begin(), AllPreparedOf(data));
-  for (auto path = paths.rbegin(); path != paths.rend(); ++path) {
-    if (lchown(path->c_str(), owner.st_uid, owner.st_gid) != 0) {
-      return ErrnoStatus(errno, "change the owner of " + *path);
-    }
-  }
-  return absl::OkStatus();
+          .incarnation = note["incarnation"].get<uint64_t>(),
+          .yields_to = yields_to};
 }
 
 }  // namespace
@@ -101,15 +84,17 @@ absl::Status AddPrepared(const DataDir& data, ShardId shard, const PreparedRecov
   for (const std::string& path : {folder, AllPreparedOf(data), data.path()}) {
     RETURN_IF_ERROR(SyncDirectory(path));
   }
-  RETURN_IF_ERROR(RewritePrepared(data, shard, recovery));
-  return GiveToNodesUser(data);
+  return RewritePrepared(data, shard, recovery);
 }
 
 absl::Status RewritePrepared(const DataDir& data, ShardId shard, const PreparedRecovery& recovery) {
-  const nlohmann::json note = {{"generation", recovery.generation},
-                               {"grace_ms", absl::ToInt64Milliseconds(recovery.grace)},
-                               {"disk_id", recovery.disk.value()},
-                               {"incarnation", recovery.incarnation}};
+  nlohmann::json note = {{"generation", recovery.generation},
+                         {"grace_ms", absl::ToInt64Milliseconds(recovery.grace)},
+                         {"disk_id", recovery.disk.value()},
+                         {"incarnation", recovery.incarnation}};
+  if (recovery.yields_to != PreparedRecovery::YieldsTo::kNone) {
+    note["yields_to"] = static_cast<int>(recovery.yields_to);
+  }
   return ReplaceFile(PreparedFolderOf(data, shard), kPreparedNote, note.dump() + "\n",
                      Durability::kSynced);
 }

@@ -32,6 +32,9 @@ struct PreparedRecovery {
   // Of the last start that knew of it. A version that ignores these files may have served since.
   uint64_t incarnation = 0;
   bool has_state = true;
+  // Which copy on another node makes the start discard it. The numbers are stored.
+  enum class YieldsTo : uint8_t { kNone = 0, kNewerCopy = 1, kAnyCopy = 2 };
+  YieldsTo yields_to = YieldsTo::kNone;
 };
 using PreparedRecoveries = std::map<ShardId, PreparedRecovery>;
 
@@ -39,8 +42,7 @@ std::string PreparedFolderOf(const DataDir& data, ShardId shard);
 std::string PreparedStateOf(const DataDir& data, ShardId shard);
 
 absl::StatusOr<PreparedRecoveries> ReadPrepared(const DataDir& data);
-// Moves the closed store `state` into place, and replaces an earlier recovery of the shard. The
-// files get the owner of identity.json, so that the node can use what root has prepared.
+// Moves the closed store `state` into place, and replaces an earlier recovery of the shard.
 absl::Status AddPrepared(const DataDir& data, ShardId shard, const PreparedRecovery& recovery,
                          const std::string& state);
 absl::Status RewritePrepared(const DataDir& data, ShardId shard, const PreparedRecovery& recovery);

@@ -29,6 +29,8 @@ struct RespondingNode {
     Term term = {};
     bool votes = false;
     bool leads = false;
+    LogIndex last = {};
+    LogIndex committed = {};
   };
   struct Leader {
     NodeId node = {};

@@ -1,0 +1,34 @@
+// The last check of a whole node's recovery, at the first start of the new cluster.
+//
+// The command cannot see members that are stopped, so two of them can be recovered. It therefore
+// leaves the former members in the file DATA_DIR/former-cluster, and the start asks them again. Of
+// two recovered nodes that start together, the one with the lower id serves.
+//
+// Thread-safety: from the main thread.
+
+#ifndef HOLDFAST_SERVER_DAEMON_RECOVERED_START_H_
+#define HOLDFAST_SERVER_DAEMON_RECOVERED_START_H_
+
+#include "absl/status/status.h"
+#include "server/cluster/data_dir/data_dir.h"
+#include "server/cluster/members/membership.h"
+#include "server/config/serve_config.h"
+#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_signals.h"
+
+namespace holdfast {
+
+// Both are durable. Errors: those of base/errno_status.h.
+// REQUIRES: the directory still belongs to the cluster of `members`.
+absl::Status RequestStartCheck(const DataDir& data, const MembersView& members);
+absl::Status CancelStartCheck(const DataDir& data);
+
+// Returns at once unless the check was requested. Otherwise it takes one survey, or 2 s if another
+// member had the same role. Errors: FAILED_PRECONDITION if two clusters could serve the same jobs;
+// CANCELLED; UNAVAILABLE if it cannot listen.
+absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons,
+                                 const ServedNode& node);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_DAEMON_RECOVERED_START_H_
