@@ -142,11 +142,11 @@ absl::Status SegmentLogStore::TakeOver(RecoveredLog log) {
   // What follows goes into a new segment, which says where this one ends. So nothing that lies
   // behind the end can come back, and the file does not need to be cleaned.
   const RecoveredSegment* const last = log.segments.empty() ? nullptr : &log.segments.back();
+  if (last != nullptr && last->file_bytes > WholeBlocks(last->end) + (last->file_bytes / 8)) {
+    RETURN_IF_ERROR(CutUnusedEnd(*last));  // first, so that the next segment can have its room
+  }
   ASSIGN_OR_RETURN(const uint64_t capacity, ReserveFirst(last));
   RETURN_IF_ERROR(BeginSegment(capacity, previous_end));
-  if (last != nullptr && last->file_bytes > WholeBlocks(last->end) + (last->file_bytes / 8)) {
-    RETURN_IF_ERROR(CutUnusedEnd(*last));
-  }
   log.segments.clear();  // its references to files would keep them from being reused
   RETURN_IF_ERROR(Reclaim());
   RETURN_IF_ERROR(FreeSurplus(UINT64_MAX));
@@ -171,7 +171,6 @@ absl::StatusOr<uint64_t> SegmentLogStore::ReserveFirst(const RecoveredSegment* l
   absl::Status status = pool_.Reserve({&capacity, 1}, CanLend() ? 1 : 0);
   if (absl::IsResourceExhausted(status) && CanLend()) {
     RETURN_IF_ERROR(ResizeSegments(options_.small_segment_bytes));
-    // Safe before a successor names the end: nothing behind it was ever known to be synced.
     if (last != nullptr) RETURN_IF_ERROR(CutUnusedEnd(*last));
     // A fraction of a spare, so that one small spare pays for a whole start.
     capacity = std::max(options_.small_segment_bytes / 4, least);
@@ -181,6 +180,7 @@ absl::StatusOr<uint64_t> SegmentLogStore::ReserveFirst(const RecoveredSegment* l
   return capacity;
 }
 
+// Safe before a successor names the end: nothing behind it was ever known to be synced.
 absl::Status SegmentLogStore::CutUnusedEnd(const RecoveredSegment& last) {
   const uint64_t used = WholeBlocks(last.end);
   if (used >= last.file_bytes) return absl::OkStatus();
