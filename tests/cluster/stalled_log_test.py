@@ -39,7 +39,7 @@ class StalledLogTest(unittest.TestCase):
         cluster[0].stop()
 
     def test_a_node_that_cannot_start_exits(self):
-        node = Node(HOLDFAST, prefix=self.prefix, data_dir="/dev/null/data")
+        node = Node(HOLDFAST, prefix=self.prefix, existing="yes")
         self.addCleanup(node.close)
         self.assertEqual(node.wait(), 1)
 
@@ -50,9 +50,9 @@ class StalledLogTest(unittest.TestCase):
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
 
         def flood_and_count():
-            body = json.dumps({"queue": "\x01" * 2000})  # an audit record of over 8 KiB
-            for _ in range(100):
-                node.request("POST", "/v1/Holdfast/DeleteQueue", body, headers)
+            body = json.dumps({"queue": "\x01" * 2000})  # an audit record of nearly 2 KiB
+            for _ in range(1000):
+                node.request("POST", "/v1/Holdfast/PurgeQueue", body, headers)
             metrics = node.request("GET", "/metrics", headers=headers)[1]
             return all(re.search(rf"^holdfast_{name}_dropped_total [1-9]", metrics, re.MULTILINE)
                        for name in ("log_lines", "audit"))
