@@ -259,9 +259,13 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, const IdleC
   }
   // A command that traps SIGTERM may exit with 0 in the middle of its work.
   const bool interrupted = result->killed || item.timed_out();
-  if (!interrupted && result->exit_code == 0 && result->signal == 0) {
-    if (EndedByServiceStop(idle, *result, MonotonicTime::Now() - begin))
-      return ReturnAfterServiceStop(job);
+  const bool succeeded = !interrupted && result->exit_code == 0 && result->signal == 0;
+  // A failure is excused only while the worker stops, so a command cannot avoid it with signals.
+  if (!interrupted && EndedByServiceStop(idle, *result, MonotonicTime::Now() - begin) &&
+      (succeeded || signals_seen.load() > 0)) {
+    return ReturnAfterServiceStop(job);
+  }
+  if (succeeded) {
     if (result->left_running && !arguments.quiet) WarnOfChildren(job, &context->client());
     // The work is done, so failing the job would only repeat it.
     if (result->output_error != 0) WarnOfLostOutput(job, result->output_error);
@@ -271,11 +275,6 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, const IdleC
         result->output, IsUtf8(result->output) ? v1::RESULT_FORMAT_TEXT : v1::RESULT_FORMAT_BYTES);
   }
   if (result->killed && !item.cancelled()) return Verdict::Snooze();  // in a hurry
-  // Only while the worker stops, so that a command cannot avoid its failures with signals.
-  if (!interrupted && EndedByServiceStop(idle, *result, MonotonicTime::Now() - begin) &&
-      signals_seen.load() > 0) {
-    return ReturnAfterServiceStop(job);
-  }
   const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
                                               : absl::StrCat("exit code ", result->exit_code);
   if (!arguments.quiet) {
@@ -318,8 +317,9 @@ void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
   options.lease = arguments.lease.value_or(absl::ZeroDuration());
   options.jobs_max = arguments.max_jobs;
   options.idle_exit = arguments.idle_exit.value_or(absl::InfiniteDuration());
-  // The nanosecond distinguishes --give-up 60s from the default, which a proxy cannot exhaust.
-  if (arguments.give_up.has_value()) options.give_up = *arguments.give_up + absl::Nanoseconds(1);
+  options.give_up = arguments.give_up.value_or(options.give_up);
+  options.give_up_is_explicit = arguments.give_up.has_value();
+  options.handler_detects_service_stop = true;
   if (arguments.job_timeout > absl::ZeroDuration()) options.job_timeout = *arguments.job_timeout;
   options.on_unreachable = [&arguments](const absl::Status& status) {
     if (arguments.quiet || IsForeign(status)) return;  // The worker logs foreign errors itself.

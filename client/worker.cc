@@ -6,6 +6,7 @@
 #include "client/duration.h"
 #include "client/hook.h"
 #include "client/job_result.h"
+#include "client/program_watch.h"
 
 namespace holdfast {
 namespace {
@@ -68,6 +69,13 @@ absl::Status Worker::Run() {
     return absl::InvalidArgumentError(
         "a worker needs a handler, and parallel and job_timeout must be above zero");
   }
+  std::optional<ProgramWatch> programs;
+  if (!options_.handler_detects_service_stop) {
+    programs.emplace(client_->warnings(), [this] {
+      const absl::MutexLock lock(&mutex_);
+      return !running_.empty();
+    });
+  }
   {
     absl::MutexLock lock(&mutex_);
     last_job_ = MonotonicTime::Now();
@@ -109,8 +117,10 @@ absl::Status Worker::CheckPatience(MonotonicTime now) {
   if (stop_.load()) settling_since_ = std::min(settling_since_, now);
   const absl::Duration limit =
       outage_.has_proxy() ? kStopWaitsForProxy : std::max(options_.give_up, kDefaultGiveUp);
-  if (settlements_.empty() || now - settling_since_ < limit)
-    return outage_.Check(options_.give_up, now);
+  if (settlements_.empty() || now - settling_since_ < limit) {
+    const bool is_explicit = options_.give_up_is_explicit || options_.give_up != kDefaultGiveUp;
+    return outage_.Check(is_explicit ? std::optional(options_.give_up) : std::nullopt, now);
+  }
   return absl::UnavailableError(
       "the worker stopped before the server confirmed its last jobs; they may run again");
 }

@@ -109,8 +109,8 @@ class Worker {
     // Stop when the server, being reached, has sent nothing for so long and nothing runs;
     // infinite: never.
     absl::Duration idle_exit = absl::InfiniteDuration();
-    // Give up when the server could not be reached for so long. The default, exactly 60 s, does
-    // not run out while a proxy responds in the server's place. Any other limit does.
+    // Give up when the server could not be reached for so long. The default does not run out
+    // while a proxy responds in the server's place, unless give_up_is_explicit. Other limits do.
     absl::Duration give_up = absl::Seconds(60);
     // Called once each time that the server cannot be reached any more, with the node and what is
     // done about it in the message. May be empty.
@@ -134,6 +134,10 @@ class Worker {
     // must return quickly. May be empty. The worker also reports the wait on standard error.
     std::function<void(const BlockedQueue&)> on_blocked = nullptr;
     std::function<void(const std::string& queue)> on_unblocked = nullptr;
+    // give_up is the user's choice, even if it equals the default.
+    bool give_up_is_explicit = false;
+    // The handler notices when systemd signals its programs, so the worker need not warn of that.
+    bool handler_detects_service_stop = false;
   };
   using Counts = SettlementCounts;
   using Handler = std::function<Verdict(const WorkItem&)>;

@@ -25,13 +25,12 @@ void WorkerOutage::End() {
   proxy_error_.clear();
 }
 
-absl::Status WorkerOutage::Check(absl::Duration give_up, MonotonicTime now) const {
-  const bool is_default = give_up == kDefaultGiveUp;
-  if (now - (is_default ? silent_since_ : begun_) < give_up) return absl::OkStatus();
-  return absl::UnavailableError(
-      absl::StrCat("the server could not be reached for ",
-                   absl::FormatDuration(absl::Trunc(give_up, absl::Microseconds(1))),
-                   has_proxy() ? ": " : "", proxy_error_));
+absl::Status WorkerOutage::Check(std::optional<absl::Duration> give_up, MonotonicTime now) const {
+  const absl::Duration limit = give_up.value_or(kDefaultGiveUp);
+  if (now - (give_up.has_value() ? begun_ : silent_since_) < limit) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("the server could not be reached for ",
+                                             absl::FormatDuration(limit), has_proxy() ? ": " : "",
+                                             proxy_error_));
 }
 
 }  // namespace holdfast

@@ -5,6 +5,7 @@
 #ifndef HOLDFAST_CLIENT_WORKER_OUTAGE_H_
 #define HOLDFAST_CLIENT_WORKER_OUTAGE_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -27,9 +28,9 @@ class WorkerOutage {
   bool has_begun() const { return begun_ != MonotonicTime::InfiniteFuture(); }
   // Whether something that may be a proxy has responded during this outage.
   bool has_proxy() const { return !proxy_error_.empty(); }
-  // UNAVAILABLE once the outage has lasted for `give_up`. kDefaultGiveUp counts only the time since
-  // a proxy's last response.
-  absl::Status Check(absl::Duration give_up, MonotonicTime now) const;
+  // UNAVAILABLE once the outage has lasted for `give_up`. If that is unset, once kDefaultGiveUp has
+  // passed without a proxy's response.
+  absl::Status Check(std::optional<absl::Duration> give_up, MonotonicTime now) const;
 
  private:
   MonotonicTime begun_ = MonotonicTime::InfiniteFuture();

@@ -19,6 +19,7 @@ filegroup(
         "pages.py",
         "programs.py",
         "request_ids.py",
+        "service_stop.py",
         "stage.py",
         "starters.py",
         "values.py",

@@ -14,12 +14,13 @@ from tests.clients import (
     handler_endings,
     outages,
     request_ids,
+    service_stop,
     stage,
     values,
 )
 
 PARTS = ("features", "abilities", "handler_endings", "endings", "direct", "request_ids",
-         "warnings", "outages", "conformance")
+         "warnings", "service_stop", "outages", "conformance")
 
 
 def check(holdfast: str, language: str, command: Sequence[str], long: bool = False,
@@ -42,6 +43,7 @@ def check(holdfast: str, language: str, command: Sequence[str], long: bool = Fal
         "direct": lambda: direct.check(holdfast, command),
         "request_ids": lambda: request_ids.check(holdfast, command),
         "warnings": lambda: call_warnings.check(holdfast, language, command),
+        "service_stop": lambda: service_stop.check(holdfast, command),
         "outages": lambda: outages.check(holdfast, command),
         "conformance": lambda: conformance.check(holdfast, {language: command}, short=not long),
     }

@@ -75,6 +75,7 @@ holdfast::Verdict Hoard(const holdfast::WorkItem& item) {
   Say("held", item.job().body());
   const std::string kind = Field(item.job().body(), "kind");
   if (kind == "fail") throw std::runtime_error(kind);
+  if (kind == "program" && std::system("conformance-program") != 0) throw std::runtime_error(kind);
   return kind == "snooze" ? holdfast::Verdict::Snooze(absl::Hours(1)) : holdfast::Verdict::Done();
 }
 
