@@ -63,6 +63,17 @@ class ChartTest(unittest.TestCase):
         for flag in ("--push-cert", "--push-proxy-credentials-file"):
             self.assertIn(f"{flag} {root}/etc/", printed)
 
+    def test_disabled_security_is_explicit_unless_the_user_has_set_it(self):
+        both = {"--auth=optional", "--tls-mode=off"}
+        plain = VARIANTS["plain"]
+        for values, expected in [
+                ({}, set()), (plain, both),
+                (plain | {"settings": {"http-tls-cert": "/own.pem"}}, {"--auth=optional"}),
+                (plain | {"extraEnv": [{"name": "HOLDFAST_AUTH", "value": "required"},
+                                       {"name": "HOLDFAST_TLS_DIR", "value": "/own"}]}, set())]:
+            pod = only("StatefulSet", render(values))["spec"]["template"]["spec"]
+            self.assertEqual(both & set(pod["containers"][0]["args"]), expected, values)
+
     def test_scaling_keeps_the_pod_template(self):
         three, six = (only("StatefulSet", render({"replicaCount": pods})) for pods in (3, 6))
         self.assertEqual(three["spec"]["template"], six["spec"]["template"])

@@ -8,13 +8,23 @@
 {{- if ne (toString .Values.shardReplicas) "all" }}
 - --replicas={{ .Values.shardReplicas }}
 {{- end }}
+{{- /* Only an explicit flag opens a secured cluster. It must not override the user's own settings. */}}
+{{- $own := keys (.Values.settings | default dict) }}
+{{- range .Values.extraEnv }}
+{{- if hasPrefix "HOLDFAST_" .name }}{{ $own = append $own (lower .name) }}{{ end }}
+{{- end }}
+{{- $old := include "holdfast.hasOldImage" . }}
 {{- if .Values.tls.enabled }}
 - --tls-dir=/etc/holdfast/tls
 - --tls-mode={{ .Values.tls.mode }}
+{{- else if not (or $old (regexMatch "tls|config" (join " " $own))) }}
+- --tls-mode=off
 {{- end }}
 {{- if .Values.auth.enabled }}
 - --auth={{ .Values.auth.mode }}
 - --tokens-dir=/etc/holdfast/tokens
+{{- else if not (or $old (regexMatch "holdfast_auth|config" (join " " $own))) }}
+- --auth=optional
 {{- end }}
 {{- if (.Values.sqs).enabled }}
 {{- /* An old image cannot listen on [::] if the kernel has no IPv6. */}}
