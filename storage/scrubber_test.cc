@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "absl/time/clock.h"
+#include "absl/synchronization/mutex.h"
 #include "gtest/gtest.h"
 
 namespace holdfast {
@@ -17,7 +17,10 @@ class TwoFiles final : public StoredFiles {
     return is_freed ? std::vector<std::string>{"a"} : std::vector<std::string>{"a", "b"};
   }
   absl::Status VerifyFile(const std::string& path, ReadPace pace) const override {
-    ++reads;
+    {
+      absl::MutexLock lock(&mutex);
+      ++reads;
+    }
     if (!pace(1 << 20)) return absl::DataLossError("cut short");
     if (path == "a") return absl::OkStatus();
     if (is_freed_during_read) is_freed = true;
@@ -27,6 +30,7 @@ class TwoFiles final : public StoredFiles {
   std::atomic<absl::StatusCode> code = absl::StatusCode::kOk;
   std::atomic<bool> is_freed_during_read = false;
   mutable std::atomic<bool> is_freed = false;
+  mutable absl::Mutex mutex;  // wakes those who wait for reads
   mutable std::atomic<int> reads = 0;
 };
 
@@ -40,11 +44,12 @@ class ScrubberTest : public testing::Test {
             .wait_while_damaged = absl::Milliseconds(1),
             .on_damage = [this](const std::string&) { ++reports_; }};
   }
-  void AwaitReads(int total) {
-    for (int i = 0; i < 60'000 && files_.reads < total; ++i) absl::SleepFor(absl::Milliseconds(1));
-    ASSERT_GE(files_.reads, total);
+  bool AwaitReads(int total, absl::Duration limit = absl::Minutes(1)) {
+    const auto is_reached = [&] { return files_.reads >= total; };
+    absl::MutexLock lock(&files_.mutex);
+    return files_.mutex.AwaitWithTimeout(absl::Condition(&is_reached), limit);
   }
-  void AwaitPasses() { AwaitReads(files_.reads + 8); }
+  void AwaitPasses() { ASSERT_TRUE(AwaitReads(files_.reads + 8)); }
 
   TwoFiles files_;
   std::atomic<int> reports_ = 0;
@@ -81,8 +86,8 @@ TEST_F(ScrubberTest, OtherErrorsAreNotDamage) {
 TEST_F(ScrubberTest, KeepsItsPaceAndStopsInTheMiddleOfAFile) {
   {
     const Scrubber scrubber(Hurried(/*bytes_per_second=*/1));
-    AwaitReads(1);
-    absl::SleepFor(absl::Milliseconds(20));
+    ASSERT_TRUE(AwaitReads(1));
+    EXPECT_FALSE(AwaitReads(2, absl::Milliseconds(20)));
   }
   EXPECT_EQ(files_.reads, 1);
   EXPECT_EQ(reports_, 0);

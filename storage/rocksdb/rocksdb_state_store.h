@@ -29,7 +29,7 @@ struct RocksDbStateStoreOptions {
   std::string directory;
   uint64_t block_cache_bytes = uint64_t{64} << 20;
   int open_files_max = 512;
-  int compactions_max = 1;  // at the same time, [0, 6]. 0 suits a recovery, which must not copy jobs
+  int compactions_max = 1;  // at the same time, [0, 6]. With 0, a recovery copies no jobs
   // For tests: where RocksDB does its I/O; not owned; null for the real file system.
   rocksdb::Env* env = nullptr;
   // Gets RocksDB's warnings and errors, on any thread. Null: they go to a file in the directory.
