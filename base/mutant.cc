@@ -294,6 +294,13 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "ReplaceDropsNewest",
     "EarlierJobLosesName",
     "RejectedCommandRuns",
+    "HandOutIgnoresFloor",
+    "LeaseBelowFloor",
+    "LateLeaseBelowFloor",
+    "FloorForgetsRestores",
+    "FloorInWholeSteps",
+    "RestoreIgnoresFloor",
+    "FloorAtOldLevel",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -326,6 +326,14 @@ enum class Mutant : uint16_t {
   kReplaceDropsNewest,   // a replace that comes too late counts as a duplicate
   kEarlierJobLosesName,  // a key forgets its job when a newer one takes it
   kRejectedCommandRuns,  // a command runs although it rejects one of its warnings
+  // --- the floor of lease tokens
+  kHandOutIgnoresFloor,   // a job continues from its own token after a recovery
+  kLeaseBelowFloor,       // a lease that a recovery could not read stays valid
+  kLateLeaseBelowFloor,   // an expired lease can be used late after a recovery
+  kFloorForgetsRestores,  // the floor ignores what earlier advances added to tokens
+  kFloorInWholeSteps,     // the floor is rounded down to a multiple of 2^32
+  kRestoreIgnoresFloor,   // a restore only adds to the token that a job has stored
+  kFloorAtOldLevel,       // a recovery stores a floor below its feature level
   kCount,
 };
 

@@ -30,7 +30,9 @@ OutcomeCode CheckLateLease(LeaseToken token, JobNode* node, MachineParts* machin
   const Job& job = node->job;
   const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
   const bool is_latest = IsLatestToken(job, token) || MutantIs(Mutant::kLateLeaseIgnoresToken);
-  return waits && is_latest ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
+  const bool is_above_floor =
+      token > machine->globals.token_floor() || MutantIs(Mutant::kLateLeaseBelowFloor);
+  return waits && is_latest && is_above_floor ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
 }
 
 OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease,

@@ -64,6 +64,9 @@ void Lease(QueueState* queue, JobNode* node, const LeaseTerms& terms, MachinePar
   NoteStart(queue, &job, terms, machine);
   job.state = JobState::kReserved;
   job.buried_reason = BuriedReason::kNone;
+  if (!MutantIs(Mutant::kHandOutIgnoresFloor)) {
+    job.token = std::max(job.token, machine->globals.token_floor());
+  }
   job.token = LeaseToken(job.token.value() + 1);
   ++job.attempts;
   ++job.reserves;

@@ -19,7 +19,8 @@ OutcomeCode CheckIssuedToken(LeaseToken token, JobNode* node, MachineParts* mach
   if (MutantIs(Mutant::kEarlierTokenIgnored)) return CheckLateLease(token, node, machine);
   if (machine->lifecycle.BringUpToDate(node) == nullptr) return OutcomeCode::kJobNotFound;
   const Job& job = node->job;
-  const bool was_issued = job.reserves > 0 && token != LeaseToken() && token <= job.token;
+  const LeaseToken highest = std::max(job.token, machine->globals.token_floor());
+  const bool was_issued = job.reserves > 0 && token != LeaseToken() && token <= highest;
   if (!was_issued && !MutantIs(Mutant::kAnyTokenDeletes)) return OutcomeCode::kLeaseInvalid;
   return job.is_cancelled ? OutcomeCode::kJobNotFound : OutcomeCode::kOk;
 }
@@ -118,8 +119,11 @@ OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueS
   *queue = machine.tables.queues.FindOwner(job);
   if (*queue == nullptr) return OutcomeCode::kJobNotFound;
   const bool its_lease = job.token == lease.token || MutantIs(Mutant::kLeaseSurvivesToken);
-  const bool valid = job.state == JobState::kReserved && its_lease && machine.now() < job.due &&
-                     !machine.tables.holders.IsClosed(job.holder);
+  // A job stays reserved below the floor only if damage hid it from the recovery.
+  const bool is_above_floor =
+      job.token > machine.globals.token_floor() || MutantIs(Mutant::kLeaseBelowFloor);
+  const bool valid = job.state == JobState::kReserved && its_lease && is_above_floor &&
+                     machine.now() < job.due && !machine.tables.holders.IsClosed(job.holder);
   return valid ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
 }
 

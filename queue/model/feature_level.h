@@ -145,6 +145,10 @@ inline constexpr FeatureLevel kLevelOfStandbys(7);
 inline constexpr FeatureLevel kLevelOfWarnings(8);
 // A dedup key without a scope names its job until that has finished (naming_keys.h).
 inline constexpr FeatureLevel kLevelOfNamingKeys(8);
+// A recovery raises a floor for lease tokens, and leaves the jobs alone (GlobalsRow::token_floor).
+inline constexpr FeatureLevel kLevelOfTokenFloors(8);
+// Nodes remember that their cluster requires tokens and TLS (server/cluster/security_keeper.h).
+inline constexpr FeatureLevel kLevelOfSafeguards(8);
 
 }  // namespace holdfast
 

@@ -235,6 +235,9 @@ struct GlobalsRow {
   Settings settings;
   RetryPolicy default_retry = {};  // of queues that have none; RetryPolicy(): no limit, no wait
   uint64_t last_version = 0;       // drawn for a catalog row or a schedule
+  // A lost cluster may have issued the tokens up to this one. They name no lease, and each hand-out
+  // gets a higher one. Only a recovery sets it, in the stored row.
+  LeaseToken token_floor = {};
 };
 struct HolderRow {
   uint64_t closed = 0;  // 0: open; else its turn among the closed ones, later ones being larger

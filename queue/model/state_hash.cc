@@ -262,6 +262,7 @@ uint64_t HashOf(const GlobalsRow& row) {
   // Shards below kLevelOfDefaultRetry have none.
   if (row.default_retry != RetryPolicy()) AddRetry(row.default_retry, &hash);
   if (row.last_version != 0) hash.Add(row.last_version, 0);
+  if (row.token_floor != LeaseToken()) hash.Add(row.token_floor.value(), 1);
   return hash.Finish();
 }
 

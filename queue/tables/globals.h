@@ -32,6 +32,7 @@ class Globals {
     return PolicyOr(options.retry, row_.default_retry);
   }
   FeatureLevel level() const { return FeatureLevel(row_.machine_version); }
+  LeaseToken token_floor() const { return row_.token_floor; }
 
   // REQUIRES: now >= now().
   void AdvanceTo(LogTime now);

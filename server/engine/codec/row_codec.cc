@@ -56,6 +56,8 @@ constexpr uint8_t kAppliedRowVersion2 = 2;
 constexpr uint8_t kGlobalsRowVersion2 = 2;
 // Those of a shard that has had a catalog row or a schedule.
 constexpr uint8_t kGlobalsRowVersion3 = 3;
+// With a floor for lease tokens.
+constexpr uint8_t kGlobalsRowVersion4 = 4;
 constexpr uint8_t kInstalling = 1;  // a flag of the applied row
 
 absl::Status Malformed(const char* what, std::string_view value, const ByteReader& in,
@@ -314,6 +316,7 @@ bool ReadRow(ByteReader* in, GlobalsRow* row) {
          field_codec::ReadSettings(in, &row->settings);
 }
 uint8_t RowVersionOf(const GlobalsRow& row) {
+  if (row.token_floor != LeaseToken()) return kGlobalsRowVersion4;
   if (row.last_version != 0) return kGlobalsRowVersion3;
   return row.default_retry != RetryPolicy() ? kGlobalsRowVersion2 : kRowVersion;
 }
@@ -324,6 +327,7 @@ std::string EncodeGlobalsRow(const GlobalsRow& row) {
   PutRow(&out, row);
   if (version >= kGlobalsRowVersion2) field_codec::PutRetry(&out, row.default_retry);
   if (version >= kGlobalsRowVersion3) Put(&out, row.last_version);
+  if (version >= kGlobalsRowVersion4) Put(&out, row.token_floor);
   return out;
 }
 absl::StatusOr<SmallRow> DecodeGlobalsRow(std::string_view value) {
@@ -334,8 +338,9 @@ absl::StatusOr<SmallRow> DecodeGlobalsRow(std::string_view value) {
       in.Fixed8(&version) && ReadRow(&in, &row) &&
       (version < kGlobalsRowVersion2 || field_codec::ReadRetry(&in, &row.default_retry)) &&
       (version < kGlobalsRowVersion3 || Read(&in, &row.last_version)) &&
+      (version < kGlobalsRowVersion4 || Read(&in, &row.token_floor)) &&
       version == RowVersionOf(row);
-  if (!ok || !in.Done()) return Malformed("globals", value, in, kGlobalsRowVersion3);
+  if (!ok || !in.Done()) return Malformed("globals", value, in, kGlobalsRowVersion4);
   return SmallRow(row);
 }
 

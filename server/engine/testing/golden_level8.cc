@@ -67,6 +67,9 @@ GoldenLines GoldenLevel8Rows(const Job& plain) {
       {"row.dedup_index_naming", EncodeDedupIndexRow(key.key, key.window_end)},
       {"key.dedup_last_alias",
        DedupRowKey(ShardId(3), key.queue, AliasOfKey(key.key, kAliasesMax - 1))},
+      {"row.globals_token_floor",
+       EncodeSmallRow(GlobalsRow{
+           8, 100, 3, 6, key.window_end, Settings(), {}, 0, LeaseToken(uint64_t{1} << 32)})},
   };
 }
 

@@ -346,7 +346,8 @@ SmallRow RandomValues::Row(int kind) {
                         Time(),
                         settings(),
                         prng_.Chance(1, 2) ? Retry() : RetryPolicy(),
-                        prng_.Chance(1, 2) ? Number() : 0};
+                        prng_.Chance(1, 2) ? Number() : 0,
+                        LeaseToken(prng_.Chance(1, 2) ? Number() : 0)};
     case 1:
       return HolderRow{Number(), Number(), prng_.Chance(1, 2) ? Number() : 0, prng_.Chance(1, 4)};
     case 2:

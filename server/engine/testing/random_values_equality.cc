@@ -235,7 +235,7 @@ bool SameRow(const GlobalsRow& a, const GlobalsRow& b) {
   return a.machine_version == b.machine_version && a.next_sequence == b.next_sequence &&
          a.next_queue == b.next_queue && a.next_session == b.next_session && a.now == b.now &&
          a.settings == b.settings && a.default_retry == b.default_retry &&
-         a.last_version == b.last_version;
+         a.last_version == b.last_version && a.token_floor == b.token_floor;
 }
 bool SameRow(const HolderRow& a, const HolderRow& b) {
   return a.closed == b.closed && a.held == b.held && a.last_tries == b.last_tries &&
