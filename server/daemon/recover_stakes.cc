@@ -4,10 +4,13 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "base/disk_space.h"
 #include "base/status_macros.h"
-#include "server/daemon/clock_keeper.h"
+#include "replication/node/cluster_clock.h"
+#include "server/cluster/data_dir/saved_clock.h"
+#include "server/engine/node/system_clocks.h"
+#include "server/services/backup/draft_store.h"
 #include "server/services/manage/shard_queues.h"
+#include "storage/memory_log/memory_log_store.h"
 
 namespace holdfast {
 namespace {
@@ -23,20 +26,20 @@ absl::Status TakeInventory(const std::vector<ShardId>& shards, const StateStore&
 
 absl::Status TakeInventoryWithLogs(const StoppedNode& node, const std::vector<ShardId>& shards,
                                    RecoveryStakes* stakes) {
-  const uint64_t share = node.state->Stats().disk_bytes / node.positions.size() * shards.size();
-  if (DiskSpaceOf(node.data->path()).value_or(DiskSpace()).free_bytes < 2 * share) {
-    return absl::ResourceExhaustedError("the disk has no room for a copy");
+  DraftStore state(node.state->Snapshot(), shards);
+  MemoryLogStore log;
+  for (const ShardId shard : shards) {
+    RETURN_IF_ERROR(CopyShardLog(shard, *state.Snapshot(), *node.log, &log));
   }
-  return node.InScratch([&](const RecoveryStores& scratch) -> absl::Status {
-    for (const ShardId shard : shards) RETURN_IF_ERROR(CopyReplica(shard, node.stores(), scratch));
-    ClockKeeper clock(node.data);
-    NodeEngine::Options engine = node.EngineOptions();
-    engine.clock = clock.clock();
-    // The engine applies the other shards' logs, too.
-    RETURN_IF_ERROR(
-        ApplyWholeLog(engine, shards.front(), scratch.log, scratch.state, EndRecoveryAtOnce));
-    return TakeInventory(shards, *scratch.state, stakes);
-  });
+  const absl::StatusOr<ClusterClock::Saved> saved =
+      SavedClockOf(node.data->ReadClock().value_or(""));
+  const SystemClocks clocks;
+  ClusterClock clock(&clocks, saved.ok() ? std::optional(*saved) : std::nullopt);
+  NodeEngine::Options engine = node.EngineOptions();
+  engine.clock = &clock;
+  // The engine applies the other shards' logs, too.
+  RETURN_IF_ERROR(ApplyWholeLog(engine, shards.front(), &log, &state, EndRecoveryAtOnce));
+  return TakeInventory(shards, state, stakes);
 }
 
 RecoveryStakes CountOwnStakes(const StoppedNode& node, const std::vector<ShardId>& shards) {

@@ -1,5 +1,5 @@
 // Counts what a forced recovery would keep or give up, for its dry run. The node's stores do not
-// change: logs are applied to a copy.
+// change: logs are applied in memory.
 //
 // Thread-safety: a function without state.
 

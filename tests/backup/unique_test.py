@@ -78,14 +78,14 @@ class Whole(Case):
         seed = random.randrange(2**32)
         print("seed", seed)
         draw = random.Random(seed)
-        scratch = node.data / "recovering"
+        state = node.data / "state"
         for _ in range(4):
             command = self.lab.spawn("cluster", "recover", "--unsafe", "--data-dir", node.data,
                                      *flags)
-            # The folder comes and goes with each shard.
-            for _ in range(draw.randint(1, 3)):
-                was = scratch.exists()
-                wait_until(lambda was=was, command=command: scratch.exists() != was
+            # Each flush adds files to this folder.
+            for _ in range(draw.randint(1, 8)):
+                was = state.stat().st_mtime_ns
+                wait_until(lambda was=was, command=command: state.stat().st_mtime_ns != was
                            or command.poll() is not None, pause_s=0.001)
             command.kill()
             command.wait()
@@ -166,8 +166,10 @@ class Whole(Case):
         (file,) = (path for path in (survivor.data / "state").iterdir()
                    if path.is_file() and body[50_000:50_100] in path.read_bytes())
         file.write_bytes(file.read_bytes().replace(body[50_000:50_100], bytes(100)))
-        self.assertIn("shard 0 is damaged", self.recover(survivor)["warnings"][0])
+        self.recover(survivor)
         self.assertGreater(self.alone(survivor).enqueue("small", {})[0], last + STEP)
+        (job,) = survivor.reserve("small", 1)
+        self.assertEqual((job.body, job.lease.token), (b"intact", STEP + 1))
 
 
 class Shards(Case):

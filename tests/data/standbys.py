@@ -11,7 +11,7 @@ from typing import Any
 from tests.data.json_node import JsonNode, Refused
 from tests.harness.process import ProcessFailed, run
 
-GATES = ("Standbys",)
+GATES = ("Standbys", "TokenFloors")
 FEATURES = ("Batches", "FollowUps", "Groups", "Workflows")
 VOTERS, STANDBY = (1, 2, 3), 10
 # Not those of recording.py, because the two tests run side by side.

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
@@ -12,6 +13,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "base/status_macros.h"
+#include "queue/model/feature_level.h"
 #include "replication/node/group.h"
 #include "replication/node/tombstone.h"
 #include "replication/raft/config_changer.h"
@@ -19,6 +21,8 @@
 #include "server/cluster/members/members_codec.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/entry_codec.h"
+#include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 
 namespace holdfast {
@@ -27,6 +31,8 @@ namespace {
 constexpr uint64_t kReadBytesMax = 1 << 20;
 // Entries behind the flushed one that are looked at for a time.
 constexpr uint64_t kLookBackMax = 100;
+// For the queues' rows, the reserved jobs and the small files.
+constexpr uint64_t kRecoverySpareBytes = 4 << 20;
 // kPlacementSection. Its package depends on this one.
 constexpr char kSectionOfPlacement[] = "placement/";
 
@@ -39,6 +45,7 @@ absl::StatusOr<raft::Configuration> ConfigurationOf(ShardId shard, const Applied
 
 // What an entry says of the copy.
 absl::Status Take(const StoredEntry& entry, CopyPosition* position) {
+  if (entry.index > position->flushed) position->unflushed_bytes += entry.payload.size();
   if (entry.type == static_cast<uint8_t>(raft::EntryType::kCommands)) {
     ASSIGN_OR_RETURN(const EntryReader reader, EntryReader::Open(entry.payload));
     position->time = std::max(position->time, reader.log_time());
@@ -259,6 +266,37 @@ absl::StatusOr<std::vector<CopyPosition>> Positions(uint32_t shards, const LogSt
     ASSIGN_OR_RETURN(positions.emplace_back(), PositionOf(ShardId(i), log, *snapshot));
   }
   return positions;
+}
+
+absl::StatusOr<uint64_t> RecoveryRoomBytes(uint32_t shards, const StateStore& state) {
+  const std::shared_ptr<const StateSnapshot> rows = state.Snapshot();
+  uint64_t job_bytes = 0;
+  for (uint32_t i = 0; i < shards; ++i) {
+    const ShardId shard(i);
+    ASSIGN_OR_RETURN(const std::optional<std::string> stored,
+                     rows->Get(Table::kMeta, SmallRowKeyBytes(shard, GlobalsKey())));
+    if (!stored.has_value()) continue;
+    ASSIGN_OR_RETURN(const SmallRow row, DecodeSmallRow(GlobalsKey(), *stored));
+    if (FeatureLevel(std::get<GlobalsRow>(row).machine_version) >= kLevelOfTokenFloors) continue;
+    const KeyRange range = ShardRange(shard);
+    ASSIGN_OR_RETURN(const uint64_t bytes,
+                     rows->ApproximateSize(Table::kJob, range.begin, range.end));
+    job_bytes += bytes;
+  }
+  // The new rows are longer, and the store merges them with the old ones into a third copy.
+  return 3 * job_bytes;
+}
+
+absl::Status CheckRecoveryRoom(uint32_t shards, const LogStore& log, const StateStore& state,
+                               uint64_t free_bytes) {
+  ASSIGN_OR_RETURN(uint64_t needed, RecoveryRoomBytes(shards, state));
+  ASSIGN_OR_RETURN(const std::vector<CopyPosition> positions, Positions(shards, log, state));
+  for (const CopyPosition& position : positions) needed += position.unflushed_bytes;
+  needed += kRecoverySpareBytes;
+  if (free_bytes >= needed) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "the recovery needs ", (needed >> 20) + 1, " MiB of free disk space, and the disk has ",
+      free_bytes >> 20, " MiB. Make room, or move the data directory to a larger disk"));
 }
 
 absl::StatusOr<MembersView> GoOnAlone(NodeEngine::Options options, const ClusterMember& self,

@@ -44,11 +44,21 @@ struct CopyPosition {
   LogTime time;        // of the last commands that the log has; 0: it has none
   // The replicas as of `last`, whether that was agreed on or not.
   raft::Configuration configuration;
+  uint64_t unflushed_bytes = 0;  // of the entries after `flushed`
 };
 
 // Of shards [0, shards). Errors: DATA_LOSS (what is stored is damaged), others of the stores.
 absl::StatusOr<std::vector<CopyPosition>> Positions(uint32_t shards, const LogStore& log,
                                                     const StateStore& state);
+
+// The free disk space that a recovery needs to give each job a new token: 0 from
+// kLevelOfTokenFloors on. It reads one row of each shard. Errors: those of the store.
+absl::StatusOr<uint64_t> RecoveryRoomBytes(uint32_t shards, const StateStore& state);
+
+// Errors: RESOURCE_EXHAUSTED unless there is room for that, and for the entries that only the log
+// has; those of the stores.
+absl::Status CheckRecoveryRoom(uint32_t shards, const LogStore& log, const StateStore& state,
+                               uint64_t free_bytes);
 
 // `options`: of the node's engine. `self`: as which the node is the only member from now on.
 // Returns the table of members. Blocks for as long as a start and a stop of the node take.

@@ -154,6 +154,31 @@ raft::Configuration Voters(std::vector<ReplicaId> voters) {
   return configuration;
 }
 
+TEST_F(RecoveryTest, NeedsRoomForTheUnflushedLogAndBelowTheFloorsLevelForTheJobs) {
+  constexpr uint64_t kSpareBytes = 4 << 20;
+  const auto check = [&](uint64_t bytes) {
+    return CheckRecoveryRoom(kShards, log_, *state_, kSpareBytes + bytes);
+  };
+  Start();
+  EnqueueSome(24);
+  Stop(Flusher::LastFlush::kSkip);
+  EXPECT_TRUE(absl::IsResourceExhausted(check(240)));
+
+  Start();
+  EnqueueSome(240);
+  Stop(Flusher::LastFlush::kDo);
+  const uint64_t bytes = RecoveryRoomBytes(kShards, *state_).value();
+  EXPECT_TRUE(absl::IsResourceExhausted(check(bytes / 2)));
+  EXPECT_EQ(check(2 * bytes), absl::OkStatus());
+
+  Start();
+  engine_->RaiseTo(kLevelOfTokenFloors);
+  EnqueueSome(24);
+  Stop(Flusher::LastFlush::kDo);
+  EXPECT_EQ(RecoveryRoomBytes(kShards, *state_).value(), 0u);
+  EXPECT_EQ(check(bytes / 2), absl::OkStatus());
+}
+
 TEST_F(RecoveryTest, WhatIsThereIsTold) {
   for (const CopyPosition& position : Told()) EXPECT_EQ(position.last, LogIndex()) << "no copy";
   Start();

@@ -25,6 +25,7 @@ holdfast_package(
     test_deps = [
         "//base/testing",
         "//server/engine/testing:sample_shard",
+        "//storage/faulty",
         "//storage/memory_log",
         "//storage/memory_state",
     ],

@@ -68,6 +68,7 @@ BackupSessions::Parts SessionParts(const BackupService::Parts& node, const Execu
     header.set_shards(node.engine->options().shards);
     header.set_feature_level(node.membership->Get()->level.value());
     header.set_version(kVersion);
+    if (node.safeguards) header.set_safeguards(node.safeguards());
     header.set_wall_shift_micros(node.engine->router()->Info().wall_shift.Now().micros());
     return header;
   };

@@ -48,6 +48,7 @@ class BackupService final : public rpc::Service {
     // Both are called on the service's thread. Empty: the cluster is never placed.
     std::function<std::shared_ptr<const PlacementTable>()> table = nullptr;
     std::function<std::set<NodeId>()> nodes_up = nullptr;  // with this node
+    std::function<uint32_t()> safeguards = nullptr;        // for the header. May be empty
   };
   explicit BackupService(const Parts& parts);
   ~BackupService() override;

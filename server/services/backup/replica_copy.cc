@@ -43,9 +43,12 @@ absl::Status CopyShardRows(ShardId shard, const StateSnapshot& from, const State
   return staging->Install(last);
 }
 
-// Copies the entries that follow the shard's rows.
-absl::Status CopyShardLog(ShardId shard, const AppliedRow& applied, const LogStore& from,
+}  // namespace
+
+absl::Status CopyShardLog(ShardId shard, const StateSnapshot& rows, const LogStore& from,
                           LogStore* to) {
+  ASSIGN_OR_RETURN(const std::optional<AppliedRow> stored, ReadApplied(rows, shard));
+  const AppliedRow applied = stored.value_or(AppliedRow());
   LogBatch batch;
   if (applied.index != LogIndex()) batch.Reset(shard, applied.index, applied.term);
   batch.SetHardState(shard, {.term = std::max(applied.term, from.HardStateOf(shard).term),
@@ -73,23 +76,11 @@ absl::Status CopyShardLog(ShardId shard, const AppliedRow& applied, const LogSto
   return to->Sync();
 }
 
-absl::Status BeginRecoveredLog(ShardId shard, const AppliedRow& applied, LogStore* log) {
-  LogBatch batch;
-  batch.Reset(shard, applied.index, applied.term);
-  batch.SetHardState(shard, {.term = std::max(applied.term, log->HardStateOf(shard).term),
-                             .vote = ReplicaId(),
-                             .commit = applied.index});
-  RETURN_IF_ERROR(log->Write(batch, SyncMode::kNow));
-  return log->Seal();
-}
-
-}  // namespace
-
 absl::Status CopyReplica(ShardId shard, const RecoveryStores& from, const RecoveryStores& to) {
   const std::shared_ptr<const StateSnapshot> rows = from.state->Snapshot();
   ASSIGN_OR_RETURN(const std::optional<AppliedRow> stored, ReadApplied(*rows, shard));
   if (stored.has_value()) RETURN_IF_ERROR(CopyShardRows(shard, *rows, {}, to.state));
-  return CopyShardLog(shard, stored.value_or(AppliedRow()), *from.log, to.log);
+  return CopyShardLog(shard, *rows, *from.log, to.log);
 }
 
 absl::Status VisitShard(ShardId shard, const StateStore& state, BackupVisitor* visitor) {
@@ -102,6 +93,16 @@ absl::Status VisitShard(ShardId shard, const StateStore& state, BackupVisitor* v
     cursor = std::move(chunk.next);
   }
   return absl::OkStatus();
+}
+
+absl::Status BeginRecoveredLog(ShardId shard, const AppliedRow& applied, LogStore* log) {
+  LogBatch batch;
+  batch.Reset(shard, applied.index, applied.term);
+  batch.SetHardState(shard, {.term = std::max(applied.term, log->HardStateOf(shard).term),
+                             .vote = ReplicaId(),
+                             .commit = applied.index});
+  RETURN_IF_ERROR(log->Write(batch, SyncMode::kNow));
+  return log->Seal();
 }
 
 absl::Status ReplaceShard(const ShardRestart& restart, const StateStore& from,

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
+#include "server/engine/codec/row_codec.h"
 #include "server/services/backup/backup_visitor.h"
 #include "storage/log_store.h"
 #include "storage/state_store.h"
@@ -21,10 +22,16 @@ struct RecoveryStores {
 
 // Copies the shard's rows, and the entries that follow them. REQUIRES: `to` lacks the shard.
 absl::Status CopyReplica(ShardId shard, const RecoveryStores& from, const RecoveryStores& to);
+// Copies only the entries that follow `rows`. REQUIRES: as above.
+absl::Status CopyShardLog(ShardId shard, const StateSnapshot& rows, const LogStore& from,
+                          LogStore* to);
 
 // Passes the shard's rows to the visitor, with the checks of a backup. Also fails if the visitor
 // does. The visitor may write to the same store.
 absl::Status VisitShard(ShardId shard, const StateStore& state, BackupVisitor* visitor);
+
+// Empties the shard's log, which continues after `applied`.
+absl::Status BeginRecoveredLog(ShardId shard, const AppliedRow& applied, LogStore* log);
 
 // Where a replaced shard continues.
 struct ShardRestart {

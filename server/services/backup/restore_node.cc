@@ -24,6 +24,7 @@
 #include "server/cluster/data_dir/data_dir.h"
 #include "server/cluster/data_dir/restoring.h"
 #include "server/cluster/data_dir/saved_clock.h"
+#include "server/cluster/data_dir/security_record.h"
 #include "server/cluster/placement/placement_codec.h"
 #include "server/cluster/placement/planner.h"
 #include "server/services/backup/chosen_shards.h"
@@ -38,8 +39,8 @@ namespace holdfast {
 namespace {
 
 // What a restore leaves in the data directory before identity.json.
-constexpr std::array<const char*, 5> kRestoredNames = {"state", "log", "clock.json", "placement",
-                                                       kRestoredFile};
+constexpr std::array<const char*, 6> kRestoredNames = {"state",     "log",         "clock.json",
+                                                       "placement", kRestoredFile, kSecurityFile};
 
 absl::Status RemoveTree(const std::string& path) {
   std::error_code error;
@@ -124,6 +125,11 @@ absl::StatusOr<Identity> DrawIdentity(const std::string& folder, const NodeResto
     RETURN_IF_ERROR(WriteRestoredFounder(founder, folder));
   }
   if (table.is_placed()) RETURN_IF_ERROR(data->WritePlacement(EncodePlacement(table)));
+  if (header.safeguards() != 0) {
+    // The old cluster's id shows that the new one has inherited the record.
+    RETURN_IF_ERROR(WriteSecurityRecord(
+        folder, {.cluster_id = header.cluster_id(), .required = header.safeguards()}));
+  }
   // The jobs' deadlines are in the old cluster's time, so the new cluster continues it.
   ClusterClock::Saved clock;
   clock.wall_micros = header.start_time_micros();

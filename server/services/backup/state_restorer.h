@@ -1,6 +1,7 @@
 // Writes the shards of a backup into a state store, as the state of a new cluster.
 //
 //   the next job id, each job's token     advanced, so that none is issued a second time
+//   the floor of tokens                   dropped, because each job is raised above it
 //   reserved jobs                         ready, in their old place; no failure is counted
 //   ... that are cancelled                get a lease that has expired, so the shard finishes them
 //   their groups                          may get a turn; holds, rates and overrides stay
@@ -23,8 +24,6 @@
 #define HOLDFAST_SERVER_SERVICES_BACKUP_STATE_RESTORER_H_
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -35,11 +34,11 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/records.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/services/backup/backup_visitor.h"
+#include "server/services/backup/job_renewer.h"
 #include "server/services/backup/restored_push.h"
 #include "storage/state_store.h"
 
@@ -51,9 +50,17 @@ inline constexpr uint64_t kRestoreStep = uint64_t{1} << 32;
 // The term in which a restored shard continues.
 Term RestoredTerm(Term in_backup);
 
-// Machine::StateHash of the shard as `rows` has it, but with these counters. Errors: of the store.
-absl::StatusOr<uint64_t> StoredStateHash(const StateSnapshot& rows, ShardId shard, uint32_t shards,
-                                         const GlobalsRow& globals);
+enum class RowVersions : uint8_t { kStay, kAdvance };  // GlobalsRow::last_version
+// The counters after `advance` ids were skipped. Errors: OUT_OF_RANGE if the ids would run out.
+absl::StatusOr<GlobalsRow> AdvancedCounters(GlobalsRow globals, ShardId shard, uint32_t shards,
+                                            RowVersions versions, uint64_t advance);
+
+// Above every token that the shard can have issued before its id counter advanced to this value.
+// Ids and tokens have always advanced together, so no job has to be read (ADR 45).
+LeaseToken TokenFloorAt(uint64_t next_sequence);
+
+// True of holders, lost nodes, sessions, answers that granted jobs, and the placement table.
+bool EndsWithCluster(const SmallRowKey& key, const SmallRow& row);
 
 // Errors of all methods: DATA_LOSS for a malformed row; OUT_OF_RANGE if the ids would run out;
 // those of the store. After an error, the store must not be used.
@@ -86,29 +93,20 @@ class StateRestorer final : public BackupVisitor {
   const std::vector<std::string>& paused_queues() const { return paused_queues_; }
 
  private:
-  absl::Status AdvanceCounters();
   void PauseIfPushing(QueueRecord* queue);
-  void MoveInIndex(const Job& before, const Job& after);
-  absl::Status KeepGroupIfLeased(std::string_view key, std::string_view value);
-  // For a job that has gone from reserved to ready. REQUIRES: `queue` has groups, and counts it so.
-  absl::Status ReturnToGroup(const Job& before, const Job& after, QueueRecord* queue);
 
   const Options options_;
   StateStore* const store_;
   StateBatch applied_rows_;  // of the finished shards
   std::vector<std::string> paused_queues_;
 
-  // Of the current shard. Staged rows must come in order, so the others wait in `changes_`.
+  // Of the current shard. Staged rows must come in order, so the others wait in `renewer_`.
   ShardId shard_;
   uint64_t advance_ = 0;
   AppliedRow applied_;
   std::unique_ptr<StateStaging> staging_;
-  StateBatch changes_;
   GlobalsRow globals_;
-  std::map<QueueId, QueueRecord> queues_;
-  std::map<GroupId, GroupRecord> leased_groups_;  // those with reserved jobs
-  // The index rows of keys that end with their jobs' leases. The index comes after the jobs.
-  std::map<std::string, QueueId, std::less<>> ended_keys_;
+  JobRenewer renewer_{ShardId()};
 };
 
 }  // namespace holdfast
