@@ -5,10 +5,12 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import math
+import os
 import pathlib
 import random
 import shutil
 import statistics
+import threading
 import time
 from collections.abc import Iterator
 from typing import Any
@@ -28,6 +30,7 @@ Options = argparse.Namespace
 QUEUES = 8  # of each kind: those that get the load, and those that get its follow-ups
 STANDBY = 10
 _BALANCING_S = 10
+_FEW_JOBS = 1000
 _SAMPLE_PAUSE_S = 0.02
 _ARRIVAL_S_MAX = 15  # for follow-ups that were on their way
 
@@ -255,23 +258,65 @@ def failovers(options: Options) -> bool:
     return sum(promised) > 0 and not sum(broken)
 
 
-def million(options: Options) -> bool:
+def _disk_bytes(folder: pathlib.Path) -> int:
+    blocks = {}  # by inode, because the store moves a file by linking it first
+    for parent, _, names in os.walk(folder):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                stat = pathlib.Path(parent, name).stat()
+                blocks[stat.st_ino] = stat.st_blocks
+    return 512 * sum(blocks.values())
+
+
+@contextlib.contextmanager
+def _disk_samples(folder: pathlib.Path) -> Iterator[list[int]]:
+    """The folder's sizes: before, during and after the block."""
+    samples, ended = [_disk_bytes(folder)], threading.Event()
+
+    def watch() -> None:
+        while not ended.wait(_SAMPLE_PAUSE_S):
+            samples.append(_disk_bytes(folder))
+        samples.append(_disk_bytes(folder))
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        watcher = pool.submit(watch)
+        try:
+            yield samples
+        finally:
+            ended.set()
+        watcher.result()
+
+
+def _fail_over_backlog(options: Options, jobs: int) -> tuple[float, float]:
+    """Returns the seconds until the first job, and the disk's peak over its size before."""
     with _cluster(options) as regions:
         measured.bench(options.binary, regions[1].address, "enqueue-stream", "--queue=big",
-                       "--queues", QUEUES, "--jobs", options.jobs, "--seconds=0")
+                       "--queues", QUEUES, "--jobs", jobs, "--seconds=0")
         regions.wait_copied(STANDBY)
+        queues = Caller([regions[1]]).call("ListQueues").queues
         regions.lose("east")
-        node, marks = regions[STANDBY], [time.monotonic()]
-        for step in (node.stop, lambda: regions.recover(STANDBY, "--unsafe", "--fence"),
-                     lambda: node.start().ports() and Caller([node]).take("big-0")):
-            step()
-            marks.append(time.monotonic())
-        counts = [Caller([node]).call("GetQueue", name=name).counts for name in _routes("big")]
-    if (kept := sum(one.ready + one.reserved for one in counts)) != options.jobs:
-        raise Failed(f"the recovered node has {kept} of {options.jobs} jobs")
-    _say(f"{options.jobs:,} jobs: {marks[3] - marks[0]:.1f} s (stop {marks[1] - marks[0]:.1f} s, "
-         f"recover {marks[2] - marks[1]:.1f} s, start to first job {marks[3] - marks[2]:.1f} s)")
-    return marks[3] - marks[0] <= 30
+        time.sleep(options.notice_seconds)
+        node = regions[STANDBY]
+        with _disk_samples(node.data) as sizes:
+            marks = [time.monotonic()]
+            for step in (node.stop, lambda: regions.recover(STANDBY, "--unsafe", "--fence"),
+                         lambda: node.start().ports() and Caller([node]).take(queues[0].name)):
+                step()
+                marks.append(time.monotonic())
+        counts = [Caller([node]).call("GetQueue", name=queue.name).counts for queue in queues]
+    if (kept := sum(one.ready + one.reserved for one in counts)) != jobs:
+        raise Failed(f"the recovered node has {kept} of {jobs} jobs")
+    _say(f"{jobs:,} jobs: {marks[3] - marks[0]:.2f} s (stop {marks[1] - marks[0]:.2f} s, "
+         f"recover {marks[2] - marks[1]:.2f} s, start to first job {marks[3] - marks[2]:.2f} s); "
+         f"disk {sizes[0] / 2**20:.1f} MiB, at its peak {max(sizes) / 2**20:.1f} MiB")
+    return marks[3] - marks[0], max(sizes) / sizes[0]
+
+
+def million(options: Options) -> bool:
+    few_s, _ = _fail_over_backlog(options, _FEW_JOBS)
+    many_s, growth = _fail_over_backlog(options, options.jobs)
+    _say(f"{many_s / few_s:.2f} times as long, and {100 * (growth - 1):.1f} % more disk")
+    return many_s <= 2 * few_s and growth <= 1.1
 
 
 def switchover(options: Options) -> bool:
