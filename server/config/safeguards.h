@@ -50,8 +50,8 @@ absl::StatusOr<SecurityStance> StanceOf(const ServeConfig& config, Safeguards ne
 // Such as "tokens and TLS".
 std::string SafeguardsText(Safeguards guards);
 
-// The flags of `holdfast serve` that enforce them, each after a space. An empty directory becomes a
-// placeholder.
+// The flags of `holdfast serve` that enforce them, each after a space. An empty directory becomes
+// CERTS_DIR.
 std::string SafeguardFlags(Safeguards guards, const std::string& quoted_tls_dir);
 
 }  // namespace holdfast
