@@ -6,7 +6,7 @@
 
 #include <functional>
 
-#include "proto/holdfast/v1/admin.pb.h"
+#include "server/cluster/node_report.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_node.h"
 
