@@ -140,10 +140,14 @@ std::string WhyNoNodeCanBeLost(const v1::ClusterView& view) {
 void AddClusterCheckCommand(CLI::App* cluster, CliContext* context) {
   CLI::App* const command = cluster->add_subcommand(
       "check", "Fails if the cluster is open, has no recent backup, or cannot lose a node");
-  const auto wait = std::make_shared<std::optional<absl::Duration>>();
-  AddDuration(command, "--wait", wait.get(), "How long to wait until it passes; default: no wait");
-  command->callback(
-      [wait, context] { RunClusterCheck(wait->value_or(absl::ZeroDuration()), context); });
+  const auto timeout = std::make_shared<std::optional<absl::Duration>>();
+  CLI::Option* const wait = command->add_flag("--wait", "Wait until the cluster passes");
+  AddDuration(command, "--wait-timeout", timeout.get(), "Stop waiting after this long; default: 2m")
+      ->needs(wait);
+  command->callback([wait, timeout, context] {
+    RunClusterCheck(wait->count() > 0 ? timeout->value_or(absl::Minutes(2)) : absl::ZeroDuration(),
+                    context);
+  });
 }
 
 }  // namespace holdfast

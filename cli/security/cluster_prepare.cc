@@ -21,6 +21,7 @@
 #include "base/status_macros.h"
 #include "server/auth/secret.h"
 #include "server/cluster/data_dir/small_files.h"
+#include "server/config/member_address.h"
 #include "server/config/serve_config.h"
 #include "server/config/shell_command.h"
 #include "server/net/tls/certificate_directory.h"
@@ -101,6 +102,7 @@ absl::Status PrepareCluster(const PrepareArguments& arguments) {
   if (nodes.empty() || arguments.directory.empty()) {
     return absl::InvalidArgumentError("the members and --dir must not be empty");
   }
+  for (const InitialNode& node : nodes) RETURN_IF_ERROR(CheckMemberAddress(node.address));
   const std::string what = "cannot create " + Printable(arguments.directory);
   std::error_code error;
   std::filesystem::path home = std::filesystem::absolute(arguments.directory, error);

@@ -1,10 +1,10 @@
 // How a node gets its cluster, with the same settings at every stage of its life.
 //
 //   the directory is   and the node is    so it
-//   empty              a founder          founds the cluster, or joins one that exists or invites
-//   it empty              no founder         joins restored           one of several     founds the
-//   cluster, and never joins a cluster of one   given --rejoin     serves once the other founders
-//   run empty
+//   empty              a founder          founds the cluster, or joins an existing one
+//   empty              no founder         joins
+//   restored           one of several     founds the cluster, and never joins
+//   a cluster of one   given --rejoin     serves once the other founders run empty
 //
 // A node joins only after `holdfast cluster add` or `replace`.
 //
