@@ -33,11 +33,17 @@ _INODE_OFFSET = 16 + 68  # of idiag_inode, after the netlink header
 
 def socket_inode(port: int, peer_port: int) -> int:
     """The inode of a connected loopback socket, or 0 if it is gone."""
-    # A kernel without sock_diag either fails the call or reports that the socket is gone.
-    with contextlib.suppress(OSError):
-        if inode := inode_from_sock_diag(port, peer_port):
-            return inode
-    return inode_from_proc(port, peer_port)
+    # Dialers give up when the proxy is behind, so a socket that is gone must cost little.
+    return (inode_from_sock_diag if has_sock_diag() else inode_from_proc)(port, peer_port)
+
+
+@functools.cache
+def has_sock_diag() -> bool:
+    """A kernel without it either fails the call or reports that the socket is gone."""
+    with (contextlib.suppress(OSError), socket.create_server((HOST, 0)) as server,
+          socket.create_connection(server.getsockname()) as client):
+        return inode_from_sock_diag(client.getsockname()[1], server.getsockname()[1]) != 0
+    return False
 
 
 def inode_from_proc(port: int, peer_port: int) -> int:
@@ -98,7 +104,7 @@ class Network:
     def place_of(self, port: int, peer_port: int) -> list[str]:
         """The region and the node of the process that owns a socket."""
         inode = socket_inode(port, peer_port)
-        for entry in self.folder.iterdir():
+        for entry in self.folder.iterdir() if inode else ():
             if owns_socket(entry.name, inode):
                 return entry.read_text().split()
         return ["", ""]
