@@ -22,7 +22,7 @@ from tests.mistakes.program import Program, is_server
 from tests.mistakes.steps import ELSEWHERE, KILLED, PASTED, TWICE, Command, Plan, Procedure
 from tests.mistakes.world import World
 
-# After a mistake, a wait may never end. Giving up early changes the path, but not the verdict.
+# After an unnoticed mistake, a wait may never end. The judge has its own patience.
 _GIVE_UP_S = 15
 _WAITS = re.compile(r"--wait|switchover|holdfast serve")
 _WAITS_FOR_OTHERS = re.compile(r" (new cluster|join): ")
@@ -84,7 +84,7 @@ class Walk:
             world.say(f"mistake: {mistake}")
             self._unmade.remove((index, mistake))
             is_done = self._make(mistake, index, command) and not command.only_reads
-            world.patience_s = PATIENCE_S if command.only_reads else _GIVE_UP_S
+            world.patience_s = _GIVE_UP_S if is_done and self._suspect else PATIENCE_S
         if is_done or command.line in [server.line for server in world.servers(command.on)]:
             return
         program = self._type_right(command)
