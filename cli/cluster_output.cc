@@ -426,9 +426,9 @@ std::string JoinHintText(const v1::ClusterView& view, const v1::Member& invited)
   }
   return absl::StrCat("hint: start node ", invited.node_id(), " on an empty data directory, with ",
                       needs_tls ? "its own certificate in --tls-dir, " : "",
-                      "the other nodes' security settings and: --node-id ", invited.node_id(),
-                      " --listen ", ShellWord(invited.address()), " --join ", ShellWord(contact),
-                      needs_tokens ? " --auth required" : "", "\n");
+                      "the other nodes' security settings, such as --tokens-dir, and: --node-id ",
+                      invited.node_id(), " --listen ", ShellWord(invited.address()), " --join ",
+                      ShellWord(contact), needs_tokens ? " --auth required" : "", "\n");
 }
 
 }  // namespace holdfast

@@ -125,7 +125,8 @@ absl::StatusOr<std::shared_ptr<Caller>> JwtCallers::Find(std::string_view jwt) {
   }
   if (!is_enabled()) {
     return absl::UnauthenticatedError(
-        "The token does not begin with hf_, and this node has no --jwt-issuer.");
+        "The token does not begin with hf_ and is not in --tokens-dir, and this node has no "
+        "--jwt-issuer.");
   }
   ASSIGN_OR_RETURN(JwtClaims claims, Verify(jwt));
   absl::MutexLock lock(&mutex_);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/check.h"
@@ -89,7 +90,8 @@ class Joiner {
       const grpc::Status status = AskOne(&line, &answer.response);
       if (status.ok()) return answer;
       if (IsWorthAnotherTry(status.error_code())) {
-        silent_.push_back(absl::StrCat(answer.member, " (", status.error_message(), ")"));
+        silent_.push_back(
+            absl::StrCat(answer.member, " (", status.error_message(), TlsAdvice(status), ")"));
       } else if (options_.waits_if_refused &&
                  status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
         not_admitted = absl::StrCat("the cluster at ", answer.member,
@@ -126,6 +128,14 @@ class Joiner {
   const std::vector<std::string>& silent() const { return silent_; }
 
  private:
+  // A port that requires TLS hangs up on plaintext.
+  const char* TlsAdvice(const grpc::Status& status) const {
+    const bool has_tls = options_.names != nullptr && options_.names->dialer() != nullptr;
+    const bool hung_up = absl::StrContains(status.error_message(), "Socket closed") ||
+                         absl::StrContains(status.error_message(), "Connection reset");
+    return hung_up && !has_tls ? ". If the cluster requires TLS, add --tls-dir" : "";
+  }
+
   grpc::Status AskOne(NodeLine* line, peer::v1::JoinResponse* response) const {
     const auto channel = line->Channel();
     if (!channel.ok()) {

@@ -138,6 +138,10 @@ class Remembered(unittest.TestCase):
         node.settings |= {"data_dir": self.folder / "new", "rejoin": "yes"}
         self.assert_closed(node.start())
 
+    def test_join_without_certificates_names_the_flag(self) -> None:
+        node = self.start(node_id=2, join=self.secured().address)
+        node.wait_until(lambda: "add --tls-dir" in node.log.read_text())
+
     def test_node_that_lost_its_record_stops_and_then_inherits(self) -> None:
         node = self.add(self.secured(), 2, "--standby").wait_ready()
         node.stop()
