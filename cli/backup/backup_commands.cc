@@ -240,11 +240,24 @@ std::string StepsAfterRestore(const NodeRestoreOptions& options, const RestoredN
   if (start.empty()) {
     absl::StrAppend(&text, "Start node ", options.node.value(),
                     " with its usual settings, including those for TLS and tokens, ",
-                    is_alone ? "but without" : "and with this", " initial-cluster.\n");
+                    is_alone ? "but with listen instead of" : "and with this",
+                    " initial-cluster.\n");
   } else {
     absl::StrAppend(&text, is_alone ? "Start it: " : "", start, "\n");
   }
-  if (is_alone) text += "Add other nodes on empty directories: see holdfast cluster add --help\n";
+  if (is_alone) {
+    text +=
+        "Do not repeat this on other nodes, or each becomes its own cluster and runs every job. "
+        "To restore onto several nodes, use --initial-cluster.\n"
+        "Add other nodes on empty directories: see holdfast cluster add --help\n";
+  }
+  text += "Access tokens that you revoked after the backup work again, so revoke them again.\n";
+  if (options.generation == 1) {
+    text +=
+        "If the cluster was recovered or restored after the backup, ids and lease tokens will "
+        "repeat. "
+        "In that case, restore with --generation 2 instead.\n";
+  }
   return text;
 }
 

@@ -14,6 +14,13 @@ bool IsUnexpectedFlag(const CLI::ParseError& error, absl::string_view flag) {
 }
 
 bool RefuseKeyAsArgument(const CLI::ParseError& error) {
+  const auto is_token = [](absl::string_view word) {
+    return absl::StartsWith(word, "hf_") && word.size() > 64;
+  };
+  if (absl::c_any_of(absl::StrSplit(error.what(), absl::ByAnyChar(" =")), is_token)) {
+    std::fputs("an argument is a token. Set HOLDFAST_TOKEN, or pass --token-file FILE\n", stderr);
+    return true;
+  }
   if (!absl::StrContains(error.what(), "hfbk1:")) return false;
   std::fputs("an argument is a backup key. Put it into a file, and pass --backup-key-file FILE\n",
              stderr);

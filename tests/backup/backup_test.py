@@ -94,7 +94,10 @@ class Clusters(Case):
         self.assertIn("set --node-id 2", run(*restore, folder / "old", RECORDED, "--config",
                                              folder / "conf", codes=[2]).stderr)
         # An old backup does not say whether its cluster was secured.
-        self.assertNotIn("holdfast serve", run(*restore, folder / "old", RECORDED).stdout)
+        advice = run(*restore, folder / "old", RECORDED).stdout
+        self.assertNotIn("holdfast serve", advice)
+        for danger in ("its own cluster", "revoke them again", "lease tokens will repeat"):
+            self.assertIn(danger, advice)
 
     def test_no_id_or_token_appears_in_both_clusters(self) -> None:
         run_twins(self.lab, 2, SEED)

@@ -217,6 +217,11 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path,
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
     return FromErrno(absl::StrCat("create data directory ", path));
   }
+  if (struct stat about = {}; stat((path + "/.").c_str(), &about) != 0 && errno == EACCES) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("this user may not open the data directory ", path,
+                     ". Run the node as its owner, or change the owner with chown -R"));
+  }
   // Its entry in the parent, too, must survive a power cut; also when an earlier start made it
   // and did not come this far.
   RETURN_IF_ERROR(SyncDirectory(path + "/.."));

@@ -142,6 +142,12 @@ class Remembered(unittest.TestCase):
         node = self.start(node_id=2, join=self.secured().address)
         node.wait_until(lambda: "add --tls-dir" in node.log.read_text())
 
+    def test_token_as_an_argument_is_not_printed(self) -> None:
+        for flag in (["--token", f"hf_{SECRET}"], [f"--token=hf_{SECRET}"]):
+            error = run(HOLDFAST, "queue", "list", *flag, codes=[2]).stderr
+            self.assertIn("--token-file", error)
+            self.assertNotIn(SECRET, error)
+
     def test_node_that_lost_its_record_stops_and_then_inherits(self) -> None:
         node = self.add(self.secured(), 2, "--standby").wait_ready()
         node.stop()
