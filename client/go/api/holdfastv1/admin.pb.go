@@ -972,7 +972,9 @@ type StandbyStatus struct {
 	// The standby. > 0.
 	NodeId uint64 `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// True if a failover to it would keep each job that is on its way between queues. False if it is
-	// over 5 s behind, lacks a job that has moved without it, or has just become a standby.
+	// over 5 s behind, lacks a job that has moved without it, or has just become a standby. In
+	// Member.standby, also false if it could not take over: it is down, its disk is sick or lacks
+	// room, or its data is damaged.
 	IsProtected bool `protobuf:"varint,2,opt,name=is_protected,json=isProtected,proto3" json:"is_protected,omitempty"`
 	// The age of the oldest committed change that is not on its disk, rounded up. Unset: not known,
 	// because a shard has no leader, or the standby has not caught up since that leader's election.
@@ -1069,9 +1071,27 @@ type NodeStatus struct {
 	BrokenLinks []uint64 `protobuf:"varint,13,rep,packed,name=broken_links,json=brokenLinks,proto3" json:"broken_links,omitempty"`
 	// Damage that it has found in its data, as a sentence. Only a single node still runs then. Empty:
 	// none.
-	Damage        string `protobuf:"bytes,14,opt,name=damage,proto3" json:"damage,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Damage string `protobuf:"bytes,14,opt,name=damage,proto3" json:"damage,omitempty"`
+	// Weak states that it has found, at most 8 of a kind.
+	// ClusterView.warnings repeats their messages.
+	Findings []*Finding `protobuf:"bytes,15,rep,name=findings,proto3" json:"findings,omitempty"`
+	// When the cluster's last complete backup began. Unset: the node knows of none, or its version is
+	// older than this field.
+	LastBackupTime *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=last_backup_time,json=lastBackupTime,proto3" json:"last_backup_time,omitempty"`
+	// True if its gRPC port rejects clients without credentials. False also if its version is older
+	// than this field.
+	RequiresTokens bool `protobuf:"varint,17,opt,name=requires_tokens,json=requiresTokens,proto3" json:"requires_tokens,omitempty"`
+	// True if its gRPC port rejects clients without TLS. False also if its version is older than this
+	// field.
+	RequiresTls bool `protobuf:"varint,18,opt,name=requires_tls,json=requiresTls,proto3" json:"requires_tls,omitempty"`
+	// An estimate of the free disk space that a failover to it needs. 0: it needs none, is not a
+	// standby, or its version is older than this field.
+	FailoverBytes uint64 `protobuf:"varint,19,opt,name=failover_bytes,json=failoverBytes,proto3" json:"failover_bytes,omitempty"`
+	// The command line that fails over to it, with the paths on its machine. Empty: it is not a
+	// standby, or its version is older than this field.
+	FailoverCommand string `protobuf:"bytes,20,opt,name=failover_command,json=failoverCommand,proto3" json:"failover_command,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *NodeStatus) Reset() {
@@ -1202,6 +1222,113 @@ func (x *NodeStatus) GetDamage() string {
 	return ""
 }
 
+func (x *NodeStatus) GetFindings() []*Finding {
+	if x != nil {
+		return x.Findings
+	}
+	return nil
+}
+
+func (x *NodeStatus) GetLastBackupTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastBackupTime
+	}
+	return nil
+}
+
+func (x *NodeStatus) GetRequiresTokens() bool {
+	if x != nil {
+		return x.RequiresTokens
+	}
+	return false
+}
+
+func (x *NodeStatus) GetRequiresTls() bool {
+	if x != nil {
+		return x.RequiresTls
+	}
+	return false
+}
+
+func (x *NodeStatus) GetFailoverBytes() uint64 {
+	if x != nil {
+		return x.FailoverBytes
+	}
+	return 0
+}
+
+func (x *NodeStatus) GetFailoverCommand() string {
+	if x != nil {
+		return x.FailoverCommand
+	}
+	return ""
+}
+
+// A weak state that does not stop the cluster, such as an expiring token. Set by the server.
+type Finding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As holdfast.manage.v1.Problem.kind. More may be added.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// What is wrong, and what to do. It begins in lower case, and has no final full stop.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// True: it is about the whole cluster, so other nodes may report it too. False: it is about the
+	// node that reports it.
+	OfCluster     bool `protobuf:"varint,3,opt,name=of_cluster,json=ofCluster,proto3" json:"of_cluster,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Finding) Reset() {
+	*x = Finding{}
+	mi := &file_holdfast_v1_admin_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Finding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Finding) ProtoMessage() {}
+
+func (x *Finding) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_admin_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Finding.ProtoReflect.Descriptor instead.
+func (*Finding) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Finding) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Finding) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *Finding) GetOfCluster() bool {
+	if x != nil {
+		return x.OfCluster
+	}
+	return false
+}
+
 // How far a node's copy of one shard is. Set by the server.
 type ReplicaStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1239,7 +1366,7 @@ type ReplicaStatus struct {
 
 func (x *ReplicaStatus) Reset() {
 	*x = ReplicaStatus{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[14]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1251,7 +1378,7 @@ func (x *ReplicaStatus) String() string {
 func (*ReplicaStatus) ProtoMessage() {}
 
 func (x *ReplicaStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[14]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1264,7 +1391,7 @@ func (x *ReplicaStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStatus.ProtoReflect.Descriptor instead.
 func (*ReplicaStatus) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReplicaStatus) GetShard() uint32 {
@@ -1367,7 +1494,7 @@ type GetNodeInfoRequest struct {
 
 func (x *GetNodeInfoRequest) Reset() {
 	*x = GetNodeInfoRequest{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[15]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1379,7 +1506,7 @@ func (x *GetNodeInfoRequest) String() string {
 func (*GetNodeInfoRequest) ProtoMessage() {}
 
 func (x *GetNodeInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[15]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1392,7 +1519,7 @@ func (x *GetNodeInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeInfoRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 // For ListReplicas.
@@ -1404,7 +1531,7 @@ type ListReplicasRequest struct {
 
 func (x *ListReplicasRequest) Reset() {
 	*x = ListReplicasRequest{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[16]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1416,7 +1543,7 @@ func (x *ListReplicasRequest) String() string {
 func (*ListReplicasRequest) ProtoMessage() {}
 
 func (x *ListReplicasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[16]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1429,7 +1556,7 @@ func (x *ListReplicasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplicasRequest.ProtoReflect.Descriptor instead.
 func (*ListReplicasRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 // From ListReplicas.
@@ -1443,7 +1570,7 @@ type ListReplicasResponse struct {
 
 func (x *ListReplicasResponse) Reset() {
 	*x = ListReplicasResponse{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[17]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1455,7 +1582,7 @@ func (x *ListReplicasResponse) String() string {
 func (*ListReplicasResponse) ProtoMessage() {}
 
 func (x *ListReplicasResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[17]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1595,7 @@ func (x *ListReplicasResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplicasResponse.ProtoReflect.Descriptor instead.
 func (*ListReplicasResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListReplicasResponse) GetReplicas() []*Replica {
@@ -1495,7 +1622,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[18]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1507,7 +1634,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[18]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1520,7 +1647,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Replica) GetShard() uint32 {
@@ -1585,7 +1712,7 @@ type NodeInfo struct {
 
 func (x *NodeInfo) Reset() {
 	*x = NodeInfo{}
-	mi := &file_holdfast_v1_admin_proto_msgTypes[19]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1597,7 +1724,7 @@ func (x *NodeInfo) String() string {
 func (*NodeInfo) ProtoMessage() {}
 
 func (x *NodeInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_admin_proto_msgTypes[19]
+	mi := &file_holdfast_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1610,7 +1737,7 @@ func (x *NodeInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeInfo.ProtoReflect.Descriptor instead.
 func (*NodeInfo) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *NodeInfo) GetNodeId() uint64 {
@@ -1746,7 +1873,7 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\rStandbyStatus\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12!\n" +
 	"\fis_protected\x18\x02 \x01(\bR\visProtected\x12+\n" +
-	"\x03lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03lag\"\x88\x04\n" +
+	"\x03lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03lag\"\x9e\x06\n" +
 	"\n" +
 	"NodeStatus\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x121\n" +
@@ -1765,7 +1892,18 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x04zone\x18\v \x01(\tR\x04zone\x12\x1b\n" +
 	"\tdisk_sick\x18\f \x01(\bR\bdiskSick\x12!\n" +
 	"\fbroken_links\x18\r \x03(\x04R\vbrokenLinks\x12\x16\n" +
-	"\x06damage\x18\x0e \x01(\tR\x06damage\"\xa2\x03\n" +
+	"\x06damage\x18\x0e \x01(\tR\x06damage\x120\n" +
+	"\bfindings\x18\x0f \x03(\v2\x14.holdfast.v1.FindingR\bfindings\x12D\n" +
+	"\x10last_backup_time\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x0elastBackupTime\x12'\n" +
+	"\x0frequires_tokens\x18\x11 \x01(\bR\x0erequiresTokens\x12!\n" +
+	"\frequires_tls\x18\x12 \x01(\bR\vrequiresTls\x12%\n" +
+	"\x0efailover_bytes\x18\x13 \x01(\x04R\rfailoverBytes\x12)\n" +
+	"\x10failover_command\x18\x14 \x01(\tR\x0ffailoverCommand\"V\n" +
+	"\aFinding\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1d\n" +
+	"\n" +
+	"of_cluster\x18\x03 \x01(\bR\tofCluster\"\xa2\x03\n" +
 	"\rReplicaStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12\x14\n" +
@@ -1847,7 +1985,7 @@ func file_holdfast_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_holdfast_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_holdfast_v1_admin_proto_goTypes = []any{
 	(ShardHealth)(0),                   // 0: holdfast.v1.ShardHealth
 	(MemberState)(0),                   // 1: holdfast.v1.MemberState
@@ -1865,14 +2003,15 @@ var file_holdfast_v1_admin_proto_goTypes = []any{
 	(*Member)(nil),                     // 13: holdfast.v1.Member
 	(*StandbyStatus)(nil),              // 14: holdfast.v1.StandbyStatus
 	(*NodeStatus)(nil),                 // 15: holdfast.v1.NodeStatus
-	(*ReplicaStatus)(nil),              // 16: holdfast.v1.ReplicaStatus
-	(*GetNodeInfoRequest)(nil),         // 17: holdfast.v1.GetNodeInfoRequest
-	(*ListReplicasRequest)(nil),        // 18: holdfast.v1.ListReplicasRequest
-	(*ListReplicasResponse)(nil),       // 19: holdfast.v1.ListReplicasResponse
-	(*Replica)(nil),                    // 20: holdfast.v1.Replica
-	(*NodeInfo)(nil),                   // 21: holdfast.v1.NodeInfo
-	(*timestamppb.Timestamp)(nil),      // 22: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 23: google.protobuf.Duration
+	(*Finding)(nil),                    // 16: holdfast.v1.Finding
+	(*ReplicaStatus)(nil),              // 17: holdfast.v1.ReplicaStatus
+	(*GetNodeInfoRequest)(nil),         // 18: holdfast.v1.GetNodeInfoRequest
+	(*ListReplicasRequest)(nil),        // 19: holdfast.v1.ListReplicasRequest
+	(*ListReplicasResponse)(nil),       // 20: holdfast.v1.ListReplicasResponse
+	(*Replica)(nil),                    // 21: holdfast.v1.Replica
+	(*NodeInfo)(nil),                   // 22: holdfast.v1.NodeInfo
+	(*timestamppb.Timestamp)(nil),      // 23: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 24: google.protobuf.Duration
 }
 var file_holdfast_v1_admin_proto_depIdxs = []int32{
 	13, // 0: holdfast.v1.ClusterView.members:type_name -> holdfast.v1.Member
@@ -1880,43 +2019,45 @@ var file_holdfast_v1_admin_proto_depIdxs = []int32{
 	0,  // 2: holdfast.v1.ShardStatus.health:type_name -> holdfast.v1.ShardHealth
 	1,  // 3: holdfast.v1.Member.state:type_name -> holdfast.v1.MemberState
 	15, // 4: holdfast.v1.Member.status:type_name -> holdfast.v1.NodeStatus
-	22, // 5: holdfast.v1.Member.since:type_name -> google.protobuf.Timestamp
-	23, // 6: holdfast.v1.Member.clock_offset:type_name -> google.protobuf.Duration
-	23, // 7: holdfast.v1.Member.clock_uncertainty:type_name -> google.protobuf.Duration
+	23, // 5: holdfast.v1.Member.since:type_name -> google.protobuf.Timestamp
+	24, // 6: holdfast.v1.Member.clock_offset:type_name -> google.protobuf.Duration
+	24, // 7: holdfast.v1.Member.clock_uncertainty:type_name -> google.protobuf.Duration
 	14, // 8: holdfast.v1.Member.standby:type_name -> holdfast.v1.StandbyStatus
-	23, // 9: holdfast.v1.StandbyStatus.lag:type_name -> google.protobuf.Duration
-	23, // 10: holdfast.v1.NodeStatus.uptime:type_name -> google.protobuf.Duration
-	16, // 11: holdfast.v1.NodeStatus.replicas:type_name -> holdfast.v1.ReplicaStatus
-	14, // 12: holdfast.v1.ReplicaStatus.standbys:type_name -> holdfast.v1.StandbyStatus
-	20, // 13: holdfast.v1.ListReplicasResponse.replicas:type_name -> holdfast.v1.Replica
-	22, // 14: holdfast.v1.NodeInfo.start_time:type_name -> google.protobuf.Timestamp
-	17, // 15: holdfast.v1.Admin.GetNodeInfo:input_type -> holdfast.v1.GetNodeInfoRequest
-	18, // 16: holdfast.v1.Admin.ListReplicas:input_type -> holdfast.v1.ListReplicasRequest
-	2,  // 17: holdfast.v1.Cluster.GetCluster:input_type -> holdfast.v1.GetClusterRequest
-	3,  // 18: holdfast.v1.Cluster.AddMember:input_type -> holdfast.v1.AddMemberRequest
-	4,  // 19: holdfast.v1.Cluster.RemoveMember:input_type -> holdfast.v1.RemoveMemberRequest
-	5,  // 20: holdfast.v1.Cluster.ReplaceMember:input_type -> holdfast.v1.ReplaceMemberRequest
-	6,  // 21: holdfast.v1.Cluster.PromoteMember:input_type -> holdfast.v1.PromoteMemberRequest
-	7,  // 22: holdfast.v1.Cluster.DemoteMember:input_type -> holdfast.v1.DemoteMemberRequest
-	8,  // 23: holdfast.v1.Cluster.UpdateMemberAddress:input_type -> holdfast.v1.UpdateMemberAddressRequest
-	10, // 24: holdfast.v1.Cluster.RaiseFeatureLevel:input_type -> holdfast.v1.RaiseFeatureLevelRequest
-	9,  // 25: holdfast.v1.Cluster.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
-	21, // 26: holdfast.v1.Admin.GetNodeInfo:output_type -> holdfast.v1.NodeInfo
-	19, // 27: holdfast.v1.Admin.ListReplicas:output_type -> holdfast.v1.ListReplicasResponse
-	11, // 28: holdfast.v1.Cluster.GetCluster:output_type -> holdfast.v1.ClusterView
-	11, // 29: holdfast.v1.Cluster.AddMember:output_type -> holdfast.v1.ClusterView
-	11, // 30: holdfast.v1.Cluster.RemoveMember:output_type -> holdfast.v1.ClusterView
-	11, // 31: holdfast.v1.Cluster.ReplaceMember:output_type -> holdfast.v1.ClusterView
-	11, // 32: holdfast.v1.Cluster.PromoteMember:output_type -> holdfast.v1.ClusterView
-	11, // 33: holdfast.v1.Cluster.DemoteMember:output_type -> holdfast.v1.ClusterView
-	11, // 34: holdfast.v1.Cluster.UpdateMemberAddress:output_type -> holdfast.v1.ClusterView
-	11, // 35: holdfast.v1.Cluster.RaiseFeatureLevel:output_type -> holdfast.v1.ClusterView
-	11, // 36: holdfast.v1.Cluster.TransferLeadership:output_type -> holdfast.v1.ClusterView
-	26, // [26:37] is the sub-list for method output_type
-	15, // [15:26] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	24, // 9: holdfast.v1.StandbyStatus.lag:type_name -> google.protobuf.Duration
+	24, // 10: holdfast.v1.NodeStatus.uptime:type_name -> google.protobuf.Duration
+	17, // 11: holdfast.v1.NodeStatus.replicas:type_name -> holdfast.v1.ReplicaStatus
+	16, // 12: holdfast.v1.NodeStatus.findings:type_name -> holdfast.v1.Finding
+	23, // 13: holdfast.v1.NodeStatus.last_backup_time:type_name -> google.protobuf.Timestamp
+	14, // 14: holdfast.v1.ReplicaStatus.standbys:type_name -> holdfast.v1.StandbyStatus
+	21, // 15: holdfast.v1.ListReplicasResponse.replicas:type_name -> holdfast.v1.Replica
+	23, // 16: holdfast.v1.NodeInfo.start_time:type_name -> google.protobuf.Timestamp
+	18, // 17: holdfast.v1.Admin.GetNodeInfo:input_type -> holdfast.v1.GetNodeInfoRequest
+	19, // 18: holdfast.v1.Admin.ListReplicas:input_type -> holdfast.v1.ListReplicasRequest
+	2,  // 19: holdfast.v1.Cluster.GetCluster:input_type -> holdfast.v1.GetClusterRequest
+	3,  // 20: holdfast.v1.Cluster.AddMember:input_type -> holdfast.v1.AddMemberRequest
+	4,  // 21: holdfast.v1.Cluster.RemoveMember:input_type -> holdfast.v1.RemoveMemberRequest
+	5,  // 22: holdfast.v1.Cluster.ReplaceMember:input_type -> holdfast.v1.ReplaceMemberRequest
+	6,  // 23: holdfast.v1.Cluster.PromoteMember:input_type -> holdfast.v1.PromoteMemberRequest
+	7,  // 24: holdfast.v1.Cluster.DemoteMember:input_type -> holdfast.v1.DemoteMemberRequest
+	8,  // 25: holdfast.v1.Cluster.UpdateMemberAddress:input_type -> holdfast.v1.UpdateMemberAddressRequest
+	10, // 26: holdfast.v1.Cluster.RaiseFeatureLevel:input_type -> holdfast.v1.RaiseFeatureLevelRequest
+	9,  // 27: holdfast.v1.Cluster.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
+	22, // 28: holdfast.v1.Admin.GetNodeInfo:output_type -> holdfast.v1.NodeInfo
+	20, // 29: holdfast.v1.Admin.ListReplicas:output_type -> holdfast.v1.ListReplicasResponse
+	11, // 30: holdfast.v1.Cluster.GetCluster:output_type -> holdfast.v1.ClusterView
+	11, // 31: holdfast.v1.Cluster.AddMember:output_type -> holdfast.v1.ClusterView
+	11, // 32: holdfast.v1.Cluster.RemoveMember:output_type -> holdfast.v1.ClusterView
+	11, // 33: holdfast.v1.Cluster.ReplaceMember:output_type -> holdfast.v1.ClusterView
+	11, // 34: holdfast.v1.Cluster.PromoteMember:output_type -> holdfast.v1.ClusterView
+	11, // 35: holdfast.v1.Cluster.DemoteMember:output_type -> holdfast.v1.ClusterView
+	11, // 36: holdfast.v1.Cluster.UpdateMemberAddress:output_type -> holdfast.v1.ClusterView
+	11, // 37: holdfast.v1.Cluster.RaiseFeatureLevel:output_type -> holdfast.v1.ClusterView
+	11, // 38: holdfast.v1.Cluster.TransferLeadership:output_type -> holdfast.v1.ClusterView
+	28, // [28:39] is the sub-list for method output_type
+	17, // [17:28] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_admin_proto_init() }
@@ -1930,7 +2071,7 @@ func file_holdfast_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_admin_proto_rawDesc), len(file_holdfast_v1_admin_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -1252,6 +1252,8 @@ type DeleteJobsRequest struct {
 	// permission to enqueue to the queue is enough for this. A repeat with the same request_id gets
 	// the first result, and never deletes a later job with the key. The call fails with OVERLOADED if
 	// enqueues keep replacing the job before it can be deleted. Unset: job_ids names the jobs.
+	// Without `manage`, deleting a child also needs `enqueue` for its root's queue, or `work` or
+	// `manage` for an ancestor's queue.
 	Key           *JobKey `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -446,8 +446,9 @@ type Problem struct {
 	// outbox_stuck, worker_stuck, worker_blocked, batch_open, subscriber_down, subscriber_held,
 	// group_suspended, workflow_stranded or schedule_doubtful. For nodes: no_leader, member_lost,
 	// member_lagging, disk_full, disk_filling, disk_sick, data_damaged, slow_sync, link_broken,
-	// clock_offset or standby_unprotected. For the placement of shards: last_replica,
-	// replicas_missing or zone_majority. More may be added.
+	// clock_offset, standby_unprotected, node_open, file_damaged or log_lines_dropped. For the
+	// cluster: one_disk, voters_split, standby_removed or token_expiring. For the placement of
+	// shards: last_replica, replicas_missing or zone_majority. More may be added.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// How urgent it is.
 	Severity ProblemSeverity `protobuf:"varint,2,opt,name=severity,proto3,enum=holdfast.manage.v1.ProblemSeverity" json:"severity,omitempty"`

@@ -96,8 +96,8 @@ groups:
         annotations:
           summary: "Standby {{ $labels.member }} of {{ $labels.job }} is not protected."
           description: >-
-            Clients do not wait for the standby, but a failover to it would lose more than the last few
-            seconds. `holdfast problems` gives the cause. This is normal while a new standby copies a large
+            Clients do not wait for the standby, but a failover to it would fail, or lose more than the last
+            few seconds. `holdfast problems` gives the cause. This is normal while a new standby copies a large
             backlog. See docs/disasters.md.
 
       - alert: HoldfastDataDamaged
@@ -107,6 +107,16 @@ groups:
           summary: "Node {{ $labels.member }} has found its data damaged."
           description: >-
             The node is not being rebuilt yet, and `holdfast cluster status` says why. See
+            docs/troubleshooting.md.
+
+      - alert: HoldfastFileDamaged
+        expr: max by (job, namespace) (holdfast_problems{kind="file_damaged"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The background check has found a damaged file on a node of {{ $labels.job }}."
+          description: >-
+            The node still serves, but cannot read that data. `holdfast problems` names the node. Replace its
+            disk while the other nodes are healthy. For a single node, keep your last backup. See
             docs/troubleshooting.md.
 
       - alert: HoldfastDiskSick
@@ -540,3 +550,64 @@ groups:
           description: >-
             Records arrived faster than the node could write them. Check the disk, and look for a client that
             keeps sending requests which are rejected.
+
+      - alert: HoldfastNodeOpen
+        expr: max by (job, namespace) (holdfast_problems{kind="node_open"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A node of {{ $labels.job }} accepts clients without a token or without TLS."
+          description: >-
+            `holdfast problems` names the node and the cause. Give it `auth = required` and `tls-dir`, remove
+            `tls-mode`, and restart it. This is normal while you turn on tokens or TLS. Silence the alert if
+            something else protects the ports, such as a service mesh. See docs/security.md.
+
+      - alert: HoldfastTokenExpiring
+        expr: max by (job, namespace) (holdfast_problems{kind="token_expiring"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A token that clients of {{ $labels.job }} use will soon expire, or has expired."
+          description: >-
+            `holdfast problems` names the token. Create a new one, give it to the clients, and revoke the old
+            one. See docs/security.md.
+
+      - alert: HoldfastLogLinesDropped
+        expr: max by (job, namespace) (holdfast_problems{kind="log_lines_dropped"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} has dropped log lines."
+          description: >-
+            The node keeps serving, but the reader of its log is stalled or too slow. `holdfast problems`
+            names the node. Check its log collector or journal, and the disk that holds the log.
+
+      - alert: HoldfastOneDisk
+        expr: max by (job, namespace) (holdfast_problems{kind="one_disk"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} is left on one disk. The loss of that disk loses all jobs."
+          description: >-
+            This follows a failover, a recovery, or the removal of the other nodes. Take a backup, and add two
+            nodes. Silence the alert if the node is meant to stay alone. See docs/operations.md.
+
+      - alert: HoldfastVotersSplit
+        expr: max by (job, namespace) (holdfast_problems{kind="voters_split"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has an even number of voters, or voters in two zones."
+          description: >-
+            A switch-over may have been interrupted, and the loss of either region could then stop every
+            queue. Run `holdfast cluster switchover` again, with the new voters or the old ones. Otherwise,
+            use an odd number of voters, in one zone or at least three. See docs/disasters.md.
+
+      - alert: HoldfastStandbyRemoved
+        expr: max by (job, namespace) (holdfast_problems{kind="standby_removed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last standby of {{ $labels.job }} was removed."
+          description: >-
+            No node can take over if the region is lost. Add a standby, unless the removal was intended. The
+            alert ends by itself after an hour. See docs/disasters.md.
