@@ -108,7 +108,7 @@ class RecoverCommand {
   const SecureDialer* dialer() const { return tls_ == nullptr ? nullptr : tls_->dialer(); }
   // An earlier version, which could start below this level, would not know the request.
   bool checks_at_start() const {
-    return !config_.force && !verdict_.is_drill && node_.members.level >= kLevelOfSafeguards;
+    return !config_.force && node_.members.level >= kLevelOfSafeguards;
   }
   PreparedRecovery::YieldsTo yields_to() const {
     return config_.backup.empty() && !config_.from_nothing ? PreparedRecovery::YieldsTo::kNewerCopy

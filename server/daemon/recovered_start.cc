@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -34,6 +35,13 @@ absl::Status RefuseRecoveredStart(const std::string& fact, const std::string& ad
   return absl::FailedPreconditionError(
       absl::StrCat("this recovered node does not start, because ", fact,
                    ". To start it anyway, repeat the recovery with --force. ", advice));
+}
+
+std::string CommandToAddFence(const ServeConfig& config) {
+  std::vector<std::string> flags = {"--data-dir", config.data_dir};
+  if (!config.config_file.empty()) flags.insert(flags.end(), {"--config", config.config_file});
+  if (!config.tls.directory.empty()) flags.insert(flags.end(), {"--tls-dir", config.tls.directory});
+  return "holdfast cluster recover --unsafe --fence " + ShellCommand(flags);
 }
 
 // The recovery cannot be undone, so only a second cluster counts, and not newer data.
@@ -117,8 +125,7 @@ absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons
     return RefuseRecoveredStart(
         "the old cluster is not fenced, and would serve the same jobs if it returned",
         "For a drill, give it another --listen. For a failover, add the fence: " +
-            ShellCommand({"holdfast", "cluster", "recover", "--unsafe", "--fence", "--data-dir",
-                          data.path()}));
+            CommandToAddFence(config));
   }
 
   const std::string state = "the node checks that no other member was recovered too";

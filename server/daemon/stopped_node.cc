@@ -47,8 +47,10 @@ absl::StatusOr<StoppedNode> StoppedNode::Open(DataDir* data, Access mode) {
   node.table = PlacementTable();
   if (!placement.empty()) node.table = DecodePlacement(placement);
   node.is_damaged = access(DamageMarkOf(data->path()).c_str(), F_OK) == 0;
-  ASSIGN_OR_RETURN(node.log, SegmentLogStore::Open(&PosixFileSystem(), data->log_path(),
-                                                   {.read_only = read_only}));
+  // Small segments free the log's preallocated space for the recovery.
+  ASSIGN_OR_RETURN(node.log,
+                   SegmentLogStore::Open(&PosixFileSystem(), data->log_path(),
+                                         {.segment_bytes = 8 << 20, .read_only = read_only}));
   // A compaction would need room, and could fail on a damaged block.
   ASSIGN_OR_RETURN(node.state, OpenRocksDbStateStore({.directory = data->state_path(),
                                                       .compactions_max = 0,

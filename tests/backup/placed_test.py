@@ -225,8 +225,10 @@ class Recovery(Case):
         self.assertEqual(self.recover(nodes[2], 1, "--empty"), 1)  # a repeat changes nothing
         self.assertIn("--backup", lab.run("cluster", "recover", "--unsafe", "--shard", 2,
                                           "--data-dir", nodes[1].data, code=1)[1])
-        self.recover(nodes[1], 2, "--backup", "backup")
+        # Node 3 has copies of these shards too, to which the start would yield.
+        self.recover(nodes[1], 2, "--backup", "backup", "--force")
         self.recover(nodes[1], 3, "--empty")
+        self.recover(nodes[1], 3, "--empty", "--force")  # it can be added later
         for node in [node.start() for node in nodes[1:3]]:
             node.wait_ready()
         for lost in (4, 5):

@@ -117,6 +117,8 @@ class Commands(StandbyCase):
         first, second, third = self.enterContext(Cluster(HOLDFAST, 3, "--shards", 1))
         for node in (first, second, third):
             node.kill()
+        # A directory that has moved to another disk looks like a drill's copy.
+        run("cp", "-a", third.data.rename(third.folder / "moved"), third.data)
         run(*RECOVER, "--unsafe", "--data-dir", third.data)
         for node in [first.start(), second.start()]:
             node.wait_ready()
