@@ -141,7 +141,8 @@ void AddClusterCheckCommand(CLI::App* cluster, CliContext* context) {
   CLI::App* const command = cluster->add_subcommand(
       "check", "Fails if the cluster is open, has no recent backup, or cannot lose a node");
   const auto timeout = std::make_shared<std::optional<absl::Duration>>();
-  CLI::Option* const wait = command->add_flag("--wait", "Wait until the cluster passes");
+  CLI::Option* const wait =
+      command->add_flag("--wait")->description("Wait until the cluster passes");
   AddDuration(command, "--wait-timeout", timeout.get(), "Stop waiting after this long; default: 2m")
       ->needs(wait);
   command->callback([wait, timeout, context] {
