@@ -111,6 +111,8 @@ class Usage(unittest.TestCase):
         for name, (source, set_by_script) in PROGRAMS.items():
             with self.subTest(name=name):
                 flags = re.findall(r'add_\w+\(\s*"(--[a-z-]+)"', (ROOT / source).read_text())
+                if name == "chaos":
+                    flags.append("--standby")  # The script runs another program for this one.
                 self.assertEqual(flags_in(self.run_script(name, "--help").stdout),
                                  set(flags) - set_by_script)
 
