@@ -11,11 +11,18 @@ void CommitGate::WithoutCommits(absl::FunctionRef<void()> work) {
   work();
   absl::MutexLock lock(&mutex_);
   is_open_ = true;
+  // Otherwise, the next flush could close the gate again before these threads wake.
+  committing_.swap(waiting_);
 }
 
 void CommitGate::Enter(int job) {
-  absl::MutexLock lock(&mutex_, absl::Condition(&is_open_));
-  committing_.insert(job);
+  absl::MutexLock lock(&mutex_);
+  (is_open_ ? committing_ : waiting_).insert(job);
+  const auto is_admitted = [this, job] {
+    mutex_.AssertReaderHeld();
+    return committing_.contains(job);
+  };
+  mutex_.Await(absl::Condition(&is_admitted));
 }
 
 void CommitGate::Leave(int job) {

@@ -21,7 +21,8 @@ namespace holdfast {
 
 class CommitGate final : public rocksdb::EventListener {
  public:
-  // Waits for the commits that have begun, and holds back others until `work` returns.
+  // Waits for the commits that have begun, and holds back others until `work` returns. Those then
+  // go before the next call.
   void WithoutCommits(absl::FunctionRef<void()> work);
 
   void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) override {
@@ -46,6 +47,7 @@ class CommitGate final : public rocksdb::EventListener {
   bool is_open_ ABSL_GUARDED_BY(mutex_) = true;
   // Not a shared lock, because RocksDB stops calling listeners when the database closes.
   absl::flat_hash_set<int> committing_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_set<int> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast

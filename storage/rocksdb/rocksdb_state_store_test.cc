@@ -6,6 +6,7 @@
 #include <fstream>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -549,8 +550,12 @@ TEST(RocksDbStateStore, LeftoversOfAnInterruptedFlushAreRemoved) {
 void AwaitReclaimed(StateStore* store, uint64_t disk_bytes) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (store->Stats().disk_bytes > disk_bytes && std::chrono::steady_clock::now() < deadline) {
-    ASSERT_TRUE(store->Flush(DeletesOf(0, 1)).ok());
+    // Each flush adds files, so on a busy machine they must not outrun the compaction.
+    if (store->Stats().unmerged_files < 4) {
+      ASSERT_TRUE(store->Flush(DeletesOf(0, 1)).ok());
+    }
     store->Reclaim();
+    std::this_thread::yield();
   }
   EXPECT_LE(store->Stats().disk_bytes, disk_bytes);
 }
