@@ -78,7 +78,8 @@ def owns_socket(pid: str, inode: int) -> bool:
         for descriptor in os.listdir(f"/proc/{pid}/fd"):
             with contextlib.suppress(OSError):
                 if os.readlink(f"/proc/{pid}/fd/{descriptor}") == f"socket:[{inode}]":
-                    return True
+                    # In a long run, a thread of another node can get the pid of a dead one.
+                    return f"\nTgid:\t{pid}\n" in pathlib.Path(f"/proc/{pid}/status").read_text()
     return False
 
 
