@@ -170,12 +170,20 @@ class Run:
             if row.is_taken_away:
                 self.await_event("cancelled", n)
 
+    def has_begun(self, n: int) -> bool:
+        """A hand-out is not enough, because the job may still wait for a child process to start."""
+        job = self.stage.job(self.ids[n])
+        events = list(self.workers[self.rows[n].queue].events)
+        return "end" in job or bool(job["failures"]) or any(
+            event["event"] == "work" and event["n"] == n for event in events)
+
     def open_gate(self) -> None:
         """Notes the jobs that were settled while their futures still waited at the gate."""
         began = {n: self.await_event("work", n)["at"]
                  for n, row in self.rows.items() if row.has_futures}
-        detached = [self.ids[n] for n, row in self.rows.items() if row.middleware == "detach"]
-        wait_until(lambda: all(self.stage.job(one)["counters"]["reserves"] for one in detached))
+        # A detached handler that finds the gate open may end before its middleware returns.
+        detached = [n for n, row in self.rows.items() if row.middleware == "detach"]
+        wait_until(lambda: all(map(self.has_begun, detached)), "the detached handlers")
         timeouts = {n: at + TIMEOUT_S for n, at in began.items() if self.rows[n].cancel != "-"}
         end = max([time.monotonic(), *timeouts.values()]) + WATCH_S
         while time.monotonic() < end:
