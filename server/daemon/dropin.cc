@@ -154,9 +154,10 @@ absl::Status OpenKept(const std::string& data_directory, Node* node, NodeEngine:
   ASSIGN_OR_RETURN(node->data, DataDir::Open(data_directory, {.node = NodeId(1), .shards = 1}));
   ASSIGN_OR_RETURN(const SecurityRecord security, ReadSecurityRecord(data_directory));
   if (security.needed() != 0) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        data_directory, " requires ", SafeguardsText(security.needed()),
-        ", which only holdfast serve supports. To open it on purpose, delete its ", kSecurityFile));
+    return absl::FailedPreconditionError(
+        absl::StrCat(data_directory, " requires ", SafeguardsText(security.needed()),
+                     ", which only holdfast serve supports. To open it on purpose, delete its ",
+                     kSecurityFile, " and ", kSecurityCopy));
   }
   node->clock = std::make_unique<ClockKeeper>(node->data.get());
   engine->clock = node->clock->clock();

@@ -24,6 +24,7 @@
 #include "server/cluster/cluster_node.h"
 #include "server/cluster/cluster_service.h"
 #include "server/cluster/data_dir/data_dir.h"
+#include "server/cluster/data_dir/security_record.h"
 #include "server/cluster/members/member_change.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/members/membership.h"
@@ -430,6 +431,7 @@ absl::Status OpenNodeStores(StopReasons* reasons, ServedNode* node) {
   state.on_warning = [](const char* message) { LogEvent(Severity::kWarning, "rocksdb", message); };
   state.on_damage = [reasons](const absl::Status& status) { reasons->Fail(status); };
   ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
+  RETURN_IF_ERROR(MirrorSecurityRecord(node->data->path()));
   node->scrubber = StartScrubber(log_files, node->state->files());
   return absl::OkStatus();
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -43,6 +44,12 @@ std::optional<Safeguards> SafeguardsField(const nlohmann::json& fields, const ch
   return guards;
 }
 
+absl::Status UpdateSecurityFile(const std::filesystem::path& path, const std::string& text) {
+  if (ReadIfThere(path.string()).value_or("") == text) return absl::OkStatus();
+  return ReplaceFile(path.parent_path().string(), path.filename().string(), text,
+                     Durability::kSynced);
+}
+
 }  // namespace
 
 std::string EncodeSecurityRecord(const SecurityRecord& record) {
@@ -64,19 +71,35 @@ std::optional<SecurityRecord> DecodeSecurityRecord(std::string_view text) {
 }
 
 absl::StatusOr<SecurityRecord> ReadSecurityRecord(const std::string& data_dir) {
-  const std::string path = absl::StrCat(data_dir, "/", kSecurityFile);
-  ASSIGN_OR_RETURN(const std::string text, ReadIfThere(path));
-  if (text.empty() && access(path.c_str(), F_OK) != 0) return SecurityRecord();
-  std::optional<SecurityRecord> record = DecodeSecurityRecord(text);
-  if (record.has_value()) return *std::move(record);
-  return absl::FailedPreconditionError(
-      absl::StrCat(path,
-                   " is damaged, so the node cannot tell whether it must require tokens and TLS. "
-                   "Check its settings for both, and delete the file"));
+  for (const char* const name : {kSecurityFile, kSecurityCopy}) {
+    const std::string path = absl::StrCat(data_dir, "/", name);
+    ASSIGN_OR_RETURN(const std::string text, ReadIfThere(path));
+    if (text.empty() && access(path.c_str(), F_OK) != 0) continue;
+    std::optional<SecurityRecord> record = DecodeSecurityRecord(text);
+    if (record.has_value()) return *std::move(record);
+    return absl::FailedPreconditionError(
+        absl::StrCat(path,
+                     " is damaged, so the node cannot tell whether it must require tokens and TLS. "
+                     "Check its settings for both, and delete the file"));
+  }
+  return SecurityRecord();
 }
 
 absl::Status WriteSecurityRecord(const std::string& data_dir, const SecurityRecord& record) {
-  return ReplaceFile(data_dir, kSecurityFile, EncodeSecurityRecord(record), Durability::kSynced);
+  const std::string text = EncodeSecurityRecord(record);
+  RETURN_IF_ERROR(ReplaceFile(data_dir, kSecurityFile, text, Durability::kSynced));
+  const std::filesystem::path copy = std::filesystem::path(data_dir) / kSecurityCopy;
+  if (access(copy.parent_path().c_str(), F_OK) != 0) return absl::OkStatus();
+  return UpdateSecurityFile(copy, text);
+}
+
+absl::Status MirrorSecurityRecord(const std::string& data_dir) {
+  ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(data_dir));
+  if (record == SecurityRecord()) return absl::OkStatus();
+  const std::string text = EncodeSecurityRecord(record);
+  const std::filesystem::path folder(data_dir);
+  RETURN_IF_ERROR(UpdateSecurityFile(folder / kSecurityFile, text));
+  return UpdateSecurityFile(folder / kSecurityCopy, text);
 }
 
 }  // namespace holdfast

@@ -16,6 +16,8 @@
 namespace holdfast {
 
 inline constexpr char kSecurityFile[] = "security.json";
+// The same bytes. They lie among the jobs, so that no copy of the jobs leaves them behind.
+inline constexpr char kSecurityCopy[] = "state/SECURITY";
 
 struct SecurityRecord {
   // The cluster that last served the data. After a recovery or a restore, that is the old one.
@@ -31,11 +33,14 @@ struct SecurityRecord {
 std::string EncodeSecurityRecord(const SecurityRecord& record);
 std::optional<SecurityRecord> DecodeSecurityRecord(std::string_view text);
 
-// An empty record if there is no file. Errors: those of base/errno_status.h; FAILED_PRECONDITION if
-// the file is damaged.
+// Reads the file, or else its copy. An empty record if neither exists. Errors: those of
+// base/errno_status.h; FAILED_PRECONDITION if the file is damaged.
 absl::StatusOr<SecurityRecord> ReadSecurityRecord(const std::string& data_dir);
-// Durably. Errors: those of base/errno_status.h.
+// Durably, and with the copy if the state store exists. Errors: those of base/errno_status.h.
 absl::Status WriteSecurityRecord(const std::string& data_dir, const SecurityRecord& record);
+// Writes whichever of the two files is missing or behind. Call it once the state store exists.
+// Errors: those of ReadSecurityRecord.
+absl::Status MirrorSecurityRecord(const std::string& data_dir);
 
 }  // namespace holdfast
 

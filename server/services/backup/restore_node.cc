@@ -208,6 +208,7 @@ absl::StatusOr<RestoredNode> RestoreNode(const NodeRestoreOptions& options, Back
     RETURN_IF_ERROR(files.Rename(absl::StrCat(mark, "/", name), absl::StrCat(path, "/", name)));
   }
   RETURN_IF_ERROR(files.SyncDirectory(path));
+  RETURN_IF_ERROR(MirrorSecurityRecord(path));
   RETURN_IF_ERROR(files.Rename(mark + "/identity.json", path + "/identity.json"));
   RETURN_IF_ERROR(files.SyncDirectory(path));
   RETURN_IF_ERROR(RemoveTree(mark));
