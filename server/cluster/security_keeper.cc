@@ -10,7 +10,13 @@ absl::StatusOr<bool> SecurityKeeper::Observe(const MembersView& members, const R
   std::erase_if(latest_,
                 [&](const auto& one) { return members.ReplicaOf(one.first) == ReplicaId(); });
   Safeguards elsewhere = 0;
-  for (const auto& [node, report] : latest_) elsewhere |= report.enforced();
+  CredentialSources of_voters = 0;
+  for (const auto& [node, report] : latest_) {
+    elsewhere |= report.enforced() & kAllGuards;
+    if (members.members.at(node).state != MemberState::kVoter) continue;
+    of_voters |= report.enforced() & ~kAllGuards;
+  }
+  missing_sources_ = of_voters & ~options_.sources;
   enforced_elsewhere_ = elsewhere;
   if (members.level < kLevelOfSafeguards || stance().is_drill) return false;
   const SecurityRecord now = record();
@@ -48,7 +54,7 @@ SecurityRecord SecurityKeeper::record() const {
 
 peer::v1::NodeSecurity SecurityKeeper::Report() const {
   peer::v1::NodeSecurity report;
-  report.set_enforced(stance().enforced);
+  report.set_enforced(stance().enforced | options_.sources);
   // The nodes that join a drill have no certificates either.
   if (stance().is_drill) return report;
   const SecurityRecord stored = record();

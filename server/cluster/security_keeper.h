@@ -14,6 +14,7 @@
 #define HOLDFAST_SERVER_CLUSTER_SECURITY_KEEPER_H_
 
 #include <atomic>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <utility>
@@ -29,6 +30,14 @@
 
 namespace holdfast {
 
+// A set of the bits below: credentials that a node checks with its own settings, and not with
+// replicated data. Reports carry them beside the enforced safeguards. They are never stored.
+using CredentialSources = uint32_t;
+
+inline constexpr CredentialSources kTokenFilesSource = 1u << 16;
+inline constexpr CredentialSources kJwtSource = 1u << 17;
+inline constexpr CredentialSources kSqsKeySource = 1u << 18;
+
 class SecurityKeeper {
  public:
   struct Options {
@@ -36,6 +45,7 @@ class SecurityKeeper {
     std::string cluster_id;
     NodeId self;
     SecurityStance stance;
+    CredentialSources sources = 0;
   };
   using Reports = std::map<NodeId, peer::v1::NodeSecurity>;
 
@@ -54,6 +64,8 @@ class SecurityKeeper {
   bool AwaitsAgreement() const { return (stance().enforced & ~record().required) != 0; }
   // What at least one other member enforced when it last responded.
   Safeguards enforced_elsewhere() const { return enforced_elsewhere_; }
+  // Those that this node lacks, and that a voter had when it last responded.
+  CredentialSources missing_sources() const { return missing_sources_; }
 
  private:
   SecurityRecord Next(const MembersView& members, const Reports& fresh) const;
@@ -61,6 +73,7 @@ class SecurityKeeper {
   const Options options_;
   Reports latest_;  // of each member that has responded since the start
   std::atomic<Safeguards> enforced_elsewhere_ = 0;
+  std::atomic<CredentialSources> missing_sources_ = 0;
   mutable absl::Mutex mutex_;
   SecurityRecord record_ ABSL_GUARDED_BY(mutex_);
 };

@@ -46,6 +46,7 @@ void FillFailoverFacts(const ServedNode& node, const std::string& command, v1::N
   const ClusterMember* const self = members->Find(identity.node);
   if (self == nullptr || !self->is_standby) return;
   status->set_failover_command(command);
+  AddFinding(ProblemKind::kStandbyUnprotected, MissingCredentialsFinding(node), status);
   // The estimate may read the disk.
   if (members->level >= kLevelOfTokenFloors || status->disk_sick()) return;
   status->set_failover_bytes(RecoveryRoomBytes(identity.cluster.shards, *node.state).value_or(0));

@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/logging.h"
 #include "base/status_macros.h"
 #include "server/auth/gatekeeper.h"
@@ -24,6 +25,12 @@ absl::StatusOr<SecurityStance> StanceOnData(const ServeConfig& config, const Ide
   const bool is_copy = record.cluster_id != identity.cluster.cluster_id &&
                        record.cluster_id != identity.fenced_cluster_id;
   return StanceOf(config, record.needed(), is_copy ? DataOrigin::kCopy : DataOrigin::kOwn);
+}
+
+CredentialSources CredentialSourcesOf(const ServeConfig& config) {
+  return (config.tokens_dir.empty() ? 0u : kTokenFilesSource) |
+         (config.jwt_issuer.empty() ? 0u : kJwtSource) |
+         (config.sqs_key_file.empty() ? 0u : kSqsKeySource);
 }
 
 // Empty: nothing suggests that this node should require tokens.
@@ -54,7 +61,7 @@ void TakeSecurityReports(const SecurityKeeper::Reports& reports, StopReasons* re
   } else if (*changed) {
     SeekSafeguardAgreement(node);
   }
-  // This happens only if the node's record was deleted, or replaced by an older one.
+  // This happens only if both files of the record were deleted, or an older one was put back.
   Safeguards required = 0;
   for (const auto& [member, report] : reports) required |= report.required() & kAllGuards;
   if (const Safeguards forgotten = node->security->stance().Forgotten(required); forgotten != 0) {
@@ -80,7 +87,8 @@ absl::Status AdoptSafeguards(const ServeConfig& config, ServedNode* node) {
       SecurityKeeper::Options{.data_dir = node->data->path(),
                               .cluster_id = identity.cluster.cluster_id,
                               .self = identity.node,
-                              .stance = stance},
+                              .stance = stance,
+                              .sources = CredentialSourcesOf(config)},
       record);
   if (node->has_others()) RETURN_IF_ERROR(CheckClusterSecurity(config, *node->tls));
   if (RequiresTokens(*node) && config.auth != "required") {
@@ -139,6 +147,18 @@ std::vector<std::string> OpenDoors(const ServedNode& node) {
         "tokens and jobs may cross the network unencrypted: require TLS on all ports");
   }
   return doors;
+}
+
+std::string MissingCredentialsFinding(const ServedNode& node) {
+  const CredentialSources missing = node.security->missing_sources();
+  std::vector<std::string> flags;
+  if ((missing & kTokenFilesSource) != 0) flags.emplace_back("--tokens-dir");
+  if ((missing & kJwtSource) != 0) flags.emplace_back("--jwt-issuer");
+  if ((missing & kSqsKeySource) != 0) flags.emplace_back("--sqs-key-file");
+  if (flags.empty()) return "";
+  return absl::StrCat("this standby lacks the voters' ", absl::StrJoin(flags, " and "),
+                      ", so it would reject those credentials after a failover or a switch-over. "
+                      "Restart it with the same settings and files");
 }
 
 bool RequiresTokens(const ServedNode& node) {

@@ -35,6 +35,9 @@ void SeekSafeguardAgreement(ServedNode* node);
 // One sentence for each way in which the node is open although it should not be. Any thread.
 std::vector<std::string> OpenDoors(const ServedNode& node);
 
+// For a standby: which of the voters' credentials it would reject. Empty: none. Any thread.
+std::string MissingCredentialsFinding(const ServedNode& node);
+
 bool RequiresTokens(const ServedNode& node);
 // On the gRPC port, and on each port that other machines can reach. Any thread.
 bool RequiresTls(const ServedNode& node);
