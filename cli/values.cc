@@ -11,6 +11,7 @@
 #include "base/printable.h"
 #include "base/utf8.h"
 #include "cli/limit_words.h"
+#include "server/config/shell_command.h"
 
 namespace holdfast {
 namespace {
@@ -227,21 +228,7 @@ absl::StatusOr<v1::JobFilter> ParseMatches(const std::vector<std::string>& match
   return filter;
 }
 
-std::string ShellWord(const std::string& text) {
-  const auto is_plain = [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-           std::string_view("-_./:@+,").find(c) != std::string_view::npos;
-  };
-  if (!text.empty() && std::all_of(text.begin(), text.end(), is_plain)) return text;
-  if (Printable(text) == text) return "'" + absl::StrReplaceAll(text, {{"'", "'\\''"}}) + "'";
-  std::string word = "$'";
-  for (const char c : text) {
-    word += is_plain(c)
-                ? std::string(1, c)
-                : absl::StrCat("\\x", absl::Hex(static_cast<unsigned char>(c), absl::kZeroPad2));
-  }
-  return word + "'";
-}
+std::string ShellWord(const std::string& text) { return ShellCommand({text}); }
 
 std::string LeaseText(const v1::Lease& lease) {
   return absl::StrCat(lease.job_id(), ":", lease.token());

@@ -7,8 +7,6 @@
 #include <iostream>
 #include <system_error>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_replace.h"
 #include "base/quantity.h"
 #include "base/status_macros.h"
 #include "server/config/serve_sources.h"
@@ -71,9 +69,7 @@ std::vector<std::string> ServeFlagsFromEnvironment(const CLI::App& app) {
     const std::string flag = "--" + setting.name;
     // The URL of a proxy may contain a password.
     if (flag == "--node-id" || flag == "--initial-cluster" || flag == "--push-proxy") continue;
-    const std::string variable =
-        "HOLDFAST_" + absl::AsciiStrToUpper(absl::StrReplaceAll(setting.name, {{"-", "_"}}));
-    const char* const value = std::getenv(variable.c_str());
+    const char* const value = std::getenv(EnvironmentName(setting.name).c_str());
     if (value == nullptr || *value == '\0' || app.get_option_no_throw(flag) != nullptr) continue;
     flags.insert(flags.end(), {flag, value});
   }

@@ -23,13 +23,6 @@ constexpr char kAbout[] =
     "overrides the file. A SIZE is in bytes or has a unit: 64M and 64MiB mean 64 x 1024 x 1024\n"
     "bytes, and 64MB means 64 million bytes.";
 
-// "data-dir" -> "HOLDFAST_DATA_DIR".
-std::string EnvironmentName(const std::string& setting) {
-  std::string name = "HOLDFAST_" + setting;
-  for (char& c : name) c = c == '-' ? '_' : static_cast<char>(std::toupper(c));
-  return name;
-}
-
 bool HoldsNode(const std::string& directory) {
   std::error_code error;
   return std::filesystem::exists(directory + "/identity.json", error);
@@ -58,6 +51,12 @@ absl::Status CheckReadBefore(const ConfigEntry& entry, const ServeSetting& setti
 }
 
 }  // namespace
+
+std::string EnvironmentName(const std::string& setting) {
+  std::string name = "HOLDFAST_" + setting;
+  for (char& c : name) c = c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  return name;
+}
 
 ServeSources::ServeSources() : app_(kAbout, "holdfast serve") {
   const ServeConfig defaults;

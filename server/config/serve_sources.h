@@ -19,6 +19,9 @@
 
 namespace holdfast {
 
+// "data-dir" -> "HOLDFAST_DATA_DIR".
+std::string EnvironmentName(const std::string& setting);
+
 class ServeSources {
  public:
   ServeSources();

@@ -14,7 +14,7 @@ namespace holdfast {
 namespace {
 
 bool IsPlainInShell(char c) {
-  return absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("_./:=,@%+-", c);
+  return absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("_./:=,@+-", c);
 }
 
 void AppendForShell(std::string* line, const std::string& word) {
@@ -26,7 +26,7 @@ void AppendForShell(std::string* line, const std::string& word) {
     line->append("$'");
     for (const char c : word) {
       line->append(IsPlainInShell(c) ? std::string(1, c)
-                                     : absl::StrFormat("\\%03o", static_cast<unsigned char>(c)));
+                                     : absl::StrFormat("\\x%02x", static_cast<unsigned char>(c)));
     }
     line->append("'");
   }
