@@ -140,6 +140,12 @@ absl::StatusOr<std::vector<std::string>> ParseEndpoints(const std::string& text)
       absl::StrSplit(text, absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty());
   for (const std::string& part : parts) {
     absl::StatusOr<std::string> endpoint = ParseEndpoint(part);
+    // A password may contain a comma, so any part could be a piece of it.
+    if (!endpoint.ok() && text.find_first_of("@?=") != std::string::npos) {
+      return absl::InvalidArgumentError(
+          "the endpoint is not shown, because it may contain a password; write HOST:PORT and "
+          "nothing else");
+    }
     if (!endpoint.ok()) return endpoint.status();
     endpoints.push_back(*std::move(endpoint));
   }

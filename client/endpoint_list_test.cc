@@ -77,6 +77,14 @@ TEST(ParseEndpoints, SaysWhatToWriteInstead) {
   }
 }
 
+TEST(ParseEndpoints, NeverShowsAPassword) {
+  for (const char* const text : {"redis://u:s3cret@a:1/0", "u:s3cret@a", "u:s3cret,x@a",
+                                 "a:1?s3cret", "a:1,password=s3cret"}) {
+    EXPECT_FALSE(ParseEndpoints(text).ok()) << text;
+    EXPECT_EQ(Parsed(text).find("s3cret"), std::string::npos) << Parsed(text);
+  }
+}
+
 TEST(ParseEndpoints, TakesAHundred) {
   std::string text;
   for (size_t i = 0; i < kEndpointsMax; ++i) absl::StrAppend(&text, "a:", i + 1, ",");

@@ -55,7 +55,9 @@ grpc::Status Node::Call(const std::string& path, grpc::ClientContext* context,
 
 std::string DescribeMove(const Node& node, const absl::Status& why, const Node& next) {
   if (IsForeign(why)) return std::string(why.message());
-  return absl::StrCat(node.endpoint(), " does not answer (", why.message(), "); trying ",
+  const char* const event =
+      absl::IsUnauthenticated(why) ? " rejected the credentials (" : " does not answer (";
+  return absl::StrCat(node.endpoint(), event, why.message(), "); trying ",
                       &node == &next ? "again" : next.endpoint());
 }
 
