@@ -12,7 +12,9 @@
 namespace holdfast {
 
 // Puts `flags` after each "holdfast cluster COMMAND" and its arguments, which are flags, numbers,
-// words in capitals, "all" and "on". Leaves `recover` alone, because it is not a client.
+// words in capitals, "all" and "on". Leaves `recover` alone, because it is not a client. Other
+// clients take names, which look like prose, so their flags follow "holdfast". Text in single
+// quotes stays as it is.
 std::string WithConnectionFlags(std::string_view text, const std::string& flags);
 
 }  // namespace holdfast

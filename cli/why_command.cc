@@ -49,7 +49,10 @@ absl::StatusOr<manage::v1::WhyRequest> WhyRequestOf(const WhyArguments& argument
 
 void RunWhyCommand(CliContext* context, const WhyArguments& arguments) {
   absl::StatusOr<manage::v1::WhyRequest> request = WhyRequestOf(arguments);
-  if (!request.ok()) return context->Misuse(request.status());
+  if (!request.ok()) {
+    return context->Misuse(
+        absl::InvalidArgumentError(context->Pastable(std::string(request.status().message()))));
+  }
   if (arguments.key.has_value()) {
     const std::optional<uint64_t> id = ResolveJobId(context, 0, arguments.key);
     if (!id.has_value()) return;
@@ -64,12 +67,13 @@ void RunWhyCommand(CliContext* context, const WhyArguments& arguments) {
         stderr,
         "holdfast: no job %s. It may have finished, or arrived in another queue with a new "
         "id\nholdfast: %s\n",
-        arguments.subject.c_str(), HintAtNumberedQueue(arguments.subject).c_str());
+        arguments.subject.c_str(),
+        context->Pastable(HintAtNumberedQueue(arguments.subject)).c_str());
     return context->SetExit(kExitNothing);
   }
   if (!answer.ok()) return context->Fail(answer.status());
   if (context->json()) return context->PrintJson(WhyJson(*answer));
-  std::fputs(WhyText(*answer).c_str(), stdout);
+  std::fputs(context->Pastable(WhyText(*answer)).c_str(), stdout);
   std::fflush(stdout);
   for (const uint64_t node : answer->unreachable_node_ids()) {
     std::fprintf(

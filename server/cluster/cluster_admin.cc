@@ -34,8 +34,10 @@ absl::Status CheckShardsSpareDisk(const PlacementTable& table, NodeId node,
   if (needing.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "without the disk of ", NodeInWords(node), ", ", ShardsInWords(needing),
-      " would have no majority. Start the other nodes first. If their disks are lost too, run "
-      "holdfast cluster recover --unsafe --shard"));
+      " would have no majority. Start the other nodes first. If their disks are lost too, "
+      "recover each shard: stop a node that has a copy, and begin there with holdfast cluster "
+      "recover --dry-run --shard ",
+      needing.front().value(), " --data-dir DIR"));
 }
 
 absl::Status NoMajorityWithout(NodeId node, const absl::Status& cause) {

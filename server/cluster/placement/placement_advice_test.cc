@@ -18,8 +18,8 @@ TEST(PlacementAdvice, EachFailureLowersTheSafety) {
       {ShardSafety::kEndangered, "shards 0 and 1 would lose their majority"},
       {ShardSafety::kUnreachable,
        "shards 0 and 1 have lost their majority, and may need this node to regain it. Start nodes "
-       "1, 2 and 3. If that is impossible, recover the cluster (holdfast cluster recover), which "
-       "can lose or repeat jobs"}};
+       "1, 2 and 3. If that is impossible, recover the cluster (on a stopped node, begin with "
+       "holdfast cluster recover --dry-run --data-dir DIR), which can lose or repeat jobs"}};
   uint64_t next = 1;
   for (const auto& [safety, obstacle] : steps) {
     model.Run(1);

@@ -107,19 +107,23 @@ std::string HowToRestartShards(const PlacementDraft& draft,
   const std::string nodes = NodesToStartInWords(stopped);
   std::string text = nodes.empty() ? "Too few of the disks are left for a majority, so "
                                    : absl::StrCat("Start ", nodes, ". If that is impossible, ");
-  const char* const cost = ", which can lose or repeat jobs";
-  if (!draft.table().is_placed())
-    return text + "recover the cluster (holdfast cluster recover)" + cost;
-  if (stopped.size() > 1)
-    return text + "recover each shard (holdfast cluster recover --shard)" + cost;
   const std::vector<NodeId>& copies = stopped.front().copies;
-  if (copies.empty()) {
-    return text + "recover it from a backup (holdfast cluster recover --shard with --backup)" +
-           cost;
+  std::string flags = absl::StrCat(" --shard ", stopped.front().shard.value());
+  if (!draft.table().is_placed()) {
+    text += "recover the cluster";
+    flags.clear();
+  } else if (stopped.size() > 1) {
+    text += "recover each shard";
+  } else if (copies.empty()) {
+    text += "recover it from a backup";
+    flags += " --backup PATH";
+  } else {
+    absl::StrAppend(&text, "recover it from ", OneOrMany(copies.size(), "", "one of "),
+                    NodesInWords(copies));
   }
-  return absl::StrCat(text, "recover it from ", OneOrMany(copies.size(), "", "one of "),
-                      NodesInWords(copies), " (holdfast cluster recover --shard ",
-                      stopped.front().shard.value(), ")", cost);
+  // No node knows the data directory of another.
+  return absl::StrCat(text, " (on a stopped node, begin with holdfast cluster recover --dry-run",
+                      flags, " --data-dir DIR), which can lose or repeat jobs");
 }
 
 }  // namespace holdfast

@@ -52,8 +52,9 @@ TEST(StoppedShards, GetTheNextStepInsteadOfARepair) {
   ModelCluster model = PinnedModel("-----", {{1, 3, 4}, {1, 2, 3}});
   KillForASecond(&model, {1, 2});
   const std::string steps =
-      "Start at least 1 of nodes 1 and 2. If that is impossible, recover it from node 3 (holdfast "
-      "cluster recover --shard 1), which can lose or repeat jobs";
+      "Start at least 1 of nodes 1 and 2. If that is impossible, recover it from node 3 (on a "
+      "stopped node, begin with holdfast cluster recover --dry-run --shard 1 --data-dir DIR), "
+      "which can lose or repeat jobs";
   EXPECT_THAT(WaitOfShard(model, 0), HasSubstr("its replica is rebuilt elsewhere in 9m59s"));
   EXPECT_EQ(WaitOfShard(model, 1),
             "it has lost its majority, so it cannot move or be repaired. " + steps);

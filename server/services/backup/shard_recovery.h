@@ -39,7 +39,7 @@ namespace holdfast {
 // For shards that may not be a consistent cut, from kLevelOfWorkflows on.
 inline constexpr char kWorkflowRepairAdvice[] =
     "a workflow may wait for a child or a result that was lost. When all shards serve again, run "
-    "this for each queue with workflows: holdfast jobs retry --queue QUEUE --state suspended";
+    "holdfast problems, which prints the command that resumes such workflows";
 
 struct ShardRecovery {
   enum class Source : uint8_t { kReplica, kBackup, kNothing };

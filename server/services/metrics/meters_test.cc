@@ -245,7 +245,7 @@ TEST_F(Trends, LongHoldOfASubscriberIsAProblemUntilItEnds) {
   EXPECT_EQ(
       trends_.Describe(trends_.queues[0], ProblemKind::kSubscriberHeld),
       "queue 'q' sends nothing to its subscriber 'a' (HTTP 503) for another 600 s, as it "
-      "asked: 'holdfast resume q' ends the hold and any pause, but may overload the subscriber");
+      "asked: \"holdfast resume q\" ends the hold and any pause, but may overload the subscriber");
   EXPECT_EQ(hold_for(2), "subscriber_held");
   MetricsText text;
   WritePushMetrics(shards, 2, &text);

@@ -140,7 +140,7 @@ std::string JobCountText(uint64_t jobs, const char* state) {
 }
 
 std::string WaitingGroupsCommand(const QueueSample& sample) {
-  return absl::StrCat("'holdfast queue groups ", sample.name, " --waiting'");
+  return absl::StrCat("\"holdfast queue groups ", sample.name, " --waiting\"");
 }
 
 const char* TakerOfQueue(const QueueSample& sample) {
@@ -249,8 +249,8 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
     case ProblemKind::kSubscriberHeld:
       return absl::StrCat(name, " sends nothing to its subscriber ", sample.held_subscribers,
                           " for another ", (sample.hold_left.micros() + 999'999) / 1'000'000,
-                          " s, as it asked: 'holdfast resume ", sample.name,
-                          "' ends the hold and any pause, but may overload the subscriber");
+                          " s, as it asked: \"holdfast resume ", sample.name,
+                          "\" ends the hold and any pause, but may overload the subscriber");
     case ProblemKind::kQueueNoWorkers:
       return absl::StrCat(name, " has ", ready, ", but no ", TakerOfQueue(sample),
                           " is taking any");
