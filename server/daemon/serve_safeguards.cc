@@ -156,7 +156,7 @@ std::string MissingCredentialsFinding(const ServedNode& node) {
   if ((missing & kJwtSource) != 0) flags.emplace_back("--jwt-issuer");
   if ((missing & kSqsKeySource) != 0) flags.emplace_back("--sqs-key-file");
   if (flags.empty()) return "";
-  return absl::StrCat("this standby lacks the voters' ", absl::StrJoin(flags, " and "),
+  return absl::StrCat("it lacks the voters' ", absl::StrJoin(flags, " and "),
                       ", so it would reject those credentials after a failover or a switch-over. "
                       "Restart it with the same settings and files");
 }

@@ -10,6 +10,8 @@ namespace holdfast {
 void FindingList::Add(uint64_t node, const v1::NodeStatus& status) {
   constexpr int kOfAKindMax = 16;
   for (const v1::Finding& finding : status.findings()) {
+    // This one already shows as the cause in the standby's warning and problem.
+    if (finding.kind() == "standby_unprotected") continue;
     Entry entry = {.kind = finding.kind(), .node = 0, .message = finding.message()};
     if (!finding.of_cluster()) {
       entry.node = node;

@@ -139,8 +139,13 @@ std::string WhyUnfitToServe(const v1::NodeStatus& status) {
     return kStandbyIsDamaged;
   }
   if (status.disk_sick()) return "its disk is sick. Repair or replace the disk";
-  if (!IsDiskFull(status)) return "";
-  return "its disk is nearly full, so it would reject new jobs. Add disk space";
+  if (IsDiskFull(status)) {
+    return "its disk is nearly full, so it would reject new jobs. Add disk space";
+  }
+  for (const v1::Finding& finding : status.findings()) {
+    if (finding.kind() == "standby_unprotected") return finding.message();
+  }
+  return "";
 }
 
 std::string WhyNoRoomForFailover(const v1::NodeStatus& status) {

@@ -31,8 +31,8 @@ void AddLeaderReports(NodeId node, const v1::NodeStatus& status,
 inline constexpr char kStandbyIsDamaged[] =
     "its data is damaged. Replace its disk, unless it rebuilds itself";
 
-// Why a node could not serve even if it had every change: its data is damaged, or its disk is sick
-// or nearly full. Empty: it could.
+// Why a node could not serve even if it had every change: its data is damaged, its disk is sick
+// or nearly full, or it reports a cause itself. Empty: it could.
 std::string WhyUnfitToServe(const v1::NodeStatus& status);
 // Why its disk has too little room for a failover. Empty: it has enough. A switch-over needs none.
 std::string WhyNoRoomForFailover(const v1::NodeStatus& status);
