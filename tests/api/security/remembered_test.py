@@ -17,6 +17,7 @@ from tests.harness.wait import PATIENCE_S
 HOLDFAST = str(pathlib.Path(sys.argv.pop(1)).absolute())
 ANY_PORT = "127.0.0.1:0"
 SECRET = "5e" * 32
+RECORD_FILES = ("security.json", "state/SECURITY")
 
 
 def restart(node: Node, **settings: object) -> Node:
@@ -123,6 +124,8 @@ class Remembered(unittest.TestCase):
         founders = [self.start(**settings, shards=1, tls_dir=self.certs, auth=auth)
                     for settings, auth in zip(member_settings(2), ("required", None), strict=True)]
         self.assert_open(founders[1], "other members require tokens")
+        self.assertIn("node 2 accepts clients without a token",
+                      founders[1].cli("cluster", "check", codes=[1]).stdout)
 
     def test_joined_rebuilt_and_replaced_nodes_inherit(self) -> None:
         first = self.secured()
@@ -148,10 +151,55 @@ class Remembered(unittest.TestCase):
             self.assertIn("--token-file", error)
             self.assertNotIn(SECRET, error)
 
+    def test_either_file_keeps_a_member_closed_without_its_peers(self) -> None:
+        first = self.secured()
+        node = self.add(first, 2, "--standby").wait_ready()
+        first.kill()
+        # Each start must also restore the file for the next round.
+        for name in RECORD_FILES * 2:
+            node.stop()
+            (node.data / name).unlink()
+            self.assert_rejected(self.start(data_dir=node.data, node_id=2), "requires TLS")
+            self.assert_closed(node.start())
+
+    def test_single_node_forgets_only_without_both_files(self) -> None:
+        node = self.start(shards=1, auth="required").wait_ready()
+        (node.data / "security.json").unlink()
+        self.assert_closed(restart(node, auth=None))
+        node.stop()
+        for name in RECORD_FILES:
+            (node.data / name).unlink()
+        node.start().wait_ready().cli("queue", "list")
+        self.assertFalse(any((node.data / name).exists() for name in RECORD_FILES))
+
+    def test_standby_is_protected_only_with_the_credentials_of_the_voters(self) -> None:
+        jwks, key = self.folder / "jwks", self.folder / "sqs.key"
+        jwks.write_text('{"keys": []}')
+        key.write_text(bytes(range(32)).hex())
+        others = {"jwt_issuer": "idp", "jwt_keys": jwks, "sqs_key_file": key}
+        first = self.secured(**others)
+        standby = self.add(first, 2, "--standby").wait_ready()
+
+        def await_once(text: str, *command: str) -> None:
+            first.wait_until(lambda: admin(first, *command).count(text) == 1, text, pause_s=0.5)
+
+        await_once("--tokens-dir and --jwt-issuer and --sqs-key-file,", "cluster", "status")
+        restart(standby, **others)
+        why = "it lacks the voters' --tokens-dir,"
+        await_once(f"standby 2 is not protected: {why}", "cluster", "status")
+        await_once(why, "problems")
+        rejected = first.cli("cluster", "switchover", "--to", 2, "--wait-timeout", "1s",
+                             env={"HOLDFAST_TOKEN": SECRET}, codes=[1])
+        self.assertIn(why, rejected.stderr)
+        restart(standby, tokens_dir=self.tokens)
+        await_once(": protected, ", "cluster", "status")
+        first.wait_until(lambda: "not protected" not in admin(first, "problems"), pause_s=0.5)
+
     def test_node_that_lost_its_record_stops_and_then_inherits(self) -> None:
         node = self.add(self.secured(), 2, "--standby").wait_ready()
         node.stop()
-        (node.data / "security.json").unlink()
+        for name in RECORD_FILES:
+            (node.data / name).unlink()
         self.assertEqual(node.start().wait(), 1)
         self.assertIn("the cluster requires tokens", node.log.read_text())
         self.assert_closed(node.start())
@@ -174,6 +222,7 @@ class Remembered(unittest.TestCase):
         backup, data = self.folder / "backup", self.folder / "restored"
         admin(self.secured(), "backup", "create", backup)
         run(HOLDFAST, "backup", "restore", backup, "--data-dir", data)
+        (data / "security.json").unlink()
         drill = self.start(data_dir=data)
         self.assert_open(drill, "only for a drill")
         self.assert_open(drill.restart(), "only for a drill")
@@ -191,7 +240,9 @@ class Remembered(unittest.TestCase):
         self.assertFalse((data / "security.json").exists())
         admin(node, "cluster", "upgrade")
         node.wait_until((data / "security.json").exists)
-        self.assert_closed(restart(node, auth=None))
+        node.stop()
+        (data / "security.json").unlink()
+        self.assert_closed(self.start(data_dir=data))
 
     def test_local_node_is_reported_only_once_it_has_tokens(self) -> None:
         node = self.start(shards=1).wait_ready()
