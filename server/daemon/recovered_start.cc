@@ -1,15 +1,18 @@
 #include "server/daemon/recovered_start.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
-#include "base/monotonic_time.h"
 #include "base/status_macros.h"
 #include "server/cluster/data_dir/small_files.h"
 #include "server/cluster/members/known_members.h"
@@ -21,15 +24,27 @@
 #include "server/config/address.h"
 #include "server/config/shell_command.h"
 #include "server/daemon/cluster_entry.h"
+#include "server/daemon/serve_notify.h"
 
 namespace holdfast {
 namespace {
 
 constexpr char kFormerClusterFile[] = "former-cluster";
-constexpr absl::Duration kAskFormerMembersEvery = absl::Milliseconds(250);
-// Another recovered node does not listen between its own check and the opening of its stores.
-constexpr absl::Duration kLookForRivalsFor = absl::Seconds(2);
-constexpr absl::Duration kLookForRivalsMax = absl::Seconds(30);
+constexpr char kRivalFile[] = "rival";
+// A rival's port closes once, for an instant, when it begins to serve. That hides it from only one
+// of two surveys.
+constexpr absl::Duration kBetweenRivalSurveys = absl::Seconds(1);
+constexpr char kRecoveredStartState[] = "the recovered node is starting: see its log";
+constexpr char kJoinRivalAdvice[] =
+    "Otherwise, add it to that cluster, with an empty data directory. If this node has served "
+    "since its recovery, first save its jobs";
+
+struct RecoveredStartPort {
+  explicit RecoveredStartPort(const Identity& self) : reporter(self, {}, kRecoveredStartState) {}
+
+  WaitingReporter reporter;
+  std::unique_ptr<EarlyServer> server;
+};
 
 absl::Status RefuseRecoveredStart(const std::string& fact, const std::string& advice) {
   return absl::FailedPreconditionError(
@@ -60,32 +75,50 @@ RecoveryVerdict WeighRecoveredStart(const Identity& former, const RecoverySurvey
   return WeighRecovery(evidence);
 }
 
+// A service manager restarts this node until it finds the rival down, so the refusal must last.
+void RememberServingRival(const DataDir& data, const RecoverySurvey& survey) {
+  for (const NodeId rival : survey.recovered) {
+    if (std::ranges::binary_search(survey.starting, rival)) continue;
+    const absl::Status stored =
+        ReplaceFile(data.path(), kRivalFile, absl::StrCat(rival.value()), Durability::kSynced);
+    if (!stored.ok()) spdlog::error("could not record the refusal: {}", stored.ToString());
+    return;
+  }
+}
+
 absl::Status LookForRivals(const Identity& former, const MembersView& members,
-                           const SecureDialer* dialer, StopReasons* reasons) {
-  const bool was_standby = former.former_cluster_id == former.cluster.cluster_id;
-  const bool had_equals = std::ranges::any_of(members.members, [&](const auto& other) {
-    return other.first != former.node && other.second.is_standby == was_standby;
-  });
-  const MonotonicTime begin = MonotonicTime::Now();
-  absl::Duration patience = had_equals ? kLookForRivalsFor : absl::ZeroDuration();
-  do {
-    const RecoverySurvey survey = SurveyForRecovery(former, members, dialer);
-    const RecoveryVerdict verdict = WeighRecoveredStart(former, survey);
-    if (const RecoveryObjection* const refusal = verdict.refusal()) {
-      return RefuseRecoveredStart(
-          refusal->fact, "Otherwise, add it to that cluster, with an empty data directory");
+                           const ServedNode& node, StopReasons* reasons) {
+  const SecureDialer* const dialer = node.tls->dialer();
+  for (bool has_told = false;; has_told = true) {
+    // They overlap, because each waits for the members that are lost.
+    std::array<RecoverySurvey, 2> surveys;
+    std::thread first([&] { surveys[0] = SurveyForRecovery(former, members, dialer); });
+    const bool stops = reasons->WaitFor(kBetweenRivalSurveys);
+    if (!stops) surveys[1] = SurveyForRecovery(former, members, dialer);
+    first.join();
+    if (stops) return absl::CancelledError("asked to stop while it checked its recovery");
+    NodeId awaited;
+    for (const RecoverySurvey& survey : surveys) {
+      const RecoveryVerdict verdict = WeighRecoveredStart(former, survey);
+      if (const RecoveryObjection* const refusal = verdict.refusal()) {
+        RememberServingRival(*node.data, survey);
+        return RefuseRecoveredStart(refusal->fact, kJoinRivalAdvice);
+      }
+      if (!survey.starting.empty()) awaited = survey.starting.front();
     }
-    const absl::Duration elapsed = MonotonicTime::Now() - begin;
-    // The other node may have finished its survey before this one listened.
-    if (!survey.starting.empty()) patience = elapsed + kLookForRivalsFor;
-    if (elapsed >= std::min(patience, kLookForRivalsMax)) return absl::OkStatus();
-  } while (!reasons->WaitFor(kAskFormerMembersEvery));
-  return absl::CancelledError("asked to stop while it checked its recovery");
+    if (awaited == NodeId()) return absl::OkStatus();
+    if (has_told) continue;
+    const std::string why = absl::StrCat("node ", awaited.value(),
+                                         " was recovered too: waiting until it serves or exits");
+    spdlog::warn("{}", why);
+    NotifyServiceManager("STATUS=recovery: " + why);
+  }
 }
 
 }  // namespace
 
 absl::Status RequestStartCheck(const DataDir& data, const MembersView& members) {
+  RETURN_IF_ERROR(RemoveRecoveryFiles(absl::StrCat(data.path(), "/", kRivalFile)));
   return ReplaceFile(data.path(), kFormerClusterFile,
                      absl::StrCat(data.identity().cluster.cluster_id, "\n", EncodeMembers(members)),
                      Durability::kSynced);
@@ -93,12 +126,13 @@ absl::Status RequestStartCheck(const DataDir& data, const MembersView& members) 
 
 absl::Status CancelStartCheck(const DataDir& data) {
   RETURN_IF_ERROR(RemoveRecoveryFiles(absl::StrCat(data.path(), "/", kFormerClusterFile)));
+  RETURN_IF_ERROR(RemoveRecoveryFiles(absl::StrCat(data.path(), "/", kRivalFile)));
   return SyncDirectory(data.path());
 }
 
 absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons,
-                                 const ServedNode& node) {
-  const DataDir& data = *node.data;
+                                 ServedNode* node) {
+  const DataDir& data = *node->data;
   const Identity& identity = data.identity();
   const std::string path = absl::StrCat(data.path(), "/", kFormerClusterFile);
   ASSIGN_OR_RETURN(const std::string text, ReadIfThere(path));
@@ -119,7 +153,7 @@ absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons
   const bool is_at_old_address =
       self != nullptr && (config.advertise.empty() ? listen : config.advertise) == self->address;
   const bool is_fencing = identity.fenced_cluster_id == former_id;
-  // A drill. The check remains for a later start.
+  // A drill.
   if (!is_fencing && !is_at_old_address && IsForLoopback(listen)) return absl::OkStatus();
   if (!is_fencing && is_at_old_address && identity.former_cluster_id == former_id) {
     return RefuseRecoveredStart(
@@ -128,14 +162,23 @@ absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons
             CommandToAddFence(config));
   }
 
-  const std::string state = "the node checks that no other member was recovered too";
-  const WaitingReporter reporter(identity, {}, state);
-  ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
-                   EarlyServer::Start(listen, &reporter, state, node.tls->acceptor(kGrpcTls)));
+  ASSIGN_OR_RETURN(const std::string rival,
+                   ReadIfThere(absl::StrCat(data.path(), "/", kRivalFile)));
+  if (!rival.empty()) {
+    return RefuseRecoveredStart(
+        absl::StrCat("node ", rival,
+                     " has already been recovered, and has served as another cluster"),
+        kJoinRivalAdvice);
+  }
+
+  const auto port = std::make_shared<RecoveredStartPort>(identity);
+  ASSIGN_OR_RETURN(port->server, EarlyServer::Start(listen, &port->reporter, kRecoveredStartState,
+                                                    node->tls->acceptor(kGrpcTls)));
   Identity former = identity;
   former.cluster.cluster_id = former_id;
-  RETURN_IF_ERROR(LookForRivals(former, *members, node.tls->dialer(), reasons));
-  return CancelStartCheck(data);
+  RETURN_IF_ERROR(LookForRivals(former, *members, *node, reasons));
+  node->early_port = port;
+  return absl::OkStatus();
 }
 
 }  // namespace holdfast

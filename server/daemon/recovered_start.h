@@ -1,8 +1,13 @@
-// The last check of a whole node's recovery, at the first start of the new cluster.
+// The last check of a whole node's recovery, at each start until the new cluster has grown.
 //
 // The command cannot see members that are stopped, so two of them can be recovered. It therefore
-// leaves the former members in the file DATA_DIR/former-cluster, and the start asks them again. Of
-// two recovered nodes that start together, the one with the lower id serves.
+// leaves the former members in the file DATA_DIR/former-cluster, and the start asks them again.
+// A node responds from before it asks until it serves, so at least one of two rivals sees the
+// other:
+//
+//   the rival serves                     this node exits, now and at every later start
+//   it is starting, with a lower id      this node exits
+//   it is starting, with a higher id     this node waits until the rival serves or has exited
 //
 // Thread-safety: from the main thread.
 
@@ -23,11 +28,10 @@ namespace holdfast {
 absl::Status RequestStartCheck(const DataDir& data, const MembersView& members);
 absl::Status CancelStartCheck(const DataDir& data);
 
-// Returns at once unless the check was requested. Otherwise it takes one survey, or 2 s if another
-// member had the same role. Errors: FAILED_PRECONDITION if two clusters could serve the same jobs;
+// Returns at once unless the check was requested. Otherwise it takes at least 1 s, and leaves
+// node->early_port open. Errors: FAILED_PRECONDITION if two clusters could serve the same jobs;
 // CANCELLED; UNAVAILABLE if it cannot listen.
-absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons,
-                                 const ServedNode& node);
+absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons, ServedNode* node);
 
 }  // namespace holdfast
 

@@ -246,6 +246,9 @@ std::vector<std::string> NodeWarnings(const ServedNode& node) {
   if (std::string lent = node.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
   if (std::string why = RefusalWarning(*node.data); !why.empty()) warnings.push_back(why);
   for (std::string& text : node.inviter->Warnings()) warnings.push_back(std::move(text));
+  if (node.has_open_ports) {
+    if (std::string text = node.bootstrap->Warning(); !text.empty()) warnings.push_back(text);
+  }
   const int64_t heard = node.former_cluster_heard_micros;
   if (heard != 0 &&
       node.cluster->executor()->MonotonicMicros() - heard < kFormerClusterSilentMicros) {
@@ -446,6 +449,7 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
     return ReloadSettings(config, node) || node->tls->has_files();
   });
   RETURN_IF_ERROR(OpenWithBallast(config.data_dir, [&] {
+    node->early_port.reset();
     node->data.reset();
     return OpenDataDir(config, reasons, node);
   }));

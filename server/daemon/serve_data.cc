@@ -19,6 +19,7 @@
 #include "server/config/address.h"
 #include "server/daemon/cluster_entry.h"
 #include "server/daemon/fence_mark.h"
+#include "server/daemon/recovered_start.h"
 #include "server/daemon/removed_directory.h"
 #include "server/daemon/serve_damage.h"
 #include "server/daemon/serve_recovery.h"
@@ -170,6 +171,7 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
     return absl::FailedPreconditionError(absl::StrCat("--sync interval is for a single node, but ",
                                                       config.data_dir, " belongs to a cluster"));
   }
+  RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, node));
   return AdoptSafeguards(config, node);
 }
 

@@ -139,6 +139,8 @@ struct ServedPorts {
 struct ServedNode : ServedProcess, ServedData, ServedMember, ServedServices, ServedPorts {
   bool has_others() const { return membership->Get()->members.size() > 1; }
 
+  // Keeps a recovered node visible to its rivals until the gRPC port opens (recovered_start.h).
+  std::shared_ptr<void> early_port;
   // When a node of Identity::former_cluster_id last dialed this one; monotonic. 0: never.
   std::atomic<int64_t> former_cluster_heard_micros = 0;
 };

@@ -1,5 +1,7 @@
 #include "server/daemon/serve_ports.h"
 
+#include <spdlog/spdlog.h>
+
 #include <functional>
 #include <memory>
 #include <string>
@@ -8,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "server/cluster/recovery/recovery_survey.h"
 #include "server/config/push_allow.h"
 #include "server/daemon/cluster_entry.h"
 #include "server/daemon/serve_http.h"
@@ -34,6 +37,39 @@ std::string ClientAddressOfLeader(const ServedNode& node, ShardId shard) {
   const std::shared_ptr<const ClusterFacts> facts = node.cluster->placement()->facts();
   const auto heard = facts->find(leader);
   return heard != facts->end() && heard->second.is_up ? heard->second.client_address : "";
+}
+
+std::string MemberAddressIn(const MembersView& members, NodeId node) {
+  const ClusterMember* const member = members.Find(node);
+  return member == nullptr ? "" : member->address;
+}
+
+// Empty: the address on which it listens.
+std::string AddressToAdvertise(const ServeConfig& config, const ServedNode& node) {
+  if (!config.advertise.empty()) return config.advertise;
+  const Identity& identity = node.data->identity();
+  const Membership::View members = node.membership->Get();
+  std::string known = MemberAddressIn(*members, identity.node);
+  const InitialNode* const founder = config.founder();
+  if (known == (founder != nullptr ? founder->address : ListenAddress(config, identity)))
+    return known;
+  // The others stop calling a node that they have moved, so it may not have heard of that.
+  const RecoverySurvey survey = SurveyForRecovery(identity, *members, node.tls->dialer());
+  const std::string latest = MemberAddressIn(survey.members, identity.node);
+  return latest.empty() ? known : latest;
+}
+
+// A running node cannot change the address that it advertises.
+void WarnWhenMoved(const std::string& advertised, ServedNode* node) {
+  const NodeId self = node->data->identity().node;
+  node->membership->Observe(
+      [advertised, self, last = MemberAddressIn(*node->membership->Get(), self)](
+          const Membership::View& view) mutable {
+        const std::string now = MemberAddressIn(*view, self);
+        if (std::exchange(last, now) == now || now.empty() || now == advertised) return;
+        spdlog::warn("the cluster has moved this node from {} to {}: restart it at the new address",
+                     advertised, now);
+      });
 }
 
 }  // namespace
@@ -75,12 +111,10 @@ absl::Status StartServices(const ServeConfig& config, ServedNode* node) {
 
 absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* node) {
   const Identity& identity = node->data->identity();
-  const Membership::View members = node->membership->Get();
-  const ClusterMember* const self = members->Find(identity.node);
   GrpcServerOptions grpc;
   grpc.listen = ListenAddress(config, identity);
-  grpc.advertise = config.advertise;
-  if (grpc.advertise.empty() && self != nullptr) grpc.advertise = self->address;
+  grpc.advertise = AddressToAdvertise(config, *node);
+  if (!grpc.advertise.empty()) WarnWhenMoved(grpc.advertise, node);
   grpc.services = {node->cluster->service(),  node->bootstrap.get(), node->service.get(),
                    node->reporter.get(),      node->backups.get(),   node->auth->service(),
                    node->schedules->service()};
@@ -113,6 +147,7 @@ absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* 
   grpc.sync = config.sync_interval == absl::ZeroDuration()
                   ? "always"
                   : absl::StrCat("interval:", absl::ToInt64Milliseconds(config.sync_interval));
+  node->early_port.reset();  // as late as possible
   ASSIGN_OR_RETURN(node->grpc, GrpcServer::Start(grpc, node->metered.get()));
   return grpc.advertise.empty() ? node->grpc->address() : grpc.advertise;
 }

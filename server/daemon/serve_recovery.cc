@@ -23,7 +23,6 @@
 #include "server/cluster/recovery/recovery_survey.h"
 #include "server/cluster/recovery/recovery_verdict.h"
 #include "server/daemon/cluster_entry.h"
-#include "server/daemon/recovered_start.h"
 #include "server/daemon/serve_notify.h"
 #include "server/daemon/stopped_node.h"
 
@@ -236,7 +235,6 @@ void RecoverySettler::ReportWait(Severity severity, const std::string& why) {
 
 absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
                               const ServedNode& node) {
-  RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, node));
   ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*node.data));
   if (prepared.empty()) return absl::OkStatus();
   absl::StatusOr<StoppedNode> stopped = StoppedNode::Open(node.data.get());

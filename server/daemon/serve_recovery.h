@@ -21,7 +21,6 @@
 
 namespace holdfast {
 
-// Begins with the check of a whole node (recovered_start.h), and returns its errors too.
 // Returns at once if nothing was prepared. Errors: CANCELLED; UNAVAILABLE if it cannot listen;
 // those of the stores. REQUIRES: this start has opened the data directory, but not its stores.
 absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,

@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "base/check.h"
 #include "base/grpc_deadline.h"
+#include "base/printable.h"
 #include "base/status_macros.h"
 #include "proto/holdfast/peer/v1/peer.grpc.pb.h"
 #include "server/api/failure.h"
@@ -20,6 +21,7 @@
 #include "server/cluster/peers/founding_guard.h"
 #include "server/cluster/peers/node_channel.h"
 #include "server/cluster/peers/wait_notice.h"
+#include "server/config/member_address.h"
 
 namespace holdfast {
 namespace {
@@ -31,6 +33,7 @@ constexpr absl::Duration kAskEvery = absl::Milliseconds(200);
 constexpr absl::Duration kAnswerWithin = absl::Seconds(1);
 // Includes the lookup of the name.
 constexpr absl::Duration kLaterNodeAnswersWithin = absl::Seconds(2);
+constexpr absl::Duration kWarnOfInvitationFor = absl::Seconds(5);
 constexpr uint64_t kRoundsPerLaterNodes = 25;
 
 using Descriptions = std::map<NodeId, DescribeResponse>;
@@ -271,9 +274,30 @@ BootstrapService::BootstrapService(const Identity& identity, const std::vector<I
   }
 }
 
+std::string BootstrapService::Warning() const {
+  absl::MutexLock lock(&mutex_);
+  return MonotonicTime::Now() < warns_until_ ? warning_ : "";
+}
+
+void BootstrapService::NoteInvitation(const DescribeRequest& request) {
+  if (guard_ != nullptr) guard_->Note(request);
+  if (!self_.has_cluster() || request.inviting_cluster_id() == self_.cluster().cluster_id() ||
+      !CheckMemberAddress(request.inviting_address()).ok()) {
+    return;
+  }
+  const std::string inviter = Printable(request.inviting_address());
+  absl::MutexLock lock(&mutex_);
+  warns_until_ = MonotonicTime::Now() + kWarnOfInvitationFor;
+  warning_ = absl::StrCat(
+      "another cluster, at ", inviter, ", expects its node ", request.to_node_id(),
+      " at this address, and does not see the jobs here. If this cluster was founded by mistake, "
+      "save its jobs, then start its nodes on empty directories with --join ",
+      inviter, " and without --initial-cluster. Otherwise, remove the node from that cluster");
+}
+
 void BootstrapService::Describe(rpc::Call* call, const DescribeRequest* request,
                                 DescribeResponse* response) {
-  if (guard_ != nullptr && request->to_node_id() != 0) guard_->Note(*request);
+  if (request->to_node_id() != 0) NoteInvitation(*request);
   if (request->to_node_id() == 0) {
     call->Finish(FailureOf(absl::InvalidArgumentError("to_node_id is required")).ToGrpc());
   } else if (request->to_node_id() != self_.node_id()) {

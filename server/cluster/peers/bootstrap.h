@@ -21,10 +21,13 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "base/monotonic_time.h"
 #include "base/types.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
 #include "replication/transport/address_book.h"
@@ -65,18 +68,26 @@ class BootstrapService final : public rpc::Service {
   // For a founder. Before the service is served. `guard` outlives it.
   void GuardWith(FoundingGuard* guard) { guard_ = guard; }
 
+  // Says so if another cluster has invited this member in the last 5 s. Otherwise "".
+  std::string Warning() const;
+
   void Describe(rpc::Call* call, const peer::v1::DescribeRequest* request,
                 peer::v1::DescribeResponse* response);
   void Join(rpc::Call* call, const peer::v1::JoinRequest* request,
             peer::v1::JoinResponse* response);
 
  private:
+  void NoteInvitation(const peer::v1::DescribeRequest& request);
+
   peer::v1::DescribeResponse self_;
   const JoinFn join_;
   ReplaceFn replace_;
   SecurityFn security_;
   FoundingGuard* guard_ = nullptr;
   const std::function<uint32_t()> replicas_;
+  mutable absl::Mutex mutex_;
+  std::string warning_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime warns_until_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::Now();
 };
 
 class TlsAcceptor;

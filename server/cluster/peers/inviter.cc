@@ -21,6 +21,7 @@ namespace {
 
 constexpr absl::Duration kInviteEvery = absl::Milliseconds(200);
 constexpr absl::Duration kInvitationTimeout = absl::Seconds(2);
+constexpr int kInvitationsPerPlaintextCall = 5;
 constexpr int kInvitersMax = 5;
 
 using InvitedNode = std::pair<NodeId, std::string>;  // with its address
@@ -45,22 +46,27 @@ InvitationList InvitationsOf(NodeId self, const MembersView& view) {
   return list.own_address.empty() ? InvitationList() : list;
 }
 
-// The calls to one invited node.
-class Invitee {
+// Calls one address repeatedly, and keeps the last result.
+class DescribeCaller {
  public:
-  Invitee(const std::string& address, AddressBook* names) : names_(names), line_(address, names) {}
-  ~Invitee() {
+  // `names`: nullptr for plaintext.
+  DescribeCaller(const std::string& address, AddressBook* names)
+      : names_(names), line_(address, names) {}
+  ~DescribeCaller() {
     if (call_ == nullptr) return;
     call_->context.TryCancel();
     call_->ended.WaitForNotification();
   }
-  Invitee(const Invitee&) = delete;
-  Invitee& operator=(const Invitee&) = delete;
+  DescribeCaller(const DescribeCaller&) = delete;
+  DescribeCaller& operator=(const DescribeCaller&) = delete;
 
-  bool has_other_cluster() const { return has_other_cluster_; }
+  bool is_other_node() const { return code_ == grpc::StatusCode::FAILED_PRECONDITION; }
+  bool responds() const { return code_ == grpc::StatusCode::OK || is_other_node(); }
+  bool is_unavailable() const { return code_ == grpc::StatusCode::UNAVAILABLE; }
+  const std::string& cluster_id() const { return cluster_id_; }
 
   // Does nothing while the previous call is in flight.
-  void Invite(const peer::v1::DescribeRequest& request) {
+  void Ask(const peer::v1::DescribeRequest& request) {
     if (call_ != nullptr) {
       if (!call_->ended.HasBeenNotified()) return;
       EndCall();
@@ -90,8 +96,8 @@ class Invitee {
 
   void EndCall() {
     const std::unique_ptr<Call> call = std::move(call_);
-    has_other_cluster_ = call->response.has_cluster() && call->response.cluster().cluster_id() !=
-                                                             call->request.inviting_cluster_id();
+    code_ = call->status.error_code();
+    cluster_id_ = call->response.cluster().cluster_id();
     line_.Ended(call->status);
     // The channel's backoff would outlast the moment for which a new node listens.
     if (!call->status.ok()) line_ = NodeLine(line_.address(), names_);
@@ -100,7 +106,50 @@ class Invitee {
   AddressBook* const names_;
   NodeLine line_;
   std::unique_ptr<Call> call_;
-  bool has_other_cluster_ = false;
+  grpc::StatusCode code_ = grpc::StatusCode::UNKNOWN;
+  std::string cluster_id_;
+};
+
+// The calls to one invited node.
+class Invitee {
+ public:
+  Invitee(const std::string& address, AddressBook* names)
+      : uses_tls_(names != nullptr && names->dialer() != nullptr),
+        invitations_(address, names),
+        plaintext_(address, nullptr) {}
+
+  // Returns why the node cannot join, as the rest of a sentence about its address, or "".
+  std::string Invite(const peer::v1::DescribeRequest& request) {
+    invitations_.Ask(request);
+    if (invitations_.is_other_node())
+      return "leads to a node with another id. Check the address and the id";
+    const std::string remedy = absl::StrCat(
+        "Save any jobs that it has accepted, then start it on an empty directory with ",
+        uses_tls_ ? "its certificate and " : "", "--join ", request.inviting_address(),
+        " and without --initial-cluster");
+    const std::string& cluster = invitations_.cluster_id();
+    if (!cluster.empty() && cluster != request.inviting_cluster_id()) {
+      return "serves another cluster. " + remedy;
+    }
+    if (!uses_tls_ || !invitations_.is_unavailable()) return "";
+    if (++failures_ == kInvitationsPerPlaintextCall) {
+      failures_ = 0;
+      // The question says nothing about this cluster, and its response only selects a warning.
+      peer::v1::DescribeRequest question;
+      question.set_to_node_id(request.to_node_id());
+      plaintext_.Ask(question);
+    }
+    if (!plaintext_.responds() || plaintext_.cluster_id() == request.inviting_cluster_id())
+      return "";
+    return absl::StrCat(plaintext_.cluster_id().empty() ? "runs" : "serves another cluster,",
+                        " without TLS. ", remedy);
+  }
+
+ private:
+  const bool uses_tls_;
+  DescribeCaller invitations_;
+  DescribeCaller plaintext_;
+  int failures_ = 0;
 };
 
 }  // namespace
@@ -159,13 +208,10 @@ void Inviter::Run(const std::string& cluster_id, AddressBook* names) {
     for (const auto& [node, address] : list.nodes) {
       Invitee& invitee = invitees.try_emplace({node, address}, address, names).first->second;
       request.set_to_node_id(node.value());
-      invitee.Invite(request);
-      if (!invitee.has_other_cluster()) continue;
-      warnings.push_back(absl::StrCat(
-          "node ", node.value(), " cannot join, because ", address,
-          " serves another cluster. Save any jobs that it has accepted, then start it on an empty "
-          "directory with --join ",
-          list.own_address));
+      const std::string obstacle = invitee.Invite(request);
+      if (obstacle.empty()) continue;
+      warnings.push_back(
+          absl::StrCat("node ", node.value(), " cannot join, because ", address, " ", obstacle));
     }
     absl::MutexLock lock(&shared_->mutex);
     shared_->warnings = std::move(warnings);
