@@ -1,4 +1,4 @@
-"""Empty nodes found no cluster at an address where another cluster expects them.
+"""Nodes start at an address where a cluster expects them, and found no other cluster unnoticed.
 
     expected_nodes_test.py HOLDFAST
 """
@@ -14,6 +14,14 @@ from tests.harness.ports import reserve_address
 from tests.harness.process import temporary_folder
 
 HOLDFAST = sys.argv.pop(1)
+
+
+def status_of(node: Node) -> str:
+    return " ".join(node.cli("cluster", "status", codes=range(10)).stdout.split())
+
+
+def await_warning(node: Node, text: str) -> None:
+    node.wait_until(lambda: text in status_of(node), text, pause_s=0.5)
 
 
 class ExpectedNodesTest(unittest.TestCase):
@@ -66,13 +74,64 @@ class ExpectedNodesTest(unittest.TestCase):
         for node in [node.start() for node in voters]:
             node.wait_ready()
 
-    def test_invitation_to_a_running_cluster_is_reported_and_stops_nothing(self) -> None:
-        real, other = self.start(), self.start(node_id=2).wait_ready()
+    def test_both_clusters_report_founders_that_started_too_early(self) -> None:
+        real = self.start(node_id=3).wait_ready()
+        real.cli("enqueue", "mail", "x")
+        first, second = (self.start(**settings) for settings in member_settings(2))
+        first.wait_ready()
+        real.cli("cluster", "add", 2, second.address, "--standby")
+        await_warning(real, f"{second.address} serves another cluster. Save any jobs")
+        await_warning(first, f"another cluster, at {real.address}, expects its node 2")
+        first.cli("enqueue", "mail", "y")
+        for node in (real, first):
+            self.assertIn("ready: 1\n", node.cli("queue", "get", "mail").stdout)
+        first.kill()
+        self.check_remedy(real, second)
+
+    def test_founders_without_certificates_are_reported(self) -> None:
+        certs = create_certificates(HOLDFAST, self.enterContext(temporary_folder()), 3)
+        real = self.start(node_id=3, tls_dir=certs).wait_ready()
+        founders = member_settings(2)
+        real.cli("cluster", "add", 1, founders[0]["listen"], "--standby")
+        first = self.start(**founders[0])
+        await_warning(real, f"{first.address} runs without TLS")
+        second = self.start(**founders[1])
+        await_warning(real, f"{first.address} serves another cluster, without TLS")
+        second.kill()
+        first.settings["tls_dir"], first.client_env = certs, real.client_env
+        self.check_remedy(real, first)
+
+    def check_remedy(self, real: Node, stray: Node) -> None:
+        self.assertIn(f"--join {real.address} and without --initial-cluster", status_of(real))
+        stray.kill()
+        shutil.rmtree(stray.data)
+        stray.settings |= {"initial_cluster": None, "join": real.address}
+        stray.start().wait_ready()
+        real.wait_until(lambda: "cannot join" not in status_of(real))
+
+    def test_a_mistyped_invitation_is_reported_and_stops_nothing(self) -> None:
+        real, other = self.start(), self.start().wait_ready()
         real.wait_ready().cli("cluster", "add", 2, other.address)
-        real.wait_until(lambda: f"{other.address} serves another cluster" in real.cli(
-            "cluster", "status", codes=range(10)).stdout, pause_s=0.5)
-        other.cli("enqueue", "mail", "x")
+        await_warning(real, f"{other.address} leads to a node with another id")
+        await_warning(other, "remove the node from that cluster")
+        other.cli("cluster", "status")
         real.stop()
+        other.wait_until(lambda: "another cluster" not in status_of(other), pause_s=0.5)
+        other.cli("enqueue", "mail", "x")
+
+    def test_a_node_that_missed_its_move_advertises_the_new_address(self) -> None:
+        nodes = [self.start(**settings) for settings in member_settings(3)]
+        first, _, moved = (node.wait_ready() for node in nodes)
+        moved.stop()
+        moved.settings |= {"initial_cluster": None, "listen": reserve_address()}
+        first.cli("cluster", "move", 3, moved.address)
+        moved.start().wait_ready().stop()
+        # In the wrong order, the node can only ask for a restart.
+        moved.settings["listen"] = reserve_address()
+        moved.start().ports()
+        first.cli("cluster", "move", 3, moved.address)
+        moved.wait_until(lambda: f"to {moved.address}: restart it" in moved.log_tail())
+        moved.restart().wait_ready()
 
 
 if __name__ == "__main__":

@@ -1,17 +1,20 @@
 """A recovery weighs the evidence, and harms no node: failover_guard_test.py HOLDFAST [TEST...]"""
 
+import contextlib
 import json
 import os
 import pathlib
 import shlex
 import shutil
 import unittest
+from collections.abc import Iterator
 
 from tests.cluster.standby_case import HOLDFAST, StandbyCase
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node, create_certificates
 from tests.harness.process import Process, ProcessFailed, run
 from tests.harness.regions import ANY_CODE
+from tests.harness.wait import wait_until
 
 RECOVER = (HOLDFAST, "cluster", "recover")
 FAIL_OVER = ("--unsafe", "--fence")
@@ -27,6 +30,20 @@ def files_of(folder: pathlib.Path) -> dict[pathlib.Path, tuple[int, ...]]:
 def printed_command(text: str, beginning: str) -> list[str]:
     """The last such command, to the end of its line."""
     return [HOLDFAST, *shlex.split(text[text.rindex(beginning):].splitlines()[0])[1:]]
+
+
+@contextlib.contextmanager
+def opening_its_data(node: Node) -> Iterator[None]:
+    """Starts the node, and holds it in a read that follows the check of its recovery."""
+    clock = node.data / "clock.json"
+    clock.unlink()
+    os.mkfifo(clock)
+    pipe = node.start().wait_until(lambda: os.open(clock, os.O_WRONLY | os.O_NONBLOCK),
+                                   ignore=OSError)
+    try:
+        yield
+    finally:
+        os.close(pipe)
 
 
 class Evidence(StandbyCase):
@@ -83,6 +100,36 @@ class Evidence(StandbyCase):
         regions[10].start().wait_ready()
         regions.lose("west")
         self.assertIn("has fenced this node", regions.recover(12, *FAIL_OVER, codes=[1]).stderr)
+
+    def recover_both_voters(self) -> Cluster:
+        cluster = self.enterContext(Cluster(HOLDFAST, 2, "--shards", 1))
+        for node in cluster:
+            node.kill()
+        for node in cluster:
+            run(*RECOVER, "--unsafe", "--data-dir", node.data)
+            node.settings["initial_cluster"] = None
+        return cluster
+
+    def test_a_rival_is_seen_while_it_opens_its_data(self) -> None:
+        first, second = self.recover_both_voters()
+        with opening_its_data(first):
+            self.assertEqual(second.start().wait(), 1)
+            self.assertIn("node 1 has already been recovered", second.log_tail())
+        first.wait_ready().stop()
+        # The lower id does not win against a node that has passed its check, even at a restart.
+        with opening_its_data(second):
+            first.start().wait_until(lambda: "node 2 was recovered too" in first.log_tail())
+        self.assertEqual(first.wait(), 1)
+        second.wait_ready().stop()
+        self.assertEqual(first.start().wait(), 1, "the refusal outlasts the rival's process")
+        second.start().wait_ready()
+
+    def test_one_of_two_rivals_that_start_together_serves(self) -> None:
+        rivals = [node.start() for node in self.recover_both_voters()]
+        wait_until(lambda: not all(node.running() for node in rivals))
+        loser, winner = sorted(rivals, key=Node.running)
+        self.assertIn("has already been recovered", loser.log_tail())
+        winner.wait_ready()
 
     def test_only_a_copy_may_be_recovered_beside_its_cluster(self) -> None:
         regions = self.start(["east"])

@@ -117,8 +117,7 @@ def _members(page: Page) -> Iterator[Procedure]:
     yield Procedure("move", "start", [
         up(*EAST), client(page["Change a node's address"]("move")), do(World.stop, 2),
         do(World.copy, DATA_DIR, 2, 8),
-        serve("holdfast serve --node-id 2 --listen 10.0.0.8:7400 --advertise 10.0.0.8:7400", 8, 2),
-        up(*EAST)])
+        serve("holdfast serve --node-id 2 --listen 10.0.0.8:7400", 8, 2), up(*EAST)])
 
 
 def _backups(page: Page) -> Iterator[Procedure]:
