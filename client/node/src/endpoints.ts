@@ -65,6 +65,12 @@ export function parseEndpoints(endpoints: string | readonly string[]): Endpoint[
   if (texts.length > ENDPOINTS_MAX) {
     throw new TypeError(`${texts.length} endpoints, and the limit is ${ENDPOINTS_MAX}`);
   }
+  if (/[@?=]/.test(texts.join())) {
+    throw new TypeError(
+      'the endpoint is not shown, because it may contain a password; ' +
+        'write HOST:PORT and nothing else',
+    );
+  }
   const byText = new Map(texts.map(parseEndpoint).map((one) => [toText(one), one]));
   return [...byText.values()];
 }

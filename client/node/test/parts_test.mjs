@@ -51,6 +51,7 @@ test('endpoints are hosts with ports, in one text or several', () => {
   for (const wrong of ['', ' , ', 'http://a', 'a:0', 'a:x', ':1', '::1', '[a]:1', 'a/b']) {
     assert.throws(() => parseEndpoints(wrong), TypeError);
   }
+  assert.throws(() => parseEndpoints('redis://u:secret,x@a'), /is not shown/);
 });
 
 test('the wait doubles up to a day, a quarter more or less', () => {

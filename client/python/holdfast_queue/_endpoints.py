@@ -101,6 +101,11 @@ def parse_endpoints(endpoints: str | Iterable[str]) -> list[str]:
     texts = [text for part in parts for text in re.split(r"[\s,]+", part) if text]
     if not texts:
         raise ValueError("no endpoint is given; write HOST:PORT, as in 127.0.0.1:7400")
+    if re.search(r"[@?=]", "".join(texts)):
+        raise ValueError(
+            "the endpoint is not shown, because it may contain a password; "
+            "write HOST:PORT and nothing else"
+        )
     if len(texts) > ENDPOINTS_MAX:
         raise ValueError(f"there are {len(texts)} endpoints, and the limit is {ENDPOINTS_MAX}")
     return list(dict.fromkeys(_parse(text) for text in texts))

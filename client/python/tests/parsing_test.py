@@ -34,6 +34,7 @@ class EndpointsTest(unittest.TestCase):
             ("grpcs://a:1", "without grpcs://, and pass tls=True"),
             ("a:0", "1 to 65535"),
             (":7400", "host is missing"),
+            ("redis://u:secret,x@a", "^the endpoint is not shown(?!.*secret)"),
             ("a/b", "nothing else"),
             ("::1:7400", r"\[::1\]:7400"),
         ):

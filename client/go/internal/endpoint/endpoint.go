@@ -29,6 +29,10 @@ func ParseList(text string) ([]string, error) {
 	if len(parts) > countMax {
 		return nil, fmt.Errorf("there are %d endpoints, and the limit is %d", len(parts), countMax)
 	}
+	if strings.ContainsAny(text, "@?=") {
+		return nil, errors.New("the endpoint is not shown, because it may contain a password; " +
+			"write HOST:PORT and nothing else")
+	}
 	var addresses []string
 	for _, part := range parts {
 		address, err := Parse(part)

@@ -22,7 +22,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 	for text, want := range map[string]string{
 		" ,": "no endpoint", "http://a:1": "without http://", "a:65536": "not a port",
 		"a:": "not a port", ":1": "HOST:PORT", "me@a:1": "nothing else", "::1:7400": "[::1]:7400",
-		strings.Repeat("a,", 101): "limit",
+		strings.Repeat("a,", 101): "limit", "redis://u:secret,x@a": "is not shown",
 	} {
 		if _, err := ParseList(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q gives %v", text, err)

@@ -18,8 +18,12 @@ final class Endpoints {
 
   /** Returns each endpoint once, as HOST:PORT. Throws IllegalArgumentException. */
   static List<String> parse(String text) {
+    Checks.that(
+        Checks.present(text, "endpoints").chars().noneMatch(c -> "@?=".indexOf(c) >= 0),
+        "the endpoint is not shown, because it may contain a password; "
+            + "write HOST:PORT and nothing else");
     List<String> all =
-        Stream.of(Checks.present(text, "endpoints").split("(?U)[\\s,]+"))
+        Stream.of(text.split("(?U)[\\s,]+"))
             .filter(part -> !part.isEmpty())
             .map(Endpoints::parseOne)
             .distinct()

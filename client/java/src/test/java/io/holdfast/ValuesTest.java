@@ -74,6 +74,7 @@ class ValuesTest {
     for (String wrong : List.of("http://a:1", "a:0", "a:", ":1", "a/b", "[a]:1", "::1:7400")) {
       refused(wrong, () -> Endpoints.parse(wrong));
     }
+    refused("is not shown", () -> Endpoints.parse("redis://u:secret,x@a"));
   }
 
   @Test
