@@ -14,7 +14,6 @@ from tests.harness.wait import wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
 HOUR = {"seconds": 3600}
-RETRY = "holdfast jobs retry --queue QUEUE --state suspended"
 
 
 def text(value: str) -> dict[str, Any]:
@@ -154,11 +153,12 @@ class Workflows(unittest.TestCase):
         lost.kill()
         survivor.kill()
         output = lab.run("cluster", "recover", "--unsafe", "--data-dir", survivor.data)[0]
-        self.assertIn(RETRY, output.decode())
+        self.assertIn("run holdfast problems", output.decode())
 
         alone = lab.start("node1").wait_ready()
         self.assertEqual(alone.call("GetQueue", name="roots").counts.suspended, 1)
-        lab.run(*RETRY.replace("QUEUE", "roots").split()[1:], "--yes", "--endpoint", alone.address)
+        lab.run("jobs", "retry", "--queue", "roots", "--state", "suspended", "--yes",
+                "--endpoint", alone.address)
         self.suspend(alone, take(alone, "roots"), child("runs", "slow", resend=True),
                      child("later", "slow"))
         # A lane keeps its order, so the repeat has been delivered once the later child is there.

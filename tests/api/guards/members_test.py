@@ -102,6 +102,8 @@ class MembersTest(unittest.TestCase):
             "enqueue", queue, "x", "--timeout", "1s", codes=[4]).stderr)
         refusal = first.cli("cluster", "replace", 4, codes=[1]).stderr
         self.assertIn("would have no majority", refusal)
+        for advice in text, refusal:
+            self.assertRegex(advice, r"cluster recover --dry-run --shard \d+ --data-dir DIR")
         self.assert_declined(first, 4, "shard 1 has lost its majority and needs node 4")
 
         # The warning says to keep the disk, because it can still bring the shard back.

@@ -90,7 +90,8 @@ class WhyCase(unittest.TestCase):
         """
         cause = next(each for each in self.ask("why", subject)["causes"] if "command" in each)
         self.assertRegex(cause["cost"], r"^[A-Z].*\.$")
-        text = self.cli("why", subject).stdout
+        flags = f" --endpoint {self.node.address}"
+        text = run(HOLDFAST, "why", subject, *flags.split()).stdout
         found = re.search(r"(?:^To go on|^If it has all its jobs|\. To cut it short): (.*)$", text,
                           re.MULTILINE)
         command = cause["command"]
@@ -98,8 +99,9 @@ class WhyCase(unittest.TestCase):
             assert found, text
             self.assertIn(f"{found[1]}\n  {cause['cost']}\n", text)
             command = found[1]
+            self.assertIn(flags, command)
         else:
-            self.assertNotIn(command, text)
+            self.assertNotIn(command, text.replace(flags, ""))
         return " ".join(words.get(word, word) for word in command.split(" "))
 
     def lift(self, subject: Subject, code: int = 0, **words: str) -> None:

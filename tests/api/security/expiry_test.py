@@ -38,6 +38,14 @@ class Expiry(InFolder):
             first.admin.call("Tokens/RevokeToken", name=name)
         wait_until(lambda: "token_expiring" not in problems())
 
+    def test_worker_blames_its_expired_token_and_not_the_node(self) -> None:
+        node = SecuredNode(self).with_admin()
+        token = node.token("w", "work:q", lifetime="3s")
+        said = node.cli("work", "q", "--ca", "certs/ca.pem", "--", "true",
+                        env={"HOLDFAST_TOKEN": token}, codes=[1]).stderr
+        self.assertIn("expired", said)
+        self.assertNotIn("does not answer", said)
+
     def test_only_expired_tokens_make_room_at_the_limit(self) -> None:
         node = SecuredNode(self, auth="optional").with_admin()
 
