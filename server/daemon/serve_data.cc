@@ -112,7 +112,10 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
                                       .shards = config.shards,
                                       .cluster = is_alone ? Cluster::kAlone : Cluster::kSetLater}));
   // Without its certificates, the node would wait for the others forever.
-  RETURN_IF_ERROR(CheckSafeguards(config, *node->data));
+  if (absl::Status guarded = CheckSafeguards(config, *node->data); !guarded.ok()) {
+    PostponeRecoveries(*node->data);
+    return guarded;
+  }
   if (is_expected) RETURN_IF_ERROR(MarkAsJoining(config));
   if (!node->data->identity().has_cluster()) {
     RETURN_IF_ERROR(EnterCluster(config, restored, reasons, node));

@@ -260,4 +260,14 @@ absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
   return absl::CancelledError("asked to stop while it checked the recovery of a shard");
 }
 
+void PostponeRecoveries(const DataDir& data) {
+  PreparedRecoveries prepared = ReadPrepared(data).value_or(PreparedRecoveries());
+  for (auto& [shard, recovery] : prepared) {
+    if (!recovery.has_state) continue;
+    ++recovery.incarnation;
+    // After a failure, the next start discards the recovery and reports that.
+    RewritePrepared(data, shard, recovery).IgnoreError();
+  }
+}
+
 }  // namespace holdfast

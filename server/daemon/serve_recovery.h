@@ -15,6 +15,7 @@
 #define HOLDFAST_SERVER_DAEMON_SERVE_RECOVERY_H_
 
 #include "absl/status/status.h"
+#include "server/cluster/data_dir/data_dir.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_node.h"
 #include "server/daemon/serve_signals.h"
@@ -25,6 +26,10 @@ namespace holdfast {
 // those of the stores. REQUIRES: this start has opened the data directory, but not its stores.
 absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
                               const ServedNode& node);
+
+// For a start that has opened the data directory, but ends before SettleRecoveries. Otherwise, the
+// next start would assume that this one had served, and discard the recoveries.
+void PostponeRecoveries(const DataDir& data);
 
 }  // namespace holdfast
 
