@@ -51,6 +51,10 @@ class Walk:
         if not self._follow(0):
             if self._suspect:
                 self._suspect.kill()
+            mistaken = self._procedure.steps[self._plan[0][0]]
+            if isinstance(mistaken, Command) and "cluster recover" in mistaken.line:
+                # A later step has started the node, and the pages say to recover a stopped one.
+                world.stop(mistaken.on)
             outcome = "corrected" if self._follow(self._plan[0][0]) else "given up"
         world.patience_s = PATIENCE_S
         for number in self._procedure.returning:
