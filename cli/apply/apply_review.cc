@@ -61,7 +61,7 @@ std::string ReviewedWarningCodes() {
        {&kWarnGroupStopWithDeadLetters, &kWarnRunsWithoutWait, &kWarnTtlNotRetroactive,
         &kWarnGroupLimitBreaksOrder, &kWarnCronWeekdayNumbers, &kWarnDelayBeyondTtl,
         &kWarnJobWithoutGroup, &kWarnScheduleInOtherQueue, &kWarnFilterIsPlainText,
-        &kWarnCopyIgnoresSqsSettings}) {
+        &kWarnCopyIgnoresSqsSettings, &kWarnSubscriberRemoved, &kWarnFilterNarrowed}) {
     codes.append(codes.empty() ? "" : ",").append(kind->code);
   }
   return codes;

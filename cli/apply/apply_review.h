@@ -25,7 +25,7 @@
 
 namespace holdfast {
 
-// The server's codes that ApplyReview finds, separated by commas.
+// The server's codes that ApplyReview finds or the plan itself shows, separated by commas.
 std::string ReviewedWarningCodes();
 
 class ApplyReview {

@@ -14,6 +14,7 @@
 #include "queue/model/records.h"
 #include "server/api/message_options.h"
 #include "server/api/visibility_timeout.h"
+#include "server/engine/codec/unmatched_label.h"
 #include "server/frontend/sqs/attribute_table.h"
 #include "server/frontend/sqs/names.h"
 #include "server/frontend/sqs/queue_attributes.h"
@@ -144,7 +145,7 @@ absl::Status CompleteDeclaredSqsQueue(const YamlNode& section, const v1::Queue& 
   // An update without any reserved label would keep the stored ones.
   const bool needs_label =
       HasReservedLabels(stored) && std::ranges::all_of(options.labels.map(), [](const auto& label) {
-        return sqs::IsTag(label.first);
+        return sqs::IsTag(label.first) || label.first == kUnmatchedLabel;
       });
   if (section.Find("default-lease") != nullptr) {
     PutVisibilityLabel(VisibilitySecondsOfLease(options.default_lease), &options);
@@ -224,6 +225,7 @@ absl::Status CompleteSqsSettings(const YamlNode& section, const v1::Queue& store
   const bool is_declared = section.Find(kSqsKey) != nullptr;
   const bool has_own_timeout = VisibilityLabelOf(SqsRecordOf(*wanted).options).has_value();
   if (!is_declared) KeepReservedLabels(stored, wanted);
+  KeepUnmatchedLabel(stored, wanted);
   QueueRecord after;
   after.name = wanted->name();
   // The server reports that there are too many labels.

@@ -19,6 +19,7 @@
 #include "queue/model/option_table.h"
 #include "server/api/message_job.h"
 #include "server/api/validation.h"
+#include "server/engine/codec/unmatched_label.h"
 
 namespace holdfast {
 namespace {
@@ -254,15 +255,20 @@ void FillRateLimit(const RateLimit& rate, v1::RateLimit* out) {
 
 bool HasReservedLabels(const v1::Queue& queue) {
   return std::any_of(queue.labels().begin(), queue.labels().end(), [](const auto& label) {
-    return label.first.starts_with(kReservedLabelPrefix);
+    return label.first.starts_with(kReservedLabelPrefix) && label.first != kUnmatchedLabel;
   });
 }
 
 void KeepReservedLabels(const v1::Queue& stored, v1::Queue* wanted) {
-  if (HasReservedLabels(*wanted)) return;
-  for (const auto& [key, value] : stored.labels()) {
-    if (key.starts_with(kReservedLabelPrefix)) (*wanted->mutable_labels())[key] = value;
+  if (HasReservedLabels(*wanted)) return KeepUnmatchedLabel(stored, wanted);
+  for (const auto& label : stored.labels()) {
+    if (label.first.starts_with(kReservedLabelPrefix)) wanted->mutable_labels()->insert(label);
   }
+}
+
+void KeepUnmatchedLabel(const v1::Queue& stored, v1::Queue* wanted) {
+  const auto label = stored.labels().find(std::string(kUnmatchedLabel));
+  if (label != stored.labels().end()) wanted->mutable_labels()->insert(*label);
 }
 
 void FillQueueOptions(const QueueOptions& options, v1::Queue* out) {

@@ -30,9 +30,13 @@ Violation ReadRateLimit(const std::string& field, const v1::RateLimit& rate, Rat
 // REQUIRES: !rate.none().
 void FillRateLimit(const RateLimit& rate, v1::RateLimit* out);
 
+// kUnmatchedLabel does not count, because it is independent of the others.
 bool HasReservedLabels(const v1::Queue& queue);
-// Copies the labels with kReservedLabelPrefix, unless `wanted` has any.
+// Copies the labels with kReservedLabelPrefix, or only kUnmatchedLabel if
+// HasReservedLabels(*wanted). It overwrites none.
 void KeepReservedLabels(const v1::Queue& stored, v1::Queue* wanted);
+// Copies kUnmatchedLabel, unless `wanted` has it.
+void KeepUnmatchedLabel(const v1::Queue& stored, v1::Queue* wanted);
 
 // The inverse of ReadQueueOptions. Leaves `retry_policy` unset if the queue has none.
 void FillQueueOptions(const QueueOptions& options, v1::Queue* out);

@@ -39,8 +39,7 @@ struct QueueUpdateCall {
   bool may_change_delay = true;   // false once the cluster's level has proved too low
 
   void Begin() const {
-    if (!KeepsReservedLabels() && !SetsFifoLabels() && (put.fields & kFieldDefaultLease) == 0)
-      return WriteAsGiven();
+    if (!SetsLabels() && (put.fields & kFieldDefaultLease) == 0) return WriteAsGiven();
     engine->Ask(QueueQuery{request->queue().name()},
                 [next = *this](const QueueResult& found) { next.WriteWithReservedLabels(found); });
   }
@@ -100,12 +99,14 @@ struct QueueUpdateCall {
     ConfigureQueueCommand command = WithCondition();
     // The mask "*" must also work below the feature level of conditions.
     bool depends_on_labels = false;
-    if (KeepsReservedLabels()) {
+    if (SetsLabels()) {
       v1::Queue stored;
       FillQueueOptions(before, &stored);
       v1::Queue wanted = request->queue();
       KeepReservedLabels(stored, &wanted);
-      depends_on_labels = !wanted.labels().empty();
+      depends_on_labels = KeepsReservedLabels()
+                              ? !wanted.labels().empty()
+                              : wanted.labels_size() > request->queue().labels_size();
       if (const Violation violation = ReadQueueOptions(wanted, &command.options)) {
         violation->description += " (including the reserved labels, which stay)";
         return Refuse(call, *violation);
