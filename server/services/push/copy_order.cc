@@ -9,6 +9,7 @@
 
 #include "base/mutant.h"
 #include "queue/group_queries.h"
+#include "queue/model/feature_level.h"
 #include "queue/model/group_record.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/job_views.h"
@@ -62,19 +63,19 @@ void CopyOrder::Recheck(const HeldJob& job) {
   if (job.has_turn() && lines_.contains(job.job().group)) due_.insert(job.job().group);
 }
 
-CopyOrder::Jobs CopyOrder::PassTurns(const Scene& scene) {
-  Jobs changed;
+CopyOrder::Turns CopyOrder::PassTurns(const Scene& scene) {
+  Turns turns;
   for (const GroupId group : std::exchange(due_, {})) {
     Line& line = lines_[group];
     waiting_ -= std::exchange(line.waiting, 0);
-    PassTurn(group, scene, &line, &changed);
+    PassTurn(group, scene, &line, &turns);
     waiting_ += line.waiting;
     if (line.jobs.empty()) lines_.erase(group);
   }
-  return changed;
+  return turns;
 }
 
-void CopyOrder::PassTurn(GroupId group, const Scene& scene, Line* line, Jobs* changed) const {
+void CopyOrder::PassTurn(GroupId group, const Scene& scene, Line* line, Turns* turns) const {
   std::erase_if(line->jobs, [](const auto& entry) { return !entry.second.job->OwesCopy(); });
   const SetKey left = std::exchange(line->left, SetKey::Max());
   const GroupRecord* const record =
@@ -88,6 +89,7 @@ void CopyOrder::PassTurn(GroupId group, const Scene& scene, Line* line, Jobs* ch
     has_new |= !waiter.is_checked;
   }
   const Obstacle obstacle = has_new && !goes_back ? FindObstacle(group, scene) : Obstacle();
+  Jobs chain;
   for (auto& [key, waiter] : line->jobs) {
     HeldJob& job = *waiter.job;
     if (job.has_turn()) continue;
@@ -98,14 +100,15 @@ void CopyOrder::PassTurn(GroupId group, const Scene& scene, Line* line, Jobs* ch
     }
     if (goes_back) {
       job.Close();
-    } else if (!std::exchange(is_taken, true)) {
-      job.GiveTurn();
-    } else {
+      turns->closed.push_back(job.shared_from_this());
+    } else if (is_taken) {
       ++line->waiting;
-      continue;
+    } else {
+      chain.push_back(job.shared_from_this());
+      is_taken = scene.machine->level() < kLevelOfPushChains;
     }
-    changed->push_back(job.shared_from_this());
   }
+  if (!chain.empty()) turns->chains.push_back(std::move(chain));
 }
 
 CopyOrder::Obstacle CopyOrder::FindObstacle(GroupId group, const Scene& scene) const {

@@ -1,14 +1,18 @@
 // Lets the jobs of each group reach the subscribing queues in order.
 //
 // The outbox keeps the order in which copies are logged. Any one command can be rejected while the
-// next succeeds, so only one job of a group has the *turn* to log its copies. It gets the turn once
-// no earlier job of the group owes a copy:
+// next succeeds, so a job gets the *turn* to log its copies only once no earlier job of its group
+// owes one:
 //
 //   where the earlier job is        what the later job does
 //   held by this pusher             waits for the turn, or goes back if the earlier one does
 //   ready, or on its way there      goes back, and is reserved again in order
 //   reserved by another holder,     goes back with a hold on the group
 //   or delayed by an expired lease
+//
+// From kLevelOfPushChains on, the jobs that wait behind it get their turns with it, as a *chain*.
+// Each entry of a chain succeeds only after the one before it (SettlePushCommand::next), so they
+// can share a commit. If one is rejected, the later jobs go back.
 //
 // A job that finds no room also goes back with a hold. A job that owes a copy is never put aside,
 // and has no note unless its copies need several commands. So a new leader can tell all this from
@@ -60,17 +64,21 @@ class CopyOrder {
     bool trusts_cold_jobs = false;
   };
   using Jobs = std::vector<std::shared_ptr<HeldJob>>;
+  struct Turns {
+    Jobs closed;
+    std::vector<Jobs> chains;  // none is empty
+  };
 
   explicit CopyOrder(Parts parts) : parts_(std::move(parts)) {}
 
   // These three ignore the jobs that it does not order.
   void Add(HeldJob* job);
   void Remove(const HeldJob& job);
-  // The job may have logged its last copy.
+  // The job has got its turn, or may have logged its last copy.
   void Recheck(const HeldJob& job);
 
-  // Gives jobs their turns, or closes them. Returns those jobs, which must then be advanced.
-  Jobs PassTurns(const Scene& scene);
+  // The caller must advance the closed jobs, and give at least the first of each chain its turn.
+  Turns PassTurns(const Scene& scene);
 
   // True if PassTurns has something to look at.
   bool is_due() const { return !due_.empty(); }
@@ -93,7 +101,7 @@ class CopyOrder {
     bool lasts = false;  // the next reserve would not get it
   };
 
-  void PassTurn(GroupId group, const Scene& scene, Line* line, Jobs* changed) const;
+  void PassTurn(GroupId group, const Scene& scene, Line* line, Turns* turns) const;
   Obstacle FindObstacle(GroupId group, const Scene& scene) const;
 
   const Parts parts_;

@@ -60,6 +60,7 @@ HeldJob::HeldJob(TakenJob taken, std::shared_ptr<const PushRoute> route)
       former_(FormerRecipients(taken.statuses, *route_->settings)),
       statuses_(AlignStatuses(taken.statuses, *route_->settings, job_)),
       errands_(route_->lines.size(), Errand::kNone) {
+  ApplyPushReceipt(route_->queue, payload_.bytes, &statuses_);
   ApplyPushFilters(*route_->settings, payload_.bytes, &statuses_);
 }
 
@@ -80,12 +81,19 @@ bool HeldJob::IsDone() const {
   return VerdictOf(route_->settings->mode, statuses_) == PushVerdict::kDone;
 }
 
+bool HeldJob::IsUnmatched() const {
+  return former_.empty() &&
+         std::ranges::all_of(statuses_.subscribers, [](const SubscriberStatus& status) {
+           return status.state == SubscriberState::kSkipped;
+         });
+}
+
 void HeldJob::SetErrand(size_t place, Errand errand) {
   PushLine& line = *route_->lines[place];
   const Errand before = std::exchange(errands_[place], errand);
-  if (before == Errand::kWaiting) line.waiting.erase(std::ranges::find(line.waiting, this));
+  if (before == Errand::kWaiting) line.waiting.Remove(this);
   if (before == Errand::kCopying) --line.copies;
-  if (errand == Errand::kWaiting) line.waiting.push_back(this);
+  if (errand == Errand::kWaiting) line.waiting.Add(this, job_);
   if (errand == Errand::kCopying) ++line.copies;
 }
 
@@ -96,14 +104,29 @@ void HeldJob::NoteChange(std::optional<PushFailure> failure) {
 
 // --- Ordered copies.
 
-bool HeldJob::OwesCopy() const {
+bool HeldJob::OwesCopy() const { return OwesCopyIn(statuses_); }
+
+bool HeldJob::OwesCopyIn(const PushStatuses& statuses) const {
   for (size_t place = 0; is_ordered_ && place < errands_.size(); ++place) {
-    if (statuses_.subscribers[place].state == SubscriberState::kPending &&
+    if (statuses.subscribers[place].state == SubscriberState::kPending &&
         !route_->settings->subscribers[place].queue.empty()) {
-      return route_->settings->mode == PushMode::kMulticast || !IsDone();
+      return route_->settings->mode == PushMode::kMulticast ||
+             VerdictOf(PushMode::kUnicast, statuses) != PushVerdict::kDone;
     }
   }
   return false;
+}
+
+void HeldJob::GiveTurn(const Turn& turn) {
+  has_turn_ = true;
+  turn_ = turn;
+  if (MutantIs(Mutant::kCopiesIgnoreEarlier)) return;
+  if (turn.follows) ++job_.releases;
+}
+
+void HeldJob::DeferCopies() {
+  for (size_t place = 0; place < errands_.size(); ++place) SetErrand(place, Errand::kNone);
+  Defer();
 }
 
 void HeldJob::Defer() {
@@ -115,7 +138,8 @@ void HeldJob::Defer() {
 bool HeldJob::HasRoomForCopy(size_t place, const PushMoment& at) const {
   const std::string& target = route_->settings->subscribers[place].queue;
   if (HasRoomAt(place, at) && (at.outbox == nullptr || at.outbox->HasRoom(target))) return true;
-  const PushSource source = {.job = job_, .payload = payload_.bytes, .queue = route_->queue};
+  const PushSource source = {
+      .job = job_, .payload = payload_.bytes, .queue = route_->queue, .now = at.now};
   return !EncodePushCopy(source, target).ok();
 }
 
@@ -134,7 +158,7 @@ void HeldJob::JoinCopyLines(const PushMoment& at) {
   }
   if (places.empty()) return Defer();
   if (!needs_all) return JoinBestLine(places, at);
-  for (const size_t place : places) JoinLine(place);
+  for (const size_t place : places) JoinLine(place, at);
 }
 
 // --- Requests.
@@ -163,7 +187,7 @@ void HeldJob::JoinLines(const PushMoment& at, Repeats repeats) {
     }
   }
   if (push.settings.mode == PushMode::kMulticast) {
-    for (const size_t place : places) JoinLine(place);
+    for (const size_t place : places) JoinLine(place, at);
   } else if (!places.empty() && !IsBusy()) {
     JoinBestLine(places, at);
   }
@@ -176,7 +200,7 @@ bool HeldJob::HasRoomAt(size_t place, const PushMoment& at) const {
   if (line.server == nullptr) return line.gate.IsFlowing(at.micros);
   const uint32_t failures = statuses_.subscribers[place].failures;
   const bool is_last_retry = failures > 0 && failures + 1 == at.retry.max_attempts;
-  return line.HasRoom(at) && !(is_last_retry && line.gate.MayChooseProbe(at.micros));
+  return line.HasRoomFor(job_, at) && !(is_last_retry && line.gate.MayChooseProbe(at.micros));
 }
 
 // A slow subscriber loses its turn to one that can begin now, or soon.
@@ -185,11 +209,13 @@ void HeldJob::JoinBestLine(const SubscriberPlaces& places, const PushMoment& at)
     const PushLine& line = *route_->lines[place];
     return line.HasFreeSlot(at) ? 0 : line.Demand(at) > 0 ? 1 : 2;
   };
-  JoinLine(*std::ranges::min_element(places, {}, slowness));
+  JoinLine(*std::ranges::min_element(places, {}, slowness), at);
 }
 
-void HeldJob::JoinLine(size_t place) {
+void HeldJob::JoinLine(size_t place, const PushMoment& at) {
   const bool is_queue = !route_->settings->subscribers[place].queue.empty();
+  PushLine& line = *route_->lines[place];
+  if (!is_queue && !line.HasRoom(at)) ++line.displaced;
   SetErrand(place, is_queue ? Errand::kCopying : Errand::kWaiting);
 }
 
@@ -254,7 +280,8 @@ void HeldJob::EndRequest(size_t place, PushAnswer answer, LogDuration rest, cons
 
 SubscriberPlaces HeldJob::AddCopies(const PushMoment& at, PushEntry* entry) {
   SubscriberPlaces places;
-  const PushSource source = {.job = job_, .payload = payload_.bytes, .queue = route_->queue};
+  const PushSource source = {
+      .job = job_, .payload = payload_.bytes, .queue = route_->queue, .now = at.now};
   size_t bytes = 0;
   for (size_t place = 0; place < errands_.size() && bytes < kEntryCopyBytesMax; ++place) {
     if (errands_[place] != Errand::kCopying) continue;
@@ -312,12 +339,16 @@ std::optional<PushEntry> HeldJob::BeginEntry(const PushMoment& at, size_t report
   entry.is_unsent =
       EndsPushLease(entry.step) && requests_ == 0 && !must_count &&
       std::ranges::count(statuses.subscribers, job_.token, &SubscriberStatus::token) == 0;
+  // Only the first entry can continue a chain, because the next job must know of it.
+  const LeaseRef next = std::exchange(turn_.next, {});
+  if (!OwesCopyIn(statuses)) entry.next = next;
   entry.statuses = EncodeStepStatuses(entry.step, std::move(statuses), former_);
   if (!failures_.empty()) entry.failure = failures_.front();
   if (!copies.empty() && !finisher_.has_value()) finisher_ = copies.back();
   entry_ = OpenEntry{.step = entry.step,
                      .copies = std::move(copies),
                      .has_failure = entry.failure.has_value(),
+                     .passes_turn = entry.next.job != JobId(),
                      .changes = changes_};
   return entry;
 }
@@ -357,7 +388,9 @@ SettlePushCommand HeldJob::CommandOf(const PushEntry& entry) const {
                                .step = entry.step,
                                .delay = entry.delay,
                                .statuses = entry.statuses,
-                               .is_unsent = entry.is_unsent};
+                               .is_unsent = entry.is_unsent,
+                               .next = entry.next};
+  if (MutantIs(Mutant::kCopiesIgnoreEarlier)) command.next = {};
   if (const std::optional<PushFailure>& failure = entry.failure; failure.has_value()) {
     command.failure = {
         .type = failure->type, .message = failure->message, .worker = failure->subscriber};
@@ -383,6 +416,7 @@ HeldJob::OpenEntry HeldJob::EndEntry() {
 size_t HeldJob::EntryLogged(const PushMoment& at) {
   const OpenEntry entry = EndEntry();
   ++job_.releases;
+  turn_.follows = false;
   for (const size_t place : entry.copies) {
     SetErrand(place, Errand::kNone);
     NoteCopy(CaseAt(at), &statuses_.subscribers[place]);
@@ -408,9 +442,8 @@ void HeldJob::EntryLackedRoom(const PushMoment& at) {
     may_report_ = false;
     return;
   }
-  if (OwesCopy() && route_->settings->mode == PushMode::kMulticast) {
-    for (size_t place = 0; place < errands_.size(); ++place) SetErrand(place, Errand::kNone);
-    return Defer();
+  if (OwesCopy() && (follows() || route_->settings->mode == PushMode::kMulticast)) {
+    return DeferCopies();
   }
   // Entries with one copy each will tell which queue has no room.
   copies_singly_ = true;
@@ -432,6 +465,9 @@ void HeldJob::Merge(const JobView& stored) {
     status = their;
     if (errands_[place] != Errand::kSending) SetErrand(place, Errand::kNone);
   }
+  // If it still owes a copy, its chain has broken before it.
+  turn_.follows &= OwesCopy();
+  if (follows()) DeferCopies();
   // An entry in doubt may have been applied, and may have ended the lease.
   if (stored.job.state != JobState::kReserved || stored.job.holder.none()) LoseLease();
   if (failures_.empty() &&

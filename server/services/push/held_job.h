@@ -46,11 +46,18 @@ struct PushEntry {
   std::optional<PushFailure> failure = std::nullopt;
   std::vector<std::string> follow_ups = {};
   bool is_unsent = false;
+  LeaseRef next = {};
 };
 
 class HeldJob : public std::enable_shared_from_this<HeldJob> {
  public:
   enum class Repeats : uint8_t { kNo, kYes };
+
+  // Its place in a chain (copy_order.h).
+  struct Turn {
+    bool follows = false;  // the entry of the job before it has named it
+    LeaseRef next = {};
+  };
 
   // One entry takes no further copy once it has this many bytes of them.
   static constexpr size_t kEntryCopyBytesMax = 1 << 20;
@@ -60,10 +67,14 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   // --- Ordered copies.
   // True if it has a group, and a subscribing queue must get it before the group's later jobs.
   bool OwesCopy() const;
-  void GiveTurn() { has_turn_ = true; }
-  // Closes it. It goes back with a hold on its group.
+  void GiveTurn(const Turn& turn);
+  // Closes it. It goes back, with a hold on its group unless it follows another job.
   void Defer();
   bool has_turn() const { return has_turn_; }
+  // True while its revision depends on the entry of another job.
+  bool follows() const { return turn_.follows; }
+  // True if its entry in flight names the next job.
+  bool passes_turn() const { return entry_.has_value() && entry_->passes_turn; }
 
   // --- Requests.
   // Joins the lines of the subscribers that are due and have room. With kYes, that includes those
@@ -110,6 +121,8 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   // Nothing has been sent, changed or deferred, so it can be given back.
   bool IsUntouched() const;
   bool IsDone() const;
+  // All subscribers have skipped it.
+  bool IsUnmatched() const;
 
  private:
   enum class Errand : uint8_t { kNone, kWaiting, kSending, kCopying };
@@ -117,6 +130,7 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
     PushStep step = PushStep::kNote;
     SubscriberPlaces copies = {};
     bool has_failure = false;
+    bool passes_turn = false;
     uint64_t changes = 0;
   };
 
@@ -126,7 +140,9 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   bool HasRoomForCopy(size_t place, const PushMoment& at) const;
   void JoinCopyLines(const PushMoment& at);
   void JoinBestLine(const SubscriberPlaces& places, const PushMoment& at);
-  void JoinLine(size_t place);
+  void JoinLine(size_t place, const PushMoment& at);
+  bool OwesCopyIn(const PushStatuses& statuses) const;
+  void DeferCopies();
   void NoteChange(std::optional<PushFailure> failure);
   OpenEntry EndEntry();
   SubscriberPlaces AddCopies(const PushMoment& at, PushEntry* entry);
@@ -142,6 +158,7 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   PushStatuses statuses_;
   absl::InlinedVector<Errand, 8> errands_;  // by subscriber
   uint32_t requests_ = 0;                   // that may have been sent, and logged copies
+  Turn turn_;
   bool is_closed_ = false;
   bool is_outdated_ = false;
   bool has_turn_ = false;

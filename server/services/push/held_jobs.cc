@@ -40,6 +40,7 @@ void HeldJobs::Add(TakenJob taken, std::shared_ptr<const PushRoute> route) {
   if (!jobs_.emplace(KeyOf(*job), Held{.job = job, .since_micros = at.micros}).second) return;
   parts_.shares->Add(job->job().payload_size_bytes, &load_);
   parts_.board->CountHeld(1);
+  added_micros_ = at.micros;
   order_.Add(job.get());
   Advance(job.get(), at);
 }
@@ -54,9 +55,10 @@ void HeldJobs::Drop(HeldJob* job) {
   jobs_.erase(found);
 }
 
-// Only a job that owes an ordered copy comes here after it was touched.
+// Only a job that owes an ordered copy comes here after it was touched. A hold raises the
+// revision, which could let the late entry of a job that follows another succeed.
 void HeldJobs::Return(HeldJob* job, const PushMoment& at) {
-  if (job->has_lease() && !job->IsUntouched()) {
+  if (job->has_lease() && !job->IsUntouched() && !job->follows()) {
     parts_.intake->HoldGroup(job->job(), GroupHoldFor(job->job(), at));
   } else if (job->has_lease()) {
     parts_.intake->GiveBack(job->job());
@@ -75,7 +77,21 @@ uint64_t HeldJobs::CountCold(const Machine& machine, GroupId group) const {
 
 void HeldJobs::PassTurns(const CopyOrder::Scene& scene, const PushMoment& at) {
   while (order_.is_due()) {
-    for (const JobPtr& job : order_.PassTurns(scene)) Advance(job.get(), at);
+    const CopyOrder::Turns turns = order_.PassTurns(scene);
+    for (const CopyOrder::Jobs& chain : turns.chains) BeginChain(chain, at);
+    for (const JobPtr& job : turns.closed) Advance(job.get(), at);
+  }
+}
+
+// The chain ends early at a job that finds no room, or needs several entries.
+void HeldJobs::BeginChain(const CopyOrder::Jobs& chain, const PushMoment& at) {
+  for (size_t i = 0; i < chain.size(); ++i) {
+    HeldJob::Turn turn = {.follows = i > 0};
+    const bool is_last = i + 1 == chain.size();
+    if (!is_last) turn.next = {chain[i + 1]->job().id, chain[i + 1]->job().token};
+    chain[i]->GiveTurn(turn);
+    Advance(chain[i].get(), at);
+    if (!is_last && !chain[i]->passes_turn()) return order_.Recheck(*chain[i]);
   }
 }
 
@@ -126,6 +142,8 @@ void HeldJobs::OnEntry(const JobPtr& job, PushStep step, bool has_follow_ups,
     return OnFailedCall(job.get(), at);
   } else if (code == OutcomeCode::kOk) {
     parts_.board->CountStep(step, job->EntryLogged(at));
+    if (step == PushStep::kDone && job->IsUnmatched())
+      parts_.board->CountUnmatched(job->job().queue);
     if (step != PushStep::kNote) return Drop(job.get());
   } else if (code == OutcomeCode::kRecordChanged) {
     return Reread(job);
@@ -183,7 +201,11 @@ void HeldJobs::OutdateAll() {
 void HeldJobs::Review() {
   const PushMoment at = parts_.moment();
   CloseStale(at);
-  for (const JobPtr& job : All()) Advance(job.get(), at, HeldJob::Repeats::kYes);
+  CloseBackedUp(at);
+  for (const JobPtr& job : All()) {
+    if (parts_.is_stopped(*job, at)) job->Close();
+    Advance(job.get(), at, HeldJob::Repeats::kYes);
+  }
   RenewLeases(at);
 }
 
@@ -196,6 +218,20 @@ void HeldJobs::CloseStale(const PushMoment& at) {
   if (stale == jobs_.end() || stale->second.job->route().Demand(at) > 0) return;
   for (const auto& [key, held] : jobs_) {
     if (held.job->IsUntouched()) held.job->Close();
+  }
+}
+
+// While nothing is reserved, an urgent job cannot pass those in the lines. So they go back.
+void HeldJobs::CloseBackedUp(const PushMoment& at) {
+  if (!at.offers_jobs || at.micros - added_micros_ <= kUnsentMicrosMax) return;
+  // A job that is not closed has the current route.
+  const auto open =
+      std::ranges::find_if(jobs_, [](const auto& entry) { return !entry.second.job->is_closed(); });
+  if (open == jobs_.end()) return;
+  const PushRoute& route = open->second.job->route();
+  if (route.Demand(at) > 0 || !route.IsBackedUp(at)) return;
+  for (const std::shared_ptr<PushLine>& line : route.lines) {
+    while (!line->waiting.empty()) line->waiting.front()->Close();
   }
 }
 

@@ -42,6 +42,8 @@ class HeldJobs {
     HeldShares* shares = nullptr;
     PushBoard* board = nullptr;
     std::function<PushMoment()> moment = {};
+    // True if a pause or its ttl forbids sending the job.
+    std::function<bool(const HeldJob&, const PushMoment&)> is_stopped = {};
   };
 
   explicit HeldJobs(Parts parts);
@@ -56,7 +58,7 @@ class HeldJobs {
   void CloseAll();
   // See HeldJob::Outdate.
   void OutdateAll();
-  // Lets the next job of each group log its copies. Call it after each answer.
+  // Lets the next jobs of each group log their copies. Call it after each answer.
   void PassTurns(const CopyOrder::Scene& scene, const PushMoment& at);
   // For all that depends on time. Call it often while there are jobs.
   void Review();
@@ -78,12 +80,14 @@ class HeldJobs {
   static Key KeyOf(const HeldJob& job) { return {job.job().id, job.job().token}; }
   std::vector<JobPtr> All() const;
   uint64_t CountCold(const Machine& machine, GroupId group) const;
+  void BeginChain(const CopyOrder::Jobs& chain, const PushMoment& at);
   void Drop(HeldJob* job);
   void Return(HeldJob* job, const PushMoment& at);
   void OnEntry(const JobPtr& job, PushStep step, bool has_follow_ups, const ExecuteResult& result);
   void OnFailedCall(HeldJob* job, const PushMoment& at);
   void Reread(const JobPtr& job);
   void CloseStale(const PushMoment& at);
+  void CloseBackedUp(const PushMoment& at);
   void RenewLeases(const PushMoment& at);
 
   const Parts parts_;
@@ -91,6 +95,7 @@ class HeldJobs {
   std::map<Key, Held> jobs_;
   CopyOrder order_;
   HeldLoad load_;
+  int64_t added_micros_ = 0;  // of the last job
   bool is_renewing_ = false;
   int64_t patience_end_ = INT64_MAX;
 };

@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,10 +20,10 @@
 #include "server/services/push/push_board.h"
 #include "server/services/push/server_turns.h"
 #include "server/services/push/subscriber_gate.h"
+#include "server/services/push/waiting_line.h"
 
 namespace holdfast {
 
-class HeldJob;
 class Outbox;
 
 // The time, and what the pusher knows of the queue then.
@@ -34,6 +33,7 @@ struct PushMoment {
   RetryPolicy retry = {};
   // A rate counts hand-outs, so each hand-out must be one request that begins at once.
   bool has_rate = false;
+  bool offers_jobs = false;  // see OfferedJobs
   bool keeps_record = false;
   bool is_paused = false;          // or on hold
   bool is_crowded = false;         // see HeldShares
@@ -55,6 +55,10 @@ struct PushLine {
     return wanted - std::min(wanted, load());
   }
   bool HasFreeSlot(const PushMoment& at) const { return load() < gate.Slots(at.micros); }
+  // In a full line, a job can take the place of one that ranks after it.
+  bool HasRoomFor(const Job& job, const PushMoment& at) const {
+    return HasRoom(at) || (gate.IsFlowing(at.micros) && waiting.WouldPass(job));
+  }
   bool HasRoom(const PushMoment& at) const {
     const bool may_lag = gate.IsFlowing(at.micros) && !at.is_crowded;
     return load() < WantedAt(at) + (may_lag ? kLagMax : 0);
@@ -68,7 +72,8 @@ struct PushLine {
   SubscriberGate gate;
   std::shared_ptr<SharedServer> server;  // nullptr for a queue
   bool awaits_turn = false;              // at the server
-  std::deque<HeldJob*> waiting;          // for a slot
+  WaitingLine waiting;                   // for a slot
+  uint32_t displaced = 0;                // so many of the last of those must leave
   uint32_t copies = 0;                   // that are not logged yet
   BoardRowId row;
 };
@@ -92,6 +97,13 @@ struct PushRoute {
                               std::ranges::all_of(settings->subscribers, HasFilter) &&
                               std::ranges::all_of(lines, is_away);
     return only_filters ? kDemandWhileAway : demand;
+  }
+
+  // True if no subscriber will ask for another job when its next slot is free.
+  bool IsBackedUp(const PushMoment& at) const {
+    return std::ranges::all_of(lines, [&at](const std::shared_ptr<PushLine>& line) {
+      return !line->waiting.empty() || !line->gate.IsFlowing(at.micros);
+    });
   }
 
   // A job that waits for one subscriber is put aside only while another would take it again at

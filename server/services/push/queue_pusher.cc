@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <iterator>
 #include <memory>
 #include <numeric>
@@ -17,6 +18,7 @@
 #include "queue/model/ended_lease.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/job_times.h"
+#include "queue/model/retiming.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/shard/offer.h"
@@ -79,7 +81,8 @@ QueuePusher::QueuePusher(Parts parts, const QueueRecord& queue)
              .intake = &intake_,
              .shares = parts_.shares,
              .board = parts_.board,
-             .moment = [this] { return Moment(); }}),
+             .moment = [this] { return Moment(); },
+             .is_stopped = std::bind_front(&QueuePusher::IsStopped, this)}),
       waker_({.loop = loop_,
               .engine = parts_.engine,
               .calls = &calls_,
@@ -214,6 +217,7 @@ PushMoment QueuePusher::Moment() {
     const QueueOptions& options = queue->options;
     moment_.retry = PolicyOr(options.retry, parts_.host->machine().default_retry());
     moment_.has_rate = !options.max_rate.none() || HasGroupRates(*queue);
+    moment_.offers_jobs = OfferedJobs(*queue) > 0;
     moment_.keeps_record = options.keep_finished > LogDuration();
     moment_.is_paused = std::max(queue->paused_until, queue->held_until) > moment_.now;
     moment_.retry_holds_group = options.group_failure != GroupFailure::kNext;
@@ -367,9 +371,21 @@ void QueuePusher::SetTimer(const PushMoment& at) {
 
 // --- Requests.
 
+void QueuePusher::Displace(size_t place, const PushMoment& at) {
+  PushLine& line = *route_->lines[place];
+  for (uint32_t left = std::exchange(line.displaced, 0); left > 0 && !line.waiting.empty();
+       --left) {
+    const std::shared_ptr<HeldJob> job = line.waiting.back()->shared_from_this();
+    job->LeaveLine(place);
+    jobs_.Advance(job.get(), at);
+    PumpSoon();
+  }
+}
+
 void QueuePusher::Dispatch(size_t place, const PushMoment& at) {
   PushLine& line = *route_->lines[place];
   if (line.server != nullptr) line.gate.Age(at.micros);
+  Displace(place, at);
   while (!line.waiting.empty()) {
     const bool has_slot = line.gate.Slots(at.micros) > 0;
     if (!has_slot && line.gate.IsFlowing(at.micros)) return;
@@ -401,16 +417,29 @@ bool QueuePusher::TakeTurn(PushLine* line, const PushMoment& at) {
   return has_turn;
 }
 
+bool QueuePusher::IsStopped(const HeldJob& job, const PushMoment& at) const {
+  const QueueRecord* const queue = FindRecord();
+  if (queue == nullptr) return true;
+  const Machine& machine = parts_.host->machine();
+  const Job* const hot = machine.FindHotJob(job.job().id);
+  const Job& row = hot != nullptr && !IsHidden(*hot) ? *hot : job.job();
+  if (ExpiryOf(row, *queue) <= at.now) {
+    if (!MutantIs(Mutant::kHeldJobIgnoresTtl)) return true;
+  }
+  if (MutantIs(Mutant::kHeldJobIgnoresPause) && !job.IsUntouched()) return false;
+  if (at.is_paused) return true;
+  if (!HasGroup(row) || queue->groups->overridden.paused == 0) return false;
+  // A cold group may be paused. The next reserve finds out.
+  const GroupRecord* const group = GroupQueries(machine).FindHot(row.group);
+  return group == nullptr || group->state.overrides->paused;
+}
+
 // News of a lease's end comes a little late, so this asks the machine.
 bool QueuePusher::MaySend(const HeldJob& job, const PushMoment& at) const {
-  if (!HasCurrentRoute()) return false;
+  if (!HasCurrentRoute() || IsStopped(job, at)) return false;
   const Job& held = job.job();
   if (held.due < at.now + route_->settings->timeout + kPushLeaseLeftMin) return false;
   const Machine& machine = parts_.host->machine();
-  const GroupRecord* const group =
-      HasGroup(held) ? GroupQueries(machine).FindHot(held.group) : nullptr;
-  const bool is_paused = at.is_paused || (group != nullptr && group->state.overrides->paused);
-  if (is_paused && job.IsUntouched()) return false;
   const Job* const hot = machine.FindHotJob(held.id);
   if (hot == nullptr) return !machine.IsJobKnown(held.id) && machine.IsAlive(held);
   return hot->token == held.token && !hot->is_cancelled && hot->state == JobState::kReserved &&

@@ -95,8 +95,10 @@ class QueuePusher : public std::enable_shared_from_this<QueuePusher> {
   uint64_t Demand(const QueueRecord& queue, const PushMoment& at) const;
   void Reserve(const PushMoment& at);
   void SetTimer(const PushMoment& at);
+  void Displace(size_t place, const PushMoment& at);
   void Dispatch(size_t place, const PushMoment& at);
   bool TakeTurn(PushLine* line, const PushMoment& at);
+  bool IsStopped(const HeldJob& job, const PushMoment& at) const;
   bool MaySend(const HeldJob& job, const PushMoment& at) const;
   void Send(const std::shared_ptr<HeldJob>& job, size_t place, const PushMoment& at);
   bool HasOtherJobs(const PushLine& line) const;
