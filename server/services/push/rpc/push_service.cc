@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,7 +14,9 @@
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "server/api/call_warnings.h"
 #include "server/api/failure.h"
+#include "server/api/setting_warnings.h"
 #include "server/api/validation.h"
+#include "server/api/warning_read.h"
 #include "server/auth/caller.h"
 #include "server/engine/engine.h"
 #include "server/services/jobs/unary.h"
@@ -21,9 +24,11 @@
 #include "server/services/push/rpc/push_activity.h"
 #include "server/services/push/rpc/push_messages.h"
 #include "server/services/push/rpc/subscriber_review.h"
+#include "server/services/push/settings/former_work_queue.h"
 #include "server/services/push/settings/push_editor.h"
 #include "server/services/push/settings/push_secret.h"
 #include "server/services/push/settings/subscriber_secrets.h"
+#include "server/services/push/settings/subscriber_warnings.h"
 
 namespace holdfast {
 namespace {
@@ -70,6 +75,16 @@ std::vector<PushSubscriber> SubscribersSetBy(pv1::UpdatePushRequest request) {
   return std::move(settings.subscribers);
 }
 
+// A call that can turn pushing on, and add or replace subscribers.
+struct SubscribingCall {
+  rpc::Call* call = nullptr;
+  Engine* engine = nullptr;
+  std::string queue;
+  std::function<std::optional<Failure>(QueueDraft*)> edit;
+  std::function<void(const QueueDraft&)> fill;
+  WarningMessages* warnings = nullptr;
+};
+
 class PushService final : public rpc::Service {
  public:
   PushService(Engine* engine, PushAllowList allowed, AskSubscribersFn ask_subscribers)
@@ -106,16 +121,17 @@ class PushService final : public rpc::Service {
       }
       return std::nullopt;
     };
-    const auto write = [this, call, request, response, edit](const CallWarnings& warnings) {
-      Change(call, auth::EngineOf(call, engine_).get(), request->queue(), edit,
-             [this, response, warnings](const QueueDraft& stored) {
-               FillPushSettings(stored.push.value_or(PushSettings()), stored.now, Shift(),
-                                response->mutable_settings());
-               response->set_version(stored.push_version);
-               warnings.Report(response->mutable_warnings());
-             });
+    const auto fill = [this, response](const QueueDraft& stored) {
+      FillPushSettings(stored.push.value_or(PushSettings()), stored.now, Shift(),
+                       response->mutable_settings());
+      response->set_version(stored.push_version);
     };
-    review_.Run(call, request->queue(), SubscribersSetBy(*request), write);
+    ReviewAndChange(SubscribersSetBy(*request), {.call = call,
+                                                 .engine = auth::EngineOf(call, engine_).get(),
+                                                 .queue = request->queue(),
+                                                 .edit = edit,
+                                                 .fill = fill,
+                                                 .warnings = response->mutable_warnings()});
   }
 
   // Not confined, because the confined engine would check the queues of all subscribers.
@@ -148,14 +164,12 @@ class PushService final : public rpc::Service {
                          stored.now, Shift(), response->mutable_subscriber());
       response->set_version(stored.push_version);
     };
-    const auto write = [this, call, request, response, edit, fill](const CallWarnings& warnings) {
-      Change(call, engine_, request->queue(), edit,
-             [fill, response, warnings](const QueueDraft& stored) {
-               fill(stored);
-               warnings.Report(response->mutable_warnings());
-             });
-    };
-    review_.Run(call, request->queue(), {subscriber}, write);
+    ReviewAndChange({subscriber}, {.call = call,
+                                   .engine = engine_,
+                                   .queue = request->queue(),
+                                   .edit = edit,
+                                   .fill = fill,
+                                   .warnings = response->mutable_warnings()});
   }
 
   // Not confined: a removal sends no job anywhere new, so `manage` is enough.
@@ -218,7 +232,7 @@ class PushService final : public rpc::Service {
     if (RefusesPushCall(call, CheckQueueName("queue", request->queue()))) return;
     const auto edit = [](QueueDraft* draft) -> std::optional<Failure> {
       if (!draft->exists) return FailureOf(OutcomeCode::kQueueNotFound);
-      draft->push.reset();
+      GuardFormerWorkQueue(std::exchange(draft->push, std::nullopt), draft);
       return std::nullopt;
     };
     Change(call, auth::EngineOf(call, engine_).get(), request->queue(), edit,
@@ -319,6 +333,45 @@ class PushService final : public rpc::Service {
   }
 
   LogDuration Shift() const { return engine_->Info().wall_shift.Now(); }
+
+  void ReviewAndChange(const std::vector<PushSubscriber>& given, const SubscribingCall& change) {
+    review_.Run(change.call, change.queue, given, [this, change](const CallWarnings& of_request) {
+      // An idle work queue has no record, so only its workers reveal it.
+      const auto find_workers = [this, change, of_request](const QueryResult& read) {
+        const auto store = [change, of_request](const WorkerFacts& workers) {
+          ChangeWithWarnings(change, of_request, workers.active);
+        };
+        const bool pushes = !read.queues.empty() && read.queues.front().push != nullptr;
+        pushes ? store({}) : ask_subscribers_(change.queue, store);
+      };
+      AskForWarning(engine_, change.call, QueueQuery{.queue = change.queue, .stale = true},
+                    find_workers);
+    });
+  }
+
+  // Each try of the edit finds its warnings again, so they describe the change that was stored.
+  static void ChangeWithWarnings(const SubscribingCall& change, const CallWarnings& of_request,
+                                 uint32_t workers) {
+    const auto warnings = std::make_shared<CallWarnings>();
+    const auto edit = [change, of_request, workers, warnings](QueueDraft* draft) {
+      const std::optional<PushSettings> before = draft->push;
+      std::optional<Failure> failure = change.edit(draft);
+      if (failure.has_value() || !draft->push.has_value()) return failure;
+      const PushSettings old = before.value_or(PushSettings());
+      NoteSubscriberCreators(old.subscribers, auth::CallerOf(change.call).name(),
+                             &draft->push->subscribers);
+      *warnings = of_request;
+      AddSettingWarnings(RemovalWarnings(old, *draft->push), change.queue, warnings.get());
+      if (workers > 0) draft->has_had_workers = true;
+      AddSettingWarnings(GuardFormerWorkQueue(before, draft), change.queue, warnings.get());
+      return warnings->Rejection();
+    };
+    Change(change.call, change.engine, change.queue, edit,
+           [change, warnings](const QueueDraft& stored) {
+             change.fill(stored);
+             warnings->Report(change.warnings);
+           });
+  }
 
   // `fill` completes the response. The call keeps a confined engine alive until it is finished.
   static void Change(rpc::Call* call, Engine* engine, const std::string& queue,

@@ -20,6 +20,7 @@ holdfast_package(
         "//server/engine",
         "//server/engine/codec",
         "//server/net/http_client:values",
+        "//server/services/push",
         "//server/services/push/http:rules",
         "@absl",
     ],

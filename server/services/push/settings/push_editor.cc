@@ -122,6 +122,23 @@ Violation CheckPushSubscribers(const PushSettings& settings, std::string_view qu
   return nullptr;
 }
 
+void NotePastUse(const QueueRecord& queue, QueueDraft* draft) {
+  draft->has_had_workers = queue.counts[static_cast<size_t>(JobState::kReserved)] > 0 ||
+                           queue.total_deleted + queue.total_failed + queue.total_timeouts > 0;
+  draft->has_had_jobs = queue.total_enqueued > 0 ||
+                        std::ranges::any_of(queue.counts, [](uint64_t jobs) { return jobs > 0; });
+}
+
+// Returns whether there were any.
+bool ForgetSubscriberCreators(QueueDraft* draft) {
+  if (!draft->push.has_value()) return false;
+  bool had_any = false;
+  for (PushSubscriber& each : draft->push->subscribers) {
+    if (!std::exchange(each.creator, "").empty()) had_any = true;
+  }
+  return had_any;
+}
+
 class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
  public:
   using Edit = std::function<std::optional<Failure>(QueueDraft*)>;
@@ -146,6 +163,8 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
     if (found_.exists) {
       found_.options = read.queues[0].options;
       found_.jobs_with_ttl = read.queues[0].ttl_count;
+      NotePastUse(read.queues[0], &found_);
+      revision_ = RevisionOf(read.queues[0]);
     }
     if (found_.exists && read.queues[0].push != nullptr) {
       absl::StatusOr<PushSettings> settings = DecodePushSettings(read.queues[0].push->settings);
@@ -160,6 +179,10 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
       if (draft_.push->secrets.empty()) draft_.push->secrets.push_back({.key = RandomPushKey()});
     }
     if (const Violation violation = CheckDraft()) return End(FailureOf(*violation));
+    if (draft_.push.has_value() &&
+        EncodePushSettings(*draft_.push).size() > kPushSettingsBytesMax) {
+      ForgetSubscriberCreators(&draft_);
+    }
     const bool creates = !found_.exists && draft_.creates;
     if (!creates && draft_.fields == 0 && !changes_push() && !has_own_condition()) {
       return End(std::nullopt);
@@ -188,6 +211,8 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
         .push_version = draft_.push_version};
     const std::string settings = draft_.push.has_value() ? EncodePushSettings(*draft_.push) : "";
     if (changes_push()) command.push = settings;
+    if (found_.exists && (draft_.fields & kFieldOf<&QueueOptions::labels>) != 0)
+      command.revision = revision_;
     // Each try is logged, so large settings get fewer.
     conflicts_ += settings.size() / 8192;
     engine_->Execute(
@@ -197,8 +222,14 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
   }
 
   void Finish(const ExecuteResult& result) {
+    // Below kLevelOfSubscriberCreators, the leader rejects them or cannot decode the command.
+    if ((absl::IsUnimplemented(result.status) || absl::IsInvalidArgument(result.status)) &&
+        ForgetSubscriberCreators(&draft_)) {
+      return Write();
+    }
     const OutcomeCode code = result.status.ok() ? result.outcome.code : OutcomeCode::kOk;
-    if (code != OutcomeCode::kRecordChanged && code != OutcomeCode::kQueueNotFound) {
+    if (code != OutcomeCode::kRecordChanged && code != OutcomeCode::kQueueNotFound &&
+        code != OutcomeCode::kQueueChanged) {
       draft_.exists = true;
       draft_.push_version = result.outcome.count;
       return End(WholeFailure(result, 0));
@@ -226,6 +257,7 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
   Done done_;
   QueueDraft found_;
   QueueDraft draft_;
+  QueueRevision revision_;  // of `found_`
   size_t conflicts_ = 0;
 };
 
@@ -263,6 +295,19 @@ void KeepSubscriberFilters(const std::vector<PushSubscriber>& before,
   }
 }
 
+void NoteSubscriberCreators(const std::vector<PushSubscriber>& before, const std::string& caller,
+                            std::vector<PushSubscriber>* after) {
+  for (PushSubscriber& subscriber : *after) {
+    const PushSubscriber* continued = nullptr;
+    for (const PushSubscriber& old : before) {
+      if (old.url != subscriber.url || old.queue != subscriber.queue) continue;
+      const bool is_renamed = std::ranges::count(*after, old.name, &PushSubscriber::name) == 0;
+      if (old.name == subscriber.name || (is_renamed && continued == nullptr)) continued = &old;
+    }
+    subscriber.creator = continued == nullptr ? caller : continued->creator;
+  }
+}
+
 Violation CheckPushSettings(const PushSettings& settings, std::string_view queue) {
   if (auto violation = CheckPushSubscribers(settings, queue)) return violation;
   if (auto violation = CheckPushSpan("ack_time", settings.ack_time, kPushAckTimeRange)) {
@@ -287,6 +332,7 @@ Violation CheckPushSettings(const PushSettings& settings, std::string_view queue
   largest.secrets.assign(kPushSecretsMax, {std::string(kPushKeyBytesMax, '\0'), LogTime::Never()});
   for (PushSubscriber& subscriber : largest.subscribers) {
     if (!subscriber.url.empty()) subscriber.secrets = largest.secrets;
+    subscriber.creator.clear();
   }
   const size_t bytes = EncodePushSettings(largest).size();
   if (bytes <= kPushSettingsBytesMax) return nullptr;

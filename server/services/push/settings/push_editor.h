@@ -41,6 +41,10 @@ Violation CheckPushSubscriber(const PushSubscriber& subscriber, std::string_view
 void KeepSubscriberFilters(const std::vector<PushSubscriber>& before,
                            std::vector<PushSubscriber>* after);
 
+// Each of `after` keeps the creator that its URL or queue had. The others get `caller`.
+void NoteSubscriberCreators(const std::vector<PushSubscriber>& before, const std::string& caller,
+                            std::vector<PushSubscriber>* after);
+
 // The settings without secrets, header values, and the credentials and queries of URLs.
 PushSettings WithoutPushSecrets(PushSettings settings);
 
@@ -55,10 +59,13 @@ struct QueueDraft {
   uint32_t fields = 0;  // the options that the edit has set
   std::optional<PushSettings> push = std::nullopt;
   uint64_t jobs_with_ttl = 0;  // when it was read
+  bool has_had_jobs = false;
+  bool has_had_workers = false;  // as far as its counts show
 };
 // Reads the queue, calls `edit`, checks the result, and stores it in one command. If the queue has
 // changed in between, it begins again, up to 200 times. Settings without a secret get a random one,
 // and subscribers get theirs as AssignSubscriberSecrets says.
+// Creators are left out if the feature level or the size of the settings does not allow them.
 // `edit` returns nullopt, or the reason to stop. `done` gets that or another failure, or else the
 // draft as it was stored.
 void EditQueue(Engine* engine, std::string queue, ClientKey client,

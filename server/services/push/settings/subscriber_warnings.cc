@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -11,16 +12,82 @@
 #include "base/warnings/warning_table.h"
 #include "server/api/sqs_delay.h"
 #include "server/net/http_client/push_url.h"
+#include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
 namespace {
 
 constexpr size_t kFilterBytesShown = 80;
+// A rejection's message must fit into a gRPC trailer.
+constexpr size_t kRemovalBytesShown = 600;
+
+std::string ShownFilterText(const std::string& text) {
+  return Printable(text.substr(0, kFilterBytesShown));
+}
+
+bool IsQuotedMatchItem(std::string_view item) {
+  if (item.size() < 2) return false;
+  const bool has_quotes =
+      (item.front() == '"' || item.front() == '\'') && item.back() == item.front();
+  return has_quotes || item.starts_with("[\"") || item.starts_with("['");
+}
 
 bool HasMatchOperator(std::string_view item) {
   // Base64 ends with '=', and a URL has one in its query.
   const bool has_condition = item.find('=') < item.find('?') && !item.ends_with('=');
-  return has_condition || item.ends_with('*');
+  // A message id is in angle brackets.
+  const bool compares = item.size() > 1 && item.find_first_of("<>!^") == 0 && !item.ends_with('>');
+  const bool has_wildcard = item.find('*') != std::string_view::npos || item == "#" ||
+                            item.starts_with("#.") || item.ends_with(".#");
+  return has_condition || compares || has_wildcard || IsQuotedMatchItem(item);
+}
+
+// The subscribers that take the place of `old`.
+std::vector<const PushSubscriber*> SuccessorsOfSubscriber(const PushSubscriber& old,
+                                                          const PushSettings& after) {
+  std::vector<const PushSubscriber*> found;
+  for (const PushSubscriber& each : after.subscribers) {
+    if (each.queue == old.queue && (each.url == old.url || each.name == old.name)) {
+      found.push_back(&each);
+    }
+  }
+  return found;
+}
+
+// Describes the jobs that `old` gets and `next` does not, as in "type=paid".
+std::vector<std::string> MatchesLostBy(const PushSubscriber& old, const PushSubscriber* next) {
+  std::vector<std::string> lost;
+  for (const AttributeCondition& now : next->match) {
+    const std::string name = ShownFilterText(now.attribute);
+    const auto was = std::ranges::find(old.match, now.attribute, &AttributeCondition::attribute);
+    if (was == old.match.end()) {
+      lost.push_back(absl::StrCat("another or no ", name));
+      continue;
+    }
+    const auto has_prefix = [&now](const std::string& text) {
+      return std::ranges::any_of(
+          now.prefixes, [&text](const std::string& prefix) { return text.starts_with(prefix); });
+    };
+    for (const std::string& value : was->values) {
+      if (has_prefix(value) || std::ranges::count(now.values, value) > 0) continue;
+      lost.push_back(absl::StrCat(name, "=", ShownFilterText(value)));
+    }
+    for (const std::string& prefix : was->prefixes) {
+      if (has_prefix(prefix)) continue;
+      lost.push_back(absl::StrCat(name, " beginning with '", ShownFilterText(prefix), "'"));
+    }
+  }
+  return lost;
+}
+
+std::string ListOfRemovals(const std::vector<std::string>& items, const char* separator) {
+  std::string text;
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (text.size() > kRemovalBytesShown)
+      return absl::StrCat(text, " and ", items.size() - i, " more");
+    absl::StrAppend(&text, i == 0 ? "" : separator, items[i]);
+  }
+  return text;
 }
 
 bool MayPushTo(const PushUrl& url, const PushAllowList& allowed) {
@@ -36,17 +103,48 @@ bool MayPushTo(const PushUrl& url, const PushAllowList& allowed) {
 SettingWarnings FilterWarnings(const PushSubscriber& subscriber) {
   for (const AttributeCondition& condition : subscriber.match) {
     const std::string& name = condition.attribute;
-    const bool compares = name.ends_with('!') || name.ends_with('<') || name.ends_with('>');
+    const bool compares = name.ends_with('!') || name.ends_with('<') || name.ends_with('>') ||
+                          name.ends_with('~') || IsQuotedMatchItem(name);
     for (const auto* const items : {&condition.values, &condition.prefixes}) {
       const auto item = compares ? items->begin() : std::ranges::find_if(*items, HasMatchOperator);
       if (item == items->end()) continue;
       return {{&kWarnFilterIsPlainText,
-               absl::StrCat("The attribute '", Printable(name.substr(0, kFilterBytesShown)),
-                            "' is compared with '", Printable(item->substr(0, kFilterBytesShown)),
-                            "'.")}};
+               absl::StrCat("The attribute '", ShownFilterText(name), "' is compared with '",
+                            ShownFilterText(*item), "'.")}};
     }
   }
   return {};
+}
+
+SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& after) {
+  std::vector<std::string> removed;
+  std::vector<std::string> narrowed;
+  for (const PushSubscriber& old : before.subscribers) {
+    const std::string label = SubscriberLabel(old.name);
+    const std::vector<const PushSubscriber*> next = SuccessorsOfSubscriber(old, after);
+    const auto loses = [&old](const PushSubscriber* each) {
+      return !MatchesLostBy(old, each).empty();
+    };
+    if (next.empty()) {
+      const bool hides_queue = !old.queue.empty() && old.queue != old.name;
+      removed.push_back(hides_queue ? absl::StrCat(label, " (queue ", old.queue, ")") : label);
+    } else if (std::ranges::all_of(next, loses)) {
+      const auto named = std::ranges::find(next, old.name, &PushSubscriber::name);
+      const PushSubscriber* const closest = named == next.end() ? next.front() : *named;
+      narrowed.push_back(absl::StrCat(label, " no longer gets jobs with ",
+                                      ListOfRemovals(MatchesLostBy(old, closest), ", ")));
+    }
+  }
+  SettingWarnings found;
+  if (!removed.empty()) {
+    found.push_back({&kWarnSubscriberRemoved,
+                     absl::StrCat("The change removes ", ListOfRemovals(removed, ", "), ".")});
+  }
+  if (!narrowed.empty()) {
+    found.push_back({&kWarnFilterNarrowed,
+                     absl::StrCat("The subscriber ", ListOfRemovals(narrowed, "; "), ".")});
+  }
+  return found;
 }
 
 SettingWarnings AddressWarnings(const PushSubscriber& subscriber, const PushAllowList& allowed) {

@@ -1,5 +1,5 @@
-// The rules that warn of a subscriber. A detail has no part of a URL but its host and port, and no
-// subscriber's name, which may be a URL.
+// The rules that warn of a subscriber. A detail has no part of a URL but its host and port, so it
+// shows a subscriber's label instead of its name.
 //
 // Thread-safety: functions without state.
 
@@ -15,8 +15,11 @@
 
 namespace holdfast {
 
-// A filter in the syntax of other tools: type=refund.*, type!=paid, type=paid,region=eu.
+// A filter in the syntax of other tools: type=refund.*, amount>=100, type="paid".
 SettingWarnings FilterWarnings(const PushSubscriber& subscriber);
+// Names the subscribers and the filter values that a change removes. A subscriber stays if it only
+// gets another name, or another URL.
+SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& after);
 // Judges only IP addresses and "localhost". It resolves no name.
 SettingWarnings AddressWarnings(const PushSubscriber& subscriber, const PushAllowList& allowed);
 // For a queue that subscribes to `topic`.
