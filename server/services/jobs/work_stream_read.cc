@@ -172,7 +172,7 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   absl::MutexLock lock(&mutex_);
   if (phase_ != Phase::kOpening) return nullptr;  // cancelled meanwhile
   phase_ = Phase::kRunning;
-  awaits_check_ = MayRejectWorker(call_, message);
+  awaits_check_ = MayRejectWorker(call_);
   wanted_queues_ = queues_;
   budget_ = held_jobs_max_ > 0 ? PushBudget::OfHeldJobs(held_jobs_max_)
                                : PushBudget::OfCredits(message.credits());
@@ -191,7 +191,6 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
 }
 
 void WorkStreamCall::CheckSubscription(const v1::Subscribe& message) {
-  if (message.max_attempts().empty()) return;
   FindWorkerWarnings(environment_.engine, call_, message,
                      [this, alive = std::weak_ptr(alive_)](const CallWarnings& warnings) {
                        if (!alive.expired()) SubscriptionChecked(warnings);

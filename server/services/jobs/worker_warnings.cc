@@ -10,6 +10,7 @@
 #include "base/warnings/warning_table.h"
 #include "server/api/warning_read.h"
 #include "server/auth/caller.h"
+#include "server/engine/codec/push_codec.h"
 
 namespace holdfast {
 namespace {
@@ -18,7 +19,7 @@ namespace {
 constexpr absl::Duration kWorkerCheckTimeout = absl::Seconds(3);
 
 void WarnOfWorkerLimit(uint32_t limit, const QueryResult& found, CallWarnings* warnings) {
-  if (found.queues.empty()) return;
+  if (limit == 0 || found.queues.empty()) return;
   const QueueRecord& queue = found.queues.front();
   const RetryPolicy& own = queue.options.retry;
   // Under an empty policy, the libraries apply their own.
@@ -36,6 +37,13 @@ void WarnOfWorkerLimit(uint32_t limit, const QueryResult& found, CallWarnings* w
   }
 }
 
+void WarnOfWorkerOnTopic(const QueryResult& found, CallWarnings* warnings) {
+  if (found.queues.empty() || found.queues.front().push == nullptr) return;
+  const QueueRecord& queue = found.queues.front();
+  if (DecodePushSettings(queue.push->settings).value_or(PushSettings()).subscribers.empty()) return;
+  warnings->Add(kWarnWorkerOnTopic, queue.name);
+}
+
 // Bound to the call's loop.
 struct WorkerCheck {
   CallWarnings warnings;
@@ -49,10 +57,9 @@ struct WorkerCheck {
 
 }  // namespace
 
-bool MayRejectWorker(const rpc::Call* call, const v1::Subscribe& subscription) {
-  if (subscription.max_attempts().empty()) return false;
+bool MayRejectWorker(const rpc::Call* call) {
   const CallWarnings warnings(call);
-  return warnings.Rejects(kWarnWorkerRetriesIgnored) ||
+  return warnings.Rejects(kWarnWorkerOnTopic) || warnings.Rejects(kWarnWorkerRetriesIgnored) ||
          warnings.Rejects(kWarnWorkerSkipsDeadLetters);
 }
 
@@ -60,17 +67,17 @@ void FindWorkerWarnings(Engine* engine, const rpc::Call* call, const v1::Subscri
                         std::function<void(const CallWarnings&)> done) {
   const auto check =
       std::make_shared<WorkerCheck>(WorkerCheck{CallWarnings(call), std::move(done)});
-  const bool stale = !MayRejectWorker(call, subscription);
+  const bool stale = !MayRejectWorker(call);
   Executor* const loop = call->loop();
   for (const std::string& queue : subscription.queues()) {
     const auto given = subscription.max_attempts().find(queue);
-    if (given == subscription.max_attempts().end() || given->second == 0 ||
-        !auth::CallerOf(call).May(auth::Permission::kInspect, queue)) {
-      continue;
-    }
+    const bool compares = given != subscription.max_attempts().end() &&
+                          auth::CallerOf(call).May(auth::Permission::kInspect, queue);
+    const uint32_t limit = compares ? given->second : 0;
     ++check->steps_left;
-    const auto judge = [check, loop, limit = given->second](QueryResult found) {
+    const auto judge = [check, loop, limit](QueryResult found) {
       loop->Post([check, limit, found = std::move(found)] {
+        WarnOfWorkerOnTopic(found, &check->warnings);
         WarnOfWorkerLimit(limit, found, &check->warnings);
         check->EndStep();
       });

@@ -1,6 +1,7 @@
-// Compares a worker's limits of attempts (Subscribe.max_attempts) with the options of its queues.
+// Warns of a worker on a topic, and of limits of attempts (Subscribe.max_attempts) that do not suit
+// the options of its queues.
 //
-// Bounds: one read for each subscribed queue that has such a limit.
+// Bounds: one read for each subscribed queue.
 // Thread-safety: functions without state.
 
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_WORKER_WARNINGS_H_
@@ -16,7 +17,7 @@
 namespace holdfast {
 
 // True if the worker must get nothing until its warnings are known.
-bool MayRejectWorker(const rpc::Call* call, const v1::Subscribe& subscription);
+bool MayRejectWorker(const rpc::Call* call);
 
 // Calls `done` once, in a later task of the call's loop, even if the call has ended. A queue that
 // cannot be read gives no warning. REQUIRES: the subscription's queues are valid.
