@@ -138,6 +138,13 @@ SettingWarnings WarningsOfChange(const QueueChange& change, const QueueOptions& 
   return found;
 }
 
+void AdoptOrWarn(const Subscribers& given, const Target& target, QueueDraft* draft,
+                 SettingWarnings* warnings) {
+  if (draft->push && !AdoptPushQueue(given, target, &*draft->push)) {
+    warnings->push_back({.kind = &kWarnIronHeadersMissing});
+  }
+}
+
 void ChangeQueue(const CallPtr& call, Existence existence) {
   absl::StatusOr<QueueChange> change = ParseQueueChange(call->request().body, ContextOf(*call));
   if (!change.ok()) return call->Fail(change.status());
@@ -160,6 +167,10 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
     }
     std::optional<Failure> failure = ApplyChange(change, call->target(), draft);
     *warnings = WarningsOfChange(change, before, *draft);
+    if (change.type || change.subscribers) {
+      AdoptOrWarn(change.subscribers.value_or(Subscribers()), call->target(), draft,
+                  warnings.get());
+    }
     return failure;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,
@@ -180,7 +191,8 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
   if (!given.ok()) return call->Fail(given.status());
   call->Audit(AuditDetailOf(*given));
   std::vector<std::string> targets = QueuesAmong(*given);
-  const auto edit = [merge,
+  const auto warnings = std::make_shared<SettingWarnings>();
+  const auto edit = [call, parts, warnings, merge,
                      given = *std::move(given)](QueueDraft* draft) -> std::optional<Failure> {
     if (!draft->exists) return FailureOf(OutcomeCode::kQueueNotFound);
     if (!draft->push) {
@@ -189,12 +201,15 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
     Subscribers filtered = given;
     KeepSubscriberFilters(draft->push->subscribers, &filtered);
     merge(filtered, &draft->push->subscribers);
+    warnings->clear();
+    if (parts == SubscriberParts::kAll) AdoptOrWarn(given, call->target(), draft, warnings.get());
     return std::nullopt;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,
-            [call, targets = std::move(targets)](std::optional<Failure> failure,
-                                                 const QueueDraft&) mutable {
+            [call, warnings, targets = std::move(targets)](std::optional<Failure> failure,
+                                                           const QueueDraft&) mutable {
               if (failure) return call->Fail(*failure);
+              NoteSettingWarnings(*warnings, call->queue());
               CreateTargets(call, std::move(targets), [call] { call->Confirm("Updated"); });
             });
 }

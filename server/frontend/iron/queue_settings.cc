@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -61,12 +62,16 @@ void SetExpiration(LogDuration expiration, QueueDraft* draft) {
   SetOption<&QueueOptions::on_expiry>(draft, ExpiryAction::kDelete);
 }
 
+void SetPushFormat(const Target& target, PushSettings* push) {
+  push->ack_later = true;
+  push->iron_project = target.project;
+  push->iron_queue = target.name;
+}
+
 void SetPushDefaults(QueueType type, const Target& target, QueueDraft* draft) {
-  PushSettings push = {
-      .mode = type == QueueType::kUnicast ? PushMode::kUnicast : PushMode::kMulticast,
-      .ack_later = true,
-      .iron_project = target.project,
-      .iron_queue = target.name};
+  PushSettings push = {.mode =
+                           type == QueueType::kUnicast ? PushMode::kUnicast : PushMode::kMulticast};
+  SetPushFormat(target, &push);
   SetAttempts(kDefaultRetries + 1, draft);
   SetRetriesDelay(kDefaultRetriesDelay, &push, draft);
   SetOption<&QueueOptions::keep_finished>(draft, kKeepPushedFor);
@@ -201,6 +206,19 @@ std::optional<Failure> ApplyChange(const QueueChange& change, const Target& targ
   }
   if (change.expiration) SetExpiration(LogDuration::Seconds(*change.expiration), draft);
   return draft->push ? ChangePush(change, &*draft->push, draft) : ChangePull(change, draft);
+}
+
+bool AdoptPushQueue(const std::vector<PushSubscriber>& given, const Target& target,
+                    PushSettings* push) {
+  if (!push->iron_project.empty()) return true;
+  bool has_url = false;
+  for (const PushSubscriber& subscriber : push->subscribers) {
+    if (subscriber.url.empty()) continue;
+    if (std::ranges::count(given, subscriber.url, &PushSubscriber::url) == 0) return false;
+    has_url = true;
+  }
+  if (has_url) SetPushFormat(target, push);
+  return true;
 }
 
 void AppendSettings(const Target& target, const QueueOptions& options, const PushSettings* push,

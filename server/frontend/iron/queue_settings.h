@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "queue/model/queue_options.h"
 #include "server/api/failure.h"
@@ -35,6 +36,11 @@ void TreatUntypedAsNew(QueueDraft* draft);
 // REQUIRES: a new queue has its defaults.
 std::optional<Failure> ApplyChange(const QueueChange& change, const Target& target,
                                    QueueDraft* draft);
+// Gives a push queue from another protocol IronMQ's headers and its meaning of a 202, if `given`
+// has all of its URLs. Returns false if there is another URL, whose receiver may rely on the
+// present format. REQUIRES: the settings already have the given subscribers.
+bool AdoptPushQueue(const std::vector<PushSubscriber>& given, const Target& target,
+                    PushSettings* push);
 
 // Appends the members of the queue object that come from its settings. `push` may be nullptr.
 void AppendSettings(const Target& target, const QueueOptions& options, const PushSettings* push,

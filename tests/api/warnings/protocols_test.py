@@ -45,6 +45,14 @@ class ProtocolsTest(WarningCase):
         self.assertEqual(self.counted(), {"iron_alerts_ignored": 1, "ttl_not_retroactive": 1,
                                           "queue_delete_removes_more": 1})
 
+    def test_ironmq_on_a_push_queue_of_another_protocol(self) -> None:
+        url = "http://127.0.0.1/hook"
+        self.node.cli("queue", "set", "p.q", "--push", url)
+        self.iron("PUT", type="multicast")
+        self.assertEqual(self.counted()["iron_headers_missing"], 1)
+        self.iron("PUT", type="multicast", push={"subscribers": [{"name": "a", "url": url}]})
+        self.assertEqual(self.counted()["iron_headers_missing"], 1)
+
     def test_sqs(self) -> None:
         self.sqs("DeleteQueue", **self.sqs("CreateQueue", QueueName="a.fifo",
                                            Attributes={"FifoQueue": "true"}))

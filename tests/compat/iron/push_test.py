@@ -44,6 +44,21 @@ class PushQueues(unittest.TestCase):
         stored = self.node.ask("push", "show", queue)["push"]["subscribers"]
         self.assertEqual([each["name"] for each in stored if each.get("match")], ["a"])
 
+    def test_queue_of_another_protocol_is_adopted_once_all_urls_are_named(self) -> None:
+        mine, theirs = self.subscriber("mine"), self.subscriber("theirs")
+        calls = [("PUT", "", {"queue": {"type": "multicast", "push": {"subscribers": [mine]}}}),
+                 ("PUT", "/subscribers", {"subscribers": [mine]}),
+                 ("POST", "/subscribers", {"subscribers": [mine]})]
+        for number, (method, path, body) in enumerate(calls):
+            queue = f"{self.project}.q{number}"
+            self.node.cli("queue", "set", queue, "--push", theirs["url"])
+            self.api.ok(method, f"/q{number}{path}", body)
+            push = self.node.ask("push", "show", queue)["push"]
+            self.assertEqual([bool(push.get(key)) for key in ("ironmq", "ack_later")],
+                             [method == "PUT"] * 2, push)
+        self.api.post("q0", "x")
+        self.assertIn("Iron-Message-Id", self.receiver.first(f"/200/{self.project}/mine").headers)
+
     def test_settings(self) -> None:
         first, second = self.subscriber("a", headers={"X-Key": "k"}), self.subscriber("b")
         queue = self.api.create("q", push={"subscribers": [first]})
