@@ -174,6 +174,10 @@ enum class Mutant : uint16_t {
   kSkippedJobWaits,         // a job waits for a subscriber that it does not match
   kCopiesPassInGroup,       // a job that a full subscriber holds up is put aside, and overtaken
   kCopiesPassOtherHolder,   // a job is copied while an earlier one is not in the pusher's hands
+  kCopiesIgnoreEarlier,     // a step of a chain succeeds although the one before it was rejected
+  kHeldJobIgnoresPause,     // a job that one subscriber has got is sent to others during a pause
+  kHeldJobIgnoresTtl,       // a job that waited for a slot is sent after its ttl
+  kLineIgnoresPriority,     // jobs wait for a subscriber in the order of their hand-outs
   kReturningSubscriberNew,  // a job forgets a subscriber that has left, and copies to it again
   // --- placement
   kDropBeforeRowCloses,    // a node drops its replica as soon as a move begins

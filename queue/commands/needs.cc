@@ -155,6 +155,7 @@ void NeedFor(const CompleteCommand& command, LogTime now, const MachineParts& ma
 void NeedFor(const SettlePushCommand& command, LogTime now, const MachineParts& machine,
              Needs* needs) {
   NeedJob(command.held.job, machine, needs);
+  if (command.next.job != JobId()) NeedJob(command.next.job, machine, needs);
   for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, now, machine, needs);
 }
 

@@ -80,6 +80,13 @@ void NotePushStep(const SettlePushCommand& command, QueueState* queue, Job* job,
   lifecycle->RecordFailure(queue, job, FailureCause::kFailed, command.failure);
 }
 
+void RaisePushRevision(const LeaseRef& lease, MachineParts* machine) {
+  QueueState* queue = nullptr;
+  JobNode* node = nullptr;
+  if (FindLease(lease, *machine, &queue, &node) != OutcomeCode::kOk) return;
+  machine->lifecycle.ChangeInPlace(queue, node, [node] { ++node->job.releases; });
+}
+
 void FinishPushedJob(const SettlePushCommand& command, QueueState* queue, JobNode* node,
                      MachineParts* machine) {
   const bool is_reserved = node->job.state == JobState::kReserved;
@@ -224,6 +231,7 @@ Outcome Execute(const SettlePushCommand& command, MachineParts* machine) {
     return outcome;
   }
   if (room != OutcomeCode::kOk) return Refused(room);
+  if (command.next.job != JobId()) RaisePushRevision(command.next, machine);
   QueueState* const queue = machine->tables.queues.FindOwner(node->job);
   outcome.items.push_back(TakePushStep(command, queue, node, machine));
   for (const AddressedJob& job : command.follow_ups) {

@@ -713,6 +713,9 @@ struct SettlePushCommand {
   // With kAwait and kRetry: this hand-out reached no subscriber, so it is refunded as a
   // ReturnUndeliveredCommand would do it.
   bool is_unsent = false;
+  // If the step succeeds and this lease is valid, that job's revision rises too. So a step that
+  // expects the higher revision can be sent at once, and succeeds only after this one. Job 0: none.
+  LeaseRef next = {};
 };
 
 // Sets the overrides that `fields` names to those of `overrides`, and so removes those that are

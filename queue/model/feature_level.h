@@ -149,6 +149,8 @@ inline constexpr FeatureLevel kLevelOfNamingKeys(8);
 inline constexpr FeatureLevel kLevelOfTokenFloors(8);
 // Nodes remember that their cluster requires tokens and TLS (server/cluster/security_keeper.h).
 inline constexpr FeatureLevel kLevelOfSafeguards(8);
+// The step of a pushed job can depend on that of another (SettlePushCommand::next).
+inline constexpr FeatureLevel kLevelOfPushChains(8);
 
 }  // namespace holdfast
 

@@ -134,6 +134,7 @@ Outcome Oracle::Do(const SettlePushCommand& command) {
     return outcome;
   }
   if (!HasRoomForFollowUps(command.follow_ups)) return Just(OutcomeCode::kOutboxFull);
+  if (Job* const next = Leased(command.next, &why)) ++next->releases;
   const std::string source = QueueOf(*job)->name;
   const bool is_cancelled = job->is_cancelled;
   ItemOutcome dropped;

@@ -175,7 +175,8 @@ CompleteCommand ReadComplete(std::string_view line, CommandWords* words) {
 SettlePushCommand ReadSettlePush(std::string_view line, CommandWords* words) {
   SettlePushCommand c;
   const LeaseRefs leases = words->Leases();
-  if (leases.size() != 1) words->Fail("push takes one lease");
+  if (leases.empty() || leases.size() > 2) words->Fail("push takes one or two leases");
+  if (leases.size() == 2) c.next = leases.back();
   if (!leases.empty()) c.held = leases.front();
   const std::string word = words->Next();
   const auto* const step = std::ranges::find(kPushStepWords, word);
@@ -245,8 +246,11 @@ std::string TravelText(const CompleteCommand& c) {
 }
 
 std::string TravelText(const SettlePushCommand& c) {
-  return "push " + std::to_string(c.held.job.value()) + "/" + std::to_string(c.held.token.value()) +
-         " " + kPushStepWords.at(static_cast<size_t>(c.step)) +
+  const auto word = [](const LeaseRef& lease) {
+    return std::to_string(lease.job.value()) + "/" + std::to_string(lease.token.value()) + " ";
+  };
+  return "push " + word(c.held) + (c.next.job == JobId() ? "" : word(c.next)) +
+         kPushStepWords.at(static_cast<size_t>(c.step)) +
          WordIf(c.revision != 0, "revision", std::to_string(c.revision)) +
          WordIf(c.is_unsent, "unsent", "1") +
          WordIf(c.delay != LogDuration(), "delay", DurationText(c.delay)) +

@@ -39,6 +39,7 @@ FeatureLevel LevelOfBody(const CompleteCommand& body) {
   return body.follow_ups.size() > kFewFollowUpsMax ? kLevelOfFollowUpLists : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const SettlePushCommand& body) {
+  if (body.next.job != JobId()) return kLevelOfPushChains;
   if (std::ranges::any_of(body.follow_ups, HasNamingKey)) return kLevelOfNamingKeys;
   return body.result.only_for_parent ? kLevelOfWorkflows : kFirstLevel;
 }

@@ -45,6 +45,8 @@ constexpr uint8_t kArrivalNeedsQueue = 2;
 constexpr uint8_t kArrivalIsRetry = 4;
 constexpr uint8_t kArrivalHasDepth = 8;
 constexpr uint8_t kArrivalIsResult = 16;  // excludes the other flags
+constexpr uint8_t kPushIsUnsent = 1;
+constexpr uint8_t kPushHasNext = 2;
 constexpr uint8_t kMoveStateBits = 3;
 constexpr uint8_t kMoveRenews = 4;
 constexpr uint8_t kMoveNeedsTargets = 8;
@@ -175,6 +177,17 @@ bool ReadFinalMark(ByteReader* in, bool* is_marked) {
   return !*is_marked || (ReadEach(in, &mark) && mark == 1);
 }
 
+bool ReadPushStepEnd(ByteReader* in, SettlePushCommand* body) {
+  uint8_t flags = 0;
+  if (in->remaining() > 0 && (!ReadFlags(in, kPushIsUnsent | kPushHasNext, &flags) || flags == 0)) {
+    return false;
+  }
+  body->is_unsent = (flags & kPushIsUnsent) != 0;
+  body->next = {};
+  return (flags & kPushHasNext) == 0 ||
+         (ReadEach(in, &body->next.job, &body->next.token) && body->next.job != JobId());
+}
+
 bool FitsAsBatchFollowUp(std::string_view bytes) {
   return bytes.empty() || (bytes.size() <= kBatchFollowUpBytesMax && IsAddressedJob(bytes));
 }
@@ -244,15 +257,17 @@ void PutBody(std::string* out, const SettlePushCommand& body) {
   PutJobResult(out, body.result);
   PutWorkerName(out, body.target);
   PutItemList(out, body.follow_ups, kFewFollowUpsMax);
-  if (body.is_unsent) PutEach(out, uint64_t{1});
+  const bool has_next = body.next.job != JobId();
+  const int flags = (body.is_unsent ? kPushIsUnsent : 0) | (has_next ? kPushHasNext : 0);
+  if (flags != 0) PutFixed8(out, static_cast<uint8_t>(flags));
+  if (has_next) PutEach(out, body.next.job, body.next.token);
 }
 bool ReadBody(ByteReader* in, SettlePushCommand* body) {
   return ReadEach(in, &body->held.job, &body->held.token, &body->revision, &body->delay) &&
          ReadEnum(in, PushStep::kDiscard, &body->step) && in->Bytes(&body->statuses) &&
          field_codec::ReadFailureText(in, &body->failure) && ReadJobResult(in, &body->result) &&
          ReadWorkerName(in, &body->target) &&
-         ReadItemList(in, kFewFollowUpsMax, &body->follow_ups) &&
-         ReadFinalMark(in, &body->is_unsent);
+         ReadItemList(in, kFewFollowUpsMax, &body->follow_ups) && ReadPushStepEnd(in, body);
 }
 
 void PutBody(std::string* out, const MoveCommand& body) {

@@ -49,6 +49,8 @@ GoldenLines GoldenLevel8Commands() {
   lines.emplace_back(
       "command.enqueue_rejecting",
       EncodeCommand({.request = {}, .body = EnqueueCommand{"mail", {}}, .rejects = {.causes = 5}}));
+  const SettlePushCommand chained = {.is_unsent = true, .next = {JobId(35), LeaseToken(9)}};
+  lines.emplace_back("command.settle_push_chained", EncodeCommand({{}, chained}));
   lines.emplace_back("command.kick_jobs_dry_run",
                      EncodeCommand({.request = {},
                                     .body = KickJobsCommand{{JobId(35)}},

@@ -567,7 +567,9 @@ SettlePushCommand RandomValues::SettlePush() {
           .result = AnyResult(),
           .target = Bytes(kWorkerNameBytesMax),
           .follow_ups = FollowUps(),
-          .is_unsent = prng_.Chance(1, 2)};
+          .is_unsent = prng_.Chance(1, 2),
+          .next = prng_.Chance(1, 4) ? LeaseRef{JobId(Number() | 1), LeaseToken(Number())}
+                                     : LeaseRef()};
 }
 
 CommandBody RandomValues::Body(size_t kind) {

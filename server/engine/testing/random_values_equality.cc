@@ -221,7 +221,7 @@ bool SameBody(const SettlePushCommand& a, const SettlePushCommand& b) {
   return SameFields(a.held, b.held) && a.revision == b.revision && a.step == b.step &&
          a.delay == b.delay && a.statuses == b.statuses && a.failure == b.failure &&
          a.result == b.result && a.target == b.target && a.is_unsent == b.is_unsent &&
-         SameLists(a.follow_ups, b.follow_ups);
+         SameFields(a.next, b.next) && SameLists(a.follow_ups, b.follow_ups);
 }
 
 bool SameRow(const OutboxRow& a, const OutboxRow& b) { return a == b; }
