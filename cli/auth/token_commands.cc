@@ -197,6 +197,24 @@ absl::StatusOr<bool> IsLastAdminToken(Client* client, const std::string& name) {
   return admins == std::vector{name};
 }
 
+void PrintTokenSubscriptions(const auth::v1::RevokeTokenResponse& response, CliContext* context) {
+  if (response.incomplete()) {
+    std::fputs("holdfast: the token is revoked, but the search for its subscribers is incomplete\n",
+               stderr);
+  }
+  if (response.subscriptions().empty()) return;
+  std::fputs("holdfast: subscribers that the token added still get jobs. To remove them:\n",
+             stderr);
+  for (const auth::v1::TokenSubscription& each : response.subscriptions()) {
+    if (context->json())
+      context->PrintJson({{"queue", each.queue()}, {"subscriber", each.subscriber()}});
+    // The token's holder chose the name, so it must not pass for a flag.
+    std::fprintf(stderr, "  holdfast push unsubscribe %s%s %s\n",
+                 each.subscriber().starts_with('-') ? "-- " : "", ShellWord(each.queue()).c_str(),
+                 ShellWord(each.subscriber()).c_str());
+  }
+}
+
 absl::Status RunTokenRevoke(const TokenArguments& arguments, Client* client, CliContext* context) {
   const std::string& name = arguments.request.name();
   if (!arguments.yes && arguments.data_dir.empty() && WasTypedAtTerminal()) {
@@ -208,7 +226,10 @@ absl::Status RunTokenRevoke(const TokenArguments& arguments, Client* client, Cli
   }
   auth::v1::RevokeTokenRequest request;
   request.set_name(name);
-  return CallTokens<auth::v1::RevokeTokenResponse>(client, "RevokeToken", request).status();
+  ASSIGN_OR_RETURN(const auto response,
+                   CallTokens<auth::v1::RevokeTokenResponse>(client, "RevokeToken", request));
+  PrintTokenSubscriptions(response, context);
+  return absl::OkStatus();
 }
 
 absl::Status RunTokenWhoami(const TokenArguments& /*arguments*/, Client* client,

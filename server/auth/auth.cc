@@ -46,7 +46,7 @@ struct Auth::Parts {
         guard(&gatekeeper, options.client_engine),
         store(options.engine, &loop, &index),
         service(
-            &store, &loop,
+            options.engine, &store, &loop,
             [has_others = options.has_other_nodes] {
               return has_others() ? kTokenSpreadMicros : 0;
             },

@@ -14,6 +14,7 @@
 #include "server/auth/caller.h"
 #include "server/auth/secret.h"
 #include "server/auth/token_files.h"
+#include "server/auth/token_subscriptions.h"
 
 namespace holdfast::auth {
 namespace {
@@ -91,10 +92,11 @@ Violation ReadNewToken(const v1::CreateTokenRequest& request, const TokenStore& 
 }  // namespace
 
 // kOperators: an admin must be able to revoke the token that has used up a node's connections.
-TokenService::TokenService(TokenStore* store, Executor* loop,
+TokenService::TokenService(Engine* engine, TokenStore* store, Executor* loop,
                            std::function<int64_t()> spread_micros, const Gatekeeper* gatekeeper,
                            std::function<bool()> has_sqs_level)
     : Service("holdfast.auth.v1.Tokens", rpc::Audience::kOperators),
+      engine_(engine),
       store_(store),
       loop_(loop),
       spread_micros_(std::move(spread_micros)),
@@ -141,15 +143,15 @@ void TokenService::MakeRoom(rpc::Call* call, std::function<void()> retry) {
       });
 }
 
-TokenStore::Written TokenService::FinishWhenSpread(rpc::Call* call, Trouble on_conflict) {
-  return [this, call, on_conflict](const ExecuteResult& result) {
+TokenStore::Written TokenService::FinishWhenSpread(rpc::Call* call, Trouble on_conflict,
+                                                   std::function<void()> finish) {
+  return [this, call, on_conflict, finish = std::move(finish)](const ExecuteResult& result) {
     if (result.status.ok() && result.outcome.code == OutcomeCode::kRecordChanged)
       return call->Finish(Refusal(on_conflict, "").ToGrpc());
     if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
     // The change is committed, so the call succeeds even if this load fails.
-    store_->Sync([this, call](const absl::Status&) {
-      loop_->RunAt(loop_->MonotonicMicros() + spread_micros_(),
-                   [call] { call->Finish(grpc::Status::OK); });
+    store_->Sync([this, finish](const absl::Status&) {
+      loop_->RunAt(loop_->MonotonicMicros() + spread_micros_(), finish);
     });
   };
 }
@@ -193,7 +195,8 @@ void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* re
     }
     response->set_tokens_are_optional(!gatekeeper_->is_required());
     *response->mutable_token() = stored.token();
-    store_->Create(stored, FinishWhenSpread(call, Trouble::kTokenExists));
+    store_->Create(stored, FinishWhenSpread(call, Trouble::kTokenExists,
+                                            [call] { call->Finish(grpc::Status::OK); }));
   });
 }
 
@@ -223,13 +226,16 @@ void TokenService::ListTokens(rpc::Call* call, const v1::ListTokensRequest* requ
 }
 
 void TokenService::RevokeToken(rpc::Call* call, const v1::RevokeTokenRequest* request,
-                               v1::RevokeTokenResponse* /*response*/) {
-  AsAdmin(call, [this, call, request] {
+                               v1::RevokeTokenResponse* response) {
+  AsAdmin(call, [this, call, request, response] {
     if (const Violation wrong = CheckTokenName(request->name()))
       return call->Finish(FailureOf(*wrong).ToGrpc());
     if (!store_->entries().contains(request->name()))
       return call->Finish(Refusal(Trouble::kTokenNotFound, "").ToGrpc());
-    store_->Delete(request->name(), FinishWhenSpread(call, Trouble::kTokenNotFound));
+    const auto finish = [this, call, request, response] {
+      FinishWithSubscriptions(engine_, request->name(), call, response);
+    };
+    store_->Delete(request->name(), FinishWhenSpread(call, Trouble::kTokenNotFound, finish));
   });
 }
 

@@ -15,6 +15,7 @@
 #include "rpc/service.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/token_store.h"
+#include "server/engine/engine.h"
 
 namespace holdfast::auth {
 
@@ -22,8 +23,9 @@ class TokenService final : public rpc::Service {
  public:
   // `spread_micros` says how long a change needs to reach the other nodes. The response waits for
   // that long, so that a new token works everywhere when its creator gets it.
-  TokenService(TokenStore* store, Executor* loop, std::function<int64_t()> spread_micros,
-               const Gatekeeper* gatekeeper, std::function<bool()> has_sqs_level);
+  TokenService(Engine* engine, TokenStore* store, Executor* loop,
+               std::function<int64_t()> spread_micros, const Gatekeeper* gatekeeper,
+               std::function<bool()> has_sqs_level);
 
   void CreateToken(rpc::Call* call, const v1::CreateTokenRequest* request,
                    v1::CreateTokenResponse* response);
@@ -39,9 +41,12 @@ class TokenService final : public rpc::Service {
   // Deletes one expired token and runs `retry`, or finishes the call. Expired tokens stay until
   // then, so that their clients get a clear error, and a wrong clock deletes as few as possible.
   void MakeRoom(rpc::Call* call, std::function<void()> retry);
-  TokenStore::Written FinishWhenSpread(rpc::Call* call, Trouble on_conflict);
+  // Fails the call, or runs `finish` once the other nodes know of the change.
+  TokenStore::Written FinishWhenSpread(rpc::Call* call, Trouble on_conflict,
+                                       std::function<void()> finish);
   std::optional<Failure> CheckSqsToken(const v1::Token& token, const Caller& creator) const;
 
+  Engine* const engine_;
   TokenStore* const store_;
   Executor* const loop_;
   const std::function<int64_t()> spread_micros_;
