@@ -21,6 +21,7 @@
 #include "server/api/message_group.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/push_receipts.h"
 #include "server/services/outbox/arrivals.h"
 
 namespace holdfast {
@@ -378,7 +379,7 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
     return absl::OkStatus();
   }
   if (job->batch != nullptr && job->state == JobState::kBuried) job->batch->NoteBuried();
-  if (job->has_statuses) ++counts_.statuses_lost;
+  if (job->has_statuses || HasPushReceipts(payload)) ++counts_.statuses_lost;
   return Add(std::move(spec), payload, job->target, job->batch,
              {.letter = job->awaits_outbox, .steps = job->is_root});
 }

@@ -73,6 +73,13 @@ ItemOutcome ArriveOversized(QueueState* queue, JobSpec spec, EnqueueTerms terms,
   return item;
 }
 
+bool MustLeaveWithStatuses(const QueueState& queue, const Job& letter,
+                           const MachineParts& machine) {
+  if (MutantIs(Mutant::kExpiredLetterLosesStatuses)) return false;
+  return queue.record.push != nullptr && letter.note_bytes != 0 &&
+         machine.globals.level() >= kLevelOfPushReceipts;
+}
+
 // The mutant.
 void FreeKeyOfChild(QueueState* queue, std::string_view key, MachineParts* machine) {
   JobNode* const node = FindLiveChild(*queue, key, *machine);
@@ -100,8 +107,15 @@ void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachinePar
       machine->lanes.FindOrCreate({.target = journey.target, .source = queue->record.name});
   const Ending ending = journey.travel == Travel::kLetter ? Ending::kLetter : Ending::kMoved;
   const LogTime expires = ExpiryOf(node->job, queue->record);
-  machine->lifecycle.Leave(queue, node, lane, {.ending = ending, .target = journey.target});
+  machine->lifecycle.Leave(
+      queue, node, lane,
+      {.ending = ending, .target = journey.target, .statuses = journey.statuses});
   Job& job = node->job;
+  // Without a record, the job has no note by now.
+  if (!journey.statuses.empty() && job.note_bytes == 0 &&
+      machine->globals.level() >= kLevelOfPushReceipts) {
+    machine->lifecycle.SetNote(lane, &job, JobNote{.statuses = std::string(journey.statuses)});
+  }
   job.travel = journey.travel;
   job.needs_target = journey.needs_target;
   AsOutboxEntry(job).CarryTimes(machine->now(), expires);
@@ -109,19 +123,24 @@ void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachinePar
   EnterLane(lane, node, machine);
 }
 
-void SendLetters(MachineParts* machine) {
+void SendLetters(MachineParts* machine, const SettlePushCommand* push) {
   for (const JobId id : machine->notices.TakeLetters()) {
     JobNode* const node = machine->tables.jobs.Find(id);
     if (node == nullptr || !IsBuried(node->job)) continue;
     QueueState* const queue = machine->tables.queues.FindOwner(node->job);
     if (node->job.awaits_outbox) continue;
+    const std::string_view statuses =
+        push != nullptr && push->held.job == id ? push->statuses : std::string_view();
     if (IsChild(node->job)) {
-      machine->lifecycle.Finish(queue, node, {.ending = Ending::kFailed});
+      machine->lifecycle.Finish(queue, node, {.ending = Ending::kFailed, .statuses = statuses});
       continue;
     }
-    const Journey journey = JourneyOfLetters(queue->record.options);
+    Journey journey = JourneyOfLetters(queue->record.options);
+    journey.statuses = statuses;
+    const bool lacks_statuses =
+        statuses.empty() && MustLeaveWithStatuses(*queue, node->job, *machine);
     const uint64_t waiting = queue->record.flow->waiting_letters;
-    if (waiting == 0 && machine->outbox.HasRoom(journey.target) &&
+    if (waiting == 0 && !lacks_statuses && machine->outbox.HasRoom(journey.target) &&
         !MustAwaitTurn(*queue, node->job, *machine)) {
       Depart(queue, node, journey, machine);
     } else if (machine->globals.level() >= kLevelOfDraining) {
@@ -177,7 +196,7 @@ EnqueueTerms TermsOfChild(const AddressedJob& job, uint32_t depth) {
 
 ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
                         MachineParts* machine) {
-  const auto [source, batch, predecessor, depth] = terms;
+  const auto [source, batch, predecessor, depth, runs_ttl] = terms;
   const Outbox& outbox = machine->outbox;
   const bool is_plain = job.role == JobRole::kPlain;
   const std::string own_target = is_plain ? "" : ChildrenTarget(job.queue);
@@ -202,7 +221,8 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
   AsOutboxEntry(entry).set_predecessor(predecessor);
   entry.kin.depth = depth;
   entry.created = machine->now();
-  entry.expires = LogTime::Never();
+  entry.expires =
+      runs_ttl && job.spec.ttl != LogDuration() ? machine->now() + job.spec.ttl : LogTime::Never();
   entry.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
   entry.payload_digest = job.digest;
   if (batch != nullptr) {

@@ -28,6 +28,7 @@ struct Journey {
   Travel travel = Travel::kMove;
   bool needs_target = false;
   bool renews = false;
+  std::string_view statuses = {};  // of a pushed job
 };
 
 // A job leaves its queue as an outbox entry. REQUIRES: it is linked and not reserved.
@@ -36,7 +37,8 @@ void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachinePar
 // Turns the jobs that the current command has buried into dead letters, as far as there is room
 // and it is their turn (letter_order.h). Children end as failed instead. It comes last, so that no
 // command has to plan for a job that leaves.
-void SendLetters(MachineParts* machine);
+// `push`: the current command, if it has written statuses.
+void SendLetters(MachineParts* machine, const SettlePushCommand* push = nullptr);
 
 // The journey of the queue's dead letters.
 Journey JourneyOfLetters(const QueueOptions& options);
@@ -52,6 +54,7 @@ struct FollowUpTerms {
   BatchNode* batch = nullptr;
   JobId predecessor = {};  // see AsOutboxEntry::predecessor
   uint32_t depth = 0;      // of a child
+  bool runs_ttl = false;   // its ttl counts from now, and not from its arrival
 };
 // Enqueues a follow-up at once if it can, and otherwise makes it an outbox entry from the source.
 // REQUIRES: CanArrive(job).

@@ -14,7 +14,7 @@
 namespace holdfast {
 namespace {
 
-// The letter of a push must leave with its command, or its record would lose the statuses.
+// Below kLevelOfPushReceipts, the letter of a push loses its statuses if it waits.
 bool KeepsLetterOrder(const QueueRecord& queue, const Job& letter) {
   return HasGroup(letter) && queue.options.group_runs && queue.push == nullptr &&
          !MutantIs(Mutant::kLettersLeaveByTimeout);

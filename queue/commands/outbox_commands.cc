@@ -55,8 +55,10 @@ ItemOutcome DeliverOne(const Arrival& arrival, ShardId from, MachineParts* machi
   return Arrive(arrival.job, {.batch = batch, .arrival = &arrival}, machine);
 }
 
-OutcomeCode SendWaitingLetter(QueueState* queue, JobNode* node, MachineParts* machine) {
-  const Journey journey = JourneyOfLetters(queue->record.options);
+OutcomeCode SendWaitingLetter(QueueState* queue, JobNode* node, std::string_view statuses,
+                              MachineParts* machine) {
+  Journey journey = JourneyOfLetters(queue->record.options);
+  journey.statuses = statuses;
   if (journey.target.empty()) {
     machine->lifecycle.Unlink(queue, node);  // which ends the wait
     machine->lifecycle.Link(queue, node);
@@ -72,10 +74,14 @@ OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move, Q
                     MachineParts* machine) {
   JobNode* node = machine->FindNamedJob(move.job);
   if (node == nullptr || node->job.queue != queue->record.id) return OutcomeCode::kJobNotFound;
+  if (!move.statuses.empty() && move.revision != node->job.releases) {
+    return OutcomeCode::kJobNotFound;
+  }
   if (command.as_letters) {
     const bool waits = node->job.awaits_outbox && node->job.state == command.state &&
                        machine->tables.queues.FindOwner(node->job) != nullptr;
-    return waits ? SendWaitingLetter(queue, node, machine) : OutcomeCode::kJobNotFound;
+    return waits ? SendWaitingLetter(queue, node, move.statuses, machine)
+                 : OutcomeCode::kJobNotFound;
   }
   node = machine->lifecycle.BringUpToDate(node);
   if (node == nullptr || node->job.state != command.state || IsInWorkflow(node->job)) {
@@ -84,7 +90,8 @@ OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move, Q
   if (!machine->outbox.HasRoom(move.target)) return OutcomeCode::kOutboxFull;
   const Journey journey = {.target = move.target,
                            .needs_target = command.existence == Existence::kRequire,
-                           .renews = command.renews};
+                           .renews = command.renews,
+                           .statuses = move.statuses};
   // The job may come back, so only a deletion may end its queue.
   machine->tables.queues.MarkChanged(queue);
   queue->record.has_options |= journey.needs_target;

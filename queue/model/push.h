@@ -6,6 +6,10 @@
 // progress is dropped. Only a SettlePushCommand writes statuses, and only if its writer has read
 // the latest ones.
 //
+// From kLevelOfPushReceipts on, a job that leaves for another queue keeps its statuses in the
+// outbox. A departure replaces the note, so the command must bring them. If it does not, a dead
+// letter waits (Job::awaits_outbox) for a MoveCommand that does.
+//
 // Pure.
 
 #ifndef HOLDFAST_QUEUE_MODEL_PUSH_H_

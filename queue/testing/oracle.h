@@ -233,14 +233,14 @@ class Oracle {
   bool HasLingered(const TravelState::Lane& lane, LogTime now) const;
   void AddOutboxEntry(Job outbox_entry, const LaneEnds& ends);
   // Returns the outbox entry.
-  Job& Depart(JobId id, std::string_view target, Travel travel);
+  Job& Depart(JobId id, std::string_view target, Travel travel, std::string_view statuses);
   // nullptr: it has no source, or that queue is gone.
   const QueueRecord* SourceOf(const Job& outbox_entry);
   ItemOutcome AddNewOutboxEntry(const AddressedJob& job, const LaneEnds& ends, const Entry& entry);
   void Acknowledge(Job outbox_entry, OutcomeCode code);
   void SendLetters();
   // REQUIRES: the job's queue has a dead letter queue.
-  void SendLetter(JobId id);
+  void SendLetter(JobId id, std::string_view statuses);
   OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move);
   // nullptr: there is none.
   TravelState::Lane* FindLane(const LaneEnds& ends);

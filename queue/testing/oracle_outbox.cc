@@ -109,11 +109,14 @@ void Oracle::AddOutboxEntry(Job outbox_entry, const LaneEnds& ends) {
   travel_.entries[outbox_entry.id] = outbox_entry;
 }
 
-Job& Oracle::Depart(JobId id, std::string_view target, Travel travel) {
+Job& Oracle::Depart(JobId id, std::string_view target, Travel travel, std::string_view statuses) {
   const LaneEnds ends = {target, QueueOf(*Find(id))->name};
-  JobNote note = {.target = std::string(target)};
+  JobNote note = {.target = std::string(target), .statuses = std::string(statuses)};
   if (id == pushed_) note.statuses = history_.notes.at(id).statuses;
   Job outbox_entry = TakeOut(id, travel == Travel::kMove ? Ending::kMoved : Ending::kLetter, note);
+  if (outbox_entry.ending == Ending::kNone && level_ >= FeatureLevel(8)) {
+    PutNote(&outbox_entry, {.statuses = note.statuses});
+  }
   outbox_entry.travel = travel;
   outbox_entry.delay =
       outbox_entry.state == JobState::kDelayed ? outbox_entry.due - now_ : LogDuration();
@@ -141,8 +144,11 @@ void Oracle::SendLetters() {
     const bool is_behind = std::ranges::any_of(jobs_, [job](const auto& entry) {
       return entry.second.queue == job->queue && entry.second.awaits_outbox;
     });
-    if (!is_behind && !WaitsForItsGroup(*job) && OutboxHasRoom(options.dead_letter_queue)) {
-      SendLetter(id);
+    const bool is_unread = level_ >= FeatureLevel(8) && id != pushed_ &&
+                           QueueOf(*job)->push != nullptr && history_.notes.contains(id);
+    if (!is_behind && !is_unread && !WaitsForItsGroup(*job) &&
+        OutboxHasRoom(options.dead_letter_queue)) {
+      SendLetter(id, {});
     } else if (level_ >= FeatureLevel(7)) {
       Use(OutboxHasRoom(options.dead_letter_queue) ? "letter waits in line" : "letter waits");
       Find(id)->awaits_outbox = true;
@@ -150,9 +156,9 @@ void Oracle::SendLetters() {
   }
 }
 
-void Oracle::SendLetter(JobId id) {
+void Oracle::SendLetter(JobId id, std::string_view statuses) {
   const QueueOptions& options = QueueOf(*Find(id))->options;
-  Depart(id, options.dead_letter_queue, Travel::kLetter).needs_target =
+  Depart(id, options.dead_letter_queue, Travel::kLetter, statuses).needs_target =
       options.dead_letter_must_exist;
 }
 
@@ -160,6 +166,7 @@ OutcomeCode Oracle::MoveOne(const MoveCommand& command, const MoveCommand::Move&
   QueueRecord* const queue = Queue(command.queue);
   Job* job = Find(Scoped(move.job));
   if (job == nullptr || job->queue != queue->id) return OutcomeCode::kJobNotFound;
+  if (!move.statuses.empty() && job->releases != move.revision) return OutcomeCode::kJobNotFound;
   if (!command.as_letters) job = Refreshed(move.job);
   if (job == nullptr || job->state != command.state) return OutcomeCode::kJobNotFound;
   if (!job->kin.empty()) {
@@ -176,11 +183,11 @@ OutcomeCode Oracle::MoveOne(const MoveCommand& command, const MoveCommand::Move&
     }
     Use(target.empty() ? "letter stops waiting" : "waiting letter is sent");
     job->awaits_outbox = false;
-    if (!target.empty()) SendLetter(move.job);
+    if (!target.empty()) SendLetter(move.job, move.statuses);
     return OutcomeCode::kOk;
   }
   if (!OutboxHasRoom(move.target)) return OutcomeCode::kOutboxFull;
-  Job& outbox_entry = Depart(move.job, move.target, Travel::kMove);
+  Job& outbox_entry = Depart(move.job, move.target, Travel::kMove, move.statuses);
   outbox_entry.needs_target = command.existence == Existence::kRequire;
   if (outbox_entry.needs_target) queue->has_options = true;
   if (command.renews) outbox_entry.expires = LogTime();

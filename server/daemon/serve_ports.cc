@@ -84,8 +84,9 @@ absl::Status StartServices(const ServeConfig& config, ServedNode* node) {
   node->schedules->Start();
   for (uint32_t shard = 0; shard < node->engine->options().shards; ++shard) {
     LeaderWorkHost* const host = node->engine->shard(ShardId(shard))->works();
-    node->outboxes.push_back(
-        std::make_unique<OutboxWorks>(host, node->engine->router(), node->engine->enqueue_gate()));
+    node->outboxes.push_back(std::make_unique<OutboxWorks>(host, node->engine->router(),
+                                                           node->engine->enqueue_gate(),
+                                                           node->engine->options().cluster_id));
     node->outboxes.back()->Start();
   }
   ASSIGN_OR_RETURN(PushAllowList push_allowed, PushAllowList::Parse(config.push_allow));

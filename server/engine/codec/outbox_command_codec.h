@@ -19,6 +19,7 @@ void PutBody(std::string* out, const CompleteCommand& body);
 bool ReadBody(ByteReader* in, CompleteCommand* body);
 void PutBody(std::string* out, const SettlePushCommand& body);
 bool ReadBody(ByteReader* in, SettlePushCommand* body);
+bool HasPushStatuses(const MoveCommand& body);
 void PutBody(std::string* out, const MoveCommand& body);
 bool ReadBody(ByteReader* in, MoveCommand* body);
 void PutBody(std::string* out, const DeliverCommand& body);

@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
@@ -28,7 +29,7 @@ namespace holdfast {
 inline constexpr size_t kAttributesMax = 32;
 inline constexpr size_t kAttributeBytesMax = 16 * 1024;    // names and values of the untyped ones
 inline constexpr size_t kBodyBytesMax = 64 * 1024 * 1024;  // the highest limit one can configure
-inline constexpr size_t kPayloadBytesMax = kBodyBytesMax + kAttributeBytesMax + 4096;
+inline constexpr size_t kPayloadBytesMax = kBodyBytesMax + kAttributeBytesMax + 12 * 1024;
 
 inline constexpr size_t kAttributeTypeBytesMax = 256;
 inline constexpr size_t kSenderBytesMax = 255;
@@ -85,6 +86,28 @@ struct Envelope {
   bool operator==(const Envelope&) const = default;
 };
 
+inline constexpr size_t kPushReceiptsMax = 4;
+inline constexpr size_t kReceiptClusterBytesMax = 255;
+inline constexpr size_t kRecipientBytes = 8;
+inline constexpr size_t kRecipientsMax = 100;
+
+// The id by which receivers recognize a repeated push.
+struct PushIdentity {
+  std::string_view cluster = {};  // at most kReceiptClusterBytesMax
+  JobId job = {};
+
+  bool operator==(const PushIdentity&) const = default;
+};
+
+// How far a push queue had come with a job that has left it (push_receipts.h).
+struct PushReceipt {
+  std::string_view queue = {};  // a valid name
+  PushIdentity identity = {};
+  std::string recipients = {};  // kRecipientBytes for each subscriber that has the job
+
+  bool operator==(const PushReceipt&) const = default;
+};
+
 // What the server adds to a payload.
 struct Provenance {
   std::optional<JobOrigin> origin = std::nullopt;
@@ -94,6 +117,7 @@ struct Provenance {
   // Of a child: its parent's name for it, at most kStepNameBytesMax. A copy of the payload keeps
   // it, so it counts only if the job IsChild.
   std::string_view step = {};
+  std::vector<PushReceipt> receipts = {};  // at most kPushReceiptsMax
 
   bool operator==(const Provenance&) const = default;
 };

@@ -1,9 +1,11 @@
 // The provenance in a payload (payload_codec.h).
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -24,6 +26,7 @@ constexpr uint8_t kProvenanceHasLineage = 4;
 constexpr uint8_t kProvenanceHasEnvelope = 8;
 constexpr uint8_t kProvenanceHasPredecessor = 16;
 constexpr uint8_t kProvenanceHasStep = 32;
+constexpr uint8_t kProvenanceHasReceipts = 64;
 
 uint8_t PartsOfProvenance(const Provenance& provenance) {
   const std::optional<JobOrigin>& origin = provenance.origin;
@@ -35,7 +38,8 @@ uint8_t PartsOfProvenance(const Provenance& provenance) {
                               (has_lineage ? kProvenanceHasLineage : 0) |
                               (provenance.envelope == Envelope() ? 0 : kProvenanceHasEnvelope) |
                               (provenance.predecessor == JobId() ? 0 : kProvenanceHasPredecessor) |
-                              (provenance.step.empty() ? 0 : kProvenanceHasStep));
+                              (provenance.step.empty() ? 0 : kProvenanceHasStep) |
+                              (provenance.receipts.empty() ? 0 : kProvenanceHasReceipts));
 }
 
 void PutJobOrigin(std::string* out, uint8_t parts, const JobOrigin& origin) {
@@ -91,6 +95,35 @@ bool ReadEnvelope(ByteReader* in, Envelope* envelope) {
          envelope->dedup_id.size() <= kDedupKeyBytesMax;
 }
 
+void PutPushReceipts(std::string* out, const std::vector<PushReceipt>& receipts) {
+  PutVarint(out, receipts.size());
+  for (const PushReceipt& receipt : receipts) {
+    PutBytes(out, receipt.queue);
+    PutBytes(out, receipt.identity.cluster);
+    field_codec::Put(out, receipt.identity.job);
+    PutBytes(out, receipt.recipients);
+  }
+}
+bool ReadPushReceipt(ByteReader* in, PushReceipt* receipt) {
+  PushIdentity& identity = receipt->identity;
+  std::string_view recipients;
+  const bool ok = in->Bytes(&receipt->queue) && IsValidQueueName(receipt->queue) &&
+                  in->Bytes(&identity.cluster) &&
+                  identity.cluster.size() <= kReceiptClusterBytesMax &&
+                  field_codec::Read(in, &identity.job) && in->Bytes(&recipients) &&
+                  recipients.size() % kRecipientBytes == 0 &&
+                  recipients.size() <= kRecipientsMax * kRecipientBytes;
+  if (ok) receipt->recipients = recipients;
+  return ok;
+}
+bool ReadPushReceipts(ByteReader* in, std::vector<PushReceipt>* receipts) {
+  uint64_t count = 0;
+  if (!field_codec::ReadCount(in, kPushReceiptsMax, 1, &count)) return false;
+  receipts->resize(count);
+  return std::all_of(receipts->begin(), receipts->end(),
+                     [in](PushReceipt& receipt) { return ReadPushReceipt(in, &receipt); });
+}
+
 }  // namespace
 
 std::string EncodeProvenance(const Provenance& provenance) {
@@ -102,6 +135,7 @@ std::string EncodeProvenance(const Provenance& provenance) {
   if ((parts & kProvenanceHasEnvelope) != 0) PutEnvelope(&out, provenance.envelope);
   if ((parts & kProvenanceHasPredecessor) != 0) field_codec::Put(&out, provenance.predecessor);
   if ((parts & kProvenanceHasStep) != 0) PutBytes(&out, provenance.step);
+  if ((parts & kProvenanceHasReceipts) != 0) PutPushReceipts(&out, provenance.receipts);
   return out;
 }
 
@@ -120,7 +154,8 @@ absl::StatusOr<Provenance> DecodeProvenance(std::string_view bytes) {
       ((parts & kProvenanceHasPredecessor) == 0 ||
        field_codec::Read(&in, &provenance.predecessor)) &&
       ((parts & kProvenanceHasStep) == 0 ||
-       (in.Bytes(&provenance.step) && provenance.step.size() <= kStepNameBytesMax));
+       (in.Bytes(&provenance.step) && provenance.step.size() <= kStepNameBytesMax)) &&
+      ((parts & kProvenanceHasReceipts) == 0 || ReadPushReceipts(&in, &provenance.receipts));
   if (ok && parts == PartsOfProvenance(provenance) && in.Done()) return provenance;
   return absl::DataLossError("provenance of " + std::to_string(bytes.size()) +
                              " bytes: malformed at byte " +

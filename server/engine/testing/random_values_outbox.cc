@@ -171,7 +171,11 @@ CommandBody RandomValues::OutboxCommand(size_t kind) {
       MoveCommand move = {Bytes(kQueueNameBytesMax),
                           static_cast<JobState>(prng_.Below(kJobStates))};
       move.moves.resize(items);
-      for (MoveCommand::Move& one : move.moves) one = {JobId(Number()), Bytes(20)};
+      for (MoveCommand::Move& one : move.moves) {
+        one = {JobId(Number()), Bytes(20)};
+        if (prng_.Chance(1, 8)) one.statuses = Bytes(20);
+        if (!one.statuses.empty()) one.revision = Number32();
+      }
       move.renews = prng_.Chance(1, 2);
       if (prng_.Chance(1, 2)) move.existence = Existence::kRequire;
       move.as_letters = prng_.Chance(1, 4);

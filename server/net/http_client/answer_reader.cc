@@ -77,6 +77,7 @@ PushAnswer PushAnswerReader::Take(std::optional<std::string> failure, absl::Time
                                  " did not end: ", *failure)};
   }
   answer_.is_cut |= failure.has_value();
+  answer_.was_reset = failure.has_value() && status_code() / 100 == 2;
   answer_.is_json = IsJsonMediaType(head_.content_type);
   if (const std::string& to = head_.location; status_code() / 100 == 3 && !to.empty()) {
     // The query may have a secret.

@@ -42,6 +42,7 @@ TEST(PushAnswerReader, UnfinishedSuccessCountsOnlyWithoutFraming) {
     const PushAnswer answer = reader.Take("timeout", kReadAt);
     EXPECT_EQ(absl::StrCat(answer.status_code, " ", answer.text), each.expected);
     EXPECT_EQ(answer.is_cut, answer.status_code != 0) << each.field;
+    EXPECT_EQ(answer.was_reset, answer.status_code / 100 == 2) << each.field;
     EXPECT_FALSE(answer.retry_after.has_value());
   }
 }

@@ -50,6 +50,7 @@ holdfast_package(
         "//server/engine/shard",
         "//server/net",
         "//server/services/metrics",
+        "//server/services/outbox",
         "//server/services/push",
         "//server/services/schedule:ticking",
         "//server/services/why",

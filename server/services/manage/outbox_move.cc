@@ -23,6 +23,7 @@
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/engine.h"
 #include "server/services/manage/held_groups.h"
+#include "server/services/outbox/arrivals.h"
 
 namespace holdfast {
 namespace {
@@ -97,7 +98,7 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
     if (!target.empty() && !obstacle.has_value() && !held->contains(view.job.id) &&
         !IsInWorkflow(view.job)) {
       plan.move.state = view.job.state;
-      plan.move.moves.push_back({.job = view.job.id, .target = target});
+      plan.move.moves.push_back(MoveOfJob(view, target));
       has_groups |= HasGroup(view.job);
     } else if (plan.left_behind.has_value()) {
       continue;

@@ -29,7 +29,7 @@ std::optional<Failure> CheckStrictTarget(BlockingEngine* engine, const manage::v
                                          const std::string& target);
 
 // Sends the jobs of `scan`, which has led from the task's stored cursor to `next`.
-// REQUIRES: with to_origin, the scan has the payloads.
+// REQUIRES: the scan has the notes, and with to_origin the payloads.
 TaskBatch SendThroughOutbox(BlockingEngine* engine, const manage::v1::Task& task,
                             const JobScan& scan, TaskCursor next);
 

@@ -83,12 +83,13 @@ JobScan NextTaskJobsById(BlockingEngine* engine, const manage::v1::TaskSpec& spe
   JobScan scan;
   for (uint64_t bytes = 0; cursor->next_id < ids && scan.scanned < query.limit; ++cursor->next_id) {
     const JobId id(spec.job_ids(static_cast<int>(cursor->next_id)));
-    JobResult found = engine->Ask(JobQuery{.job = id, .failures_max = 1});
+    JobResult found =
+        engine->Ask(JobQuery{.job = id, .failures_max = 1, .with_note = query.with_notes});
     if (!found.status.ok()) return {.page = {std::move(found), {}, {}}};
     // An id may belong to any queue, but the creator's permission covers only this one.
     if (!found.jobs.empty() && found.jobs[0].queue == query.queue &&
         found.jobs[0].job.state == query.state && matcher.Matches(found.jobs[0])) {
-      bytes += found.jobs[0].payload.bytes.size();
+      bytes += found.jobs[0].payload.bytes.size() + found.jobs[0].job.note_bytes;
       if (bytes > kTaskBatchBytes && !scan.page.jobs.empty()) break;
       scan.page.now = found.now;
       scan.page.jobs.push_back(std::move(found.jobs[0]));
@@ -229,6 +230,7 @@ TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task) {
   const bool copies =
       task.spec().action() == manage::v1::TASK_ACTION_MOVE && cursor.stage == MoveStage::kNone;
   if (copies || task.spec().to_origin()) query.payload_bytes_max = kTaskBatchBytes;
+  query.with_notes = cursor.stage == MoveStage::kSending;
   JobScan scan = task.spec().job_ids().empty()
                      ? NextTaskJobsInOrder(engine, query, matcher, &cursor)
                      : NextTaskJobsById(engine, task.spec(), query, matcher, &cursor);

@@ -14,6 +14,8 @@
 #include "queue/model/job_views.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/push_codec.h"
+#include "server/engine/codec/push_receipts.h"
 #include "server/engine/codec/step_codec.h"
 
 namespace holdfast {
@@ -31,15 +33,19 @@ std::string AddressWith(const Provenance& provenance, std::string_view queue, co
   return EncodeAddressedJob(queue, spec, payload);
 }
 
-absl::StatusOr<std::string> EncodeArrivingFollowUp(const Job& entry, std::string_view bytes) {
+absl::StatusOr<std::string> EncodeArrivingFollowUp(const Job& entry, std::string_view bytes,
+                                                   LogTime now) {
   const JobId predecessor = AsOutboxEntry(entry).predecessor();
   // A restore by version 0.2.0 has advanced the token of each outbox entry, from 0 to a multiple of
   // 2^32.
-  if (predecessor.value() % (uint64_t{1} << 32) == 0) return std::string(bytes);
-  ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
+  const bool has_predecessor = predecessor.value() % (uint64_t{1} << 32) != 0;
+  const bool runs_ttl = entry.expires != LogTime::Never();
+  if (!has_predecessor && !runs_ttl) return std::string(bytes);
+  ASSIGN_OR_RETURN(AddressedJob job, DecodeAddressedJob(bytes));
   ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(job.payload));
   ASSIGN_OR_RETURN(Provenance provenance, ProvenanceIn(payload));
-  provenance.predecessor = predecessor;
+  if (has_predecessor) provenance.predecessor = predecessor;
+  if (runs_ttl) job.spec.ttl = AsOutboxEntry(entry).TtlLeft(now);
   return AddressWith(provenance, job.queue, job.spec, payload);
 }
 
@@ -63,11 +69,23 @@ JobOrigin OriginOfLetter(const Job& entry, std::string_view source,
 
 }  // namespace
 
+MoveCommand::Move MoveOfJob(const JobView& view, std::string_view target) {
+  MoveCommand::Move move = {.job = view.job.id, .target = target, .revision = view.job.releases};
+  if (view.note.has_value()) move.statuses = view.note->statuses;
+  return move;
+}
+
 absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& lane,
-                                              std::string_view payload, LogTime now) {
-  if (entry.travel == Travel::kFollowUp) return EncodeArrivingFollowUp(entry, payload);
+                                              std::string_view payload, LogTime now,
+                                              const std::optional<EarlierPushes>& pushes) {
+  if (entry.travel == Travel::kFollowUp) return EncodeArrivingFollowUp(entry, payload, now);
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
   ASSIGN_OR_RETURN(Provenance provenance, ProvenanceIn(view));
+  if (pushes.has_value()) {
+    // Unreadable statuses cause repeats, but must not stop the lane.
+    AddPushReceipt(lane.source, {.cluster = pushes->cluster, .job = entry.id},
+                   DecodePushStatuses(pushes->statuses).value_or(PushStatuses()), &provenance);
+  }
   JobSpec spec;
   spec.priority = entry.priority;
   spec.lease = entry.lease;

@@ -5,6 +5,7 @@
 #ifndef HOLDFAST_SERVER_SERVICES_OUTBOX_ARRIVALS_H_
 #define HOLDFAST_SERVER_SERVICES_OUTBOX_ARRIVALS_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,16 +13,27 @@
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "queue/model/batch_record.h"
+#include "queue/model/command.h"
 #include "queue/model/job.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {
 
+// The part of a MoveCommand that sends this job. REQUIRES: the view has the job's note.
+MoveCommand::Move MoveOfJob(const JobView& view, std::string_view target);
+
+// For the receipt of an outbox entry that its source queue has pushed (push_receipts.h).
+struct EarlierPushes {
+  std::string_view cluster = {};
+  std::string_view statuses = {};  // encoded. Empty: no response was logged
+};
+
 // The bytes of the AddressedJob that an outbox entry becomes if it arrives at `now`, a log time of
 // its own shard. `payload` is the outbox entry's. DataLoss if that is malformed.
-absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& lane,
-                                              std::string_view payload, LogTime now);
+absl::StatusOr<std::string> EncodeArrivingJob(
+    const Job& entry, const LaneEnds& lane, std::string_view payload, LogTime now,
+    const std::optional<EarlierPushes>& pushes = std::nullopt);
 
 // The step that tells a parent of its child's end. DataLoss if the payload names no step.
 // REQUIRES: the view is of an outbox entry with Travel::kResult, with its payload, note and newest

@@ -16,6 +16,7 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/pacing/submission.h"
+#include "server/services/outbox/arrivals.h"
 
 namespace holdfast {
 namespace {
@@ -65,11 +66,12 @@ void LetterSender::ReadPage() {
   if (passes_.size() > std::max(kLetterPassesMax, 2 * queues_->size())) {
     std::erase_if(passes_, [this](const auto& pass) { return !queues_->contains(pass.first); });
   }
-  const JobListQuery query = {.queue = queue->name,
-                              .state = JobState::kBuried,
-                              .after = passes_[queue->id].after,
-                              .limit = kItemsPerCommandMax,
-                              .stale = true};
+  JobListQuery query = {.queue = queue->name,
+                        .state = JobState::kBuried,
+                        .after = passes_[queue->id].after,
+                        .limit = kItemsPerCommandMax,
+                        .stale = true};
+  query.with_notes = true;
   engine_->Ask(query, [this, id = queue->id](JobListResult page) {
     loop_->Post([this, id, page = std::move(page)] { Send(id, page); });
   });
@@ -87,7 +89,7 @@ void LetterSender::Send(QueueId queue, const JobListResult& page) {
       continue;
     }
     command.queue = view.queue;
-    command.moves.push_back({.job = view.job.id, .target = {}});
+    command.moves.push_back(MoveOfJob(view, {}));
     places.push_back(ListKeyOf(view.job));
   }
   if (places.empty()) return Advance(queue, page.last, held, !page.more);

@@ -1,5 +1,6 @@
-// Sends the dead letters that have waited for room in the outbox, or for their turn in their group
-// (queue/commands/letter_order.h), while this node leads their shard.
+// Sends the dead letters that have waited for room in the outbox, for their turn in their group
+// (queue/commands/letter_order.h) or for their push statuses (queue/model/push.h), while this node
+// leads their shard.
 //
 // They wait among their queue's buried jobs (Job::awaits_outbox). The machine only counts them, so
 // the sender pages through the buried jobs. Its command ignores any job that no longer waits.

@@ -85,6 +85,8 @@ struct OutboxDispatcher::Transfer {
   uint64_t term = 0;
   uint64_t number = 0;  // the channel's next one when the transfer began
   FeatureLevel level;
+  std::string_view cluster_id;
+  const Machine* machine = nullptr;
   std::deque<std::string> lanes;  // yet to be read
   DeliverCommand command;
   std::deque<std::string> jobs;                        // what the arrivals point into
@@ -130,10 +132,22 @@ struct OutboxDispatcher::Transfer {
     return absl::OkStatus();
   }
 
+  std::optional<EarlierPushes> PushesOf(const LaneEnds& lane, const JobView& view) const {
+    if (machine->level() < kLevelOfPushReceipts) return std::nullopt;
+    if (view.note.has_value() && !view.note->statuses.empty()) {
+      return EarlierPushes{.cluster = cluster_id, .statuses = view.note->statuses};
+    }
+    // A receiver may know the job's id although no response was logged.
+    const QueueRecord* const source =
+        view.job.reserves == 0 ? nullptr : machine->FindQueue(lane.source);
+    if (source == nullptr || source->push == nullptr) return std::nullopt;
+    return EarlierPushes{.cluster = cluster_id};
+  }
+
   absl::Status PackJob(const LaneEnds& lane, LogTime now, JobView* view, Arrival* arrival) {
     const Job& outbox_entry = view->job;
-    ASSIGN_OR_RETURN(std::string job,
-                     EncodeArrivingJob(outbox_entry, lane, view->payload.bytes, now));
+    ASSIGN_OR_RETURN(std::string job, EncodeArrivingJob(outbox_entry, lane, view->payload.bytes,
+                                                        now, PushesOf(lane, *view)));
     ASSIGN_OR_RETURN(arrival->job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
     arrival->batch = outbox_entry.batch;
     arrival->depth = outbox_entry.kin.depth;
@@ -262,6 +276,8 @@ void OutboxDispatcher::Begin(ShardId to, Channel* channel) {
   transfer->term = terms_;
   transfer->number = number;
   transfer->level = host_->machine().level();
+  transfer->cluster_id = cluster_id_;
+  transfer->machine = &host_->machine();
   transfer->passes_fence = passes_fence;
   transfer->only_ends = only_ends;
   transfer->lanes = std::move(lanes);
@@ -288,8 +304,8 @@ void OutboxDispatcher::ReadNextLane(const TransferPtr& transfer) {
   const auto backoff = backoffs.find(std::string(EndsOfLane(query.queue).target));
   if (backoff != backoffs.end()) query.limit = std::min(query.limit, backoff->second.entries_max);
   query.payload_bytes_max = kTransferBytesMax - transfer->bytes;
-  query.with_notes = EndsOfLane(query.queue).kind() == LaneKind::kResults;
-  query.failures_max = query.with_notes ? 1 : kFailureSlots;
+  query.with_notes = true;
+  query.failures_max = EndsOfLane(query.queue).kind() == LaneKind::kResults ? 1 : kFailureSlots;
   query.stale = true;
   const Rejected* const rejected = FindWaitForRoom(channels_[transfer->command.to], query.queue);
   if (rejected == nullptr) return ReadLane(transfer, query);

@@ -27,6 +27,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "base/earliest_timer.h"
@@ -42,9 +43,14 @@ namespace holdfast {
 
 class OutboxDispatcher final : private LeaderWork {
  public:
-  // `engine` reads the lanes of the host's shard, and sends the transfers.
-  OutboxDispatcher(LeaderWorkHost* host, Engine* engine)
-      : host_(host), loop_(host->loop()), engine_(engine), letters_(host, engine) {}
+  // `engine` reads the lanes of the host's shard, and sends the transfers. `cluster_id` goes into
+  // the receipts of pushed jobs.
+  OutboxDispatcher(LeaderWorkHost* host, Engine* engine, std::string cluster_id = {})
+      : host_(host),
+        loop_(host->loop()),
+        engine_(engine),
+        cluster_id_(std::move(cluster_id)),
+        letters_(host, engine) {}
 
   void Start() {
     host_->Add(this);
@@ -118,6 +124,7 @@ class OutboxDispatcher final : private LeaderWork {
   LeaderWorkHost* const host_;
   Executor* const loop_;
   Engine* const engine_;
+  const std::string cluster_id_;
   LetterSender letters_;
 
   uint64_t terms_ = 0;

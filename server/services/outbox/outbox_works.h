@@ -6,6 +6,9 @@
 #ifndef HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_WORKS_H_
 #define HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_WORKS_H_
 
+#include <string>
+#include <utility>
+
 #include "base/executor.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/leader_work.h"
@@ -18,9 +21,10 @@ namespace holdfast {
 
 class OutboxWorks {
  public:
-  OutboxWorks(LeaderWorkHost* host, Engine* engine, const EnqueueGate* gate)
+  OutboxWorks(LeaderWorkHost* host, Engine* engine, const EnqueueGate* gate,
+              std::string cluster_id = {})
       : loop_(host->loop()),
-        dispatcher_(host, engine),
+        dispatcher_(host, engine, std::move(cluster_id)),
         finisher_(host, gate),
         canceller_(host, engine) {}
 

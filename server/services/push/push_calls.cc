@@ -50,12 +50,13 @@ absl::Status CompletePushReport(const QueueResult& queue, PushReport* report) {
   return absl::OkStatus();
 }
 
-// Only filters need the payload, which may be large.
-void ApplyFiltersToReport(Engine* engine, PushReport report,
+// The payload may be large. Only filters need it, and a receipt that is not in the statuses yet.
+void ApplyPayloadToReport(Engine* engine, PushReport report,
                           absl::AnyInvocable<void(PushReport) &&> done) {
   const Job job = report.found.jobs.front().job;
-  if (!report.found.status.ok() || IsFinished(job) ||
-      std::ranges::none_of(report.settings.subscribers, HasFilter)) {
+  const bool needs_payload = (job.note_bytes == 0 && report.statuses.size() > 1) ||
+                             std::ranges::any_of(report.settings.subscribers, HasFilter);
+  if (!report.found.status.ok() || IsFinished(job) || !needs_payload) {
     return std::move(done)(std::move(report));
   }
   auto apply = [report = std::move(report), done = std::move(done)](const JobResult& read) mutable {
@@ -63,6 +64,7 @@ void ApplyFiltersToReport(Engine* engine, PushReport report,
     // A job that has ended meanwhile is reported as it was.
     if (!read.jobs.empty()) {
       PushStatuses statuses = {.subscribers = std::move(report.statuses)};
+      ApplyPushReceipt(read.jobs.front().queue, read.jobs.front().payload.bytes, &statuses);
       ApplyPushFilters(report.settings, read.jobs.front().payload.bytes, &statuses);
       report.statuses = std::move(statuses.subscribers);
     }
@@ -213,7 +215,7 @@ void ReadPushReport(Engine* engine, JobId job, std::string queue,
     engine->Ask(query, [engine, report = PushReport{.found = std::move(found)},
                         done = std::move(done)](const QueueResult& record) mutable {
       report.found.status = CompletePushReport(record, &report);
-      ApplyFiltersToReport(engine, std::move(report), std::move(done));
+      ApplyPayloadToReport(engine, std::move(report), std::move(done));
     });
   };
   engine->Ask(JobQuery{.job = job, .with_finished = true, .with_note = true, .with_payload = false},

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "base/escapes.h"
+#include "base/mutant.h"
 #include "base/status_macros.h"
 #include "base/url.h"
 #include "base/utf8.h"
@@ -58,6 +59,16 @@ absl::StatusOr<std::string> ExtendPushPath(const PayloadView& payload, std::stri
         absl::StrCat("the job has been copied ", kPushHopsMax, " times, which is the limit"));
   }
   return path;
+}
+
+// 0: that of the copy's queue. A topic's ttl limits only the wait in the topic.
+LogDuration TtlOfPushCopy(const PushSource& source) {
+  bool travels = source.job.has_own_ttl;
+  if (MutantIs(Mutant::kCopyForgetsTtl)) travels = false;
+  if (MutantIs(Mutant::kCopyTakesQueueTtl)) travels = true;
+  const LogTime expires = source.job.expires;
+  if (!travels || expires == LogTime::Never()) return {};
+  return expires > source.now ? expires - source.now : LogDuration::Micros(1);
 }
 
 // Appends the inside of a JSON string. False if it had to stop, to keep `out` within `bytes_max`.
@@ -157,6 +168,7 @@ absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string
   JobSpec spec;
   spec.priority = source.job.priority;
   spec.group = copy.group;
+  spec.ttl = TtlOfPushCopy(source);
   return EncodeAddressedJob(target, spec, copy);
 }
 

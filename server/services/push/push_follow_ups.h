@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/types.h"
 #include "queue/model/job.h"
 #include "server/engine/codec/push_codec.h"
 
@@ -29,10 +30,12 @@ struct PushSource {
   const Job& job;
   std::string_view payload = {};
   std::string_view queue = {};
+  LogTime now = {};  // a copy's ttl counts from here
 };
 
-// The copy has the job's body, attributes, priority and group. It has no dedup key, and the lease
-// length and ttl of its own queue. An error says why there can be no copy.
+// The copy has the job's body, attributes, priority and group, and the rest of a ttl that is the
+// job's own. It has no dedup key, and the lease length of its own queue. An error says why there
+// can be no copy.
 absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string_view target);
 // True if the job came through `target`, and the lack of a copy is no failure. That needs a
 // multicast in which another subscriber can get the job, so that no job vanishes undelivered.

@@ -65,6 +65,21 @@ TEST_F(PushFollowUpsTest, CopyKeepsAllButTheKeyAndStopsAtTheLimitOfHops) {
   EXPECT_TRUE(Reports(*DecodePayload(payload)).empty());
 }
 
+TEST_F(PushFollowUpsTest, CopyHasTheRestOfOnlyTheJobsOwnTtl) {
+  const auto ttl_at = [this](unsigned micros) {
+    const std::string copy =
+        *EncodePushCopy({job_, Encoded({}), "q", LogTime::FromMicros(micros)}, "next");
+    return DecodeAddressedJob(copy)->spec.ttl.micros();
+  };
+  job_.expires = LogTime::FromMicros(100);
+  EXPECT_EQ(ttl_at(30), 0);
+  job_.has_own_ttl = true;
+  EXPECT_EQ(ttl_at(30), 70);
+  EXPECT_EQ(ttl_at(100), 1);
+  job_.expires = LogTime::Never();  // as after the kick of an expired job
+  EXPECT_EQ(ttl_at(30), 0);
+}
+
 TEST_F(PushFollowUpsTest, NoJobGoesToAQueueOnItsPath) {
   const PayloadView view = {
       .attributes = {{"push-path", "ab,errors"}}, .dedup_key = {}, .body = {}};

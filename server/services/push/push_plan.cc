@@ -17,6 +17,8 @@
 #include "queue/model/failure_record.h"
 #include "queue/model/job_views.h"
 #include "queue/model/retry_delay.h"
+#include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/push_receipts.h"
 #include "server/services/push/subscriber_gate.h"
 #include "server/services/push/subscriber_label.h"
 
@@ -173,6 +175,18 @@ PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& setti
   return aligned;
 }
 
+void ApplyPushReceipt(std::string_view queue, std::string_view payload, PushStatuses* statuses) {
+  if (MutantIs(Mutant::kLetterForgetsRecipients)) return;
+  if (!HasPushReceipts(payload)) return;
+  const std::optional<PushReceipt> receipt = FindPushReceipt(*DecodePayload(payload), queue);
+  if (!receipt.has_value()) return;
+  for (SubscriberStatus& status : statuses->subscribers) {
+    if (status.state == SubscriberState::kDone || !IsRecipient(*receipt, status.name)) continue;
+    status.state = SubscriberState::kDone;
+    status.message = "delivered before the job was sent back";
+  }
+}
+
 std::vector<SubscriberStatus> FormerRecipients(const PushStatuses& stored,
                                                const PushSettings& settings) {
   std::vector<SubscriberStatus> former;
@@ -245,6 +259,7 @@ std::optional<PushFailure> NotePushAnswer(const PushCase& push, const PushAnswer
     return DescribePushFailure(type, answer.text, status);
   }
   status->state = SubscriberState::kDone;
+  if (answer.was_reset) status->message = "the response had no length, and did not end cleanly";
   const PushSettings& settings = push.settings;
   if (answer.status_code == 202 && settings.ack_later && !MutantIs(Mutant::kAcceptedCountsAsDone)) {
     status->state = SubscriberState::kAccepted;

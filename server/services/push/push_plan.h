@@ -54,6 +54,10 @@ using SubscriberPlaces = absl::InlinedVector<size_t, 4>;
 PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& settings,
                            const Job& job);
 
+// Marks the subscribers as done that got the job before it left `queue` and was sent back.
+// `payload`: the job's, encoded.
+void ApplyPushReceipt(std::string_view queue, std::string_view payload, PushStatuses* statuses);
+
 // The stored statuses of former subscribers that have the job. If one of them subscribes again, it
 // must not get the job twice.
 std::vector<SubscriberStatus> FormerRecipients(const PushStatuses& stored,

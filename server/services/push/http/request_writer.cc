@@ -17,6 +17,7 @@
 #include "base/json_syntax.h"
 #include "base/utf8.h"
 #include "base/version.h"
+#include "server/engine/codec/push_receipts.h"
 #include "server/services/push/attribute_headers.h"
 #include "server/services/push/http/push_header_rules.h"
 #include "server/services/push/iron_words.h"
@@ -179,7 +180,11 @@ std::string PushRequestWriter::Head(const PushAttempt& attempt, const PushUrl& u
   AddJobsPushHeaders(attempt, payload.group, options_.base_url, &lines);
   const PushSettings& settings = *attempt.settings;
   AddAttributePushHeaders(settings, payload, &lines);
-  const std::string id = absl::StrCat("msg_", options_.cluster_id, "_", attempt.job.id.value());
+  const PushIdentity identity =
+      PushIdentityOf(payload, attempt.queue, {options_.cluster_id, attempt.job.id});
+  const std::string id =
+      absl::StrCat("msg_", absl::string_view(identity.cluster.data(), identity.cluster.size()), "_",
+                   identity.job.value());
   lines.Add("webhook-id", id);
   lines.Add("webhook-timestamp", absl::StrCat(unix_seconds));
   const std::string prefix = absl::StrCat(id, ".", unix_seconds, ".");
