@@ -72,9 +72,13 @@ void PushFlags::AddTo(CLI::App* command) {
   AddDuration(command, "--push-timeout", &timeout_, "How long one request may take; default 10s");
   command
       ->add_option("--push-concurrency", concurrency_,
-                   "The most requests in flight to one subscriber. The node starts with fewer; "
-                   "default 32")
+                   "The most requests in flight to one subscriber; default 32")
       ->check(CLI::Range(1u, 1000u));
+  command
+      ->add_option("--push-pace", pace_,
+                   "Start with one request and follow the receiver's latency (adaptive, the "
+                   "default), or use the whole concurrency at once (fixed)")
+      ->check(CLI::IsMember({"adaptive", "fixed"}));
   AddDeliveryFlags(command);
   AddSecretFlags(command);
 }
@@ -131,9 +135,9 @@ void PushFlags::AddSecretFlags(CLI::App* command) {
 bool PushFlags::has_settings() const {
   return !header_flags_.empty() || mode_.has_value() || ack_later_.has_value() ||
          ack_time_.has_value() || timeout_.has_value() || concurrency_.has_value() ||
-         send_attributes_.has_value() || !no_retry_statuses_.empty() || error_queue_.has_value() ||
-         ironmq_.has_value() || secret_file_.has_value() || secret_per_subscriber_.has_value() ||
-         !subscriber_secret_files_.empty();
+         pace_.has_value() || send_attributes_.has_value() || !no_retry_statuses_.empty() ||
+         error_queue_.has_value() || ironmq_.has_value() || secret_file_.has_value() ||
+         secret_per_subscriber_.has_value() || !subscriber_secret_files_.empty();
 }
 
 bool PushFlags::any() const { return !targets_.empty() || has_settings(); }
@@ -197,6 +201,10 @@ absl::Status PushFlags::ReadPlainFlags() {
   if (ack_time_.has_value()) *named("ack_time")->mutable_ack_time() = ToProto(*ack_time_);
   if (timeout_.has_value()) *named("timeout")->mutable_timeout() = ToProto(*timeout_);
   if (concurrency_.has_value()) named("concurrency")->set_concurrency(*concurrency_);
+  if (pace_.has_value()) {
+    named("pace")->set_pace(*pace_ == "fixed" ? push::v1::PUSH_PACE_FIXED
+                                              : push::v1::PUSH_PACE_ADAPTIVE);
+  }
   if (send_attributes_.has_value()) {
     named("send_attributes")->set_send_attributes(*send_attributes_);
   }

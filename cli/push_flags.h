@@ -57,6 +57,7 @@ class PushFlags {
   std::optional<absl::Duration> ack_time_;
   std::optional<absl::Duration> timeout_;
   std::optional<uint32_t> concurrency_;
+  std::optional<std::string> pace_;
   std::optional<bool> send_attributes_;
   std::vector<std::string> no_retry_statuses_;
   std::optional<std::string> error_queue_;

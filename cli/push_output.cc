@@ -102,6 +102,7 @@ nlohmann::json PushSettingsJson(const push::v1::PushSettings& settings) {
   if (settings.has_ironmq()) {
     out["ironmq"] = {{"project", settings.ironmq().project()}, {"name", settings.ironmq().name()}};
   }
+  if (settings.pace() == push::v1::PUSH_PACE_FIXED) out["pace"] = "fixed";
   if (settings.send_attributes()) out["send_attributes"] = true;
   for (const auto status : settings.no_retry_statuses()) out["no_retry_statuses"].push_back(status);
   if (settings.secret_per_subscriber()) out["secret_per_subscriber"] = true;
@@ -165,6 +166,7 @@ std::string PushSettingsText(const std::string& queue, const push::v1::GetPushRe
   }
   AppendPushLine(&out, "push timeout", SpanText(settings.timeout()));
   AppendPushLine(&out, "push concurrency", absl::StrCat(settings.concurrency()));
+  if (settings.pace() == push::v1::PUSH_PACE_FIXED) AppendPushLine(&out, "push pace", "fixed");
   if (settings.ack_later()) {
     AppendPushLine(
         &out, "push ack later",

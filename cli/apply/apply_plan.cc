@@ -321,6 +321,7 @@ class ApplyPlanner {
       step->level = kLevelOfPushOptions;
     }
     if (HasPushFilters(settings)) step->level = kLevelOfPushFilters;
+    if (settings.pace() == push::v1::PUSH_PACE_FIXED) step->level = kLevelOfPushPace;
     RETURN_IF_ERROR(CheckNodeKnowsFilters(settings, client_));
     for (const std::string& path : request.update_mask().paths()) {
       if (path == "error_queue" && !settings.error_queue().empty()) {

@@ -31,6 +31,7 @@ FileKeys PushFileKeys() {
           {"ack-time", "ack_time"},
           {"timeout", "timeout"},
           {"concurrency", "concurrency"},
+          {"pace", "pace"},
           {"send-attributes", "send_attributes"},
           {"secret-per-subscriber", "secret_per_subscriber"},
           {"error-queue", "error_queue"}};
@@ -39,8 +40,9 @@ FileKeys PushFileKeys() {
 FileKeys IronFileKeys() { return {FileKey{"project", "project"}, FileKey{"name", "name"}}; }
 
 // The mask "*" does not clear these fields.
-constexpr const char* kSeparatelyNamedPushFields[] = {"error_queue", "ironmq", "send_attributes",
-                                                      "no_retry_statuses", "secret_per_subscriber"};
+constexpr const char* kSeparatelyNamedPushFields[] = {"error_queue",           "ironmq",
+                                                      "send_attributes",       "no_retry_statuses",
+                                                      "secret_per_subscriber", "pace"};
 
 // Also the subscriber's default name.
 std::string PublicTargetOf(const FileSubscriber& subscriber) {

@@ -31,6 +31,7 @@ push::v1::UpdatePushRequest SavedPushRequest(const std::string& queue,
   if (settings.send_attributes) name("send_attributes");
   if (!settings.no_retry_statuses.empty()) name("no_retry_statuses");
   if (settings.secret_per_subscriber) name("secret_per_subscriber");
+  if (settings.pace == PushPace::kFixed) name("pace");
   if (const auto& secrets = request.settings().secrets(); !secrets.empty()) {
     // The queue's secrets cannot be rotated while they sign nothing.
     request.set_secret(secrets[settings.secret_per_subscriber ? 0 : secrets.size() - 1].secret());

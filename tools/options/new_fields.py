@@ -34,6 +34,7 @@ LEVELS = {
     "PushSettings.send_attributes": "kLevelOfPushOptions",
     "PushSettings.no_retry_statuses": "kLevelOfPushOptions",
     "PushSettings.secret_per_subscriber": "kLevelOfPushOptions",
+    "PushSettings.pace": "kLevelOfPushPace",
     "UpdatePushRequest.subscriber_secrets": "kLevelOfPushOptions",
     "RotateSubscriberSecretRequest.queue": "kLevelOfPushOptions",  # The whole call is new.
     "Subscriber.match": "kLevelOfPushFilters",
@@ -43,6 +44,7 @@ LEVELS = {
 # The paths of UpdatePushRequest.update_mask that are new.
 PUSH_PATHS = dict.fromkeys(("send_attributes", "no_retry_statuses", "secret_per_subscriber",
                             "error_queue", "ironmq"), "kLevelOfPushOptions")
+PUSH_PATHS["pace"] = "kLevelOfPushPace"
 # What an error calls a field, if not by its name.
 NAMES = {
     "JobSpec.keep_finished": "{} and waits",

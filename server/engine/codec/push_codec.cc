@@ -20,7 +20,8 @@ constexpr uint8_t kPushCodecVersion = 1;
 constexpr uint8_t kPushSendsAttributes = 1;
 constexpr uint8_t kPushHasSecretPerSubscriber = 2;
 constexpr uint8_t kPushHasFilters = 4;
-constexpr uint8_t kPushFlagsKnown = 7;
+constexpr uint8_t kPushHasFixedPace = 8;
+constexpr uint8_t kPushFlagsKnown = 15;
 
 bool ReadPushText(ByteReader* in, std::string* text, size_t bytes_max = SIZE_MAX) {
   std::string_view bytes;
@@ -123,15 +124,25 @@ bool ReadPushCodecVersion(ByteReader* in) {
   return in->Fixed8(&version) && version == kPushCodecVersion;
 }
 
+bool HasLevel8PushOptions(const PushSettings& settings) {
+  return settings.pace == PushPace::kFixed;
+}
+
 bool HasPushOptions(const PushSettings& settings) {
-  return settings.send_attributes || settings.secret_per_subscriber ||
-         !settings.no_retry_statuses.empty() ||
+  return HasLevel8PushOptions(settings) || settings.send_attributes ||
+         settings.secret_per_subscriber || !settings.no_retry_statuses.empty() ||
          std::ranges::any_of(settings.subscribers, HasFilter);
+}
+
+std::string_view PrefixOfPushSettings(const PushSettings& settings) {
+  if (HasLevel8PushOptions(settings)) return kPushLevel8Prefix;
+  return HasPushOptions(settings) ? kPushOptionsPrefix : "";
 }
 
 void PutPushOptions(std::string* out, const PushSettings& settings) {
   const bool has_filters = std::ranges::any_of(settings.subscribers, HasFilter);
   const int flags = (has_filters ? kPushHasFilters : 0) |
+                    (settings.pace == PushPace::kFixed ? kPushHasFixedPace : 0) |
                     (settings.send_attributes ? kPushSendsAttributes : 0) |
                     (settings.secret_per_subscriber ? kPushHasSecretPerSubscriber : 0);
   PutFixed8(out, static_cast<uint8_t>(flags));
@@ -151,6 +162,7 @@ bool ReadPushOptions(ByteReader* in, PushSettings* settings) {
   }
   settings->send_attributes = (flags & kPushSendsAttributes) != 0;
   settings->secret_per_subscriber = (flags & kPushHasSecretPerSubscriber) != 0;
+  if ((flags & kPushHasFixedPace) != 0) settings->pace = PushPace::kFixed;
   settings->no_retry_statuses.resize(count);
   uint32_t least = kNoRetryStatusMin;
   for (uint32_t& status : settings->no_retry_statuses) {
@@ -173,7 +185,7 @@ bool ReadPushOptions(ByteReader* in, PushSettings* settings) {
 }  // namespace
 
 std::string EncodePushSettings(const PushSettings& settings) {
-  std::string out(HasPushOptions(settings) ? kPushOptionsPrefix : "");
+  std::string out(PrefixOfPushSettings(settings));
   PutFixed8(&out, kPushCodecVersion);
   field_codec::PutEnum(&out, settings.mode);
   PutFixed8(&out, settings.ack_later ? 1 : 0);
@@ -188,7 +200,8 @@ std::string EncodePushSettings(const PushSettings& settings) {
 }
 
 absl::StatusOr<PushSettings> DecodePushSettings(std::string_view bytes) {
-  const bool has_options = bytes.starts_with(kPushOptionsPrefix);
+  const bool has_options =
+      bytes.starts_with(kPushOptionsPrefix) || bytes.starts_with(kPushLevel8Prefix);
   ByteReader in(bytes.substr(has_options ? kPushOptionsPrefix.size() : 0));
   PushSettings settings;
   uint8_t ack_later = 0;
@@ -200,7 +213,8 @@ absl::StatusOr<PushSettings> DecodePushSettings(std::string_view bytes) {
       !ReadPushParts(&in, kPushSecretsMax, &settings.secrets) ||
       !ReadPushText(&in, &settings.iron_project) || !ReadPushText(&in, &settings.iron_queue) ||
       !ReadPushText(&in, &settings.error_queue) ||
-      (has_options && !ReadPushOptions(&in, &settings)) || !in.Done()) {
+      (has_options && !ReadPushOptions(&in, &settings)) || !in.Done() ||
+      !bytes.starts_with(PrefixOfPushSettings(settings))) {
     return absl::DataLossError("the push settings are malformed");
   }
   settings.ack_later = ack_later != 0;

@@ -28,6 +28,8 @@ inline constexpr uint32_t kNoRetryStatusMin = 300;
 inline constexpr uint32_t kNoRetryStatusMax = 599;
 // Settings that need kLevelOfPushOptions or kLevelOfPushFilters begin with these bytes.
 inline constexpr std::string_view kPushOptionsPrefix = "\x02\x07";
+// Settings that need level 8 begin with these instead.
+inline constexpr std::string_view kPushLevel8Prefix = "\x02\x08";
 
 struct PushHeader {
   std::string name = {};
@@ -64,6 +66,8 @@ struct PushSubscriber {
   std::vector<PushHeader> headers = {};
   std::vector<PushSecret> secrets = {};        // the newest first; only with secret_per_subscriber
   std::vector<AttributeCondition> match = {};  // it gets the jobs that meet all of them
+  // The identity that chose its target. Needs kLevelOfSubscriberCreators.
+  std::string creator = {};
 
   bool operator==(const PushSubscriber&) const = default;
 };
@@ -72,6 +76,8 @@ inline bool HasFilter(const PushSubscriber& subscriber) { return !subscriber.mat
 
 // The numbers are stored.
 enum class PushMode : uint8_t { kMulticast = 0, kUnicast = 1 };
+
+enum class PushPace : uint8_t { kAdaptive, kFixed };
 
 struct PushSettings {
   std::vector<PushSubscriber> subscribers = {};  // without any, the jobs wait
@@ -89,6 +95,8 @@ struct PushSettings {
   bool send_attributes = false;
   std::vector<uint32_t> no_retry_statuses = {};  // ascending, within the range above
   bool secret_per_subscriber = false;            // `secrets` then signs nothing
+
+  PushPace pace = PushPace::kAdaptive;  // kFixed needs kLevelOfPushPace
 
   bool operator==(const PushSettings&) const = default;
 };

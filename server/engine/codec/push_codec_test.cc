@@ -46,6 +46,7 @@ PushSettings AnyPushSettings(RandomValues* random) {
   settings.secrets.resize(prng.Below(kPushSecretsMax + 1));
   for (PushSecret& secret : settings.secrets)
     secret = {text(), LogTime::FromMicros(random->Number())};
+  if (prng.Chance(1, 3)) settings.pace = PushPace::kFixed;
   settings.send_attributes = prng.Chance(1, 3);
   if (prng.Chance(1, 3)) settings.no_retry_statuses = {kNoRetryStatusMin, 410, kNoRetryStatusMax};
   settings.secret_per_subscriber = prng.Chance(1, 3);
@@ -182,6 +183,15 @@ TEST(PushCommands, OnlySettingsWithOptionsNeedLevel7) {
   EXPECT_EQ(level({.secret_per_subscriber = true}), FeatureLevel(7));
   const PushSubscriber picky = {.match = {{.attribute = "type", .values = {"paid"}}}};
   EXPECT_EQ(level({.subscribers = {picky}}), FeatureLevel(7));
+}
+
+TEST(PushCommands, FixedPaceNeedsLevel8) {
+  std::string push = EncodePushSettings({.pace = PushPace::kFixed});
+  EXPECT_EQ(push, "\2\10" + EncodePushSettings({}) + std::string("\10\0", 2));
+  EXPECT_EQ(LevelOf(EncodeCommand({{}, ConfigureQueueCommand{.queue = "q", .push = push}})),
+            FeatureLevel(8));
+  push[1] = 7;
+  EXPECT_FALSE(DecodePushSettings(push).ok());
 }
 
 TEST(PushCommands, ForwardedEnqueueStillRequiresItsQueue) {

@@ -95,6 +95,15 @@ Violation ReadPushMode(const PushMessage& message, PushSettings* out) {
   return nullptr;
 }
 
+Violation ReadPushPace(const PushMessage& message, PushSettings* out) {
+  if (!push::v1::PushPace_IsValid(message.pace())) {
+    return MakeViolation("pace", absl::StrCat(static_cast<int>(message.pace()),
+                                              " is not a PushPace (ADAPTIVE, FIXED)"));
+  }
+  out->pace = message.pace() == push::v1::PUSH_PACE_FIXED ? PushPace::kFixed : PushPace::kAdaptive;
+  return nullptr;
+}
+
 Violation ReadPushAckLater(const PushMessage& message, PushSettings* out) {
   out->ack_later = message.ack_later();
   return nullptr;
@@ -196,7 +205,9 @@ constexpr SettablePushField kSettablePushFields[] = {
     {"no_retry_statuses", [](const PushMessage& in) { return !in.no_retry_statuses().empty(); },
      ReadPushNoRetryStatuses, false},
     {"secret_per_subscriber", [](const PushMessage& in) { return in.secret_per_subscriber(); },
-     ReadPushSecretPerSubscriber, false}};
+     ReadPushSecretPerSubscriber, false},
+    {"pace", [](const PushMessage& in) { return in.pace() != push::v1::PUSH_PACE_UNSPECIFIED; },
+     ReadPushPace, false}};
 
 Violation CheckPushMask(const google::protobuf::FieldMask& mask) {
   for (int i = 0; i < mask.paths_size(); ++i) {
@@ -301,6 +312,7 @@ void FillPushSettings(const PushSettings& settings, LogTime now, LogDuration shi
   out->set_send_attributes(settings.send_attributes);
   for (const uint32_t status : settings.no_retry_statuses) out->add_no_retry_statuses(status);
   out->set_secret_per_subscriber(settings.secret_per_subscriber);
+  if (settings.pace == PushPace::kFixed) out->set_pace(push::v1::PUSH_PACE_FIXED);
 }
 
 void FillPushSubscriber(const PushSubscriber& subscriber, LogTime now, LogDuration shift,
