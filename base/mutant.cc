@@ -305,6 +305,11 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "FloorInWholeSteps",
     "RestoreIgnoresFloor",
     "FloorAtOldLevel",
+    "LetterForgetsRecipients",
+    "ReturnedLetterGetsNewId",
+    "ExpiredLetterLosesStatuses",
+    "CopyForgetsTtl",
+    "CopyTakesQueueTtl",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -338,6 +338,12 @@ enum class Mutant : uint16_t {
   kFloorInWholeSteps,     // the floor is rounded down to a multiple of 2^32
   kRestoreIgnoresFloor,   // a restore only adds to the token that a job has stored
   kFloorAtOldLevel,       // a recovery stores a floor below its feature level
+  // Dead letters and copies of pushed jobs.
+  kLetterForgetsRecipients,     // a letter that is sent back goes to all subscribers again
+  kReturnedLetterGetsNewId,     // a letter that is sent back is pushed under its new id
+  kExpiredLetterLosesStatuses,  // a letter leaves without its statuses unless a push buries it
+  kCopyForgetsTtl,              // a copy lacks its job's own ttl
+  kCopyTakesQueueTtl,           // a copy gets the ttl of its topic
   kCount,
 };
 

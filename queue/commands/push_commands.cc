@@ -2,7 +2,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "absl/container/btree_set.h"
 #include "base/mutant.h"
@@ -12,7 +11,6 @@
 #include "queue/model/job_views.h"
 #include "queue/model/push.h"
 #include "queue/model/state_hash.h"
-#include "queue/model/workflow.h"
 #include "queue/push_queries.h"
 
 namespace holdfast {
@@ -152,25 +150,6 @@ ItemOutcome TakePushStep(const SettlePushCommand& command, QueueState* queue, Jo
   return item;
 }
 
-// Sends the command's dead letters. A departure replaces the note of a job, so if the pushed job
-// is among them and keeps a record, it gets its statuses back.
-void SendPushLetters(const SettlePushCommand& command, MachineParts* machine) {
-  JobNode* const node = machine->tables.jobs.Find(command.held.job);
-  if (node == nullptr || IsHidden(node->job)) return;
-  Job& job = node->job;
-  Queues& queues = machine->tables.queues;
-  JobExit exit = {.statuses = command.statuses};
-  if (!IsChild(job)) exit.target = queues.FindOwner(job)->record.options.dead_letter_queue;
-  JobNote note = NoteOfExit(job, exit, machine->tables).value_or(JobNote());
-  SendLetters(machine);
-  if (job.ending == Ending::kNone) return;
-  QueueState* const lane = queues.FindOwner(job);
-  const uint64_t growth = BytesOf(note) - job.note_bytes;
-  machine->lifecycle.ChangeInPlace(
-      lane, node, [&] { machine->lifecycle.SetNote(lane, &job, std::move(note)); });
-  machine->outbox.Entered(lane->record, {.jobs = 0, .bytes = growth});
-}
-
 }  // namespace
 
 SharedPushRow MakePushRow(uint64_t version, std::string_view settings) {
@@ -234,12 +213,13 @@ Outcome Execute(const SettlePushCommand& command, MachineParts* machine) {
   if (command.next.job != JobId()) RaisePushRevision(command.next, machine);
   QueueState* const queue = machine->tables.queues.FindOwner(node->job);
   outcome.items.push_back(TakePushStep(command, queue, node, machine));
+  const FollowUpTerms terms = {.source = queue->record.name,
+                               .runs_ttl = machine->globals.level() >= kLevelOfPushReceipts};
   for (const AddressedJob& job : command.follow_ups) {
-    outcome.items.push_back(is_cancelled
-                                ? ItemOutcome{.deduplicated = true, .job = {}, .due = {}}
-                                : AddFollowUp(job, {.source = queue->record.name}, machine));
+    outcome.items.push_back(is_cancelled ? ItemOutcome{.deduplicated = true, .job = {}, .due = {}}
+                                         : AddFollowUp(job, terms, machine));
   }
-  if (machine->notices.has_letters()) SendPushLetters(command, machine);
+  if (machine->notices.has_letters()) SendLetters(machine, &command);
   return outcome;
 }
 

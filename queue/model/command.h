@@ -549,6 +549,9 @@ struct MoveCommand {
   struct Move {
     JobId job;
     std::string_view target;
+    // Of a pushed job (push.h). With them, it is found only if it still has this revision.
+    std::string_view statuses = {};
+    uint32_t revision = 0;  // as in SettlePushCommand
   };
   std::string_view queue = {};
   JobState state = JobState::kReady;

@@ -151,6 +151,8 @@ inline constexpr FeatureLevel kLevelOfTokenFloors(8);
 inline constexpr FeatureLevel kLevelOfSafeguards(8);
 // The step of a pushed job can depend on that of another (SettlePushCommand::next).
 inline constexpr FeatureLevel kLevelOfPushChains(8);
+// A pushed job takes its statuses into the outbox, and a copy's ttl keeps running there (push.h).
+inline constexpr FeatureLevel kLevelOfPushReceipts(8);
 
 }  // namespace holdfast
 

@@ -142,6 +142,10 @@ Outcome Oracle::Do(const SettlePushCommand& command) {
   outcome.items.push_back(TakePushStep(command, job));
   for (const AddressedJob& follow_up : command.follow_ups) {
     outcome.items.push_back(is_cancelled ? dropped : FollowUp(follow_up, source, BatchId()));
+    const ItemOutcome& added = outcome.items.back();
+    if (added.is_outbox_entry && follow_up.spec.ttl > LogDuration() && level_ >= FeatureLevel(8)) {
+      travel_.entries.at(added.job).expires = now_ + follow_up.spec.ttl;
+    }
   }
   return outcome;
 }

@@ -205,8 +205,10 @@ MoveCommand ReadMove(CommandWords* words) {
   if (words->Flag("existing")) c.existence = Existence::kRequire;
   while (words->HasNext()) {
     std::vector<std::string> parts = SplitWords(words->Next(), ':');
-    parts.resize(2);
-    c.moves.push_back({JobId(words->ToNumber(parts[0])), Intern(parts[1])});
+    parts.resize(4);
+    const auto revision = static_cast<uint32_t>(parts[3].empty() ? 0 : words->ToNumber(parts[3]));
+    c.moves.push_back(
+        {JobId(words->ToNumber(parts[0])), Intern(parts[1]), Intern(parts[2]), revision});
   }
   return c;
 }
@@ -266,6 +268,8 @@ std::string TravelText(const MoveCommand& c) {
                      (c.existence == Existence::kRequire ? " existing" : "");
   for (const MoveCommand::Move& move : c.moves) {
     text += " " + std::to_string(move.job.value()) + ":" + std::string(move.target);
+    if (move.statuses.empty()) continue;
+    text += ":" + std::string(move.statuses) + ":" + std::to_string(move.revision);
   }
   return text;
 }

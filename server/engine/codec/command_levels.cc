@@ -10,7 +10,9 @@
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/naming_key_levels.h"
 #include "server/engine/codec/note_codec.h"
+#include "server/engine/codec/outbox_command_codec.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/engine/codec/push_receipts.h"
 
 namespace holdfast {
 namespace {
@@ -47,10 +49,13 @@ FeatureLevel LevelOfBody(const FinishBatchCommand& body) {
   return std::ranges::any_of(body.follow_ups, HasNamingKey) ? kLevelOfNamingKeys : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const MoveCommand& body) {
+  if (HasPushStatuses(body)) return kLevelOfPushReceipts;
   return body.as_letters ? kLevelOfDraining : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const DeliverCommand& body) {
   if (std::ranges::any_of(body.arrivals, HasNamingKey, &Arrival::job)) return kLevelOfNamingKeys;
+  const auto has_receipt = [](const Arrival& each) { return HasPushReceipts(each.job.payload); };
+  if (std::ranges::any_of(body.arrivals, has_receipt)) return kLevelOfPushReceipts;
   const auto is_of_workflow = [](const Arrival& arrival) {
     return arrival.parent != JobId() || arrival.depth != 0 || arrival.job.role != JobRole::kPlain;
   };
@@ -160,6 +165,10 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
     if (level < kLevelOfHistory) touch->progress.reset();
   } else if (auto* reserve = std::get_if<ReserveCommand>(body)) {
     if (level < kLevelOfQueueTurns) reserve->turn = 0;
+  } else if (auto* move = std::get_if<MoveCommand>(body)) {
+    for (MoveCommand::Move& each : move->moves) {
+      if (level < kLevelOfPushReceipts) each.statuses = {};
+    }
   } else if (auto* deliver = std::get_if<DeliverCommand>(body)) {
     for (Arrival& arrival : deliver->arrivals) arrival.is_retry &= level >= kLevelOfDraining;
   } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {

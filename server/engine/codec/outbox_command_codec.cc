@@ -17,6 +17,7 @@
 #include "queue/model/failure_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
+#include "queue/model/push.h"
 #include "queue/model/workflow.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/field_codec.h"
@@ -51,6 +52,7 @@ constexpr uint8_t kMoveStateBits = 3;
 constexpr uint8_t kMoveRenews = 4;
 constexpr uint8_t kMoveNeedsTargets = 8;
 constexpr uint8_t kMoveAsLetters = 16;
+constexpr uint8_t kMoveHasStatuses = 32;
 
 bool HasCompleteReport(const CompleteCommand& body) {
   return body.result != ResultView() || !body.worker.empty();
@@ -270,25 +272,44 @@ bool ReadBody(ByteReader* in, SettlePushCommand* body) {
          ReadItemList(in, kFewFollowUpsMax, &body->follow_ups) && ReadPushStepEnd(in, body);
 }
 
+bool HasPushStatuses(const MoveCommand& body) {
+  return std::ranges::any_of(body.moves, [](const auto& move) { return !move.statuses.empty(); });
+}
+
 void PutBody(std::string* out, const MoveCommand& body) {
   PutBytes(out, body.queue);
+  const bool has_statuses = HasPushStatuses(body);
   PutFixed8(out,
             static_cast<uint8_t>(static_cast<int>(body.state) | (body.renews ? kMoveRenews : 0) |
                                  (body.as_letters ? kMoveAsLetters : 0) |
+                                 (has_statuses ? kMoveHasStatuses : 0) |
                                  (body.existence == Existence::kRequire ? kMoveNeedsTargets : 0)));
   PutItemList(out, body.moves, kItemsPerCommandMax);
+  if (!has_statuses) return;
+  for (const MoveCommand::Move& move : body.moves) {
+    PutBytes(out, move.statuses);
+    if (!move.statuses.empty()) Put(out, move.revision);
+  }
 }
 bool ReadBody(ByteReader* in, MoveCommand* body) {
   uint8_t flags = 0;
   if (!in->Bytes(&body->queue) ||
-      !ReadFlags(in, kMoveStateBits | kMoveRenews | kMoveNeedsTargets | kMoveAsLetters, &flags)) {
+      !ReadFlags(
+          in, kMoveStateBits | kMoveRenews | kMoveNeedsTargets | kMoveAsLetters | kMoveHasStatuses,
+          &flags)) {
     return false;
   }
   body->state = static_cast<JobState>(flags & kMoveStateBits);
   body->renews = (flags & kMoveRenews) != 0;
   body->as_letters = (flags & kMoveAsLetters) != 0;
   if ((flags & kMoveNeedsTargets) != 0) body->existence = Existence::kRequire;
-  return ReadItemList(in, kItemsPerCommandMax, &body->moves);
+  if (!ReadItemList(in, kItemsPerCommandMax, &body->moves)) return false;
+  if ((flags & kMoveHasStatuses) == 0) return true;
+  for (MoveCommand::Move& move : body->moves) {
+    if (!in->Bytes(&move.statuses) || move.statuses.size() > kPushStatusesBytesMax) return false;
+    if (!move.statuses.empty() && !Read(in, &move.revision)) return false;
+  }
+  return HasPushStatuses(*body);
 }
 
 void PutBody(std::string* out, const DeliverCommand& body) {

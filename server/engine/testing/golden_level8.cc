@@ -9,10 +9,25 @@
 #include "queue/model/naming_keys.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/push_receipts.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
 
 namespace holdfast {
+namespace {
+
+std::string GoldenLetterWithReceipt() {
+  Provenance provenance;
+  AddPushReceipt("mail", {"c1", JobId(35)},
+                 {.subscribers = {{.name = "app", .state = SubscriberState::kDone}}}, &provenance);
+  const std::string bytes = EncodeProvenance(provenance);
+  PayloadView payload;
+  payload.provenance = bytes;
+  return EncodeAddressedJob("dead", JobSpec(), payload);
+}
+
+}  // namespace
 
 GoldenLines GoldenKeyCommands(DedupScope scope) {
   JobSpec spec;
@@ -55,6 +70,13 @@ GoldenLines GoldenLevel8Commands() {
                      EncodeCommand({.request = {},
                                     .body = KickJobsCommand{{JobId(35)}},
                                     .rejects = {.causes = 64, .is_dry_run = true}}));
+  const MoveCommand move = {.queue = "mail",
+                            .moves = {{JobId(35), "sms", "s", 3}, {JobId(36), "sms"}}};
+  lines.emplace_back("command.move_statuses", EncodeCommand({{}, move}));
+  const std::string letter = GoldenLetterWithReceipt();
+  const Arrival arrival = {.job = *DecodeAddressedJob(letter)};
+  lines.emplace_back("command.deliver_receipt",
+                     EncodeCommand({{}, DeliverCommand{ShardId(2), ShardId(3), 300, {arrival}}}));
   return lines;
 }
 

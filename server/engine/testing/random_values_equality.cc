@@ -60,7 +60,9 @@ auto Fields(const AddressedJob& v) {
   return std::tuple_cat(Fields(v.spec),
                         std::tie(v.queue, v.joins_batch, v.payload, v.bytes, v.digest, v.role));
 }
-auto Fields(const MoveCommand::Move& v) { return std::tie(v.job, v.target); }
+auto Fields(const MoveCommand::Move& v) {
+  return std::tie(v.job, v.target, v.statuses, v.revision);
+}
 auto Fields(const Arrival& v) {
   return std::tuple_cat(Fields(v.job),
                         std::tie(v.entry.job, v.entry.departure, v.batch, v.is_letter, v.failures,
