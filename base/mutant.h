@@ -167,6 +167,9 @@ enum class Mutant : uint16_t {
   kPaceStartsAtCeiling,     // a receiver gets all its requests at once
   kPaceIgnoresLatency,      // the limit rises with each answer, however late
   kPaceNeverRises,          // a receiver gets one request at a time for good
+  kFixedPaceAdapts,         // the fixed pace starts with one request too
+  kSilenceAddsNoRequest,    // a few long jobs block the quick ones
+  kProbesWithTriedJobs,     // the oldest job is the probe, although it has failed before
   kResumeLeavesJobs,        // a job stays away until a hold that was ended would end
   kPushRetriesFinalStatus,  // a status that means "do not retry" is retried
   // --- topics

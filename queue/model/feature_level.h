@@ -149,6 +149,10 @@ inline constexpr FeatureLevel kLevelOfNamingKeys(8);
 inline constexpr FeatureLevel kLevelOfTokenFloors(8);
 // Nodes remember that their cluster requires tokens and TLS (server/cluster/security_keeper.h).
 inline constexpr FeatureLevel kLevelOfSafeguards(8);
+// A push queue can use its whole concurrency at once (PushPace).
+inline constexpr FeatureLevel kLevelOfPushPace(8);
+// A subscriber records the identity that chose its target.
+inline constexpr FeatureLevel kLevelOfSubscriberCreators(8);
 // The step of a pushed job can depend on that of another (SettlePushCommand::next).
 inline constexpr FeatureLevel kLevelOfPushChains(8);
 // A pushed job takes its statuses into the outbox, and a copy's ttl keeps running there (push.h).

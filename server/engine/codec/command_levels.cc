@@ -91,8 +91,10 @@ FeatureLevel LevelOfBody(const PutQueueOptionsCommand& body) { return LevelOfOpt
 FeatureLevel LevelOfBody(const ConfigureQueueCommand& body) {
   static_assert(kLevelOfPushFilters == kLevelOfPushOptions, "both have the same prefix");
   const bool has_options = body.push.has_value() && body.push->starts_with(kPushOptionsPrefix);
+  const bool has_level8 = body.push.has_value() && body.push->starts_with(kPushLevel8Prefix);
   const bool retimes = body.retimes_ttl || body.delay_change.has_value();
   return std::max({LevelOfOptions(body.fields), has_options ? kLevelOfPushOptions : kFirstLevel,
+                   has_level8 ? kLevelOfPushPace : kFirstLevel,
                    retimes ? kLevelOfRetiming : kFirstLevel});
 }
 FeatureLevel LevelOfBody(const RaiseLevelCommand& body) { return body.level; }

@@ -10,6 +10,7 @@
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/push_codec.h"
 #include "server/engine/codec/push_receipts.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
@@ -66,6 +67,10 @@ GoldenLines GoldenLevel8Commands() {
       EncodeCommand({.request = {}, .body = EnqueueCommand{"mail", {}}, .rejects = {.causes = 5}}));
   const SettlePushCommand chained = {.is_unsent = true, .next = {JobId(35), LeaseToken(9)}};
   lines.emplace_back("command.settle_push_chained", EncodeCommand({{}, chained}));
+  const std::string fixed_pace = EncodePushSettings({.pace = PushPace::kFixed});
+  lines.emplace_back(
+      "command.configure_fixed_pace",
+      EncodeCommand({{}, ConfigureQueueCommand{.queue = "mail", .push = fixed_pace}}));
   lines.emplace_back("command.kick_jobs_dry_run",
                      EncodeCommand({.request = {},
                                     .body = KickJobsCommand{{JobId(35)}},
