@@ -12,8 +12,6 @@ namespace {
 
 // Until a receiver has responded, it is assumed to need this share of the timeout for a job.
 constexpr double kColdStepShare = 0.7;
-// With a long timeout, a first job that hangs must not stop the others for minutes.
-constexpr double kColdStepMicrosMax = 7'000'000;
 constexpr double kPaceBudgetMicrosMin = 1'000'000;
 // With a lower latency, the network and this node hide whether the receiver is serial.
 constexpr int64_t kNegligibleLatencyMicros = 10'000;
@@ -33,15 +31,13 @@ constexpr double kSureWorkersShare = 2.0 / 3;
 constexpr int64_t kQuickJobDivisor = 16;
 constexpr uint32_t kWaryResponses = 100;
 constexpr int64_t kSecondRequestMicrosMax = 500'000;
+constexpr int64_t kSilenceMicrosMax = 3'000'000;
+constexpr uint32_t kSilentRequestsMax = 5;
 constexpr uint32_t kSilentTimeoutsMax = 10;
 constexpr int64_t kRiskPauseMicrosMin = 600'000'000;
 constexpr int64_t kRiskPauseMicrosMax = 86'400'000'000;
 // A serial receiver with uneven jobs can seem to have fewer.
 constexpr double kBoldWorkersMin = 4;
-
-double ColdStep(int64_t timeout) {
-  return std::min(kColdStepShare * static_cast<double>(timeout), kColdStepMicrosMax);
-}
 
 }  // namespace
 
@@ -87,7 +83,7 @@ double ReceiverPace::Budget() const {
 
 double ReceiverPace::Served(int64_t now) const {
   if (in_flight_ == 0) return 0;
-  const double cold = ColdStep(timeout_);
+  const double cold = kColdStepShare * static_cast<double>(timeout_);
   const double step = std::max(static_cast<double>(step_), is_cold_ ? cold : Budget() / limit_);
   return std::min(1.0, static_cast<double>(now - progress_) / step);
 }
@@ -100,24 +96,24 @@ int64_t ReceiverPace::Spacing(int64_t now) const {
   return static_cast<int64_t>((2 * base - budget) / std::max(1.0, limit_ * base / budget));
 }
 
-uint32_t ReceiverPace::ProbeLimit(int64_t now) const {
-  if (in_flight_ == 0 || now < probe_from_) return 0;
+bool ReceiverPace::IsProbeDue(int64_t now) const {
+  if (in_flight_ < limit() || now < probe_from_) return false;
+  const int64_t silence = now - std::max(progress_, last_begin_);
+  const bool seeks_overlap = probe_ == 0 && IsBold(now) && base_ >= kLongJobMicros;
   const int64_t delay = std::min(timeout_ / 20, kSecondRequestMicrosMax);
-  if (!is_cold_) {
-    const bool is_due = probe_ == 0 && now - progress_ >= delay;
-    return is_due && IsBold(now) && base_ >= kLongJobMicros ? 2 : 0;
-  }
-  // The jobs in flight may all hang, and must not keep the others out.
-  const int64_t silence = now - busy_since_;
-  if (silence < delay && silent_timeouts_ == 0) return 0;
-  return (static_cast<double>(silence) < ColdStep(timeout_) ? 2 : 3) + silent_timeouts_;
+  if (in_flight_ == 1 && (is_cold_ || seeks_overlap) && silence >= delay) return true;
+  // The jobs in flight may all be long or hang, and must not keep the others out.
+  if (is_cold_ && silent_timeouts_ > 0 && in_flight_ <= 2 + silent_timeouts_) return true;
+  if (MutantIs(Mutant::kSilenceAddsNoRequest)) return false;
+  const int64_t usual = is_cold_ ? 0 : step_;
+  return in_flight_ < kSilentRequestsMax &&
+         silence >= usual + std::min(timeout_ * 3 / 10, kSilenceMicrosMax);
 }
 
 uint32_t ReceiverPace::Slots(int64_t now) const {
   if (MutantIs(Mutant::kPaceStartsAtCeiling)) return ceiling_;
-  if (!MutantIs(Mutant::kPaceNeverRises) && in_flight_ < ProbeLimit(now) && in_flight_ >= limit()) {
-    return 1;
-  }
+  if (MutantIs(Mutant::kPaceNeverRises)) return in_flight_ == 0 ? 1 : 0;
+  if (IsProbeDue(now)) return 1;
   if (in_flight_ > 0 && (now < drain_until_ || now < next_begin_)) return 0;
   const auto slots = static_cast<int64_t>(std::max(0.0, limit_ + Served(now) - in_flight_));
   const int64_t spacing = Spacing(now);
@@ -129,10 +125,11 @@ ReceiverPace::Ticket ReceiverPace::Begin(int64_t now) {
   const double served = Served(now);
   if (in_flight_ == 1 && limit_ + served < 2) probe_ = tickets_ + 1;
   if (in_flight_++ == 0) {
-    busy_since_ = progress_ = next_begin_ = now;
+    progress_ = next_begin_ = now;
     drain_until_ = 0;
   }
   next_begin_ = std::max(next_begin_, now - kSpacingSlackMicros) + Spacing(now);
+  last_begin_ = now;
   window_peak_ = std::max(window_peak_, in_flight_);
   return {.number = ++tickets_, .micros = now, .places = in_flight_ - served, .open = in_flight_};
 }
@@ -150,7 +147,8 @@ void ReceiverPace::End(const Ticket& ticket, Result result, int64_t now) {
     has_leapt = Leap(ticket, latency, now - served_at_, now);
     served_at_ = now;
     // The requests that this probe has passed may hang, and must not use up the limit.
-    if (std::exchange(silent_timeouts_, 0) > 0 && in_flight_ > tickets_ - ticket.number) {
+    const uint32_t probes_max = kSilentRequestsMax + std::exchange(silent_timeouts_, 0);
+    if (ticket.open <= probes_max && in_flight_ > tickets_ - ticket.number) {
       limit_ = std::clamp<double>(ticket.open, limit_, ceiling_);
     }
     step_ = std::max(std::min(latency, now - progress_), is_cold_ ? 0 : step_ - step_ / 8);
@@ -214,15 +212,14 @@ bool ReceiverPace::Leap(const Ticket& ticket, int64_t latency, int64_t gap, int6
   const double workers = std::min(ticket.open, cluster_);
   limit_ = std::clamp<double>(factor * workers, limit_, ceiling_);
   workers_ = std::max(workers_, workers);
-  peak_ = std::max(peak_, latency);
   return true;
 }
 
 void ReceiverPace::NoteTimeout(const Ticket& ticket, int64_t now) {
   wary_ = kWaryResponses;
   if (newest_.ticket.number > ticket.number) return;
-  // It has probably waited in a backlog if others were served meanwhile, or if jobs are long.
-  const bool may_have_waited = served_at_ > ticket.micros || 4 * base_ > timeout_;
+  // It has probably waited in a backlog if others were served meanwhile.
+  const bool may_have_waited = served_at_ > ticket.micros;
   if (!may_have_waited && silent_timeouts_ < kSilentTimeoutsMax) {
     ++silent_timeouts_;
   } else if (now >= probe_from_) {
@@ -233,7 +230,6 @@ void ReceiverPace::NoteTimeout(const Ticket& ticket, int64_t now) {
 }
 
 void ReceiverPace::Adapt(double places, int64_t latency, int64_t now) {
-  if (MutantIs(Mutant::kPaceNeverRises)) return;
   peak_ = std::max(latency, peak_ - peak_ / 16);
   const double budget = Budget();
   const bool is_late = static_cast<double>(latency) > budget;
@@ -242,7 +238,6 @@ void ReceiverPace::Adapt(double places, int64_t latency, int64_t now) {
     limit_ += 1;
   } else if (is_late) {
     limit_ = std::min(limit_, places * budget / static_cast<double>(latency));
-    workers_ = std::min(workers_, limit_);
   } else {
     // At a serial receiver, a lucky run of short jobs must not raise the limit.
     const double fitting = places * budget / static_cast<double>(credit_ > 0 ? latency : peak_);

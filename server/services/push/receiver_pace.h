@@ -9,8 +9,8 @@
 // with jobs of 6 s and a timeout of 10 s, the next request begins 2 s before the last one ends. A
 // concurrent receiver responds to it sooner than a serial one, and gets more.
 //
-// That is safe but slow, so it also takes risks until they cause a timeout. It probes with a second
-// request, and multiplies the limit when long jobs overlap without added latency.
+// That is safe but slow, so it also takes risks until they cause a timeout. It adds requests
+// after silence, and multiplies the limit when long jobs overlap without added latency.
 //
 // Pure: times are monotonic microseconds, and are given.
 
@@ -71,8 +71,8 @@ class ReceiverPace {
   // The part of the first request that a serial receiver has served: 0 to 1.
   double Served(int64_t now) const;
   int64_t Spacing(int64_t now) const;
-  // How many requests may be in flight for a probe, whatever the limit is.
-  uint32_t ProbeLimit(int64_t now) const;
+  // True if one request may begin above the limit.
+  bool IsProbeDue(int64_t now) const;
   bool IsBold(int64_t now) const { return now >= probe_from_ && now >= bold_from_; }
   void NoteOrder(const Ticket& ticket, Result result, int64_t now);
   void NoteJobTime(const Ticket& ticket, int64_t latency, bool is_overtaken);
@@ -88,36 +88,44 @@ class ReceiverPace {
   uint32_t in_flight_ = 0;
   uint64_t tickets_ = 0;
 
-  bool is_cold_ = true;   // there has been no response since the start or the last timeout
+  // --- Latencies.
+  bool is_cold_ = true;
   int64_t base_ = 0;      // the latency without a backlog
+  int64_t peak_ = 0;      // the highest recent latency
   int64_t step_ = 0;      // the longest recent time between two responses while it was busy
-  int64_t progress_ = 0;  // the time of the last response, or when it became busy
-  int64_t rest_until_ = 0;
-  Sample newest_;       // the highest ticket that was served
-  int64_t peak_ = 0;    // the highest recent latency
-  int64_t own_ = 0;     // the longest recent time by which a request has outlasted a later one
-  uint32_t wary_ = 0;   // how many more responses count as following a timeout
-  double workers_ = 0;  // how many long jobs it has run at once
-  int64_t next_begin_ = 0;
-  int64_t drain_until_ = 0;  // before this, a request begins only if none is in flight
-  int64_t next_drain_ = 0;
-  // Not 0: responses have overtaken others, so it is concurrent. A timeout uses up one.
-  uint32_t credit_ = 0;
+  int64_t progress_ = 0;  // the time of the last response or timeout, or when it became busy
+  int64_t served_at_ = 0;
+  Sample newest_;  // the highest ticket that was served
+
+  // --- Responses that overtake others.
+  int64_t own_ = 0;      // the longest recent time by which a request has outlasted a later one
+  uint32_t wary_ = 0;    // how many more responses count as following a timeout
+  uint32_t credit_ = 0;  // not 0: the receiver is concurrent. A timeout uses up one
   // The last ticket at some moment, and how many of the requests of that moment are still open.
   Ticket mark_;
   uint32_t open_at_mark_ = 0;
 
-  uint64_t probe_ = 0;  // the ticket of the open probe
-  int64_t busy_since_ = 0;
-  int64_t served_at_ = 0;
-  // Responses that came within less than a job's time, and so from different workers.
-  uint32_t cluster_ = 0;
-  int64_t cluster_since_ = 0;
+  // --- Probes after silence.
+  uint64_t probe_ = 0;  // the ticket of the open second request
+  int64_t last_begin_ = 0;
   uint32_t silent_timeouts_ = 0;  // since the last response
   int64_t probe_from_ = 0;        // a request has timed out in the backlog: no risks before this
   int64_t probe_pause_ = 0;
+
+  // --- Long jobs that overlap.
+  double workers_ = 0;  // how many it has run at once
+  // Responses that came within less than a job's time, and so from different workers.
+  uint32_t cluster_ = 0;
+  int64_t cluster_since_ = 0;
   int64_t bold_from_ = 0;  // long jobs have waited in the backlog: no leap before this
 
+  // --- Waits.
+  int64_t rest_until_ = 0;
+  int64_t next_begin_ = 0;
+  int64_t drain_until_ = 0;  // before this, a request begins only if none is in flight
+  int64_t next_drain_ = 0;
+
+  // --- Recent use of the limit.
   int64_t window_end_ = 0;
   uint32_t window_peak_ = 0;  // of in_flight_
 };

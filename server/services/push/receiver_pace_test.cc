@@ -13,6 +13,7 @@
 
 #include "base/prng.h"
 #include "gtest/gtest.h"
+#include "server/engine/codec/push_codec.h"
 #include "server/services/push/server_turns.h"
 #include "server/services/push/subscriber_gate.h"
 
@@ -84,7 +85,8 @@ class ReceiverPaceTest : public ::testing::Test {
       const SharedServer::Asker asker = {.id = &gate,
                                          .in_flight = gate.in_flight(),
                                          .timeout = timeout,
-                                         .latency = gate.latency()};
+                                         .latency = gate.latency(),
+                                         .never_waits = !gate.adapts()};
       if (!server_->TryBegin(asker, now_)) return;
       --jobs_left_[subscriber];
       int64_t& worker = *std::ranges::min_element(free_at_);
@@ -129,7 +131,7 @@ TEST_F(ReceiverPaceTest, FewWorkersWithVeryLongJobsSeeFewTimeouts) {
       Reset(workers);
       JobsTake(job);
       Run(500 * kSecond);
-      EXPECT_LE(timeouts_, workers == 1 ? 2 : 4 * workers);
+      EXPECT_LE(timeouts_, workers == 1 ? 3 : 4 * workers);
       Run(2000 * job);
       EXPECT_LE(timeouts_, served_[0] / 100);
       EXPECT_GT(served_[0], workers * 1900);
@@ -279,6 +281,35 @@ TEST_F(ReceiverPaceTest, JobsThatVaryWidelyOrHangKeepAConcurrentReceiverBusy) {
   }
 }
 
+// Three long jobs used to block the rest until one of them ended.
+TEST_F(ReceiverPaceTest, FourLongJobsDoNotBlockQuickOnes) {
+  for (const int quick_before : {0, 1}) {
+    Reset(kManyWorkers, 1, 600 * kSecond);
+    job_micros_ = [job = -quick_before](size_t) mutable {
+      ++job;
+      return job >= 1 && job <= 4 ? 300 * kSecond : 50 * kMilli;
+    };
+    Run(11 * kSecond);
+    EXPECT_GT(served_[0], 100u) << quick_before;
+  }
+}
+
+TEST_F(ReceiverPaceTest, SilenceAllowsAtMostFiveRequests) {
+  Reset(1, 1, 600 * kSecond);
+  JobsTake(100 * kSecond);
+  Run(99 * kSecond);
+  EXPECT_EQ(gates_[0].in_flight(), 5u);
+  Run(5000 * kSecond);
+  EXPECT_EQ(timeouts_, 0u);
+}
+
+TEST_F(ReceiverPaceTest, TwelveJobsThatHangDoNotKeepTheRestOut) {
+  Reset(kManyWorkers);
+  job_micros_ = [jobs = 0](size_t) mutable { return ++jobs <= 12 ? kNever : 100 * kMilli; };
+  Run(25 * kSecond);
+  EXPECT_GT(served_[0], 50u);
+}
+
 TEST_F(ReceiverPaceTest, SubscribersAtOneSerialServerTakeTurns) {
   for (const size_t subscribers : {2, 5, 24}) {
     for (const int64_t millis : {500, 6000}) {
@@ -333,6 +364,83 @@ TEST_F(ReceiverPaceTest, PathWithALongerTimeoutDoesNotStarveAnother) {
     Run(5 * kSecond / 2);
   }
   EXPECT_EQ(served_[1], 1u);
+}
+
+TEST_F(ReceiverPaceTest, PathThatHangsWithALongTimeoutDoesNotBlockAnother) {
+  Reset(kManyWorkers, 2);
+  SetTimeout(0, 600 * kSecond);
+  job_micros_ = [](size_t subscriber) { return subscriber == 0 ? kNever : 100 * kMilli; };
+  jobs_left_ = {5, 0};
+  Run(20 * kSecond);
+  jobs_left_ = {0, 100};
+  Run(10 * kSecond);
+  EXPECT_EQ(served_[1], 100u);
+}
+
+TEST_F(ReceiverPaceTest, SlowPathsStopTakingTurnsOnceOneHasOvertaken) {
+  Reset(kManyWorkers, 2);
+  SetTimeout(0, 600 * kSecond);
+  job_micros_ = [](size_t subscriber) { return (subscriber == 0 ? 60 : 3) * kSecond; };
+  jobs_left_ = {1, 1};
+  Run(70 * kSecond);
+  for (int round = 0; round < 10; ++round) {
+    jobs_left_ = {5, 0};
+    Run(2 * kSecond);
+    jobs_left_ = {0, 1};
+    Run(kSecond);
+    jobs_left_ = {0, 0};
+    Run(70 * kSecond);
+  }
+  EXPECT_EQ(served_[1], 11u);
+}
+
+TEST_F(ReceiverPaceTest, SubscribersTakeTurnsAgainAfterAnIdleTime) {
+  Reset(1, 5);
+  JobsTake(5 * kMilli);
+  Run(kSecond);
+  Run(5 * kSecond, /*has_jobs=*/false);
+  JobsTake(4 * kSecond);
+  Run(100 * kSecond);
+  EXPECT_EQ(timeouts_, 0u);
+}
+
+TEST_F(ReceiverPaceTest, LimitLapsesWhileJobsTrickleIn) {
+  Reset(1);
+  JobsTake(5 * kMilli);
+  Run(kSecond);
+  for (int i = 0; i < 10; ++i) {
+    jobs_left_ = {1};
+    Run(kSecond / 2);
+  }
+  jobs_left_ = {50};
+  JobsTake(2 * kSecond);
+  Run(100 * kSecond);
+  EXPECT_EQ(timeouts_, 0u);
+}
+
+TEST_F(ReceiverPaceTest, ShortTimeoutKeepsAConcurrentReceiverOfUnevenJobsBusy) {
+  Reset(kManyWorkers, 1, kSecond / 2);
+  job_micros_ = [this](size_t) { return prng_.Between(kMilli, 200 * kMilli); };
+  Run(5 * kSecond);
+  EXPECT_GT(Run(5 * kSecond), 28);
+}
+
+TEST_F(ReceiverPaceTest, SerialReceiverOfJobsThatTakeMinutesRecoversFromItsProbes) {
+  for (const int64_t seconds : {190, 400}) {
+    Reset(1, 1, 600 * kSecond);
+    JobsTake(seconds * kSecond);
+    Run(100 * seconds * kSecond);
+    EXPECT_LE(timeouts_, seconds < 200 ? 2u : 15u) << seconds;
+  }
+}
+
+TEST_F(ReceiverPaceTest, FixedPaceWaitsForNoOtherSubscriberAndStarvesNone) {
+  Reset(kManyWorkers, 2);
+  gates_[1].Configure(32, LogDuration::Seconds(10), PushPace::kFixed);
+  JobsTake(7 * kSecond);
+  Run(22 * kSecond);
+  EXPECT_EQ(served_[1], 96u);
+  EXPECT_GE(served_[0], 2u);
 }
 
 TEST(SharedServersTest, UrlsWithTheSameOriginShareAServer) {

@@ -30,7 +30,7 @@ bool SharedServer::TryBegin(const Asker& asker, int64_t now) {
   std::erase_if(waiters_, [now](const Waiter& w) { return now - w.asked > kServerWaiterMicros; });
   if (in_flight_ == 0 && now - progress_ > kServerIdleMicros) step_ = 0;
   const auto own = std::ranges::find(waiters_, asker.id, &Waiter::id);
-  if (!HasRoom(asker, static_cast<size_t>(own - waiters_.begin()), now)) {
+  if (!asker.never_waits && !HasRoom(asker, static_cast<size_t>(own - waiters_.begin()), now)) {
     if (own != waiters_.end()) {
       own->asked = now;
     } else if (waiters_.size() < kServerWaitersMax) {
@@ -38,7 +38,7 @@ bool SharedServer::TryBegin(const Asker& asker, int64_t now) {
     }
     return false;
   }
-  if (own != waiters_.begin() && waiters_.front().timeout < asker.timeout) {
+  if (own != waiters_.begin() && (asker.never_waits || waiters_.front().timeout < asker.timeout)) {
     waiters_.front().passed = std::min(waiters_.front().passed, now);
   }
   if (own != waiters_.end()) waiters_.erase(own);

@@ -29,7 +29,8 @@ class SharedServer {
     const void* id = nullptr;  // the same for all requests of one subscriber
     uint32_t in_flight = 0;    // its own requests
     int64_t timeout = 0;
-    int64_t latency = 0;  // of its last response; 0: unknown
+    int64_t latency = 0;       // of its last response; 0: unknown
+    bool never_waits = false;  // its requests still count for the others
   };
 
   // True: the request counts as begun. False: ask again soon, or lose the place in line.

@@ -32,26 +32,36 @@ bool AsksForPause(const PushAnswer& answer) {
          (!IsPushSuccess(answer) && StatedPauseOf(answer) > LogDuration());
 }
 
-void SubscriberGate::Configure(uint32_t concurrency, LogDuration timeout) {
+void SubscriberGate::Configure(uint32_t concurrency, LogDuration timeout, PushPace pace) {
   concurrency_ = concurrency;
   timeout_micros_ = timeout.micros();
+  if (MutantIs(Mutant::kFixedPaceAdapts)) pace = PushPace::kAdaptive;
+  adapts_ = timeout_micros_ > 0 && pace == PushPace::kAdaptive;
   if (timeout_micros_ > 0) pace_.Configure(concurrency, timeout_micros_);
 }
 
 uint32_t SubscriberGate::Limit() const {
   if (down_since_.has_value()) return 1;
-  return timeout_micros_ > 0 ? pace_.limit() : concurrency_;
+  return adapts_ ? pace_.limit() : concurrency_;
 }
 
 uint32_t SubscriberGate::Slots(int64_t now) const {
   if (Wait(now) > 0) return 0;
   const uint32_t ceiling = down_since_.has_value() ? 1 : concurrency_;
   const uint32_t free = ceiling - std::min(ceiling, in_flight());
-  return timeout_micros_ > 0 ? std::min(free, pace_.Slots(now)) : free;
+  return adapts_ ? std::min(free, pace_.Slots(now)) : free;
 }
 
 int64_t SubscriberGate::Wait(int64_t now) const {
-  return std::max({held_until_, rest_until_, pace_.rest_until(), probe_at_, now}) - now;
+  const int64_t backlog_end = adapts_ ? pace_.rest_until() : 0;
+  return std::max({held_until_, rest_until_, backlog_end, probe_at_, now}) - now;
+}
+
+int64_t SubscriberGate::YieldTime(PushTryKind kind, int64_t now) const {
+  if (MutantIs(Mutant::kProbesWithTriedJobs)) return 0;
+  if (retry_probe_at_ == 0 || kind == PushTryKind::kFirst) return 0;
+  const int64_t extra = kind == PushTryKind::kLastRetry ? kProbeChoiceMicros : 0;
+  return std::max<int64_t>(retry_probe_at_ + extra - now, 0);
 }
 
 uint32_t SubscriberGate::Ahead(int64_t now) const {
@@ -60,8 +70,9 @@ uint32_t SubscriberGate::Ahead(int64_t now) const {
   return std::min(kJobsAheadMax, std::max(answers_in_window_, age == 0 ? answers_before_ : 0));
 }
 
-SubscriberGate::Ticket SubscriberGate::Begin(int64_t now) {
-  return {.pace = pace_.Begin(now), .is_probe = down_since_.has_value()};
+SubscriberGate::Ticket SubscriberGate::Begin(int64_t now, PushTryKind kind) {
+  if (MutantIs(Mutant::kProbesWithTriedJobs)) kind = PushTryKind::kFirst;
+  return {.pace = pace_.Begin(now), .is_probe = down_since_.has_value(), .kind = kind};
 }
 
 ReceiverPace::Result SubscriberGate::ResultOf(const Ticket& ticket, const PushAnswer& answer,
@@ -92,7 +103,7 @@ LogDuration SubscriberGate::End(const Ticket& ticket, const PushAnswer& answer, 
   last_answered_ = std::max(last_answered_, ticket.pace.number);
   misses_ = 0;
   down_since_.reset();
-  probe_micros_ = probe_at_ = 0;
+  probe_micros_ = probe_at_ = retry_probe_at_ = 0;
   if (now - ticket.pace.micros < kQuickAnswerMicros) CountQuickAnswer(now);
   return {};
 }
@@ -100,7 +111,7 @@ LogDuration SubscriberGate::End(const Ticket& ticket, const PushAnswer& answer, 
 void SubscriberGate::Rest(int64_t until) { rest_until_ = std::max(rest_until_, until); }
 
 void SubscriberGate::Resume(int64_t now) {
-  held_until_ = probe_at_ = 0;
+  held_until_ = probe_at_ = retry_probe_at_ = 0;
   pace_.EndRest();
   resumed_at_ = now;
 }
@@ -135,7 +146,8 @@ LogDuration SubscriberGate::Miss(const Ticket& ticket, int64_t now) {
   const int64_t since = down_since_.value_or(now);
   down_since_ = since;
   probe_micros_ = std::clamp(2 * probe_micros_, kProbeMicrosMin, kProbeMicrosMax);
-  probe_at_ = now + probe_micros_;
+  probe_at_ = now + (ticket.kind == PushTryKind::kFirst ? probe_micros_ : kProbeMicrosMin);
+  retry_probe_at_ = probe_at_ + probe_micros_;
   return LogDuration::Micros(std::min((now - since) / 2, kProbedJobRestMicrosMax));
 }
 

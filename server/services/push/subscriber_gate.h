@@ -1,7 +1,6 @@
 // Decides how many requests one subscriber gets, and when: its pace, its hold and its breaker.
 //
-//   flowing ──ten requests in a row find nobody──▶ down ──┐ a probe finds nobody: wait twice as
-//   long
+//   flowing ──ten requests in a row find nobody──▶ down ──┐ a probe finds nobody: wait longer
 //      ▲                                           │ ▲    │
 //      └───────────any other answer────────────────┘ └────┘
 //
@@ -9,6 +8,9 @@
 // job's own, and a run of bad jobs must not stop the queue. "In a row" is by the order of sending:
 // requests that hang collect in the slots and then time out together, although those between them
 // succeeded.
+//
+// Bad jobs can cause those responses too, and they are the oldest. So probes prefer untried jobs,
+// and a retry that fails as a probe hardly delays the next untried job.
 //
 // Pure: times are monotonic microseconds, and are given.
 
@@ -19,6 +21,7 @@
 #include <optional>
 
 #include "base/types.h"
+#include "server/engine/codec/push_codec.h"
 #include "server/services/push/push_sender.h"
 #include "server/services/push/receiver_pace.h"
 
@@ -27,6 +30,9 @@ namespace holdfast {
 inline bool IsPushSuccess(const PushAnswer& answer) { return answer.status_code / 100 == 2; }
 // True of a 429, and of any other failure with a Retry-After.
 bool AsksForPause(const PushAnswer& answer);
+
+// What a request would be for its job, at one subscriber.
+enum class PushTryKind : uint8_t { kFirst, kRetry, kLastRetry };
 
 class SubscriberGate {
  public:
@@ -38,10 +44,12 @@ class SubscriberGate {
   struct Ticket {
     ReceiverPace::Ticket pace = {};
     bool is_probe = false;
+    PushTryKind kind = PushTryKind::kFirst;
   };
 
-  // Without a timeout, the limit is always the concurrency. With one, it adapts up to that.
-  void Configure(uint32_t concurrency, LogDuration timeout = {});
+  // The limit adapts up to the concurrency, unless the pace is fixed or there is no timeout.
+  void Configure(uint32_t concurrency, LogDuration timeout = {},
+                 PushPace pace = PushPace::kAdaptive);
   // Call it before Slots, when time has passed.
   void Age(int64_t now) { pace_.Age(now); }
 
@@ -51,17 +59,15 @@ class SubscriberGate {
   bool IsFlowing(int64_t now) const { return !down_since_.has_value() && Wait(now) == 0; }
   // The time until the hold or rest ends, and the next probe is due.
   int64_t Wait(int64_t now) const;
-  // True while it is down, unless the next probe is overdue because no job was fit for it.
-  bool MayChooseProbe(int64_t now) const {
-    return down_since_.has_value() && now < probe_at_ + kProbeChoiceMicros;
-  }
+  // How much longer such a job must leave the next probe to better ones. 0 unless it is down.
+  int64_t YieldTime(PushTryKind kind, int64_t now) const;
   // How many jobs should wait for a slot, so that none idles during a reserve: as many as it has
   // lately answered in 50 ms. Slow answers do not count, because jobs that wait cannot be passed by
   // more urgent ones.
   uint32_t Ahead(int64_t now) const;
 
   // REQUIRES: Slots(now) > 0.
-  Ticket Begin(int64_t now);
+  Ticket Begin(int64_t now, PushTryKind kind = PushTryKind::kFirst);
   // Returns how long the request's job should stay away. A failed probe makes way for another job,
   // in case this one is to blame.
   LogDuration End(const Ticket& ticket, const PushAnswer& answer, int64_t now);
@@ -76,6 +82,7 @@ class SubscriberGate {
   uint32_t Limit() const;
   uint32_t concurrency() const { return concurrency_; }
   uint32_t in_flight() const { return pace_.in_flight(); }
+  bool adapts() const { return adapts_; }
   bool is_cold() const { return pace_.is_cold(); }
   int64_t latency() const { return pace_.latency(); }
   std::optional<int64_t> resumed_at() const { return resumed_at_; }
@@ -89,6 +96,7 @@ class SubscriberGate {
 
   uint32_t concurrency_ = 1;
   int64_t timeout_micros_ = 0;
+  bool adapts_ = false;
   ReceiverPace pace_;
 
   int64_t held_until_ = 0;
@@ -101,6 +109,7 @@ class SubscriberGate {
   std::optional<int64_t> down_since_;
   int64_t probe_micros_ = 0;
   int64_t probe_at_ = 0;
+  int64_t retry_probe_at_ = 0;  // before this, only an untried job may be the probe
 
   int64_t window_ = 0;  // its number
   uint32_t answers_in_window_ = 0;

@@ -50,6 +50,37 @@ TEST_F(SubscriberGateTest, ProbesComeSinglyAtGrowingIntervalsUntilOneIsAnswered)
   EXPECT_EQ(gate_.Slots(now_), 32u);
 }
 
+TEST_F(SubscriberGateTest, RetriesLeaveTheProbeToUntriedJobsForAnInterval) {
+  EXPECT_EQ(gate_.YieldTime(PushTryKind::kLastRetry, now_), 0);
+  for (int i = 0; i < 20; ++i) {
+    now_ += gate_.YieldTime(PushTryKind::kRetry, now_);
+    gate_.End(gate_.Begin(now_, PushTryKind::kRetry), {.status_code = 502}, now_);
+  }
+  EXPECT_EQ(PassWait(), kSecond / 2);
+  EXPECT_EQ(gate_.YieldTime(PushTryKind::kFirst, now_), 0);
+  EXPECT_EQ(gate_.YieldTime(PushTryKind::kRetry, now_), 15 * kSecond);
+  EXPECT_EQ(gate_.YieldTime(PushTryKind::kLastRetry, now_), 16 * kSecond);
+  SubscriberGate resumed = gate_;
+  resumed.Resume(now_);
+  EXPECT_EQ(resumed.YieldTime(PushTryKind::kLastRetry, now_), 0);
+  Request({.status_code = 200});
+  EXPECT_EQ(gate_.YieldTime(PushTryKind::kLastRetry, now_), 0);
+}
+
+TEST_F(SubscriberGateTest, FixedPaceIgnoresTimeoutsButNotHoldsOrTheBreaker) {
+  gate_.Configure(32, LogDuration::Seconds(10), PushPace::kFixed);
+  EXPECT_EQ(gate_.Slots(now_), 32u);
+  const SubscriberGate::Ticket slow = gate_.Begin(now_);
+  now_ += 7 * kSecond;
+  gate_.End(slow, {.status_code = 200}, now_);
+  Request({.status_code = 504});
+  EXPECT_EQ(gate_.Slots(now_), 32u);
+  Request({.status_code = 429});
+  EXPECT_EQ(PassWait(), kSecond);
+  for (uint32_t i = 0; i < SubscriberGate::kMissesToTrip; ++i) Request({});
+  EXPECT_EQ(gate_.Limit(), 1u);
+}
+
 TEST_F(SubscriberGateTest, RequestsFromBeforeTheTripDoNotLengthenTheInterval) {
   std::vector<SubscriberGate::Ticket> tickets;
   while (gate_.Slots(now_) > 0) tickets.push_back(gate_.Begin(now_));
