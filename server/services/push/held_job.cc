@@ -193,14 +193,22 @@ void HeldJob::JoinLines(const PushMoment& at, Repeats repeats) {
   }
 }
 
-// A probe does not use up a job's last retry if another job can serve instead.
+PushTryKind HeldJob::NextTryAt(size_t place, const PushMoment& at) const {
+  const SubscriberStatus& status = statuses_.subscribers[place];
+  if (status.tries == 0) return PushTryKind::kFirst;
+  return status.failures + 1 == at.retry.max_attempts ? PushTryKind::kLastRetry
+                                                      : PushTryKind::kRetry;
+}
+
+LogDuration HeldJob::YieldTimeAt(size_t place, const PushMoment& at) const {
+  return LogDuration::Micros(route_->lines[place]->gate.YieldTime(NextTryAt(place, at), at.micros));
+}
+
 bool HeldJob::HasRoomAt(size_t place, const PushMoment& at) const {
   const PushLine& line = *route_->lines[place];
   // Copies take only one commit, so a burst of them is no reason to put a job aside.
   if (line.server == nullptr) return line.gate.IsFlowing(at.micros);
-  const uint32_t failures = statuses_.subscribers[place].failures;
-  const bool is_last_retry = failures > 0 && failures + 1 == at.retry.max_attempts;
-  return line.HasRoomFor(job_, at) && !(is_last_retry && line.gate.MayChooseProbe(at.micros));
+  return line.HasRoomFor(job_, at) && YieldTimeAt(place, at) == LogDuration();
 }
 
 // A slow subscriber loses its turn to one that can begin now, or soon.
@@ -364,7 +372,7 @@ void HeldJob::PlanEnd(const PushMoment& at, size_t report_bytes_max, PushStatuse
   } else if (verdict == PushVerdict::kOpen) {
     absl::InlinedVector<SubscriberRoom, 4> rooms;
     for (size_t place = 0; place < errands_.size(); ++place) {
-      rooms.push_back({.wait = route_->WaitAt(place, at),
+      rooms.push_back({.wait = std::max(route_->WaitAt(place, at), YieldTimeAt(place, at)),
                        .has_room = is_closed_ || HasRoomAt(place, at),
                        .since_resume = route_->SinceResumeAt(place, at)});
     }

@@ -31,6 +31,7 @@
 #include "server/services/push/push_plan.h"
 #include "server/services/push/push_route.h"
 #include "server/services/push/push_sender.h"
+#include "server/services/push/subscriber_gate.h"
 
 namespace holdfast {
 
@@ -85,6 +86,7 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   void Close();
   // A subscriber has left. Unless the job is done, the new settings decide what it waits for.
   void Outdate() { is_outdated_ = true; }
+  PushTryKind NextTryAt(size_t place, const PushMoment& at) const;
   // The result lacks the queue's name. REQUIRES: it is in that line.
   PushAttempt BeginRequest(size_t place, const PushMoment& at);
   void EndRequest(size_t place, PushAnswer answer, LogDuration rest, const PushMoment& at);
@@ -136,6 +138,7 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
 
   PushCase CaseAt(const PushMoment& at) const;
   void SetErrand(size_t place, Errand errand);
+  LogDuration YieldTimeAt(size_t place, const PushMoment& at) const;
   bool HasRoomAt(size_t place, const PushMoment& at) const;
   bool HasRoomForCopy(size_t place, const PushMoment& at) const;
   void JoinCopyLines(const PushMoment& at);

@@ -471,15 +471,17 @@ TEST_F(PusherTest, ProbesGoOnWhenAllJobsAreOnTheirLastRetry) {
   EXPECT_EQ(Left(), 0u);
 }
 
-TEST_F(PusherTest, JobsThatAlwaysTimeOutDoNotBlockTheQueue) {
+TEST_F(PusherTest, ProbesPassOverJobsThatAlwaysFail) {
   receiver_ = [](const Request& request) { return Status(request.body == "good" ? 200 : 0); };
   options_.retry.max_attempts = 0;
   Configure();
-  PutMany(12);
-  Run(kSecond);
-  const JobId good = Put("good");
-  Run(1200 * kSecond);
-  EXPECT_EQ(View(good).job.ending, Ending::kDone);
+  PutMany(15);
+  for (const int64_t quiet : {31, 7, 100, 600}) {
+    Run(quiet * kSecond);
+    const JobId good = Put("good");
+    Run(kSecond);
+    EXPECT_EQ(View(good).job.ending, Ending::kDone) << quiet;
+  }
 }
 
 TEST_F(PusherTest, SlowReceiverHoldsUpNoOtherSubscriberOrQueue) {

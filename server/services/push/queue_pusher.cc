@@ -106,7 +106,8 @@ void QueuePusher::Configure(const PushRow& push) {
   for (const PushSubscriber& subscriber : route->settings->subscribers) {
     PushLine& line = *route->lines.emplace_back(LineFor(subscriber));
     if (subscriber.queue.empty()) {
-      line.gate.Configure(route->settings->concurrency, route->settings->timeout);
+      line.gate.Configure(route->settings->concurrency, route->settings->timeout,
+                          route->settings->pace);
     } else {
       line.gate.Configure(PushLine::kCopiesMax);
     }
@@ -136,6 +137,7 @@ void QueuePusher::TakeOver() {
   if (queue == nullptr) return;
   const int64_t now = loop_->MonotonicMicros();
   old_holds_end_ = now + kHoldMax.micros();
+  if (route_->settings->pace == PushPace::kFixed) return;
   // Then the leases and run times are those of accepted jobs. IronMQ's queues always allow a 202.
   const bool acks_later = route_->settings->ack_later && route_->settings->iron_project.empty();
   if (acks_later || PushJobsIn(JobState::kReserved, *queue) == 0) return;
@@ -409,7 +411,8 @@ bool QueuePusher::TakeTurn(PushLine* line, const PushMoment& at) {
   const bool has_turn = line->server->TryBegin({.id = line,
                                                 .in_flight = line->gate.in_flight(),
                                                 .timeout = route_->settings->timeout.micros(),
-                                                .latency = line->gate.latency()},
+                                                .latency = line->gate.latency(),
+                                                .never_waits = !line->gate.adapts()},
                                                at.micros);
   if (std::exchange(line->awaits_turn, !has_turn) == has_turn) {
     parts_.board->ShowTurn(line->row, !has_turn);
@@ -450,7 +453,8 @@ void QueuePusher::Send(const std::shared_ptr<HeldJob>& job, size_t place, const 
   PushLine& line = *route_->lines[place];
   PushAttempt attempt = job->BeginRequest(place, at);
   attempt.queue = name_;
-  auto answered = [this, job, place, ticket = line.gate.Begin(at.micros)](PushAnswer answer) {
+  const SubscriberGate::Ticket ticket = line.gate.Begin(at.micros, job->NextTryAt(place, at));
+  auto answered = [this, job, place, ticket](PushAnswer answer) {
     OnAnswer(job.get(), place, ticket, std::move(answer));
   };
   parts_.board->Show(line.row, line.gate, nullptr);
