@@ -22,6 +22,7 @@ type PushUpdate struct {
 	AckTime             *time.Duration // How long it has for that. Default: the job's lease.
 	Timeout             *time.Duration // For one request. Default: 10 s.
 	Concurrency         *int           // The most requests in flight to a subscriber. Default: 32.
+	FixedPace           *bool          // Uses the whole Concurrency at once, instead of adapting.
 	SendAttributes      *bool          // Requests have a header for each attribute.
 	NoRetryStatuses     []int          // HTTP statuses that end a subscriber's attempts at a job.
 	SecretPerSubscriber *bool          // Each subscriber with a URL has its own secrets.
@@ -39,6 +40,7 @@ type PushInfo struct {
 	AckTime             time.Duration
 	Timeout             time.Duration
 	Concurrency         int
+	FixedPace           bool
 	SendAttributes      bool
 	NoRetryStatuses     []int
 	SecretPerSubscriber bool
@@ -102,6 +104,9 @@ func (u PushUpdate) message() (*pushv1.PushSettings, error) {
 	if valueOf(u.Unicast) {
 		m.Mode = pushv1.PushMode_PUSH_MODE_UNICAST
 	}
+	if valueOf(u.FixedPace) {
+		m.Pace = pushv1.PushPace_PUSH_PACE_FIXED
+	}
 	for _, subscriber := range u.Subscribers {
 		m.Subscribers = append(m.Subscribers, subscriber.message())
 	}
@@ -120,6 +125,7 @@ func (u PushUpdate) mask() *fieldmaskpb.FieldMask {
 		"ack_time": u.AckTime != nil, "timeout": u.Timeout != nil, "concurrency": u.Concurrency != nil,
 		"send_attributes": u.SendAttributes != nil, "no_retry_statuses": u.NoRetryStatuses != nil,
 		"secret_per_subscriber": u.SecretPerSubscriber != nil, "error_queue": u.ErrorQueue != nil,
+		"pace": u.FixedPace != nil,
 	} {
 		if isSet {
 			mask.Paths = append(mask.Paths, path)
@@ -139,6 +145,7 @@ func pushInfo(m *pushv1.PushSettings, version uint64) *PushInfo {
 		Concurrency: int(m.Concurrency), SendAttributes: m.SendAttributes,
 		SecretPerSubscriber: m.SecretPerSubscriber, ErrorQueue: m.ErrorQueue,
 		Secrets: shownSecrets(m.Secrets), Version: version,
+		FixedPace: m.Pace == pushv1.PushPace_PUSH_PACE_FIXED,
 	}
 	for _, status := range m.NoRetryStatuses {
 		info.NoRetryStatuses = append(info.NoRetryStatuses, int(status))

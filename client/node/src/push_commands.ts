@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Span, optionalDuration } from './duration';
 import { HoldfastError, tooOld, withHistoryHint } from './errors';
-import { PushMode } from './generated/holdfast/push/v1/push';
+import { PushMode, PushPace } from './generated/holdfast/push/v1/push';
 import type { RequestOf, ResponseOf, UnaryMethod } from './node';
 import { OptionNames } from './options';
 import {
@@ -49,6 +49,8 @@ export interface PushOptions {
   errorQueue?: string;
   /** The queue pushes as IronMQ does. `false` turns that off. */
   ironmq?: IronMqQueue | false;
+  /** `fixed` uses the whole concurrency at once. By default `adaptive`. Needs version 0.4. */
+  pace?: 'adaptive' | 'fixed';
 }
 
 export interface RotatePushSecretOptions {
@@ -60,6 +62,7 @@ export interface RotatePushSecretOptions {
 
 const SECRET_BYTES = 32;
 const MODES = { multicast: PushMode.MULTICAST, unicast: PushMode.UNICAST };
+const PACES = { adaptive: PushPace.ADAPTIVE, fixed: PushPace.FIXED };
 
 // Version 0.2 rejects a mask that names one of these.
 const NEWER_SETTINGS = [
@@ -68,6 +71,7 @@ const NEWER_SETTINGS = [
   'secretPerSubscriber',
   'errorQueue',
   'ironmq',
+  'pace',
 ] as const;
 const SETTINGS = [
   'subscribers',
@@ -170,6 +174,7 @@ export abstract class PushCommands extends ScheduleCommands {
         secretPerSubscriber: optional(toFlag, set.secretPerSubscriber, 'secretPerSubscriber'),
         errorQueue: optional(toText, set.errorQueue, 'errorQueue'),
         ironmq: optional(toIronMq, set.ironmq, 'ironmq'),
+        pace: optional(oneOf<PushPace>, set.pace, 'pace', PACES),
       },
       updateMask: SETTINGS.filter((name) => name in set).map((name) =>
         name.replace(/[A-Z]/g, '_$&').toLowerCase(),

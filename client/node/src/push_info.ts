@@ -4,6 +4,7 @@ import { fromDuration, fromTimestamp } from './duration';
 import {
   type GetPushResponse,
   PushMode,
+  PushPace,
   type PushSecret as SecretMessage,
   PushState,
   type PushStatus as StatusMessage,
@@ -51,6 +52,7 @@ export interface PushInfo {
   version: bigint;
   // The rest is optional only so that programs which build a PushInfo for 0.2 still compile.
   ironmq?: IronMqQueue | undefined;
+  pace?: 'adaptive' | 'fixed';
   sendAttributes?: boolean;
   noRetryStatuses?: number[];
   secretPerSubscriber?: boolean;
@@ -132,6 +134,7 @@ export function toInfo(answer: GetPushResponse, redacted: boolean): PushInfo {
     errorQueue: settings.errorQueue ?? '',
     version,
     ironmq: ironmq && { project: ironmq.project ?? '', name: ironmq.name ?? '' },
+    pace: settings.pace === PushPace.FIXED ? 'fixed' : 'adaptive',
     sendAttributes: settings.sendAttributes ?? false,
     noRetryStatuses: [...(settings.noRetryStatuses ?? [])],
     secretPerSubscriber: settings.secretPerSubscriber ?? false,

@@ -16,6 +16,7 @@ from ._matches import Match, match_from_proto, match_to_proto
 from ._schedule_commands import ScheduleCommands
 
 _MODES = ("multicast", "unicast")
+_PACES = ("adaptive", "fixed")
 _STATES = ("pending", "accepted", "done", "failed", "skipped")
 _SECRET_BYTES = 32
 # Version 0.2 rejects a mask that names one of these.
@@ -25,6 +26,7 @@ _NEWER_SETTINGS = (
     "secret_per_subscriber",
     "error_queue",
     "ironmq",
+    "pace",
 )
 # For the error of a server that lacks the call.
 _FEATURES = {
@@ -121,6 +123,7 @@ class PushInfo:
     secret_per_subscriber: bool = False
     subscriber_secrets: dict[str, list[PushSecret]] = field(default_factory=dict)
     activities: list[SubscriberActivity] = field(default_factory=list)
+    pace: str = "adaptive"
 
 
 @dataclass(frozen=True)
@@ -237,6 +240,7 @@ def _to_info(answer: Any, *, redacted: bool) -> PushInfo:
         ack_time=from_proto(settings.ack_time),
         timeout=from_proto(settings.timeout),
         concurrency=settings.concurrency,
+        pace=dict(enumerate(_PACES, 1)).get(settings.pace, "adaptive"),
         secrets=_to_secrets(settings.secrets),
         error_queue=settings.error_queue,
         version=answer.version,
@@ -285,6 +289,7 @@ class PushCommands(ScheduleCommands):
         subscriber_secrets: Mapping[str, str] | None = None,
         error_queue: str | None = None,
         ironmq: IronMqQueue | Literal[False] | None = None,
+        pace: Literal["adaptive", "fixed"] | None = None,
     ) -> PushInfo:
         """Turns pushing on, or sets the given settings and leaves the others. 0 is the default.
 
@@ -301,6 +306,7 @@ class PushCommands(ScheduleCommands):
         subscriber_secrets: by name, replaces a subscriber's secrets. Pass the option above too.
         error_queue: gets a report of each push that has failed for good. "": none.
         ironmq: the queue pushes as IronMQ does. False turns that off.
+        pace: "fixed" uses the whole concurrency at once, instead of adapting. Needs version 0.4.
         """
         given: dict[str, tuple[Any, Any]] = {
             "subscribers": (subscribers, _subscribers),
@@ -314,6 +320,7 @@ class PushCommands(ScheduleCommands):
             "secret_per_subscriber": (secret_per_subscriber, flag),
             "error_queue": (error_queue, text),
             "ironmq": (ironmq, _ironmq),
+            "pace": (pace, lambda value, name: one_of(value, name, _PACES)),
         }
         settings = {key: to(value, key) for key, (value, to) in given.items() if value is not None}
         answer = self._call_push(

@@ -21,6 +21,7 @@ export const MODES = {
   PUSH_MODE_UNICAST: 'One subscriber',
 };
 export const ACKS = { now: 'The job is done', later: 'The receiver acknowledges later' };
+export const PACES = { adaptive: 'Adapts to the receiver', fixed: 'Fixed' };
 export const ATTRIBUTES = { off: 'Not sent', on: 'Sent as headers' };
 export const SIGNERS = { queue: 'One for the queue', subscriber: 'One for each subscriber' };
 
@@ -59,6 +60,7 @@ function settingFields(settings) {
     ),
     box(
       'fields',
+      choice('Pace', 'pace', PACES, settings.pace === 'PUSH_PACE_FIXED' ? 'fixed' : 'adaptive'),
       choice('Attributes', 'attributes', ATTRIBUTES, settings.send_attributes ? 'on' : 'off'),
       choice('Secret', 'signer', SIGNERS, settings.secret_per_subscriber ? 'subscriber' : 'queue'),
     ),
@@ -92,6 +94,7 @@ function toSettings(values) {
     ack_time: parseDuration(values.ack_time),
     timeout: parseDuration(values.timeout),
     concurrency: Number(parseCount(values.concurrency)),
+    pace: values.pace === 'fixed' ? 'PUSH_PACE_FIXED' : 'PUSH_PACE_ADAPTIVE',
     no_retry_statuses: parseStatuses(values.no_retry_statuses),
     send_attributes: values.attributes === 'on',
     secret_per_subscriber: values.signer === 'subscriber',

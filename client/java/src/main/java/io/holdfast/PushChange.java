@@ -2,6 +2,7 @@ package io.holdfast;
 
 import com.google.protobuf.FieldMask;
 import holdfast.push.v1.PushMode;
+import holdfast.push.v1.PushPace;
 import holdfast.push.v1.PushSettings;
 import holdfast.push.v1.UpdatePushRequest;
 import java.time.Duration;
@@ -56,6 +57,12 @@ public final class PushChange {
   public PushChange concurrency(int requests) {
     Checks.range(requests, 0, 1000, "concurrency");
     change("concurrency").setConcurrency(requests);
+    return this;
+  }
+
+  /** Sets whether the node uses the whole concurrency at once. By default, it adapts. */
+  public PushChange fixedPace(boolean on) {
+    change("pace").setPace(on ? PushPace.PUSH_PACE_FIXED : PushPace.PUSH_PACE_ADAPTIVE);
     return this;
   }
 

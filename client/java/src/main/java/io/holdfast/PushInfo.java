@@ -1,6 +1,7 @@
 package io.holdfast;
 
 import holdfast.push.v1.PushMode;
+import holdfast.push.v1.PushPace;
 import holdfast.push.v1.PushSecret;
 import holdfast.push.v1.PushSettings;
 import java.time.Duration;
@@ -23,7 +24,16 @@ public record PushInfo(
     boolean sendAttributes,
     List<Integer> noRetryStatuses,
     boolean secretPerSubscriber,
-    List<String> secrets) {
+    List<String> secrets,
+    boolean fixedPace) {
+  /** Describes a queue with the adaptive pace. */
+  public PushInfo(List<Subscriber> subscribers, boolean unicast, boolean ackLater, Duration ackTime,
+      Duration timeout, int concurrency, boolean sendAttributes, List<Integer> noRetryStatuses,
+      boolean secretPerSubscriber, List<String> secrets) {
+    this(subscribers, unicast, ackLater, ackTime, timeout, concurrency, sendAttributes,
+        noRetryStatuses, secretPerSubscriber, secrets, false);
+  }
+
   /** A receiver of the jobs. Either its URL or its queue is "". */
   public record Subscriber(String name, String url, String queue, Map<String, String> headers,
       List<Match> match, List<String> secrets) {
@@ -53,7 +63,8 @@ public record PushInfo(
         push.getSendAttributes(),
         List.copyOf(push.getNoRetryStatusesList()),
         push.getSecretPerSubscriber(),
-        shown(push.getSecretsList()));
+        shown(push.getSecretsList()),
+        push.getPace() == PushPace.PUSH_PACE_FIXED);
   }
 
   private static Subscriber subscriber(holdfast.push.v1.Subscriber one) {
