@@ -140,10 +140,11 @@ func TestPushUpdateChangesOnlyWhatItSets(t *testing.T) {
 	f.add(1, holdfast.Attribute("to", "anna"))
 	equal(t, len(must(f.hf.Reserve(f.ctx, &holdfast.ReserveOptions{Wait: patience}, "copy"))), 1)
 
-	update(holdfast.PushUpdate{SendAttributes: new(false), Unicast: new(true)})
+	update(holdfast.PushUpdate{SendAttributes: new(false), Unicast: new(true), FixedPace: new(true)})
 	push := must(f.hf.GetPush(f.ctx, "q", nil))
 	equal(t, []any{push.SendAttributes, push.Unicast, push.Timeout, push.NoRetryStatuses},
 		[]any{false, true, time.Minute, []int{410}})
+	equal(t, []bool{first.FixedPace, push.FixedPace}, []bool{false, true})
 	equal(t, push.Subscribers[0].Match, match)
 	equal(t, push.Secrets, nil)
 	is(t, errorOf(f.hf.UpdatePush(f.ctx, "q", holdfast.PushUpdate{Concurrency: new(-1)})),

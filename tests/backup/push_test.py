@@ -136,7 +136,7 @@ class PushBackups(unittest.TestCase):
             return json.loads(re.sub(r'"expire_time": "[^"]*"', '"expire_time": 0', text))["push"]
 
         self.source.text("queue set q --push-ironmq shop hooks --push-error-queue errors "
-                         "--push-send-attributes --push-no-retry-statuses 410 "
+                         "--push-send-attributes --push-no-retry-statuses 410 --push-pace fixed "
                          "--push-secret-per-subscriber")
         self.source.cli("push", "rotate", "q", "--subscriber", settings()["subscribers"][0]["name"])
         saved = settings()

@@ -177,6 +177,7 @@ async function newerSettingsAreEdited() {
     'IronMQ name': MARKUP,
   });
   await user.field('Attributes').selectOption('Sent as headers');
+  await user.field('Pace').selectOption('Fixed');
   await user.field('Secret').selectOption('One for each subscriber');
   await user.confirm('Save settings');
   await user.sees(`${MARKUP} in the project shop`);
@@ -203,6 +204,7 @@ async function newerSettingsAreEdited() {
     [after.no_retry_statuses, after.ironmq, after.send_attributes],
     [[], undefined, true],
   );
+  assert.equal(after.pace, 'PUSH_PACE_FIXED');
   assert.notEqual(shown, saved.subscribers[1].secrets[0].secret);
   assert.deepEqual(
     after.subscribers.map(({ name, secrets }) => [name, secrets[0].secret]),

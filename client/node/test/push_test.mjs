@@ -94,6 +94,9 @@ test('the newer settings are set, kept and cleared', async () => {
   const off = { sendAttributes: false, noRetryStatuses: [], errorQueue: '', ironmq: false };
   const cleared = await hf.updatePush('g', off);
   assert.deepEqual(cleared, { ...plain, version: cleared.version });
+  for (const pace of ['fixed', 'adaptive']) {
+    assert.equal((await hf.updatePush('g', { pace })).pace, pace);
+  }
 });
 
 test('each subscriber has its own secrets', async () => {

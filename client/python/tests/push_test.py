@@ -112,6 +112,7 @@ class PushTest(NodeTest):
         plain = hf.update_push(queue, subscribers=[self.url])
         newer = {
             "send_attributes": True,
+            "pace": "fixed",
             "no_retry_statuses": [410, 422],
             "error_queue": "errors",
             "ironmq": IronMqQueue("shop", "new orders"),
@@ -119,6 +120,7 @@ class PushTest(NodeTest):
         hf.update_push(queue, **newer)
         kept = hf.update_push(queue, subscribers=[self.url])
         self.assertEqual(kept, dataclasses.replace(plain, version=kept.version, **newer))
+        hf.update_push(queue, pace="adaptive")
         cleared = hf.update_push(
             queue, send_attributes=False, no_retry_statuses=[], error_queue="", ironmq=False
         )

@@ -114,6 +114,20 @@ class PushOptionsTest(ApplyCase):
                               [one for each in self.secrets().values() for one in each])
         self.assertIn("--subscriber NAME", self.cli("push", "rotate", "q", codes=[1]).stderr)
 
+    def test_flags_and_files_set_and_clear_the_pace(self) -> None:
+        self.set(f"--push {B}")
+        plain = self.shown()
+        self.assertIn("push pace: fixed\n", self.set("--push-pace fixed"))
+        self.assert_matches(pushing({"url": B}, pace="fixed"))
+        self.assertIn("pace: fixed\n", self.cli("export").stdout)
+        self.set("--push-pace adaptive")
+        self.assert_matches(pushing({"url": B}, pace="adaptive"))
+        self.apply(pushing({"url": B}, pace="fixed"))
+        self.assertEqual(self.shown(), plain | {"pace": "fixed"})
+        self.apply(pushing({"url": B}))
+        self.assertEqual(self.shown(), plain)
+        self.cli("queue", "set", "q", "--push-pace", "fast", codes=[2])
+
     def test_a_file_resets_the_options_but_keeps_those_of_ironmq(self) -> None:
         self.apply(pushing({"url": B}))
         plain = self.shown()

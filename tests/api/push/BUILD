@@ -23,6 +23,7 @@ exports_files(["receiver.py"])
     "names_test": [],
     "options_test": ["//server/services/backup:testdata/corpus/format1.hfb"],
     "outbound_test": [],
+    "pace_test": ["//server/services/backup:testdata/corpus/format1.hfb"],
     "push_test": [
         "//docs:push.md",
         "//docs:reference/push.md",

@@ -106,6 +106,9 @@ class QueuesTest extends WithNode {
         List.of(read.concurrency(), read.unicast(), read.noRetryStatuses(), read.secrets()));
     assertEquals(List.of("v"), read.subscribers().get(0).match().get(0).values());
     assertEquals(set.secrets(), typed().getPushWithSecrets().orElseThrow().secrets());
+    for (boolean on : List.of(true, false)) {
+      assertEquals(on, typed().updatePush(push -> push.fixedPace(on)).fixedPace());
+    }
     typed().deletePush();
     assertEquals(Optional.empty(), typed().getPush());
   }
