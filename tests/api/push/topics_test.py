@@ -3,12 +3,13 @@
 import base64
 import concurrent.futures
 import json
+import threading
 import unittest
 from typing import Any
 
 from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.push.push_node import Node, encoded
-from tests.api.push.receiver import Receiver
+from tests.api.push.receiver import OK, Answer, Push, Receiver
 from tests.harness.cluster import Cluster
 from tests.harness.process import ProcessFailed
 
@@ -158,6 +159,52 @@ class Topics(unittest.TestCase):
         self.assertEqual(bodies(copies), numbers)
         self.assertEqual({job["group"] for job in copies}, {"g"})
         self.assertEqual(bodies(take(node, "other", 55)), numbers[5:])
+
+    def test_rules_hold_for_jobs_that_another_subscriber_has(self) -> None:
+        node, release = self.node, threading.Event()
+        self.addCleanup(release.set)
+
+        def respond(_: Push) -> Answer:
+            release.wait()
+            return OK
+
+        slow = Receiver(self, respond)
+        node.subscribe("rules", slow.url(), {"queue": "rules-log"}, concurrency=1)
+        node.enqueue("rules", b"first")
+        slow.wait_for(1)
+        node.enqueue("rules", b"paused", group="g", priority=5)
+        node.enqueue("rules", b"late", priority=9)
+        node.enqueue("rules", b"urgent", priority=1)
+        take(node, "rules-log", 4)
+        node.enqueue("rules", b"stale", ttl="0.5s")
+        node.cli("queue", "group", "pause", "rules", "g")
+        node.wait_until(lambda: node.counts("rules") == {"ready": 1, "reserved": 3, "buried": 1})
+        release.set()
+        node.wait_until(lambda: node.counts("rules") == {"ready": 1, "buried": 1})
+        node.cli("queue", "group", "resume", "rules", "g")
+        self.assertEqual([push.body for push in slow.wait_for(4)],
+                         [b"first", b"urgent", b"late", b"paused"])
+
+    def test_one_group_keeps_its_order_through_a_failover(self) -> None:
+        nodes = self.enterContext(Cluster(
+            HOLDFAST, 3, shards=1, node_class=lambda _binary, **settings: Node(self, **settings)))
+        put(nodes[0], "stream", queue="copy")
+        nodes[0].call("PauseQueue", queue="stream")
+        numbers = [str(number) for number in range(5000)]
+        jobs = [{"body": encoded(number.encode()), "group": "g"} for number in numbers]
+        for first in range(0, len(jobs), 1000):
+            nodes[0].call("Enqueue", queue="stream", jobs=jobs[first:first + 1000])
+        cluster = json.loads(nodes[0].request("POST", "/v1/Cluster/GetCluster", "{}", JSON)[1])
+        leader = int(cluster["shards"][0]["leader"])
+        other = nodes[leader % 3]
+        other.call("ResumeQueue", queue="stream")
+        copies = take(other, "copy", 1000)
+        nodes[leader - 1].kill()
+        other.wait_empty("stream")
+        self.assertEqual(other.counts("copy"), {"ready": 4000, "reserved": 1000})
+        for _ in range(4):
+            copies += take(other, "copy", 1000)
+        self.assertEqual(bodies(copies), numbers)
 
     def test_hundred_first_subscribers_at_once_are_all_kept(self) -> None:
         nodes = self.enterContext(Cluster(
