@@ -155,6 +155,7 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "ResumeLeavesJobs",
     "PushRetriesFinalStatus",
     "FilterIgnored",
+    "WorkQueueJobDropped",
     "SkippedJobWaits",
     "CopiesPassInGroup",
     "CopiesPassOtherHolder",

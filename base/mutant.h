@@ -174,6 +174,7 @@ enum class Mutant : uint16_t {
   kPushRetriesFinalStatus,  // a status that means "do not retry" is retried
   // --- topics
   kFilterIgnored,           // a subscriber gets the jobs that do not match
+  kWorkQueueJobDropped,     // a former work queue drops a job that matches no subscriber
   kSkippedJobWaits,         // a job waits for a subscriber that it does not match
   kCopiesPassInGroup,       // a job that a full subscriber holds up is put aside, and overtaken
   kCopiesPassOtherHolder,   // a job is copied while an earlier one is not in the pusher's hands
