@@ -43,6 +43,14 @@ bool IsSubscriberAsFar(const SubscriberStatus& a, const SubscriberStatus& b) {
   return a.state == b.state && a.tries == b.tries;
 }
 
+bool MustKeepUnmatched(const PushStatuses& statuses, const PushMoment& at) {
+  if (MutantIs(Mutant::kWorkQueueJobDropped)) return false;
+  const auto is_skipped = [](const SubscriberStatus& each) {
+    return each.state == SubscriberState::kSkipped;
+  };
+  return at.keeps_unmatched && std::ranges::all_of(statuses.subscribers, is_skipped);
+}
+
 absl::Status CheckSendablePush(const PushSettings& settings, const PayloadRef& payload) {
   if (!settings.send_attributes) return absl::OkStatus();
   const absl::StatusOr<PayloadView> view = DecodePayload(payload.bytes);
@@ -355,7 +363,7 @@ std::optional<PushEntry> HeldJob::BeginEntry(const PushMoment& at, size_t report
   if (!copies.empty() && !finisher_.has_value()) finisher_ = copies.back();
   entry_ = OpenEntry{.step = entry.step,
                      .copies = std::move(copies),
-                     .has_failure = entry.failure.has_value(),
+                     .has_failure = !failures_.empty(),
                      .passes_turn = entry.next.job != JobId(),
                      .changes = changes_};
   return entry;
@@ -365,7 +373,12 @@ void HeldJob::PlanEnd(const PushMoment& at, size_t report_bytes_max, PushStatuse
                       PushEntry* entry) const {
   const PushSettings& settings = *route_->settings;
   const PushVerdict verdict = VerdictOf(settings.mode, *statuses);
-  if (verdict == PushVerdict::kDone) {
+  if (verdict == PushVerdict::kDone && former_.empty() && MustKeepUnmatched(*statuses, at)) {
+    entry->step = PushStep::kGiveUp;
+    entry->failure = PushFailure{
+        .type = "No subscriber",
+        .message = "No filter matches the job. It is kept, because its queue was a work queue"};
+  } else if (verdict == PushVerdict::kDone) {
     entry->step = PushStep::kDone;
   } else if (is_outdated_) {
     entry->step = PushStep::kRetry;

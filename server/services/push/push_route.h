@@ -35,6 +35,7 @@ struct PushMoment {
   bool has_rate = false;
   bool offers_jobs = false;  // see OfferedJobs
   bool keeps_record = false;
+  bool keeps_unmatched = false;    // see KeepsUnmatchedJobs
   bool is_paused = false;          // or on hold
   bool is_crowded = false;         // see HeldShares
   bool retry_holds_group = false;  // GroupFailure::kWait or kStop

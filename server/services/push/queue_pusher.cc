@@ -21,6 +21,7 @@
 #include "queue/model/retiming.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/engine/codec/unmatched_label.h"
 #include "server/engine/shard/offer.h"
 #include "server/services/push/answer_secrets.h"
 #include "server/services/push/subscriber_label.h"
@@ -220,6 +221,8 @@ PushMoment QueuePusher::Moment() {
     moment_.retry = PolicyOr(options.retry, parts_.host->machine().default_retry());
     moment_.has_rate = !options.max_rate.none() || HasGroupRates(*queue);
     moment_.offers_jobs = OfferedJobs(*queue) > 0;
+    // The label goes with the push settings, but jobs may still be held then.
+    if (queue->push != nullptr) moment_.keeps_unmatched = KeepsUnmatchedJobs(options);
     moment_.keeps_record = options.keep_finished > LogDuration();
     moment_.is_paused = std::max(queue->paused_until, queue->held_until) > moment_.now;
     moment_.retry_holds_group = options.group_failure != GroupFailure::kNext;

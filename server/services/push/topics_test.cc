@@ -13,6 +13,7 @@
 #include "queue/model/option_table.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/unmatched_label.h"
 #include "server/engine/routing/testing/test_node.h"
 #include "server/services/push/push_calls.h"
 #include "server/services/push/pusher.h"
@@ -113,6 +114,24 @@ TEST_F(TopicsTest, UnicastChoosesAmongTheSubscribersThatMatch) {
   EXPECT_EQ(Bodies("a") + "|" + Bodies("b") + "|" + pushed_, "123|4|");
   EXPECT_TRUE(IsDone(unwanted));
   EXPECT_EQ(Report(unwanted).statuses.at(1).state, SubscriberState::kSkipped);
+}
+
+TEST_F(TopicsTest, FormerWorkQueueBuriesEarlierAndLaterJobsThatMatchNoFilter) {
+  const JobId earlier = Publish("1", kOther, "g");
+  options_.labels = QueueLabels(QueueLabels::Map{{kUnmatchedLabel, kKeepUnmatched}});
+  settings_.error_queue = "errors";
+  Subscribe({ToQueue("a", "paid")});
+  const JobId later = Publish("2", kOther);
+  const JobId wanted = Publish("3", kPaid, "g");
+  Run(kSecond);
+  EXPECT_TRUE(IsDone(wanted));
+  Subscribe({ToQueue("a")});
+  EXPECT_EQ(Bodies("a"), "3");
+  for (const JobId job : {earlier, later}) {
+    Do(KickJobsCommand{.jobs = {job}});
+    Run(kSecond);
+  }
+  EXPECT_EQ(Bodies("a") + "|" + Bodies("errors"), "312|");
 }
 
 TEST_F(TopicsTest, HeldSubscriberHoldsUpNoJobThatItDoesNotMatch) {
