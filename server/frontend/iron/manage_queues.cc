@@ -28,7 +28,9 @@
 #include "server/frontend/iron/queue_settings.h"
 #include "server/frontend/iron/reply.h"
 #include "server/frontend/iron/requests.h"
+#include "server/services/push/settings/former_work_queue.h"
 #include "server/services/push/settings/push_editor.h"
+#include "server/services/push/settings/subscriber_warnings.h"
 #include "server/services/push/subscriber_label.h"
 
 namespace holdfast::iron {
@@ -145,6 +147,18 @@ void AdoptOrWarn(const Subscribers& given, const Target& target, QueueDraft* dra
   }
 }
 
+void FinishPushEdit(const Call& call, const std::optional<PushSettings>& before, QueueDraft* draft,
+                    SettingWarnings* warnings) {
+  const auto add = [warnings](const SettingWarnings& more) {
+    warnings->insert(warnings->end(), more.begin(), more.end());
+  };
+  add(GuardFormerWorkQueue(before, draft));
+  if (!draft->push) return;
+  const PushSettings old = before.value_or(PushSettings());
+  NoteSubscriberCreators(old.subscribers, call.caller().name(), &draft->push->subscribers);
+  add(RemovalWarnings(old, *draft->push));
+}
+
 void ChangeQueue(const CallPtr& call, Existence existence) {
   absl::StatusOr<QueueChange> change = ParseQueueChange(call->request().body, ContextOf(*call));
   if (!change.ok()) return call->Fail(change.status());
@@ -160,6 +174,7 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
       return std::optional(FailureOf(OutcomeCode::kQueueNotFound));
     }
     const QueueOptions before = draft->options;
+    const std::optional<PushSettings> pushed = draft->push;
     TreatUntypedAsNew(draft);
     // A queue that came into being with its first job has no settings yet.
     if (existence == Existence::kCreate && !draft->push && draft->options == QueueOptions()) {
@@ -171,6 +186,7 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
       AdoptOrWarn(change.subscribers.value_or(Subscribers()), call->target(), draft,
                   warnings.get());
     }
+    FinishPushEdit(*call, pushed, draft, warnings.get());
     return failure;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,
@@ -200,7 +216,9 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
     }
     Subscribers filtered = given;
     KeepSubscriberFilters(draft->push->subscribers, &filtered);
+    const Subscribers earlier = draft->push->subscribers;
     merge(filtered, &draft->push->subscribers);
+    NoteSubscriberCreators(earlier, call->caller().name(), &draft->push->subscribers);
     warnings->clear();
     if (parts == SubscriberParts::kAll) AdoptOrWarn(given, call->target(), draft, warnings.get());
     return std::nullopt;
