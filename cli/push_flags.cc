@@ -2,13 +2,18 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdio>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/printable.h"
 #include "base/status_macros.h"
+#include "base/url.h"
 #include "base/utf8.h"
+#include "cli/confirmation.h"
 #include "cli/push_requests.h"
 #include "cli/subscriber_flags.h"
+#include "cli/terminal.h"
 #include "client/duration.h"
 #include "server/services/push/settings/push_secret.h"
 
@@ -81,6 +86,7 @@ void PushFlags::AddTo(CLI::App* command) {
       ->check(CLI::IsMember({"adaptive", "fixed"}));
   AddDeliveryFlags(command);
   AddSecretFlags(command);
+  AddYesFlag(command, &yes_);
 }
 
 void PushFlags::AddDeliveryFlags(CLI::App* command) {
@@ -267,6 +273,21 @@ absl::Status PushFlags::MergeSubscribers(const push::v1::GetPushResponse& curren
   return absl::InvalidArgumentError("--push-header needs a subscriber with a URL");
 }
 
+bool PushFlags::ConfirmRemovals(CliContext* context, const push::v1::PushSettings& current) {
+  if (targets_.empty()) return true;
+  const auto& wanted = request_.settings().subscribers();
+  for (const push::v1::Subscriber& old : current.subscribers()) {
+    const auto continues = [&old](const push::v1::Subscriber& each) {
+      return each.queue() == old.queue() && (each.url() == old.url() || each.name() == old.name());
+    };
+    if (std::any_of(wanted.begin(), wanted.end(), continues)) continue;
+    absl::StrAppend(&removed_, removed_.empty() ? "" : ", ", ShownUrl(old.name(), UrlForm::kLabel));
+  }
+  return removed_.empty() || yes_ || !WasTypedAtTerminal() ||
+         AskToConfirm(context, absl::StrCat("unsubscribe ", removed_, " from ",
+                                            Printable(request_.queue())));
+}
+
 bool PushFlags::Prepare(CliContext* context, const std::string& queue) {
   request_.set_queue(queue);
   absl::Status mistake = ReadFlags();
@@ -292,6 +313,7 @@ bool PushFlags::Prepare(CliContext* context, const std::string& queue) {
       mistake = MergeSubscribers(current);
       mistake.Update(CheckSecretFlags(current.settings()));
     }
+    if (mistake.ok()) return ConfirmRemovals(context, current.settings());
   }
   if (!mistake.ok()) context->Misuse(mistake);
   return mistake.ok();
@@ -308,8 +330,10 @@ bool PushFlags::Apply(CliContext* context) {
   if (turns_off_) {
     push::v1::DeletePushRequest request;
     request.set_queue(request_.queue());
-    return context->Call<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request)
-        .has_value();
+    if (!context->Call<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request))
+      return false;
+    if (!removed_.empty()) std::fprintf(stderr, "holdfast: unsubscribed %s\n", removed_.c_str());
+    return true;
   }
   const auto response = SendPushUpdate(request_, &context->client());
   if (!response.ok()) {

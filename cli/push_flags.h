@@ -49,6 +49,7 @@ class PushFlags {
   absl::Status ReadSecretFlags();
   absl::Status CheckSecretFlags(const push::v1::PushSettings& current) const;
   absl::Status MergeSubscribers(const push::v1::GetPushResponse& current);
+  bool ConfirmRemovals(CliContext* context, const push::v1::PushSettings& current);
 
   std::vector<std::string> targets_;
   std::vector<std::string> header_flags_;
@@ -66,6 +67,8 @@ class PushFlags {
   std::optional<bool> secret_per_subscriber_;
   std::vector<std::string> subscriber_secret_files_;
 
+  bool yes_ = false;
+  std::string removed_;  // the labels of the subscribers that --push leaves out
   bool turns_off_ = false;
   bool turns_on_ = false;
   std::vector<std::pair<std::string, std::string>> headers_;
