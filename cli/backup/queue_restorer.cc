@@ -22,6 +22,7 @@
 #include "server/api/message_options.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/push_receipts.h"
+#include "server/engine/codec/unmatched_label.h"
 #include "server/services/outbox/arrivals.h"
 
 namespace holdfast {
@@ -39,7 +40,8 @@ absl::Duration LeftUntil(LogTime time, LogDuration wall_shift, absl::Time now = 
   return std::min(absl::FromUnixMicros(micros) + SpanOf(wall_shift) - now, kLongestSpan);
 }
 
-bool HasDefaultOptions(const v1::Queue& queue) {
+bool HasDefaultOptions(v1::Queue queue) {
+  queue.mutable_labels()->erase(std::string(kUnmatchedLabel));  // from an interrupted restore
   QueueOptions options;
   return ReadQueueOptions(queue, &options) == nullptr && options == QueueOptions();
 }
