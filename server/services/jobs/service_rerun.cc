@@ -2,7 +2,9 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -46,6 +48,12 @@ std::optional<Failure> EncodeRerun(const JobView& record, const RequestIdentity&
                                                             " bytes, more than ", body_bytes_max)});
   }
   payload->dedup_key = {};
+  // A rerun is a new event for the queue's subscribers, even if the job had been sent back.
+  Provenance provenance = DecodeProvenance(payload->provenance).value();
+  std::erase_if(provenance.receipts,
+                [&record](const PushReceipt& receipt) { return receipt.queue == record.queue; });
+  const std::string encoded = EncodeProvenance(provenance);
+  payload->provenance = encoded;
   JobSpec spec;
   spec.priority = record.job.priority;
   spec.lease = record.job.lease;
