@@ -31,6 +31,7 @@ exports_files(["receiver.py"])
     ],
     "responses_test": [],
     "secrets_test": [],
+    "send_back_test": [],
     "tls_proxy_test": [],
     "topics_test": [],
 }.items()]
