@@ -26,6 +26,8 @@ class ReceiverPaceTest : public ::testing::Test {
   static constexpr int64_t kSecond = 1'000'000;
   static constexpr int64_t kNever = 100'000 * kSecond;
   static constexpr size_t kManyWorkers = 100;
+  // A single run with random jobs varies too much to judge a rule.
+  static constexpr uint32_t kRandomRuns = 10;
 
   // Forgets everything. The server runs each request to its end, also after the timeout.
   void Reset(size_t workers, size_t subscribers = 1, int64_t timeout = 10 * kSecond) {
@@ -152,11 +154,17 @@ TEST_F(ReceiverPaceTest, SerialReceiverWithUnevenJobsSeesNoTimeout) {
 TEST_F(ReceiverPaceTest, FewWorkersWithUnevenJobsSeeFewTimeouts) {
   for (const size_t workers : {2, 4}) {
     for (const uint64_t mean : {200'000, 500'000, 1'000'000, 2'000'000}) {
-      Reset(workers);
       job_micros_ = [&](size_t) { return prng_.Between(1, 2 * mean); };
-      Run(static_cast<int64_t>(500 * mean));
-      EXPECT_LE(timeouts_, served_[0] / 50) << workers << " workers, " << mean;
-      EXPECT_GT(served_[0], workers * 400) << workers << " workers, " << mean;
+      uint32_t served = 0;
+      uint32_t timeouts = 0;
+      for (uint32_t run = 0; run < kRandomRuns; ++run) {
+        Reset(workers);
+        Run(static_cast<int64_t>(500 * mean));
+        served += served_[0];
+        timeouts += timeouts_;
+      }
+      EXPECT_LE(timeouts, served / 50) << workers << " workers, " << mean;
+      EXPECT_GT(served, workers * 400 * kRandomRuns) << workers << " workers, " << mean;
     }
   }
 }
@@ -273,11 +281,15 @@ TEST_F(ReceiverPaceTest, JobsThatVaryWidelyOrHangKeepAConcurrentReceiverBusy) {
       [this](size_t) { return prng_.Chance(1, 10) ? 5 * kMilli : 4 * kSecond; },
       [this](size_t) { return prng_.Chance(1, 20) ? kNever : kMilli; }};
   for (size_t mix = 0; mix < mixes.size(); ++mix) {
-    Reset(100);
     job_micros_ = mixes[mix];
-    Run(60 * kSecond);
+    double in_flight = 0;
+    for (uint32_t run = 0; run < kRandomRuns; ++run) {
+      Reset(kManyWorkers);
+      Run(60 * kSecond);
+      in_flight += Run(60 * kSecond) / kRandomRuns;
+    }
     // Most jobs of the fourth mix look like a backlog, until a rare quick one passes them.
-    EXPECT_GT(Run(60 * kSecond), mix == 3 ? 16 : 28) << mix;
+    EXPECT_GT(in_flight, mix == 3 ? 16 : 28) << mix;
   }
 }
 
