@@ -21,7 +21,8 @@ constexpr uint8_t kPushSendsAttributes = 1;
 constexpr uint8_t kPushHasSecretPerSubscriber = 2;
 constexpr uint8_t kPushHasFilters = 4;
 constexpr uint8_t kPushHasFixedPace = 8;
-constexpr uint8_t kPushFlagsKnown = 15;
+constexpr uint8_t kPushHasCreators = 16;
+constexpr uint8_t kPushFlagsKnown = 31;
 
 bool ReadPushText(ByteReader* in, std::string* text, size_t bytes_max = SIZE_MAX) {
   std::string_view bytes;
@@ -124,8 +125,13 @@ bool ReadPushCodecVersion(ByteReader* in) {
   return in->Fixed8(&version) && version == kPushCodecVersion;
 }
 
+bool HasSubscriberCreators(const PushSettings& settings) {
+  return std::ranges::any_of(settings.subscribers,
+                             [](const PushSubscriber& each) { return !each.creator.empty(); });
+}
+
 bool HasLevel8PushOptions(const PushSettings& settings) {
-  return settings.pace == PushPace::kFixed;
+  return settings.pace == PushPace::kFixed || HasSubscriberCreators(settings);
 }
 
 bool HasPushOptions(const PushSettings& settings) {
@@ -141,7 +147,8 @@ std::string_view PrefixOfPushSettings(const PushSettings& settings) {
 
 void PutPushOptions(std::string* out, const PushSettings& settings) {
   const bool has_filters = std::ranges::any_of(settings.subscribers, HasFilter);
-  const int flags = (has_filters ? kPushHasFilters : 0) |
+  const bool has_creators = HasSubscriberCreators(settings);
+  const int flags = (has_filters ? kPushHasFilters : 0) | (has_creators ? kPushHasCreators : 0) |
                     (settings.pace == PushPace::kFixed ? kPushHasFixedPace : 0) |
                     (settings.send_attributes ? kPushSendsAttributes : 0) |
                     (settings.secret_per_subscriber ? kPushHasSecretPerSubscriber : 0);
@@ -151,6 +158,7 @@ void PutPushOptions(std::string* out, const PushSettings& settings) {
   for (const PushSubscriber& subscriber : settings.subscribers) {
     if (settings.secret_per_subscriber) PutPushParts(out, subscriber.secrets, kPushSecretsMax);
     if (has_filters) PutPushParts(out, subscriber.match, kFilterAttributesMax);
+    if (has_creators) PutBytes(out, subscriber.creator);
   }
 }
 bool ReadPushOptions(ByteReader* in, PushSettings* settings) {
@@ -172,13 +180,15 @@ bool ReadPushOptions(ByteReader* in, PushSettings* settings) {
     least = status + 1;
   }
   const bool has_filters = (flags & kPushHasFilters) != 0;
+  const bool has_creators = (flags & kPushHasCreators) != 0;
   for (PushSubscriber& each : settings->subscribers) {
     if ((settings->secret_per_subscriber && !ReadPushParts(in, kPushSecretsMax, &each.secrets)) ||
-        (has_filters && !ReadPushParts(in, kFilterAttributesMax, &each.match))) {
+        (has_filters && !ReadPushParts(in, kFilterAttributesMax, &each.match)) ||
+        (has_creators && !ReadPushText(in, &each.creator))) {
       return false;
     }
   }
-  return HasPushOptions(*settings) &&
+  return HasPushOptions(*settings) && has_creators == HasSubscriberCreators(*settings) &&
          has_filters == std::ranges::any_of(settings->subscribers, HasFilter);
 }
 

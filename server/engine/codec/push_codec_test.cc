@@ -194,6 +194,18 @@ TEST(PushCommands, FixedPaceNeedsLevel8) {
   EXPECT_FALSE(DecodePushSettings(push).ok());
 }
 
+TEST(PushCommands, CreatorsNeedLevel8) {
+  PushSettings settings = {
+      .subscribers = {{.name = "a", .queue = "a"}, {.name = "b", .queue = "b"}}};
+  const std::string plain = EncodePushSettings(settings);
+  settings.subscribers[1].creator = "me";
+  const std::string push = EncodePushSettings(settings);
+  EXPECT_EQ(push, "\2\10" + plain + std::string("\20\0\0\2me", 6));
+  ExpectOnlyWholeBytesDecode(settings, push, DecodePushSettings);
+  EXPECT_EQ(LevelOf(EncodeCommand({{}, ConfigureQueueCommand{.queue = "q", .push = push}})),
+            kLevelOfSubscriberCreators);
+}
+
 TEST(PushCommands, ForwardedEnqueueStillRequiresItsQueue) {
   EnqueueEncoder encoder(RequestIdentity(), "q", 0);
   encoder.RequireQueue();
