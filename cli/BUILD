@@ -61,6 +61,7 @@ holdfast_package(
         "//proto/holdfast/v1",
         "//queue",
         "//server/config",
+        "//server/engine/codec",
         "//server/frontend/beanstalk/binlog",
         "//server/net/http_client:values",
         "//server/services/push/http:rules",

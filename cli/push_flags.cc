@@ -14,7 +14,9 @@
 #include "cli/push_requests.h"
 #include "cli/subscriber_flags.h"
 #include "cli/terminal.h"
+#include "cli/values.h"
 #include "client/duration.h"
+#include "server/engine/codec/unmatched_label.h"
 #include "server/services/push/settings/push_secret.h"
 
 namespace holdfast {
@@ -32,6 +34,18 @@ const push::v1::Subscriber* FindContinuedSubscriber(const push::v1::Subscriber& 
     if (found == nullptr || !given.contains(old.name())) found = &old;
   }
   return found;
+}
+
+// Names the command that gives the unmatched jobs of a former work queue back to its workers.
+// Empty if there can be none.
+std::string UnmatchedJobsHint(const std::string& name, Client* client) {
+  const absl::StatusOr<v1::Queue> queue = client->GetQueue(name);
+  if (!queue.ok() || queue->labels().count(std::string(kUnmatchedLabel)) == 0) return "";
+  const std::string& letters = queue->dead_letter_queue();
+  return absl::StrCat(
+      "holdfast: to give the workers any jobs that matched no filter: holdfast jobs ",
+      letters.empty() ? "retry" : "move --to-origin --state ready", " --queue ",
+      ShellWord(letters.empty() ? name : letters), " --match 'error=No filter matches'\n");
 }
 
 // Adds --NAME and --no-NAME.
@@ -328,11 +342,13 @@ bool PushFlags::Rehearse(CliContext* context) const {
 
 bool PushFlags::Apply(CliContext* context) {
   if (turns_off_) {
+    const std::string hint = UnmatchedJobsHint(request_.queue(), &context->client());
     push::v1::DeletePushRequest request;
     request.set_queue(request_.queue());
     if (!context->Call<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request))
       return false;
     if (!removed_.empty()) std::fprintf(stderr, "holdfast: unsubscribed %s\n", removed_.c_str());
+    std::fputs(hint.c_str(), stderr);
     return true;
   }
   const auto response = SendPushUpdate(request_, &context->client());
