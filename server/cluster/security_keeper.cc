@@ -14,7 +14,7 @@ absl::StatusOr<bool> SecurityKeeper::Observe(const MembersView& members, const R
   for (const auto& [node, report] : latest_) {
     elsewhere |= report.enforced() & kAllGuards;
     if (members.members.at(node).state != MemberState::kVoter) continue;
-    of_voters |= report.enforced() & ~kAllGuards;
+    of_voters |= report.credential_sources();
   }
   missing_sources_ = of_voters & ~options_.sources;
   enforced_elsewhere_ = elsewhere;
@@ -54,7 +54,8 @@ SecurityRecord SecurityKeeper::record() const {
 
 peer::v1::NodeSecurity SecurityKeeper::Report() const {
   peer::v1::NodeSecurity report;
-  report.set_enforced(stance().enforced | options_.sources);
+  report.set_enforced(stance().enforced);
+  report.set_credential_sources(options_.sources);
   // The nodes that join a drill have no certificates either.
   if (stance().is_drill) return report;
   const SecurityRecord stored = record();

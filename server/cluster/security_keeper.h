@@ -31,12 +31,12 @@
 namespace holdfast {
 
 // A set of the bits below: credentials that a node checks with its own settings, and not with
-// replicated data. Reports carry them beside the enforced safeguards. They are never stored.
+// replicated data. Nodes report them to each other, and never store them.
 using CredentialSources = uint32_t;
 
-inline constexpr CredentialSources kTokenFilesSource = 1u << 16;
-inline constexpr CredentialSources kJwtSource = 1u << 17;
-inline constexpr CredentialSources kSqsKeySource = 1u << 18;
+inline constexpr CredentialSources kTokenFilesSource = 1u << 0;
+inline constexpr CredentialSources kJwtSource = 1u << 1;
+inline constexpr CredentialSources kSqsKeySource = 1u << 2;
 
 class SecurityKeeper {
  public:

@@ -67,6 +67,20 @@ TEST_F(SecurityKeepers, OneOpenMemberPreventsTheRecordUntilItIsRemoved) {
   EXPECT_EQ(Stored(2).required, kTokensGuard);
 }
 
+TEST_F(SecurityKeepers, CredentialSourcesAreReportedApartFromSafeguards) {
+  Start(1);
+  members_.members[NodeId(2)].state = MemberState::kVoter;
+  const SecurityKeeper other({.data_dir = Folder(2),
+                              .cluster_id = "c",
+                              .self = NodeId(2),
+                              .stance = {},
+                              .sources = kJwtSource},
+                             Stored(2));
+  ASSERT_TRUE(up_[1]->Observe(members_, {{NodeId(2), other.Report()}}).ok());
+  EXPECT_EQ(up_[1]->missing_sources(), kJwtSource);
+  EXPECT_EQ(other.Report().enforced(), 0u);
+}
+
 TEST_F(SecurityKeepers, NothingIsRequiredUntilEveryDiskHasIt) {
   StartWithOpenThird();
   Start(3);
