@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/time.h"
 #include "base/printable.h"
 #include "cli/span_text.h"
 #include "cli/values.h"
@@ -47,7 +48,12 @@ void AppendPushActivityLines(std::string* out, const std::string& queue,
                              const push::v1::SubscriberActivity& activity) {
   const std::string reason = activity.reason().empty() ? "" : " (" + activity.reason() + ")";
   AppendPushLine(out, "  pace",
-                 absl::StrCat(activity.in_flight(), " in flight, limit ", activity.limit()));
+                 absl::StrCat(activity.in_flight(), " in flight, limit ", activity.limit(),
+                              activity.paced() ? " (--push-pace fixed would allow more)" : ""));
+  if (activity.unfinished_responses() > 0) {
+    AppendPushLine(out, "  unfinished responses",
+                   absl::StrCat(activity.unfinished_responses(), ", which count as delivered"));
+  }
   if (activity.has_hold_end_time()) {
     AppendPushLine(out, "  on hold",
                    absl::StrCat("until ", TimeText(activity.hold_end_time()), reason,
@@ -65,7 +71,25 @@ nlohmann::json PushActivityJson(const push::v1::SubscriberActivity& activity) {
   if (activity.has_hold_end_time()) out["hold_end_time"] = TimeText(activity.hold_end_time());
   if (activity.has_down_time()) out["down_time"] = TimeText(activity.down_time());
   if (!activity.reason().empty()) out["reason"] = activity.reason();
+  if (activity.paced()) out["paced"] = true;
+  if (activity.unfinished_responses() > 0) {
+    out["unfinished_responses"] = activity.unfinished_responses();
+  }
   return out;
+}
+
+void AppendBacklogLine(std::string* out, const std::string& subscriber,
+                       const push::v1::PushProgress& progress) {
+  for (const push::v1::SubscriberBacklog& backlog : progress.backlogs()) {
+    if (backlog.subscriber() != subscriber) continue;
+    std::string text = absl::StrCat(progress.estimated() ? "about " : "", backlog.jobs(),
+                                    backlog.jobs() == 1 ? " job" : " jobs");
+    if (backlog.lag().seconds() > 0) {
+      absl::StrAppend(&text, ", lag ", progress.estimated() ? "at least " : "",
+                      absl::FormatDuration(absl::Seconds(backlog.lag().seconds())));
+    }
+    AppendPushLine(out, "  backlog", text);
+  }
 }
 
 void AppendSubscriberLines(std::string* out, const push::v1::Subscriber& subscriber) {
@@ -126,6 +150,18 @@ nlohmann::json PushActivitiesJson(const push::v1::GetPushResponse& response) {
   return out;
 }
 
+nlohmann::json PushProgressJson(const push::v1::PushProgress& progress) {
+  nlohmann::json out = {{"backlogs", nlohmann::json::array()},
+                        {"estimated", progress.estimated()},
+                        {"unmatched_jobs", progress.unmatched_jobs()}};
+  for (const push::v1::SubscriberBacklog& backlog : progress.backlogs()) {
+    out["backlogs"].push_back({{"subscriber", backlog.subscriber()},
+                               {"jobs", backlog.jobs()},
+                               {"lag", SpanText(backlog.lag())}});
+  }
+  return out;
+}
+
 nlohmann::json PushSecretsJson(const PushSecretMessages& secrets) {
   nlohmann::json out = nlohmann::json::array();
   for (const push::v1::PushSecret& secret : secrets) {
@@ -160,9 +196,15 @@ std::string PushSettingsText(const std::string& queue, const push::v1::GetPushRe
   if (settings.subscribers().empty()) AppendPushLine(&out, "subscriber", "none, so the jobs wait");
   for (const push::v1::Subscriber& each : settings.subscribers()) {
     AppendSubscriberLines(&out, each);
+    AppendBacklogLine(&out, each.name(), response.progress());
     for (const push::v1::SubscriberActivity& activity : response.activities()) {
       if (activity.subscriber() == each.name()) AppendPushActivityLines(&out, queue, activity);
     }
+  }
+  if (const auto jobs = response.progress().unmatched_jobs(); jobs > 0) {
+    AppendPushLine(
+        &out, "unmatched",
+        absl::StrCat(jobs, jobs == 1 ? " job" : " jobs", " matched no filter, and reached nobody"));
   }
   AppendPushLine(&out, "push timeout", SpanText(settings.timeout()));
   AppendPushLine(&out, "push concurrency", absl::StrCat(settings.concurrency()));

@@ -15,6 +15,7 @@ namespace holdfast {
 nlohmann::json PushSettingsJson(const push::v1::PushSettings& settings);
 nlohmann::json PushFilterJson(const push::v1::Subscriber& subscriber);
 nlohmann::json PushActivitiesJson(const push::v1::GetPushResponse& response);
+nlohmann::json PushProgressJson(const push::v1::PushProgress& progress);
 nlohmann::json PushSecretsJson(const PushSecretMessages& secrets);
 nlohmann::json PushStatusesJson(const push::v1::GetPushStatusResponse& response);
 

@@ -179,6 +179,9 @@ void PrintQueue(CliContext* context, const v1::Queue& sent,
     if (push.has_value() && !push->activities().empty()) {
       json["push_activities"] = PushActivitiesJson(*push);
     }
+    if (push.has_value() && push->has_progress()) {
+      json["push_progress"] = PushProgressJson(push->progress());
+    }
     return context->PrintJson(json);
   }
   std::printf("%s", QueueText(queue).c_str());

@@ -61,6 +61,7 @@ void RunPushShow(CliContext* context, const PushArguments& arguments) {
   json["push"] = PushSettingsJson(response->settings());
   json["version"] = response->version();
   json["activities"] = PushActivitiesJson(*response);
+  if (response->has_progress()) json["progress"] = PushProgressJson(response->progress());
   PrintPushResult(*context, json, PushSettingsText(arguments.queue, *response));
 }
 

@@ -141,6 +141,7 @@ Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
       machine->tables.queues.TimesOf(queue).run.Add(machine->now() - StartOfLease(job));
     }
     ++queue->done_jobs;
+    if (queue->record.push != nullptr) ++queue->taken_jobs;
     if (!command.results.empty()) exit.result = command.results[place];
     lifecycle.Finish(queue, node, exit);
   };

@@ -173,6 +173,11 @@ ClusterWorkers::Response ClusterWorkers::AnswerLocally(const Request& request) c
                       response.mutable_waits());
     if (!queue.empty() && parts_.pushers != nullptr) {
       FillSubscriberWaits(parts_.pushers(), queue, response.mutable_waits());
+    } else if (parts_.pushers != nullptr) {
+      // In a placed cluster, the summaries of the queues carry these problems.
+      const MonitorSnapshot snapshot = parts_.collector->Latest();
+      if (!snapshot.is_placed())
+        FillPushProblems(parts_.pushers(), *snapshot.trends, response.mutable_waits());
     }
   }
   std::vector<WorkerRegistry::Lease> leases;
@@ -320,9 +325,11 @@ WorkerTrouble ClusterWorkers::Trouble() {
   }
   WorkerTrouble trouble;
   absl::Notification answered;
-  StartRound(TroubleQuestion(), [&trouble, &answered](Answers& answers) {
+  StartRound(TroubleQuestion(), [this, &trouble, &answered](Answers& answers) {
     for (const auto& [node, answer] : answers) {
-      if (answer.has_value()) AddWorkerTrouble(*answer, &trouble);
+      if (!answer.has_value()) continue;
+      AddWorkerTrouble(*answer, &trouble);
+      if (node != parts_.self) ReadPushProblems(answer->waits(), &trouble.pushes);
     }
     answered.Notify();
   });

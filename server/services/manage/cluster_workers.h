@@ -26,6 +26,7 @@
 #include "server/services/manage/inspector.h"
 #include "server/services/manage/problem_finder.h"
 #include "server/services/manage/worker_registry.h"
+#include "server/services/metrics/metrics_collector.h"
 #include "server/services/push/push_monitor.h"
 #include "server/services/why/wait_facts.h"
 
@@ -40,6 +41,7 @@ class ClusterWorkers final : public rpc::Service {
     const Membership* membership = nullptr;
     AddressBook* names = nullptr;
     std::function<std::vector<PushSnapshot>()> pushers = nullptr;  // called on any thread
+    MetricsCollector* collector = nullptr;
   };
   explicit ClusterWorkers(Parts parts);
 

@@ -7,12 +7,16 @@
 #include <string>
 #include <utility>
 
+#include "absl/time/time.h"
+#include "base/monotonic_time.h"
 #include "google/protobuf/duration.pb.h"
 #include "server/api/message_job.h"
+#include "server/services/manage/wall_time.h"
 
 namespace holdfast {
 namespace {
 
+constexpr int kNodePushProblemsMax = 1000;
 // In the order of CompleteLimit.
 constexpr const char* kCompleteLimitReasons[] = {"OUTBOX_FULL", "DISK_FULL", "IDENTITY_LIMIT"};
 
@@ -20,6 +24,22 @@ LogDuration SpanOfWait(const google::protobuf::Duration& span) {
   constexpr int64_t kSecondsMax = int64_t{3650} * 86'400;
   return LogDuration::Micros(std::clamp<int64_t>(span.seconds(), 0, kSecondsMax) * 1'000'000 +
                              std::max(span.nanos(), 0) / 1000);
+}
+
+void AddPushProblemsOf(const QueueTrend& queue, const QueueTrends& trends,
+                       manage::v1::NodeWaits* out) {
+  for (const QueueProblem& problem : queue.problems) {
+    const bool needs_leader = problem.kind == ProblemKind::kSubscriberDown ||
+                              problem.kind == ProblemKind::kSubscriberHeld ||
+                              !queue.sample.PushMessage(problem.kind).empty();
+    if (!needs_leader || out->push_problems_size() == kNodePushProblemsMax) continue;
+    manage::v1::NodePushProblem* const added = out->add_push_problems();
+    added->set_kind(TypeOfProblem(problem.kind).name);
+    added->set_queue(queue.sample.name);
+    added->set_message(trends.Describe(queue, problem.kind));
+    FillSpan(LogDuration::Micros(absl::ToInt64Microseconds(MonotonicTime::Now() - problem.since)),
+             added->mutable_age());
+  }
 }
 
 }  // namespace
@@ -41,6 +61,9 @@ void FillCompleteWaits(std::span<const CompleteWait> waits, manage::v1::NodeWait
 void FillSubscriberWaits(std::span<const PushSnapshot> shards, const std::string& queue,
                          manage::v1::NodeWaits* out) {
   for (const PushSnapshot& shard : shards) {
+    for (const PushQueueView& view : shard.queues) {
+      if (view.name == queue) out->set_unmatched_jobs(view.unmatched);
+    }
     for (const SubscriberView& view : shard.subscribers) {
       if (view.queue != queue) continue;
       manage::v1::NodeSubscriberPace* const pace = out->add_paces();
@@ -48,6 +71,8 @@ void FillSubscriberWaits(std::span<const PushSnapshot> shards, const std::string
       pace->set_limit(view.limit);
       pace->set_in_flight(view.in_flight);
       pace->set_slowed(view.is_slowed);
+      pace->set_paced(view.is_paced);
+      pace->set_unfinished_responses(view.unfinished);
       if (view.condition == SubscriberCondition::kFlowing) continue;
       manage::v1::NodeSubscriberWait* const added = out->add_subscribers();
       added->set_name(view.name);
@@ -56,6 +81,28 @@ void FillSubscriberWaits(std::span<const PushSnapshot> shards, const std::string
           ? FillSpan(view.down_for, added->mutable_down())
           : FillSpan(view.hold_left, added->mutable_hold_left());
     }
+  }
+}
+
+void FillPushProblems(std::span<const PushSnapshot> shards, const QueueTrends& trends,
+                      manage::v1::NodeWaits* out) {
+  for (const PushSnapshot& shard : shards) {
+    for (const PushQueueView& view : shard.queues) {
+      if (const QueueTrend* const queue = trends.Find(view.name))
+        AddPushProblemsOf(*queue, trends, out);
+    }
+  }
+}
+
+void ReadPushProblems(const manage::v1::NodeWaits& waits, std::vector<FoundProblem>* problems) {
+  for (const manage::v1::NodePushProblem& each : waits.push_problems()) {
+    const auto* const type = std::ranges::find(kProblemTypes, each.kind(), &ProblemType::name);
+    if (type == std::end(kProblemTypes) || each.message().empty()) continue;
+    problems->push_back({.kind = static_cast<ProblemKind>(type - kProblemTypes),
+                         .queues = {each.queue()},
+                         .message = each.message()});
+    FillWallTime(MonotonicTime::Now() - absl::Microseconds(SpanOfWait(each.age()).micros()),
+                 &problems->back().since);
   }
 }
 
@@ -90,8 +137,11 @@ void MergeNodeWaits(const manage::v1::NodeWaits& waits, WorkerFacts* facts) {
     facts->paces.push_back({.name = each.name(),
                             .limit = each.limit(),
                             .in_flight = each.in_flight(),
-                            .is_slowed = each.slowed()});
+                            .is_slowed = each.slowed(),
+                            .is_paced = each.paced(),
+                            .unfinished = each.unfinished_responses()});
   }
+  facts->unmatched_jobs += waits.unmatched_jobs();
 }
 
 }  // namespace holdfast

@@ -191,9 +191,8 @@ void ProblemFinder::Stop() {
 }
 
 void ProblemFinder::Search() {
-  std::vector<FoundProblem> found;
   const WorkerTrouble workers = stuck_workers_();
-  found.reserve(workers.stuck.size());
+  std::vector<FoundProblem> found = workers.pushes;
   for (const manage::v1::Worker& worker : workers.stuck)
     found.push_back(ProblemOfStuckWorker(worker));
   for (const CompleteWait& wait : workers.waits.completes) {

@@ -47,7 +47,8 @@ struct FoundProblem {
 
 struct WorkerTrouble {
   std::vector<manage::v1::Worker> stuck = {};
-  WorkerFacts waits = {};  // only its Completes
+  WorkerFacts waits = {};                 // only its Completes
+  std::vector<FoundProblem> pushes = {};  // of the queues that other nodes push
 };
 
 class ProblemFinder {

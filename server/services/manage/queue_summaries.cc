@@ -82,6 +82,7 @@ void FillQueueSummary(const QueueTrend& queue, const QueueHistory& history, Mono
     manage::v1::SummaryProblem* const open = out->add_problems();
     open->set_kind(TypeOfProblem(problem.kind).name);
     open->set_age_ms(SummaryAgeMs(problem.since, now));
+    open->set_message(sample.PushMessage(problem.kind));
   }
   const std::span<const HistoryPoint> points = history.Of(sample.name);
   for (const HistoryPoint& point : points.last(std::min(points.size(), kSparklinePoints))) {
@@ -190,6 +191,8 @@ std::optional<QueueTrend> ReadQueueSummary(const manage::v1::QueueSummary& summa
       if (problem.kind() != kProblemTypes[kind].name) continue;
       queue.problems.push_back(
           {static_cast<ProblemKind>(kind), SummaryTime(problem.age_ms(), now)});
+      if (problem.message().empty()) continue;
+      sample.push_problems.push_back({static_cast<ProblemKind>(kind), problem.message()});
     }
   }
   return queue;

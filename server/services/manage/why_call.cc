@@ -17,7 +17,9 @@
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
 #include "server/services/manage/wall_time.h"
+#include "server/services/push/push_backlog.h"
 #include "server/services/push/push_calls.h"
+#include "server/services/push/push_intake.h"
 #include "server/services/push/subscriber_label.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"
@@ -99,6 +101,43 @@ void DropUnawaitedSubscribers(Engine* engine, JobId job, WorkerFacts facts,
                  });
 }
 
+// A ready job waits for the pusher, and not for one subscriber.
+bool MayWaitForBacklog(const WaitFacts& facts) {
+  if (!facts.status.ok() || facts.workers.paces.empty()) return false;
+  return !facts.job.has_value() ||
+         (facts.job->job.state != JobState::kReady && facts.job->job.note_bytes > 0);
+}
+
+bool AwaitsRetryAt(const std::string& subscriber, const WaitFacts& facts) {
+  if (!facts.job.has_value()) return false;
+  const PushStatuses statuses = StoredStatusesOf(*facts.job);
+  const auto found = std::ranges::find(statuses.subscribers, subscriber, &SubscriberStatus::name);
+  return found != statuses.subscribers.end() && found->due > facts.now;
+}
+
+void NoteLaggingSubscribers(const PushBacklog& backlog, WaitFacts* facts) {
+  const std::vector<SubscriberPace>& paces = facts->workers.paces;
+  for (const SubscriberBacklog& each : backlog.subscribers) {
+    const auto pace = std::ranges::find(paces, SubscriberLabel(each.name), &SubscriberPace::name);
+    if (pace == paces.end() || each.due_jobs <= pace->in_flight || AwaitsRetryAt(each.name, *facts))
+      continue;
+    facts->lagging.push_back(
+        {.pace = *pace, .jobs = each.jobs, .is_estimate = backlog.is_estimate, .lag = each.lag});
+  }
+  std::ranges::stable_sort(facts->lagging, std::ranges::greater(), &SubscriberLag::lag);
+  facts->lagging.resize(std::min(facts->lagging.size(), kWaitDetailsMax));
+}
+
+void AddLaggingSubscribers(Engine* engine, WaitFacts facts,
+                           const std::function<void(WaitFacts)>& done) {
+  if (!facts.queue.has_value() || !MayWaitForBacklog(facts)) return done(std::move(facts));
+  ReadPushBacklog(engine, *facts.queue,
+                  [facts, done](const std::optional<PushBacklog>& backlog) mutable {
+                    if (backlog.has_value()) NoteLaggingSubscribers(*backlog, &facts);
+                    done(std::move(facts));
+                  });
+}
+
 }  // namespace
 
 void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
@@ -128,15 +167,17 @@ void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
   const auto may_inspect = [call](std::string_view queue) {
     return auth::CallerOf(call).May(auth::Permission::kInspect, queue);
   };
-  ReadWaitFacts(
-      {.engine = engine_, .ask_workers = ask_workers, .may_inspect = may_inspect},
-      {.job = subject, .queue = request.queue()}, [this, call, response](WaitFacts facts) {
-        --calls_;
-        if (standbys_ != nullptr) NoteSlowStandby(*standbys_, &facts);
-        const std::optional<Failure> failure = FillWhy(auth::CallerOf(call), std::move(facts),
-                                                       engine_->Info().wall_shift.Now(), response);
-        call->Finish(failure.has_value() ? failure->ToGrpc() : grpc::Status::OK);
-      });
+  const auto finish = [this, call, response](WaitFacts facts) {
+    --calls_;
+    if (standbys_ != nullptr) NoteSlowStandby(*standbys_, &facts);
+    const std::optional<Failure> failure =
+        FillWhy(auth::CallerOf(call), std::move(facts), engine_->Info().wall_shift.Now(), response);
+    call->Finish(failure.has_value() ? failure->ToGrpc() : grpc::Status::OK);
+  };
+  ReadWaitFacts({.engine = engine_, .ask_workers = ask_workers, .may_inspect = may_inspect},
+                {.job = subject, .queue = request.queue()}, [this, finish](WaitFacts facts) {
+                  AddLaggingSubscribers(engine_, std::move(facts), finish);
+                });
 }
 
 }  // namespace holdfast

@@ -52,7 +52,11 @@ void WriteProblemMetrics(const MonitorSnapshot& snapshot, const std::vector<Prob
 }  // namespace
 
 MetricsCollector::MetricsCollector(Options options)
-    : options_(std::move(options)), survey_(options_.engine) {
+    : options_(std::move(options)),
+      survey_(options_.engine),
+      pushes_({.read = [this](const std::string& queue) {
+        return AwaitPushBacklog(options_.engine->router(), queue);
+      }}) {
   loop_.Post([this] { Watch(); });
 }
 
@@ -121,6 +125,7 @@ void MetricsCollector::AnswerScrapes() {
   WriteEngineMetrics(&text);
   WriteOutboxMetrics(options_.engine, snapshot, &text);
   WritePushMetrics(options_.pushers(), options_.queues_listed_max, &text);
+  pushes_.WriteMetrics(options_.queues_listed_max, &text);
   if (options_.redundancy != nullptr) options_.redundancy->WriteMetrics(&text);
   options_.write_more(&text);
   WriteProcessMetrics(&text);
@@ -156,12 +161,14 @@ void MetricsCollector::SurveyIfDue(size_t queues_max) {
   std::vector<QueueSample>& queues = found->queues;
   surveyed_at_ = MonotonicTime::Now();
   next_survey_ = surveyed_at_ + kSurveyRestPerQueue * count;
-  NoteDownSubscribers(options_.pushers(), &queues);
   has_alert_ages_ = false;
   for (QueueSample& queue : queues) {
     if (queue.alert_age == LogDuration()) queue.alert_age = options_.alert_age;
     has_alert_ages_ |= queue.alert_age > LogDuration();
   }
+  const std::vector<PushSnapshot> pushers = options_.pushers();
+  NoteDownSubscribers(pushers, &queues);
+  pushes_.Observe(pushers, &queues);
   if (queues_.has_value()) {
     using Scope = QueueMetrics::Scope;
     queues_->Update(queues, options_.requests->TakeHandOuts(),

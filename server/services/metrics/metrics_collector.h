@@ -34,6 +34,7 @@
 #include "server/services/metrics/member_metrics.h"
 #include "server/services/metrics/metered_engine.h"
 #include "server/services/metrics/monitor_snapshot.h"
+#include "server/services/metrics/push_watch.h"
 #include "server/services/metrics/queue_metrics.h"
 #include "server/services/metrics/queue_survey.h"
 #include "server/services/metrics/queue_warnings.h"
@@ -96,6 +97,7 @@ class MetricsCollector {
 
   // On the loop.
   QueueSurvey survey_;
+  PushWatch pushes_;
   std::optional<QueueMetrics> queues_;  // nullopt: nobody scrapes
   QueueWarnings warnings_;
   std::vector<Term> terms_;      // the highest seen, by shard: a dropped replica forgets its term

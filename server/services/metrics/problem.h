@@ -34,13 +34,18 @@ enum class ProblemKind : uint8_t {
   kQueueNoWorkers,
   kQueueGroupsStopped,
   kQueueLate,
+  kSubscriberLate,
   kQueueFailing,
   kQueueBuried,
   kQueueExpiring,
+  kWorkerOnTopic,
   kQueueGrowing,
+  kSubscriberUnfinished,
   kQueuePaused,
   kQueueGroupsPaused,
   kQueueHeld,
+  kSubscriberPaced,
+  kQueueUnmatched,
   kWorkerStuck,
   kScheduleDoubtful,
   kOutboxStuck,
@@ -66,26 +71,29 @@ struct ProblemType {
 };
 // In the order of ProblemKind.
 inline constexpr ProblemType kProblemTypes[] = {
-    {"no_leader", Urgency::kCritical},         {"disk_full", Urgency::kCritical},
-    {"data_damaged", Urgency::kCritical},      {"disk_sick", Urgency::kCritical},
-    {"member_lost", Urgency::kCritical},       {"last_replica", Urgency::kCritical},
-    {"replicas_missing", Urgency::kWarning},   {"standby_unprotected", Urgency::kWarning},
-    {"link_broken", Urgency::kWarning},        {"member_lagging", Urgency::kWarning},
-    {"slow_sync", Urgency::kWarning},          {"disk_filling", Urgency::kWarning},
-    {"clock_offset", Urgency::kWarning},       {"zone_majority", Urgency::kWarning},
-    {"subscriber_down", Urgency::kCritical},   {"subscriber_held", Urgency::kWarning},
-    {"queue_no_workers", Urgency::kCritical},  {"queue_groups_stopped", Urgency::kWarning},
-    {"queue_late", Urgency::kWarning},         {"queue_failing", Urgency::kWarning},
-    {"queue_buried", Urgency::kWarning},       {"queue_expiring", Urgency::kWarning},
-    {"queue_growing", Urgency::kWarning},      {"queue_paused", Urgency::kNotice},
-    {"queue_groups_paused", Urgency::kNotice}, {"queue_held", Urgency::kNotice},
-    {"worker_stuck", Urgency::kWarning},       {"schedule_doubtful", Urgency::kWarning},
-    {"outbox_stuck", Urgency::kWarning},       {"worker_blocked", Urgency::kCritical},
-    {"batch_open", Urgency::kWarning},         {"group_suspended", Urgency::kWarning},
-    {"workflow_stranded", Urgency::kWarning},  {"node_open", Urgency::kCritical},
-    {"token_expiring", Urgency::kWarning},     {"log_lines_dropped", Urgency::kWarning},
-    {"one_disk", Urgency::kWarning},           {"voters_split", Urgency::kWarning},
-    {"standby_removed", Urgency::kNotice},     {"file_damaged", Urgency::kCritical},
+    {"no_leader", Urgency::kCritical},        {"disk_full", Urgency::kCritical},
+    {"data_damaged", Urgency::kCritical},     {"disk_sick", Urgency::kCritical},
+    {"member_lost", Urgency::kCritical},      {"last_replica", Urgency::kCritical},
+    {"replicas_missing", Urgency::kWarning},  {"standby_unprotected", Urgency::kWarning},
+    {"link_broken", Urgency::kWarning},       {"member_lagging", Urgency::kWarning},
+    {"slow_sync", Urgency::kWarning},         {"disk_filling", Urgency::kWarning},
+    {"clock_offset", Urgency::kWarning},      {"zone_majority", Urgency::kWarning},
+    {"subscriber_down", Urgency::kCritical},  {"subscriber_held", Urgency::kWarning},
+    {"queue_no_workers", Urgency::kCritical}, {"queue_groups_stopped", Urgency::kWarning},
+    {"queue_late", Urgency::kWarning},        {"subscriber_late", Urgency::kWarning},
+    {"queue_failing", Urgency::kWarning},     {"queue_buried", Urgency::kWarning},
+    {"queue_expiring", Urgency::kWarning},    {"worker_on_topic", Urgency::kWarning},
+    {"queue_growing", Urgency::kWarning},     {"subscriber_unfinished", Urgency::kWarning},
+    {"queue_paused", Urgency::kNotice},       {"queue_groups_paused", Urgency::kNotice},
+    {"queue_held", Urgency::kNotice},         {"subscriber_paced", Urgency::kNotice},
+    {"queue_unmatched", Urgency::kNotice},    {"worker_stuck", Urgency::kWarning},
+    {"schedule_doubtful", Urgency::kWarning}, {"outbox_stuck", Urgency::kWarning},
+    {"worker_blocked", Urgency::kCritical},   {"batch_open", Urgency::kWarning},
+    {"group_suspended", Urgency::kWarning},   {"workflow_stranded", Urgency::kWarning},
+    {"node_open", Urgency::kCritical},        {"token_expiring", Urgency::kWarning},
+    {"log_lines_dropped", Urgency::kWarning}, {"one_disk", Urgency::kWarning},
+    {"voters_split", Urgency::kWarning},      {"standby_removed", Urgency::kNotice},
+    {"file_damaged", Urgency::kCritical},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {
@@ -97,6 +105,12 @@ struct NodeProblem {
   uint64_t node = 0;  // 0: the cluster as a whole
   std::string message = {};
   MonotonicTime since = {};
+};
+
+// A problem that PushWatch has found.
+struct PushProblem {
+  ProblemKind kind = ProblemKind::kSubscriberLate;
+  std::string message = {};  // a sentence without a full stop
 };
 
 struct QueueProblem {

@@ -33,6 +33,9 @@ void WriteSubscriberMetrics(std::vector<const SubscriberView*> subscribers, size
   for (const SubscriberView* view : subscribers) {
     WritePushCounters(view->requests, labels(view) + ",", text);
   }
+  text->Counter("holdfast_push_subscriber_unfinished_responses_total",
+                "2xx responses that had no length and did not end cleanly.");
+  for (const SubscriberView* view : subscribers) text->Value(view->unfinished, labels(view));
   text->Gauge("holdfast_push_subscriber_down_seconds",
               "How long a subscriber has been down, or 0.");
   for (const SubscriberView* view : subscribers) {

@@ -11,10 +11,12 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/types.h"
 #include "queue/model/job.h"
 #include "queue/model/job_times.h"
+#include "server/services/metrics/problem.h"
 
 namespace holdfast {
 
@@ -62,6 +64,7 @@ struct QueueSample {
   bool paused = false;
   bool held = false;
   bool pushes = false;
+  uint64_t taken_jobs = 0;  // see HistoryQueries::TakenJobs
   std::string dead_letter_queue;
   std::string pause_reason;
   // Those that are down, and why. Only the shard's leader knows them. Empty: none.
@@ -69,8 +72,9 @@ struct QueueSample {
   LogDuration down_for;
   std::string held_subscribers;  // likewise
   LogDuration hold_left;
-  LogDuration age;             // of the queue itself
-  LogDuration paused_for;      // 0: unknown
+  std::vector<PushProblem> push_problems;  // likewise
+  LogDuration age;                         // of the queue itself
+  LogDuration paused_for;                  // 0: unknown
   LogDuration token_interval;  // between two hand-outs at its rate limit; 0: it has none
   LogDuration alert_age;       // the queue's, or else the node's; 0: none
   LogDuration oldest_ready;    // a lower bound, without paused groups; 0 without ready jobs
@@ -81,6 +85,11 @@ struct QueueSample {
 
   uint64_t count(JobState state) const { return jobs[static_cast<size_t>(state)]; }
   uint64_t unpaused_jobs() const { return count(JobState::kReady) - paused_jobs; }
+  // Empty unless push_problems has this kind.
+  std::string PushMessage(ProblemKind kind) const {
+    const auto found = std::ranges::find(push_problems, kind, &PushProblem::kind);
+    return found == push_problems.end() ? "" : found->message;
+  }
   // Adds the gauges of another queue, but not its totals.
   void Include(const QueueSample& other) {
     for (size_t state = 0; state < jobs.size(); ++state) jobs[state] += other.jobs[state];

@@ -1,5 +1,5 @@
 // Compares successive surveys to find each queue's rates and problems. The rules for all queue
-// problems are in this file's source.
+// problems are in this file's source, apart from those of push_watch.h.
 //
 // Bounds: about 400 bytes for each queue. Thread-safety: values.
 
@@ -30,6 +30,7 @@ struct QueueTrend {
   MonotonicTime attended;
   MonotonicTime last_burial = MonotonicTime::InfinitePast();
   MonotonicTime last_expiry = MonotonicTime::InfinitePast();
+  MonotonicTime last_taken = MonotonicTime::InfinitePast();  // by a worker, from a push queue
   // The current rise in the number of ready jobs.
   MonotonicTime rise_began;
   MonotonicTime peaked;

@@ -28,6 +28,18 @@ std::string ReasonOfPushFailure(const PushAnswer& answer) {
 
 }  // namespace
 
+void PushBoard::ShowQueue(QueueId id, const std::string& name, uint64_t version) {
+  const absl::MutexLock lock(&mutex_);
+  PushQueueView& view = queues_[id];
+  view.name = name;
+  view.version = version;
+}
+
+void PushBoard::RemoveQueue(QueueId id) {
+  const absl::MutexLock lock(&mutex_);
+  queues_.erase(id);
+}
+
 BoardRowId PushBoard::AddSubscriber(const std::string& queue, const std::string& name) {
   const absl::MutexLock lock(&mutex_);
   const BoardRowId id(++last_id_);
@@ -54,6 +66,7 @@ void PushBoard::Show(BoardRowId id, const SubscriberGate& gate, const PushAnswer
   row.down_since = gate.down_since();
   if (!counts) return;
   CountPushAnswer(*answer, &row.view.requests);
+  if (answer->was_reset) ++row.view.unfinished;
   if (!IsPushSuccess(*answer)) row.view.reason = ReasonOfPushFailure(*answer);
 }
 
@@ -69,6 +82,11 @@ void PushBoard::CountStep(PushStep step, uint64_t copies) {
   if (step == PushStep::kGiveUp || step == PushStep::kDiscard) ++totals_.jobs_given_up;
 }
 
+void PushBoard::CountUnmatched(QueueId queue) {
+  const absl::MutexLock lock(&mutex_);
+  if (const auto found = queues_.find(queue); found != queues_.end()) ++found->second.unmatched;
+}
+
 void PushBoard::CountHeld(int64_t change) {
   const absl::MutexLock lock(&mutex_);
   totals_.jobs_held += static_cast<uint64_t>(change);
@@ -77,6 +95,7 @@ void PushBoard::CountHeld(int64_t change) {
 PushSnapshot PushBoard::Snapshot(int64_t now) const {
   absl::ReleasableMutexLock lock(&mutex_);
   PushSnapshot snapshot = totals_;
+  for (const auto& [id, queue] : queues_) snapshot.queues.push_back(queue);
   for (const auto& [id, row] : rows_) {
     SubscriberView& view = snapshot.subscribers.emplace_back(row.view);
     view.is_slowed |= row.awaits_turn;
@@ -88,6 +107,7 @@ PushSnapshot PushBoard::Snapshot(int64_t now) const {
       view.hold_left = LogDuration::Micros(row.held_until - now);
     } else {
       view.reason.clear();
+      view.is_paced = row.awaits_turn || (view.is_slowed && view.in_flight >= view.limit);
     }
   }
   lock.Release();

@@ -6,6 +6,7 @@
 #define HOLDFAST_SERVER_SERVICES_PUSH_PUSH_BOARD_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -25,6 +26,9 @@ using BoardRowId = StrongInt<struct BoardRowIdTag, uint64_t>;
 
 class PushBoard {
  public:
+  // Adds the queue, or notes the new version of its push settings.
+  void ShowQueue(QueueId id, const std::string& name, uint64_t version);
+  void RemoveQueue(QueueId id);
   BoardRowId AddSubscriber(const std::string& queue, const std::string& name);
   void RemoveSubscriber(BoardRowId id);
 
@@ -34,6 +38,8 @@ class PushBoard {
   // Whether the subscriber waits for its turn at a server that it shares.
   void ShowTurn(BoardRowId id, bool waits);
   void CountStep(PushStep step, uint64_t copies);
+  // A job that matched no filter is done. Does nothing if the queue has been removed.
+  void CountUnmatched(QueueId queue);
   void CountHeld(int64_t change);
 
   PushSnapshot Snapshot(int64_t now) const;
@@ -50,6 +56,7 @@ class PushBoard {
   PushSnapshot totals_ ABSL_GUARDED_BY(mutex_);  // without subscribers
   uint64_t last_id_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::flat_hash_map<BoardRowId, Row> rows_ ABSL_GUARDED_BY(mutex_);
+  std::map<QueueId, PushQueueView> queues_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast

@@ -35,7 +35,16 @@ struct SubscriberView {
   uint32_t in_flight = 0;
   uint32_t limit = 1;      // of requests in flight, at present
   bool is_slowed = false;  // a higher concurrency would not give it more requests
+  bool is_paced = false;   // it is flowing and slowed, and may begin no further request now
   PushCounters requests = {};
+  uint64_t unfinished = 0;  // of those that succeeded: see PushAnswer::was_reset
+};
+
+// A queue that this node pushes.
+struct PushQueueView {
+  std::string name = {};
+  uint64_t version = 0;    // of its push settings
+  uint64_t unmatched = 0;  // jobs that no subscriber wanted, since this node began to push it
 };
 
 // The totals count from the start of the process.
@@ -47,6 +56,7 @@ struct PushSnapshot {
   uint64_t jobs_held = 0;      // now
   // In order of (queue, name). Empty unless this node leads the shard.
   std::vector<SubscriberView> subscribers = {};
+  std::vector<PushQueueView> queues = {};  // likewise, but in order of their ids
 };
 
 }  // namespace holdfast

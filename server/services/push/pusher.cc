@@ -60,7 +60,7 @@ class PushWork final : private LeaderWork {
   }
   void OnLeaderStop() override {
     changes_ = nullptr;
-    for (const auto& [id, queue] : active_) queue->Retire();
+    for (const auto& [id, queue] : active_) Retire(id, queue);
     active_.clear();
   }
 
@@ -77,7 +77,7 @@ class PushWork final : private LeaderWork {
     const auto& ids = PushQueries(host_->machine()).queues();
     for (auto place = active_.begin(); place != active_.end();) {
       const bool stays = ids.contains(place->first);
-      if (!stays) place->second->Retire();
+      if (!stays) Retire(place->first, place->second);
       place = stays ? std::next(place) : active_.erase(place);
     }
     shares_.set_queues(ids.size());
@@ -85,6 +85,7 @@ class PushWork final : private LeaderWork {
       const QueueRecord& record = *host_->machine().FindQueue(id);
       QueuePusher*& queue = active_[id];
       if (queue == nullptr) queue = AddQueue(record);
+      board_.ShowQueue(id, record.name, record.push->version);
       queue->Configure(*record.push);
       if (is_taking_over_) queue->TakeOver();
     }
@@ -105,6 +106,11 @@ class PushWork final : private LeaderWork {
       ReportDrained();
     };
     return (queues_[number] = std::make_shared<QueuePusher>(std::move(parts), record)).get();
+  }
+
+  void Retire(QueueId id, QueuePusher* queue) {
+    queue->Retire();
+    board_.RemoveQueue(id);
   }
 
   void ReportDrained() {

@@ -31,7 +31,7 @@ constexpr char kWithheld[] = "(withheld)";
 constexpr std::string_view kShareableQueueProblems[] = {
     "outbox_stuck", "queue_buried", "queue_expiring", "queue_failing", "queue_groups_paused",
     "queue_groups_stopped", "queue_growing", "queue_held", "queue_late", "queue_no_workers",
-    "worker_blocked", "group_suspended", "workflow_stranded"};
+    "worker_blocked", "group_suspended", "workflow_stranded", "queue_unmatched", "worker_on_topic"};
 
 // The events of libraries are absent, because they may quote headers, requests and stored keys.
 constexpr std::string_view kShareableEvents[] = {

@@ -231,6 +231,26 @@ WaitCause CauseOfSubscriber(const SubscriberWait& subscriber, const WaitFacts& f
   return cause;
 }
 
+WaitRemedy FixedPaceRemedy(const WaitFacts& facts) {
+  return {SetOptionCommand(facts.queue_name, "--push-pace fixed"),
+          "From then on, each subscriber gets the whole concurrency at once, even if that "
+          "overloads it."};
+}
+
+WaitRemedy ConcurrencyRemedy(const WaitFacts& facts) {
+  return {SetOptionCommand(facts.queue_name, "--push-concurrency REQUESTS"),
+          "From then on, each subscriber gets more requests at once."};
+}
+
+// Follows the name of a subscriber that is slowed.
+std::string ClauseOfPace(const SubscriberPace& pace) {
+  const std::string limit = pace.in_flight == 0
+                                ? " waits until its server has finished earlier requests"
+                                : " is limited to " + CountOf(pace.limit, "request") +
+                                      " at a time until it responds faster";
+  return limit + ", unless you set --push-pace fixed";
+}
+
 bool LacksSubscribers(const PushRow& push) {
   const auto settings = DecodePushSettings(push.settings);
   return settings.ok() && settings->subscribers.empty();
@@ -253,18 +273,11 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
     cause.needs_action = true;
   } else if (facts.queue->push != nullptr) {
     cause.message = "the subscribers are busy with " + CountOf(reserved, "job");
-    cause.remedy = {SetOptionCommand(facts.queue_name, "--push-concurrency REQUESTS"),
-                    "From then on, each subscriber gets more requests at once."};
+    cause.remedy = ConcurrencyRemedy(facts);
     const auto slowed = std::ranges::find(workers.paces, true, &SubscriberPace::is_slowed);
-    if (slowed != workers.paces.end() && slowed->in_flight == 0) {
-      absl::StrAppend(&cause.message, ", and ", slowed->name,
-                      " waits until its server has finished earlier requests");
-    } else if (slowed != workers.paces.end()) {
-      absl::StrAppend(&cause.message, ", and ", slowed->name, " is limited to ",
-                      CountOf(slowed->limit, "request"), " at a time until it responds faster");
-    }
-    if (!workers.paces.empty() && std::ranges::all_of(workers.paces, &SubscriberPace::is_slowed)) {
-      cause.remedy = {};
+    if (slowed != workers.paces.end()) {
+      absl::StrAppend(&cause.message, ", and ", slowed->name, ClauseOfPace(*slowed));
+      cause.remedy = FixedPaceRemedy(facts);
     }
   } else if (workers.active == 0 && reserved <= workers.abandoned_jobs) {
     cause.kind = WaitKind::kNoWorker;
@@ -374,6 +387,34 @@ void AddCauseOfGroupPause(const WaitFacts& facts, std::vector<WaitCause>* causes
 void AddCausesOfSubscribers(const WaitFacts& facts, std::vector<WaitCause>* causes) {
   for (const SubscriberWait& subscriber : facts.workers.subscribers) {
     causes->push_back(CauseOfSubscriber(subscriber, facts));
+  }
+}
+
+void AddCausesOfLag(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  // An earlier cause, such as a pause or an outage, explains the backlog and has the remedy.
+  const bool is_explained = std::ranges::any_of(*causes, [](const WaitCause& cause) {
+    return cause.kind <= WaitKind::kMaxReserved || cause.kind == WaitKind::kWorkersBusy;
+  });
+  for (const SubscriberLag& each : facts.lagging) {
+    const SubscriberPace& pace = each.pace;
+    WaitCause& cause = causes->emplace_back(WaitCause{
+        .kind = WaitKind::kSubscriberBehind,
+        .message =
+            absl::StrCat("the subscriber ", pace.name, " is ", each.is_estimate ? "about " : "",
+                         CountOf(each.jobs, "job"), " behind"),
+        .since = facts.now + (LogDuration() - each.lag)});
+    if (is_explained ||
+        std::ranges::count(facts.workers.subscribers, pace.name, &SubscriberWait::name) > 0)
+      continue;
+    if (pace.is_paced) {
+      cause.message += ", and" + ClauseOfPace(pace);
+      cause.remedy = FixedPaceRemedy(facts);
+    } else if (pace.in_flight >= pace.limit) {
+      cause.message += ", and uses its whole concurrency of " + CountOf(pace.limit, "request");
+      cause.remedy = ConcurrencyRemedy(facts);
+    }
+    const LogDuration limit = facts.queue->options.alert_age;
+    cause.is_late = limit > LogDuration() && each.lag > limit;
   }
 }
 

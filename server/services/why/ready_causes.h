@@ -18,6 +18,8 @@ void AddCausesOfStop(const WaitFacts& facts, std::vector<WaitCause>* causes);
 void AddCauseOfGroupPause(const WaitFacts& facts, std::vector<WaitCause>* causes);
 // The subscribers that are down or on hold.
 void AddCausesOfSubscribers(const WaitFacts& facts, std::vector<WaitCause>* causes);
+// The subscribers that have a backlog.
+void AddCausesOfLag(const WaitFacts& facts, std::vector<WaitCause>* causes);
 // All other causes, for the subject or the ready jobs of its queue. `causes` has those of the stop.
 // Afterwards it is not empty.
 void AddCausesOfReady(const WaitFacts& facts, const MayInspectFn& may_inspect,

@@ -47,6 +47,7 @@ constexpr std::string_view kWaitKindNames[] = {"no_leader",
                                                "group_paused",
                                                "subscriber_down",
                                                "subscriber_held",
+                                               "subscriber_behind",
                                                "complete_waits",
                                                "no_worker",
                                                "workers_busy",
@@ -188,6 +189,7 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
     }
   } else if (job.state == JobState::kDelayed) {
     if (job.note_bytes > 0) AddCausesOfSubscribers(facts, causes);
+    AddCausesOfLag(facts, causes);
     if (job.note_bytes > 0 && job.failures == 0 && causes->empty()) {
       AddCausesOfFullSubscribers(facts, may_inspect, causes);
     }
@@ -198,6 +200,7 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
     causes->push_back(job.awaits_outbox ? CauseOfLetters(facts, may_inspect)
                                         : CauseOfBurial(job, facts));
   } else if (facts.workers.completes.empty() || job.is_cancelled) {
+    if (!job.is_cancelled) AddCausesOfLag(facts, causes);
     causes->push_back(CauseOfLease(job));
   } else {
     causes->push_back(CauseOfCompletes(facts.workers.completes.front(), facts, may_inspect));
@@ -217,6 +220,7 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
       causes->push_back(CauseOfCompletes(wait, facts, may_inspect));
     }
   }
+  AddCausesOfLag(facts, causes);
   if (queue.flow->waiting_letters > 0) causes->push_back(CauseOfLetters(facts, may_inspect));
   if (const uint64_t buried = count(JobState::kBuried) - queue.flow->waiting_letters; buried > 0) {
     causes->push_back({.kind = WaitKind::kBuried,

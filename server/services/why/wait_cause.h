@@ -36,6 +36,7 @@ enum class WaitKind : uint8_t {
   kGroupPaused,
   kSubscriberDown,
   kSubscriberHeld,
+  kSubscriberBehind,
   kCompleteWaits,
   kNoWorker,
   kWorkersBusy,

@@ -75,7 +75,17 @@ struct SubscriberPace {
   std::string name = {};
   uint32_t limit = 0;  // of requests in flight, at present
   uint32_t in_flight = 0;
-  bool is_slowed = false;  // a higher concurrency would not give it more requests
+  bool is_slowed = false;   // a higher concurrency would not give it more requests
+  bool is_paced = false;    // and it may begin no further request now
+  uint64_t unfinished = 0;  // responses
+};
+
+// A subscriber with a URL, for which jobs are due that it has not been sent yet.
+struct SubscriberLag {
+  SubscriberPace pace = {};
+  uint64_t jobs = 0;  // its whole backlog
+  bool is_estimate = false;
+  LogDuration lag = {};
 };
 
 // What no log records about a queue.
@@ -85,6 +95,7 @@ struct WorkerFacts {
   std::vector<CompleteWait> completes = {};
   std::vector<SubscriberWait> subscribers = {};
   std::vector<SubscriberPace> paces = {};  // of all subscribers with a URL
+  uint64_t unmatched_jobs = 0;
 };
 
 struct GroupFacts {
@@ -136,9 +147,10 @@ struct WaitFacts {
   std::vector<LaneFacts> lanes = {};  // those that the subject waits in or for
   std::vector<BatchRow> batches = {};
   CallFacts awaited = {};  // only for a suspended job
-  // No shard knows these, so ReadWaitFacts leaves them to its caller.
+  // ReadWaitFacts leaves these to its caller.
   NodeId slow_standby = {};  // 0: none
   LogDuration standby_lag = {};
+  std::vector<SubscriberLag> lagging = {};  // those that the subject waits for, the worst first
 };
 
 struct WaitSources {

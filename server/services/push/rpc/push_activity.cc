@@ -30,6 +30,8 @@ bool FillSubscriberActivity(const std::string& name, const WorkerFacts& facts, L
   out->set_subscriber(name);
   out->set_limit(pace->limit);
   out->set_in_flight(pace->in_flight);
+  out->set_paced(pace->is_paced);
+  out->set_unfinished_responses(pace->unfinished);
   const SubscriberWait* const wait = WaitOfSubscriber(name, facts);
   if (wait == nullptr) return true;
   out->set_reason(wait->reason);
@@ -39,6 +41,18 @@ bool FillSubscriberActivity(const std::string& name, const WorkerFacts& facts, L
     FillTime(now + wait->hold_left, shift, out->mutable_hold_end_time());
   }
   return true;
+}
+
+void FillPushProgress(const PushBacklog& backlog, const WorkerFacts& facts,
+                      push::v1::PushProgress* out) {
+  for (const SubscriberBacklog& subscriber : backlog.subscribers) {
+    push::v1::SubscriberBacklog* const added = out->add_backlogs();
+    added->set_subscriber(subscriber.name);
+    added->set_jobs(subscriber.jobs);
+    FillSpan(subscriber.lag, added->mutable_lag());
+  }
+  out->set_estimated(backlog.is_estimate);
+  out->set_unmatched_jobs(facts.unmatched_jobs);
 }
 
 void FillPushStatuses(const PushReport& report, const WorkerFacts& facts, LogDuration shift,

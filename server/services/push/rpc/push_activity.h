@@ -9,6 +9,7 @@
 
 #include "base/types.h"
 #include "proto/holdfast/push/v1/push.pb.h"
+#include "server/services/push/push_backlog.h"
 #include "server/services/push/push_calls.h"
 #include "server/services/why/wait_facts.h"
 
@@ -17,6 +18,9 @@ namespace holdfast {
 // False, without a change, if the leader has not reported a subscriber with that name.
 bool FillSubscriberActivity(const std::string& name, const WorkerFacts& facts, LogTime now,
                             LogDuration shift, push::v1::SubscriberActivity* out);
+
+void FillPushProgress(const PushBacklog& backlog, const WorkerFacts& facts,
+                      push::v1::PushProgress* out);
 
 // A pending subscriber's due time includes its hold, and the delay of the job.
 void FillPushStatuses(const PushReport& report, const WorkerFacts& facts, LogDuration shift,

@@ -20,6 +20,7 @@
 #include "server/auth/caller.h"
 #include "server/engine/engine.h"
 #include "server/services/jobs/unary.h"
+#include "server/services/push/push_backlog.h"
 #include "server/services/push/push_calls.h"
 #include "server/services/push/rpc/push_activity.h"
 #include "server/services/push/rpc/push_messages.h"
@@ -205,7 +206,7 @@ class PushService final : public rpc::Service {
                          result.now, Shift(), response->mutable_settings());
         response->set_version(row->version);
         if (request->show_activity()) {
-          return FinishWithActivities(call, request->queue(), settings->subscribers, result.now,
+          return FinishWithActivities(call, result.queues[0], settings->subscribers, result.now,
                                       response);
         }
       }
@@ -214,18 +215,24 @@ class PushService final : public rpc::Service {
     engine_->Ask(QueueQuery{.queue = request->queue()}, answer);
   }
 
-  void FinishWithActivities(rpc::Call* call, const std::string& queue,
+  void FinishWithActivities(rpc::Call* call, const QueueRecord& queue,
                             const std::vector<PushSubscriber>& subscribers, LogTime now,
                             pv1::GetPushResponse* response) {
-    ask_subscribers_(queue, [this, call, subscribers, now, response](const WorkerFacts& facts) {
-      for (const PushSubscriber& subscriber : subscribers) {
-        pv1::SubscriberActivity activity;
-        if (FillSubscriberActivity(subscriber.name, facts, now, Shift(), &activity)) {
-          *response->add_activities() = std::move(activity);
-        }
-      }
-      call->Finish(grpc::Status::OK);
-    });
+    ask_subscribers_(
+        queue.name, [this, call, queue, subscribers, now, response](const WorkerFacts& facts) {
+          for (const PushSubscriber& subscriber : subscribers) {
+            pv1::SubscriberActivity activity;
+            if (FillSubscriberActivity(subscriber.name, facts, now, Shift(), &activity)) {
+              *response->add_activities() = std::move(activity);
+            }
+          }
+          ReadPushBacklog(engine_, queue,
+                          [call, facts, response](const std::optional<PushBacklog>& backlog) {
+                            if (backlog.has_value())
+                              FillPushProgress(*backlog, facts, response->mutable_progress());
+                            call->Finish(grpc::Status::OK);
+                          });
+        });
   }
 
   void Delete(rpc::Call* call, const pv1::DeletePushRequest* request, pv1::DeletePushResponse*) {

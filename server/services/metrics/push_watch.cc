@@ -1,0 +1,214 @@
+#include "server/services/metrics/push_watch.h"
+
+#include <algorithm>
+#include <memory>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/notification.h"
+#include "absl/time/time.h"
+#include "server/services/push/subscriber_label.h"
+
+namespace holdfast {
+namespace {
+
+constexpr absl::Duration kBacklogPatience = absl::Seconds(2);
+constexpr absl::Duration kBacklogRound = absl::Milliseconds(100);
+constexpr int64_t kBacklogRestFactor = 20;
+constexpr absl::Duration kBacklogRestMax = absl::Seconds(30);
+constexpr absl::Duration kPushCountIsNewFor = absl::Minutes(15);
+// Every subscriber begins with a low limit, which a quick one outgrows within this time.
+constexpr LogDuration kPacedLagMin = LogDuration::Seconds(10);
+
+std::span<const SubscriberView> SubscribersOfQueue(const PushSnapshot& shard,
+                                                   const std::string& queue) {
+  return {std::ranges::lower_bound(shard.subscribers, queue, {}, &SubscriberView::queue),
+          std::ranges::upper_bound(shard.subscribers, queue, {}, &SubscriberView::queue)};
+}
+
+std::string SubscriberOfQueueText(const std::string& label, const QueueSample& queue) {
+  return absl::StrCat("subscriber '", label, "' of queue '", queue.name, "'");
+}
+
+std::string BacklogText(const SubscriberBacklog& subscriber, const PushBacklog& all) {
+  return absl::StrCat(all.is_estimate ? "about " : "", subscriber.jobs,
+                      subscriber.jobs == 1 ? " job" : " jobs", " and ",
+                      subscriber.lag.micros() / 1'000'000, " s behind");
+}
+
+}  // namespace
+
+std::optional<PushBacklog> AwaitPushBacklog(Engine* engine, const std::string& queue) {
+  // Shared, because the result may come after the wait has ended.
+  const auto backlog = std::make_shared<std::optional<PushBacklog>>();
+  const auto has_come = std::make_shared<absl::Notification>();
+  const PushBacklogDone done = [backlog, has_come](std::optional<PushBacklog> found) {
+    *backlog = std::move(found);
+    has_come->Notify();
+  };
+  engine->Ask(QueueQuery{.queue = queue, .stale = true}, [engine, done](const QueueResult& result) {
+    result.queues.empty() ? done(std::nullopt)
+                          : ReadPushBacklog(engine, result.queues.front(), done);
+  });
+  if (!has_come->WaitForNotificationWithTimeout(kBacklogPatience)) return std::nullopt;
+  return std::move(*backlog);
+}
+
+bool PushWatch::Counter::Follow(uint64_t next, MonotonicTime now) {
+  if (next > std::exchange(value, next)) rose = now;
+  return value > 0 && now - rose < kPushCountIsNewFor;
+}
+
+void PushWatch::Observe(const std::vector<PushSnapshot>& shards, std::vector<QueueSample>* queues) {
+  std::map<std::string_view, Subject> pushed;
+  for (const PushSnapshot& shard : shards) {
+    for (const PushQueueView& view : shard.queues) {
+      pushed[view.name] = {.view = &view, .subscribers = SubscribersOfQueue(shard, view.name)};
+    }
+  }
+  std::erase_if(watched_, [&pushed](const auto& each) { return !pushed.contains(each.first); });
+  if (pushed.empty()) return;
+  std::vector<Subject> subjects;
+  for (QueueSample& sample : *queues) {
+    const auto found = pushed.find(sample.name);
+    if (found == pushed.end()) continue;
+    Subject& subject = subjects.emplace_back(found->second);
+    subject.sample = &sample;
+    subject.watched = &watched_[sample.name];
+  }
+  const MonotonicTime now = parts_.now();
+  if (now >= next_round_) ReadBacklogs(subjects);
+  for (const Subject& subject : subjects) {
+    JudgeLag(subject);
+    JudgePace(subject);
+    JudgeCounters(subject, now);
+  }
+}
+
+void PushWatch::ReadBacklogs(std::vector<Subject> subjects) {
+  std::ranges::stable_sort(subjects, {}, [](const Subject& each) { return each.watched->read_at; });
+  const MonotonicTime begin = parts_.now();
+  MonotonicTime now = begin;
+  for (const Subject& queue : subjects) {
+    if (now - begin >= kBacklogRound) break;
+    const QueueSample& sample = *queue.sample;
+    Watched& watched = *queue.watched;
+    const std::pair<uint64_t, uint64_t> mark(queue.view->version, sample.totals.enqueued);
+    bool is_idle = sample.count(JobState::kReady) + sample.count(JobState::kDelayed) +
+                       sample.count(JobState::kReserved) ==
+                   0;
+    if (is_idle && watched.idle_at == mark) continue;
+    const std::optional<PushBacklog> found = parts_.read(sample.name);
+    watched.read_at = now = parts_.now();
+    watched.backlog = found.value_or(PushBacklog());
+    for (SubscriberBacklog& each : watched.backlog.subscribers) {
+      each.name = SubscriberLabel(each.name);
+      is_idle &= each.jobs == 0;
+    }
+    std::ranges::stable_sort(watched.backlog.subscribers, std::ranges::greater(),
+                             &SubscriberBacklog::lag);
+    watched.idle_at.reset();
+    if (is_idle && found.has_value()) watched.idle_at = mark;
+  }
+  next_round_ = now + std::min((now - begin) * kBacklogRestFactor, kBacklogRestMax);
+}
+
+void PushWatch::JudgeLag(const Subject& queue) {
+  QueueSample& sample = *queue.sample;
+  const PushBacklog& backlog = queue.watched->backlog;
+  // It recovers at half of the limit, so that the warning does not flap.
+  const LogDuration limit =
+      LogDuration::Micros(sample.alert_age.micros() / (queue.watched->is_late ? 2 : 1));
+  const auto late = std::ranges::count_if(
+      backlog.subscribers, [limit](const SubscriberBacklog& each) { return each.lag > limit; });
+  queue.watched->is_late = late > 0 && limit > LogDuration() && !sample.paused;
+  if (!queue.watched->is_late) return;
+  const SubscriberBacklog& worst = backlog.subscribers.front();
+  sample.push_problems.push_back(
+      {ProblemKind::kSubscriberLate,
+       absl::StrCat(SubscriberOfQueueText(worst.name, sample), " is ", BacklogText(worst, backlog),
+                    late == 1 ? "" : absl::StrCat(", the worst of ", late, " late subscribers"),
+                    ": \"holdfast why ", sample.name, "\" shows the cause")});
+}
+
+void PushWatch::JudgePace(const Subject& queue) {
+  QueueSample& sample = *queue.sample;
+  const PushBacklog& backlog = queue.watched->backlog;
+  const bool was_paced = std::exchange(queue.watched->is_paced, false);
+  if (sample.paused) return;
+  for (const SubscriberBacklog& each : backlog.subscribers) {
+    if (each.lag < kPacedLagMin) return;
+    const auto view = std::ranges::find(queue.subscribers, each.name, &SubscriberView::name);
+    if (view == queue.subscribers.end() || view->condition != SubscriberCondition::kFlowing)
+      continue;
+    // A slot that is free for a moment does not end the problem.
+    if (!(was_paced ? view->is_slowed : view->is_paced) || each.due_jobs <= view->in_flight)
+      continue;
+    queue.watched->is_paced = true;
+    return sample.push_problems.push_back(
+        {ProblemKind::kSubscriberPaced,
+         absl::StrCat("the adaptive pace holds back jobs for ",
+                      SubscriberOfQueueText(each.name, sample), ", which is ",
+                      BacklogText(each, backlog),
+                      ". If the queue's receivers can take its whole concurrency at once, run "
+                      "\"holdfast queue set ",
+                      sample.name, " --push-pace fixed\"")});
+  }
+}
+
+void PushWatch::JudgeCounters(const Subject& queue, MonotonicTime now) {
+  QueueSample& sample = *queue.sample;
+  uint64_t unfinished = 0;
+  for (const SubscriberView& view : queue.subscribers) unfinished += view.unfinished;
+  if (queue.watched->unfinished.Follow(unfinished, now)) {
+    const auto worst = std::ranges::max_element(queue.subscribers, {}, &SubscriberView::unfinished);
+    sample.push_problems.push_back(
+        {ProblemKind::kSubscriberUnfinished,
+         absl::StrCat(SubscriberOfQueueText(worst->name, sample), " did not finish ",
+                      worst->unfinished,
+                      " of its 2xx responses. Such jobs count as delivered, so check whether it "
+                      "crashed. With a Content-Length, a response that breaks off is retried")});
+  }
+  const uint64_t unmatched = queue.view->unmatched;
+  if (queue.watched->unmatched.Follow(unmatched, now)) {
+    sample.push_problems.push_back(
+        {ProblemKind::kQueueUnmatched,
+         absl::StrCat("queue '", sample.name, "' has dropped ", unmatched,
+                      unmatched == 1 ? " job" : " jobs",
+                      " that matched no subscriber's filter: \"holdfast push show ", sample.name,
+                      "\" lists the filters")});
+  }
+}
+
+void PushWatch::WriteMetrics(size_t listed_max, MetricsText* text) const {
+  std::vector<std::pair<const SubscriberBacklog*, const std::string*>> subscribers;
+  std::vector<std::pair<uint64_t, const std::string*>> unmatched;
+  for (const auto& [queue, watched] : watched_) {
+    unmatched.emplace_back(watched.unmatched.value, &queue);
+    for (const SubscriberBacklog& each : watched.backlog.subscribers)
+      subscribers.emplace_back(&each, &queue);
+  }
+  std::ranges::stable_sort(subscribers, std::ranges::greater(), [](const auto& each) {
+    return std::pair(each.first->lag, each.first->jobs);
+  });
+  subscribers.resize(std::min(subscribers.size(), listed_max));
+  const auto labels = [](const auto& each) {
+    return absl::StrCat(MetricLabel("queue", *each.second), ",",
+                        MetricLabel("subscriber", each.first->name));
+  };
+  text->Gauge("holdfast_push_subscriber_backlog_jobs",
+              "Jobs that a subscriber has yet to receive.");
+  for (const auto& each : subscribers) text->Value(each.first->jobs, labels(each));
+  text->Gauge("holdfast_push_subscriber_lag_seconds",
+              "The longest time for which a job has been due for a subscriber.");
+  for (const auto& each : subscribers) text->Micros(each.first->lag.micros(), labels(each));
+
+  std::ranges::stable_sort(unmatched, std::ranges::greater(),
+                           [](const auto& each) { return each.first; });
+  unmatched.resize(std::min(unmatched.size(), listed_max));
+  text->Counter("holdfast_push_unmatched_jobs_total",
+                "Jobs that ended undelivered because they matched no subscriber's filter.");
+  for (const auto& [jobs, queue] : unmatched) text->Value(jobs, MetricLabel("queue", *queue));
+}
+
+}  // namespace holdfast
