@@ -229,6 +229,9 @@ async function holdIsShownAndEnded() {
   await user.open('queue', { queue });
   await user.sees('0 in flight', user.row('/busy'));
   await server.enqueue(queue, ['y']);
+  await user.sees('2 jobs', user.row('/busy'));
+  await user.sees(/Lag \d/, user.row('/busy'));
+  await user.sees('0 jobs', user.row('held-copies'));
   await user.click('End hold');
   await user.confirm(`Resume ${queue}`);
   await waitUntil(() => holdsToAskFor < 0);

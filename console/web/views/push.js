@@ -14,7 +14,7 @@ import { endHolds } from '../actions/queue.js';
 import { defaultName, editSubscriber, removeSubscriber } from '../actions/subscriber.js';
 import { call, ignoring } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
-import { exactSpan, number, words } from '../lib/format.js';
+import { exactSpan, number, plural, seconds, span, words } from '../lib/format.js';
 import { matchLines } from '../lib/match.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
@@ -64,6 +64,24 @@ function standstill(queue, { hold_end_time, down_time, reason }) {
 }
 
 /**
+ * @param {Api.PushProgress} [progress]
+ * @returns {Column<Api.Subscriber>}
+ */
+function backlogColumn(progress) {
+  const [about, atLeast] = progress?.estimated ? ['About ', 'at least '] : ['', ''];
+  return {
+    title: 'Backlog',
+    kind: 'text named',
+    cell({ name }) {
+      const backlog = progress?.backlogs.find(({ subscriber }) => subscriber === name);
+      if (!backlog) return undefined;
+      const lag = seconds(backlog.lag);
+      return [about + plural(backlog.jobs, 'job'), lag >= 1 && note(`Lag ${atLeast}${span(lag)}`)];
+    },
+  };
+}
+
+/**
  * @param {string} queue
  * @param {Api.SubscriberActivity[]} activities
  * @returns {Column<Api.Subscriber>}
@@ -75,9 +93,12 @@ function paceColumn(queue, activities) {
     cell({ name }) {
       const activity = activities.find(({ subscriber }) => subscriber === name);
       if (!activity) return undefined;
-      const { in_flight, limit } = activity;
+      const { in_flight, limit, paced, unfinished_responses } = activity;
       return [
         `${number(in_flight)} in flight, limit ${number(limit)}`,
+        paced && note('A fixed pace would allow more'),
+        Number(unfinished_responses) > 0 &&
+          note(plural(unfinished_responses, 'unfinished response')),
         standstill(queue, activity),
       ];
     },
@@ -136,12 +157,15 @@ const statusColumns = (queue) => [
  */
 export async function pushCard({ name: queue, pushes }) {
   if (!pushes) return undefined;
-  const { settings, activities } = await call('Push/GetPush', { queue, show_activity: true });
+  const request = { queue, show_activity: true };
+  const { settings, activities, progress } = await call('Push/GetPush', request);
   if (!settings) return undefined;
   const { subscribers, mode, timeout, concurrency, ack_later, ack_time, error_queue } = settings;
   const { send_attributes, no_retry_statuses, secret_per_subscriber, ironmq } = settings;
+  const unmatched = Number(progress?.unmatched_jobs ?? 0);
   const columns = [
     ...SUBSCRIBER_COLUMNS,
+    backlogColumn(progress),
     paceColumn(queue, activities),
     actionColumn(queue, settings),
   ];
@@ -158,6 +182,7 @@ export async function pushCard({ name: queue, pushes }) {
       empty: 'There are no subscribers, so the jobs wait.',
     }),
     facts({
+      'Matched no filter': unmatched > 0 && plural(unmatched, 'job'),
       'Each job goes to': MODES[mode],
       Timeout: exactSpan(timeout),
       'Requests at once': number(concurrency),
