@@ -31,7 +31,7 @@ EXEMPT = {
     "observed by the node that responds":
         "Job.lease_remaining JobHolder.address JobHolder.worker Queue.activity "
         "QueueCounts.oldest_ready_age Token.last_use_time JOB_OUTCOME_PURGED JOB_OUTCOME_UNKNOWN "
-        "GetPushResponse.activities PushStatus.activity",
+        "GetPushResponse.activities GetPushResponse.progress PushStatus.activity",
     "never in a response": "RESULT_FORMAT_NONE TaskSpec.origin_scope",
     "not allowed in a schedule or a task":
         "JobSpec.envelope JobSpec.run_at JobSpec.typed_attributes JobFilter.outcome",

@@ -42,9 +42,11 @@ export type { PushOptions, RotatePushSecretOptions } from './push_commands';
 export type {
   IronMqQueue,
   PushInfo,
+  PushProgress,
   PushSecret,
   PushStatus,
   SubscriberActivity,
+  SubscriberBacklog,
   Subscription,
 } from './push_info';
 export type {

@@ -4,6 +4,7 @@ import { fromDuration, fromTimestamp } from './duration';
 import {
   type GetPushResponse,
   PushMode,
+  type PushProgress as ProgressMessage,
   PushPace,
   type PushSecret as SecretMessage,
   PushState,
@@ -36,6 +37,27 @@ export interface SubscriberActivity {
   downSince: Date | undefined;
   /** Its last failure, while it is on hold or down. */
   reason: string;
+  /** The adaptive pace allows no further request now, although the concurrency would. */
+  paced?: boolean;
+  /** Its 2xx responses without a length that did not end cleanly. */
+  unfinishedResponses?: number;
+}
+
+/** The jobs that a subscriber has yet to receive. */
+export interface SubscriberBacklog {
+  subscriber: string;
+  jobs: number;
+  /** The longest time for which one of them has been due, in milliseconds. */
+  lag: number;
+}
+
+/** How far a queue's subscribers are with its jobs. */
+export interface PushProgress {
+  backlogs: SubscriberBacklog[];
+  /** The queue has too many jobs to read them all, and the lags are lower bounds. */
+  estimated: boolean;
+  /** The jobs that matched no filter. A new leader of the shard counts from 0. */
+  unmatchedJobs: number;
 }
 
 /** How a queue pushes. Spans are in milliseconds. */
@@ -60,6 +82,8 @@ export interface PushInfo {
   subscriberSecrets?: Record<string, PushSecret[]>;
   /** Only with `showActivity`. Empty if the server is too old, or the leader is silent. */
   activities?: SubscriberActivity[];
+  /** Only with `showActivity`, and not from a server that is too old. */
+  progress?: PushProgress;
 }
 
 /** What `subscribe` has done. */
@@ -116,6 +140,20 @@ function toActivity(activity: ActivityMessage): SubscriberActivity {
     holdEndsAt: fromTimestamp(activity.holdEndTime),
     downSince: fromTimestamp(activity.downTime),
     reason: activity.reason ?? '',
+    paced: activity.paced ?? false,
+    unfinishedResponses: Number(activity.unfinishedResponses ?? 0),
+  };
+}
+
+function toProgress(progress: ProgressMessage): PushProgress {
+  return {
+    backlogs: (progress.backlogs ?? []).map(({ subscriber = '', jobs = 0n, lag }) => ({
+      subscriber,
+      jobs: Number(jobs),
+      lag: fromDuration(lag),
+    })),
+    estimated: progress.estimated ?? false,
+    unmatchedJobs: Number(progress.unmatchedJobs ?? 0),
   };
 }
 
@@ -144,6 +182,7 @@ export function toInfo(answer: GetPushResponse, redacted: boolean): PushInfo {
         .map(({ name = '', secrets }) => [name, toSecrets(secrets)]),
     ),
     activities: activities.map(toActivity),
+    ...(answer.progress && { progress: toProgress(answer.progress) }),
   };
 }
 

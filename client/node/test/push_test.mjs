@@ -123,6 +123,8 @@ test('a hold is shown', async () => {
   await until(async () => isHeld((await hf.getPush('i', { showActivity: true })).activities[0]));
   await until(async () => isHeld((await hf.getPushStatus(id))[0].activity));
   assert.deepEqual((await hf.getPush('i')).activities, []);
+  const { progress } = await hf.getPush('i', { showActivity: true });
+  assert.equal(progress.backlogs[0].jobs, 1);
 });
 
 test('statuses follow answers and acknowledgements', async () => {

@@ -21,10 +21,12 @@ from ._progress import Progress
 from ._push_commands import (
     IronMqQueue,
     PushInfo,
+    PushProgress,
     PushSecret,
     PushStatus,
     Subscriber,
     SubscriberActivity,
+    SubscriberBacklog,
     Subscription,
 )
 from ._queue_commands import QueueCounts, QueueInfo, RateLimit
@@ -70,6 +72,7 @@ __all__ = [
     "Prefix",
     "Progress",
     "PushInfo",
+    "PushProgress",
     "PushSecret",
     "PushStatus",
     "QueueCounts",
@@ -86,6 +89,7 @@ __all__ = [
     "StepInfo",
     "Subscriber",
     "SubscriberActivity",
+    "SubscriberBacklog",
     "Subscription",
     "Suspended",
     "Task",

@@ -90,6 +90,8 @@ class SubscriberActivity:
     limit: how many requests it may have in flight. It adapts, from 1 up to the concurrency.
     hold_ends_at: the end of the hold that it has asked for, or None. resume_queue ends it sooner.
     down_since: None unless it is down. reason: its last failure, while it is on hold or down.
+    paced: the adaptive pace allows no further request now, although the concurrency would.
+    unfinished_responses: 2xx responses without a length that did not end cleanly.
     """
 
     subscriber: str
@@ -98,6 +100,33 @@ class SubscriberActivity:
     hold_ends_at: datetime | None
     down_since: datetime | None
     reason: str
+    paced: bool = False
+    unfinished_responses: int = 0
+
+
+@dataclass(frozen=True)
+class SubscriberBacklog:
+    """The jobs that a subscriber has yet to receive.
+
+    lag: the longest time for which one of them has been due, in seconds.
+    """
+
+    subscriber: str
+    jobs: int
+    lag: float
+
+
+@dataclass(frozen=True)
+class PushProgress:
+    """How far a queue's subscribers are with its jobs.
+
+    estimated: the queue has too many jobs to read them all, and the lags are lower bounds.
+    unmatched_jobs: those that matched no filter. A new leader of the shard counts from 0.
+    """
+
+    backlogs: list[SubscriberBacklog]
+    estimated: bool
+    unmatched_jobs: int
 
 
 @dataclass(frozen=True)
@@ -106,6 +135,7 @@ class PushInfo:
 
     subscriber_secrets: by name. With secret_per_subscriber, these sign instead of secrets.
     activities: only with show_activity. Empty if the server is too old, or the leader is silent.
+    progress: only with show_activity. None if the server is too old.
     """
 
     subscribers: list[Subscriber]
@@ -124,6 +154,7 @@ class PushInfo:
     subscriber_secrets: dict[str, list[PushSecret]] = field(default_factory=dict)
     activities: list[SubscriberActivity] = field(default_factory=list)
     pace: str = "adaptive"
+    progress: PushProgress | None = None
 
 
 @dataclass(frozen=True)
@@ -222,7 +253,20 @@ def _to_activity(activity: Any) -> SubscriberActivity:
         hold_ends_at=time_of(activity, "hold_end_time"),
         down_since=time_of(activity, "down_time"),
         reason=activity.reason,
+        paced=activity.paced,
+        unfinished_responses=activity.unfinished_responses,
     )
+
+
+def _to_progress(answer: Any) -> PushProgress | None:
+    if not hasattr(answer, "progress") or not answer.HasField("progress"):
+        return None
+    progress = answer.progress
+    backlogs = [
+        SubscriberBacklog(one.subscriber, one.jobs, from_proto(one.lag))
+        for one in progress.backlogs
+    ]
+    return PushProgress(backlogs, progress.estimated, progress.unmatched_jobs)
 
 
 def _to_subscriber(one: Any, redacted: bool) -> Subscriber:
@@ -252,6 +296,7 @@ def _to_info(answer: Any, *, redacted: bool) -> PushInfo:
             one.name: _to_secrets(one.secrets) for one in settings.subscribers if one.secrets
         },
         activities=[_to_activity(one) for one in getattr(answer, "activities", ())],
+        progress=_to_progress(answer),
     )
 
 

@@ -152,6 +152,9 @@ class PushTest(NodeTest):
         wait_until(lambda: is_held(*self.hf.get_push(self.queue, show_activity=True).activities))
         wait_until(lambda: is_held(self.hf.get_push_status(job_id)[0].activity))
         self.assertEqual(self.hf.get_push(self.queue).activities, [])
+        self.assertIsNone(self.hf.get_push(self.queue).progress)
+        (backlog,) = self.hf.get_push(self.queue, show_activity=True).progress.backlogs
+        self.assertEqual((backlog.subscriber, backlog.jobs), ("busy", 1))
 
     def test_statuses_follow_answers_and_acknowledgements(self):
         self.hf.update_queue(self.queue, retry_policy=RetryPolicy(max_attempts=1))
