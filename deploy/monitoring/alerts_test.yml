@@ -320,6 +320,27 @@ tests:
           - {labels: '{subscriber="bad"}', value: 1}
           - {labels: '{subscriber="bad-moved"}', value: 1}
 
+  # A subscriber is late after its queue's alert age, or else after 15 minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_push_subscriber_lag_seconds{queue="urgent",subscriber="bad"}', values: '70x50'}
+      - {series: 'holdfast_push_subscriber_lag_seconds{queue="urgent",subscriber="good"}', values: '50x50'}
+      - {series: 'holdfast_push_subscriber_lag_seconds{queue="plain",subscriber="bad"}', values: '901x50'}
+      - {series: 'holdfast_push_subscriber_lag_seconds{queue="nightly",subscriber="good"}', values: '901x50'}
+      - {series: 'holdfast_push_subscriber_lag_seconds{queue="paused",subscriber="good"}', values: '901x50'}
+      - {series: 'holdfast_queue_alert_age_seconds{queue="urgent"}', values: '60x50'}
+      - {series: 'holdfast_queue_alert_age_seconds{queue="nightly"}', values: '86400x50'}
+      - {series: 'holdfast_queue_paused{queue="paused"}', values: '1x50'}
+      - {series: 'holdfast_problems{job="bad",kind="worker_on_topic"}', values: '0x40 1x10'}
+      - {series: 'holdfast_problems{job="good",kind="worker_on_topic"}', values: '1x15 0x35'}
+    promql_expr_test:
+      - expr: sum by (subscriber) (ALERTS{alertname="HoldfastSubscriberLate",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{subscriber="bad"}', value: 2}]
+      - expr: sum by (job) (ALERTS{alertname="HoldfastWorkerOnTopic",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
   # In a placed cluster, only one node may report a problem. Short ones do not alert.
   - interval: 1m
     input_series:
