@@ -17,6 +17,7 @@ exports_files(["receiver.py"])
     main = name + ".py",
     tags = ["no-tsan"],
 ) for name, data in {
+    "backlog_test": [],
     "crossings_test": [],
     "curl_test": ["generated_responses.py"],
     "faults_test": [],
