@@ -93,7 +93,7 @@ class SendBack(TopicCase):
         job = self.node.enqueue("orders")
         self.wait_counts("orders", delayed=1)
         self.node.restart().wait_ready()
-        self.node.cli("queue", "set", "orders", "--ttl=1s", "--retroactive", "--yes")
+        self.node.cli("queue", "set", "orders", "--ttl=1s", "--retroactive-ttl")
         self.wait_counts("dead", ready=1)
         self.node.cli("queue", "set", "orders", "--ttl=1h")
         self.send_back_and_expect_once()
