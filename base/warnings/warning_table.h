@@ -107,6 +107,21 @@ inline constexpr WarningKind kWarnFilterIsPlainText = {
     "A filter compares plain text and has no operators, so this one will probably "
     "never match. For a prefix, use prefixes (--match-prefix). Give each attribute a "
     "separate match."};
+inline constexpr WarningKind kWarnWorkQueueBecomesTopic = {
+    "work_queue_becomes_topic", "0.4.0", true, true,
+    "The queue was a work queue. Its waiting and later jobs now go to its subscribers"
+    " instead of its workers. To undo this, run holdfast queue set QUEUE --push none,"
+    " which says how to get buried jobs back. If you meant it, set the label "
+    "holdfast:push:unmatched=drop to drop unmatched jobs."};
+inline constexpr WarningKind kWarnSubscriberRemoved = {
+    "subscriber_removed", "0.4.0", true, true,
+    "A subscriber that is replaced gets no further jobs, not even those that wait for"
+    " it. To add a subscriber, subscribe it under a new name (holdfast push "
+    "subscribe). To remove one, unsubscribe it."};
+inline constexpr WarningKind kWarnFilterNarrowed = {
+    "filter_narrowed", "0.4.0", true, true,
+    "A subscriber has one filter, and the new one replaces the old one. List all "
+    "values in one call, or give each subscription a different name."};
 inline constexpr WarningKind kWarnPushAddressNotAllowed = {
     "push_address_not_allowed", "0.4.0", true, true,
     "This node may not push to the subscriber's address, so its jobs will fail. Add "
@@ -119,6 +134,15 @@ inline constexpr WarningKind kWarnIronAlertsIgnored = {
     "iron_alerts_ignored", "0.4.0", true, false,
     "IronMQ's alerts are accepted, but never sent. Use the queue's alert age, or "
     "alert on the metrics."};
+inline constexpr WarningKind kWarnIronHeadersMissing = {
+    "iron_headers_missing", "0.4.0", true, false,
+    "The queue has subscribers that were set through another protocol, so its pushes "
+    "lack IronMQ's headers and the messages' push_headers. Name all subscribers in "
+    "one call, or run holdfast queue set with --push-ironmq."};
+inline constexpr WarningKind kWarnWorkerOnTopic = {
+    "worker_on_topic", "0.4.0", true, true,
+    "The queue pushes its jobs, and a job that this worker takes reaches no "
+    "subscriber. Subscribe another queue to this one, and run the worker there."};
 inline constexpr WarningKind kWarnWorkerRetriesIgnored = {
     "worker_retries_ignored", "0.4.0", true, true,
     "The queue has its own retry policy, so the worker's max_attempts and backoff are"
@@ -226,9 +250,14 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnScheduleInOtherQueue,
     &kWarnCronWeekdayNumbers,
     &kWarnFilterIsPlainText,
+    &kWarnWorkQueueBecomesTopic,
+    &kWarnSubscriberRemoved,
+    &kWarnFilterNarrowed,
     &kWarnPushAddressNotAllowed,
     &kWarnCopyIgnoresSqsSettings,
     &kWarnIronAlertsIgnored,
+    &kWarnIronHeadersMissing,
+    &kWarnWorkerOnTopic,
     &kWarnWorkerRetriesIgnored,
     &kWarnWorkerSkipsDeadLetters,
     &kWarnBulkRunsAlone,

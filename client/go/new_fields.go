@@ -288,6 +288,9 @@ func newInUpdatePushRequest(
 	if known < 7 && slices.Contains(m.UpdateMask.GetPaths(), "ironmq") {
 		return "Ironmq", 7
 	}
+	if known < 8 && slices.Contains(m.UpdateMask.GetPaths(), "pace") {
+		return "Pace", 8
+	}
 	if known < 7 && len(m.SubscriberSecrets) > 0 {
 		return "a subscriber's secret", 7
 	}
@@ -313,6 +316,9 @@ func newInPushSettings(
 	}
 	if known < 7 && m.SecretPerSubscriber {
 		return "SecretPerSubscriber", 7
+	}
+	if known < 8 && m.Pace > 1 {
+		return "Pace", 8
 	}
 	return "", 0
 }

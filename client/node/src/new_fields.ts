@@ -209,6 +209,9 @@ function inUpdatePushRequest(m: UpdatePushRequest, known: number): Found {
   if (known < 7 && m.updateMask?.includes('ironmq')) {
     return { name: 'ironmq', level: 7, field: 'update_mask' };
   }
+  if (known < 8 && m.updateMask?.includes('pace')) {
+    return { name: 'pace', level: 8, field: 'update_mask' };
+  }
   if (known < 7 && Object.keys(m.subscriberSecrets ?? {}).length) {
     return { name: "a subscriber's secret", level: 7, field: 'subscriber_secrets' };
   }
@@ -228,6 +231,9 @@ function inPushSettings(m: PushSettings, known: number): Found {
   }
   if (known < 7 && m.secretPerSubscriber) {
     return { name: 'secretPerSubscriber', level: 7, field: 'secret_per_subscriber' };
+  }
+  if (known < 8 && Number(m.pace) > 1) {
+    return { name: 'pace', level: 8, field: 'pace' };
   }
   return undefined;
 }

@@ -145,6 +145,27 @@ export const WARNING_KINDS = {
       "never match. For a prefix, use prefixes (--match-prefix). Give each attribute a " +
       "separate match.",
   },
+  work_queue_becomes_topic: {
+    fromServer: true,
+    rejectable: true,
+    text: "The queue was a work queue. Its waiting and later jobs now go to its subscribers" +
+      " instead of its workers. To undo this, run holdfast queue set QUEUE --push none," +
+      " which says how to get buried jobs back. If you meant it, set the label " +
+      "holdfast:push:unmatched=drop to drop unmatched jobs.",
+  },
+  subscriber_removed: {
+    fromServer: true,
+    rejectable: true,
+    text: "A subscriber that is replaced gets no further jobs, not even those that wait for" +
+      " it. To add a subscriber, subscribe it under a new name (holdfast push " +
+      "subscribe). To remove one, unsubscribe it.",
+  },
+  filter_narrowed: {
+    fromServer: true,
+    rejectable: true,
+    text: "A subscriber has one filter, and the new one replaces the old one. List all " +
+      "values in one call, or give each subscription a different name.",
+  },
   push_address_not_allowed: {
     fromServer: true,
     rejectable: true,
@@ -162,6 +183,19 @@ export const WARNING_KINDS = {
     rejectable: false,
     text: "IronMQ's alerts are accepted, but never sent. Use the queue's alert age, or " +
       "alert on the metrics.",
+  },
+  iron_headers_missing: {
+    fromServer: true,
+    rejectable: false,
+    text: "The queue has subscribers that were set through another protocol, so its pushes " +
+      "lack IronMQ's headers and the messages' push_headers. Name all subscribers in " +
+      "one call, or run holdfast queue set with --push-ironmq.",
+  },
+  worker_on_topic: {
+    fromServer: true,
+    rejectable: true,
+    text: "The queue pushes its jobs, and a job that this worker takes reaches no " +
+      "subscriber. Subscribe another queue to this one, and run the worker there.",
   },
   worker_retries_ignored: {
     fromServer: true,

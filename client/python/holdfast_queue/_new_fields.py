@@ -140,6 +140,8 @@ def _in_update_push_request(m: Any, known: int) -> tuple[str, int] | None:
         return "error_queue", 7
     if known < 7 and "ironmq" in m.update_mask.paths:
         return "ironmq", 7
+    if known < 8 and "pace" in m.update_mask.paths:
+        return "pace", 8
     if known < 7 and m.subscriber_secrets:
         return "a subscriber's secret", 7
     return None
@@ -155,6 +157,8 @@ def _in_push_settings(m: Any, known: int) -> tuple[str, int] | None:
         return "no_retry_statuses", 7
     if known < 7 and m.secret_per_subscriber:
         return "secret_per_subscriber", 7
+    if known < 8 and m.pace > 1:
+        return "pace", 8
     return None
 
 

@@ -1269,7 +1269,7 @@ type Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As holdfast.manage.v1.Problem.kind. More may be added.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// What is wrong, and what to do. It begins in lower case, and has no final full stop.
+	// Describes the problem and its remedy. Starts in lower case, and ends without a full stop.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// True: it is about the whole cluster, so other nodes may report it too. False: it is about the
 	// node that reports it.

@@ -169,9 +169,9 @@ type WaitCause struct {
 	// group_paused, group_buried, group_retry, group_held, group_limit, group_run, group_rate,
 	// subscriber_down, subscriber_held, complete_waits, no_worker, workers_busy, jobs_ahead, running,
 	// cancelling, awaits_ack, target_full, too_large, target_refuses, in_transit, batch_open,
-	// children, child_missing, sleep, group_suspended, standby_slow. More may be added. A suspended
-	// job has one cause `children` for each level of its workflow, and then the causes of the deepest
-	// child.
+	// children, child_missing, sleep, group_suspended, standby_slow, subscriber_behind. More may be
+	// added. A suspended job has one cause `children` for each level of its workflow, and then the
+	// causes of the deepest child.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// A clause for people that can follow the summary. It begins in lower case, and has no full stop.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
@@ -993,7 +993,11 @@ type NodeWaits struct {
 	// The queue's subscribers that are down or on hold, if the node leads its shard.
 	Subscribers []*NodeSubscriberWait `protobuf:"bytes,2,rep,name=subscribers,proto3" json:"subscribers,omitempty"`
 	// All of the queue's subscribers that have a URL, if the node leads its shard.
-	Paces         []*NodeSubscriberPace `protobuf:"bytes,3,rep,name=paces,proto3" json:"paces,omitempty"`
+	Paces []*NodeSubscriberPace `protobuf:"bytes,3,rep,name=paces,proto3" json:"paces,omitempty"`
+	// As in holdfast.push.v1.PushProgress, if the node leads the queue's shard. Otherwise 0.
+	UnmatchedJobs uint64 `protobuf:"varint,4,opt,name=unmatched_jobs,json=unmatchedJobs,proto3" json:"unmatched_jobs,omitempty"`
+	// At most 1000. Empty if the request names a queue, or the cluster is placed.
+	PushProblems  []*NodePushProblem `protobuf:"bytes,5,rep,name=push_problems,json=pushProblems,proto3" json:"push_problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1049,6 +1053,93 @@ func (x *NodeWaits) GetPaces() []*NodeSubscriberPace {
 	return nil
 }
 
+func (x *NodeWaits) GetUnmatchedJobs() uint64 {
+	if x != nil {
+		return x.UnmatchedJobs
+	}
+	return 0
+}
+
+func (x *NodeWaits) GetPushProblems() []*NodePushProblem {
+	if x != nil {
+		return x.PushProblems
+	}
+	return nil
+}
+
+// A problem of a push queue that only its shard's leader can find. Set by the server.
+type NodePushProblem struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in Problem. The caller ignores a kind that it does not know.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
+	// A sentence without a full stop.
+	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// How long it has been open.
+	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodePushProblem) Reset() {
+	*x = NodePushProblem{}
+	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodePushProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodePushProblem) ProtoMessage() {}
+
+func (x *NodePushProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodePushProblem.ProtoReflect.Descriptor instead.
+func (*NodePushProblem) Descriptor() ([]byte, []int) {
+	return file_holdfast_manage_v1_waits_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *NodePushProblem) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *NodePushProblem) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *NodePushProblem) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *NodePushProblem) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
 // How many requests a subscriber gets at once. Set by the server.
 type NodeSubscriberPace struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1059,14 +1150,18 @@ type NodeSubscriberPace struct {
 	// How many it has.
 	InFlight uint32 `protobuf:"varint,3,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// True: the limit is below the queue's concurrency, or other subscribers at its server use it up.
-	Slowed        bool `protobuf:"varint,4,opt,name=slowed,proto3" json:"slowed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Slowed bool `protobuf:"varint,4,opt,name=slowed,proto3" json:"slowed,omitempty"`
+	// As in holdfast.push.v1.SubscriberActivity.
+	Paced bool `protobuf:"varint,5,opt,name=paced,proto3" json:"paced,omitempty"`
+	// As in holdfast.push.v1.SubscriberActivity.
+	UnfinishedResponses uint64 `protobuf:"varint,6,opt,name=unfinished_responses,json=unfinishedResponses,proto3" json:"unfinished_responses,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *NodeSubscriberPace) Reset() {
 	*x = NodeSubscriberPace{}
-	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[13]
+	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1078,7 +1173,7 @@ func (x *NodeSubscriberPace) String() string {
 func (*NodeSubscriberPace) ProtoMessage() {}
 
 func (x *NodeSubscriberPace) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[13]
+	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1091,7 +1186,7 @@ func (x *NodeSubscriberPace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSubscriberPace.ProtoReflect.Descriptor instead.
 func (*NodeSubscriberPace) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_waits_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_manage_v1_waits_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *NodeSubscriberPace) GetName() string {
@@ -1122,6 +1217,20 @@ func (x *NodeSubscriberPace) GetSlowed() bool {
 	return false
 }
 
+func (x *NodeSubscriberPace) GetPaced() bool {
+	if x != nil {
+		return x.Paced
+	}
+	return false
+}
+
+func (x *NodeSubscriberPace) GetUnfinishedResponses() uint64 {
+	if x != nil {
+		return x.UnfinishedResponses
+	}
+	return 0
+}
+
 // Completes of one queue that the node has rejected for one limit. Set by the server.
 type NodeCompleteWait struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1147,7 +1256,7 @@ type NodeCompleteWait struct {
 
 func (x *NodeCompleteWait) Reset() {
 	*x = NodeCompleteWait{}
-	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[14]
+	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1159,7 +1268,7 @@ func (x *NodeCompleteWait) String() string {
 func (*NodeCompleteWait) ProtoMessage() {}
 
 func (x *NodeCompleteWait) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[14]
+	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1172,7 +1281,7 @@ func (x *NodeCompleteWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeCompleteWait.ProtoReflect.Descriptor instead.
 func (*NodeCompleteWait) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_waits_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_manage_v1_waits_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *NodeCompleteWait) GetQueue() string {
@@ -1248,7 +1357,7 @@ type NodeSubscriberWait struct {
 
 func (x *NodeSubscriberWait) Reset() {
 	*x = NodeSubscriberWait{}
-	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[15]
+	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1369,7 @@ func (x *NodeSubscriberWait) String() string {
 func (*NodeSubscriberWait) ProtoMessage() {}
 
 func (x *NodeSubscriberWait) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[15]
+	mi := &file_holdfast_manage_v1_waits_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1382,7 @@ func (x *NodeSubscriberWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSubscriberWait.ProtoReflect.Descriptor instead.
 func (*NodeSubscriberWait) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_waits_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_manage_v1_waits_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *NodeSubscriberWait) GetName() string {
@@ -1383,16 +1492,25 @@ const file_holdfast_manage_v1_waits_proto_rawDesc = "" +
 	"\x04more\x18\x03 \x01(\bR\x04more\"?\n" +
 	"\x10NodeWaitsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x15\n" +
-	"\x06job_id\x18\x02 \x01(\x04R\x05jobId\"\xd7\x01\n" +
+	"\x06job_id\x18\x02 \x01(\x04R\x05jobId\"\xc8\x02\n" +
 	"\tNodeWaits\x12B\n" +
 	"\tcompletes\x18\x01 \x03(\v2$.holdfast.manage.v1.NodeCompleteWaitR\tcompletes\x12H\n" +
 	"\vsubscribers\x18\x02 \x03(\v2&.holdfast.manage.v1.NodeSubscriberWaitR\vsubscribers\x12<\n" +
-	"\x05paces\x18\x03 \x03(\v2&.holdfast.manage.v1.NodeSubscriberPaceR\x05paces\"s\n" +
+	"\x05paces\x18\x03 \x03(\v2&.holdfast.manage.v1.NodeSubscriberPaceR\x05paces\x12%\n" +
+	"\x0eunmatched_jobs\x18\x04 \x01(\x04R\runmatchedJobs\x12H\n" +
+	"\rpush_problems\x18\x05 \x03(\v2#.holdfast.manage.v1.NodePushProblemR\fpushProblems\"\x82\x01\n" +
+	"\x0fNodePushProblem\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
+	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12+\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xbc\x01\n" +
 	"\x12NodeSubscriberPace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1b\n" +
 	"\tin_flight\x18\x03 \x01(\rR\binFlight\x12\x16\n" +
-	"\x06slowed\x18\x04 \x01(\bR\x06slowed\"\x85\x02\n" +
+	"\x06slowed\x18\x04 \x01(\bR\x06slowed\x12\x14\n" +
+	"\x05paced\x18\x05 \x01(\bR\x05paced\x121\n" +
+	"\x14unfinished_responses\x18\x06 \x01(\x04R\x13unfinishedResponses\"\x85\x02\n" +
 	"\x10NodeCompleteWait\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12!\n" +
 	"\ferror_reason\x18\x02 \x01(\tR\verrorReason\x12\x12\n" +
@@ -1423,7 +1541,7 @@ func file_holdfast_manage_v1_waits_proto_rawDescGZIP() []byte {
 	return file_holdfast_manage_v1_waits_proto_rawDescData
 }
 
-var file_holdfast_manage_v1_waits_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_holdfast_manage_v1_waits_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_holdfast_manage_v1_waits_proto_goTypes = []any{
 	(*WhyRequest)(nil),                // 0: holdfast.manage.v1.WhyRequest
 	(*WhyResponse)(nil),               // 1: holdfast.manage.v1.WhyResponse
@@ -1438,32 +1556,35 @@ var file_holdfast_manage_v1_waits_proto_goTypes = []any{
 	(*DeleteTransitJobsResponse)(nil), // 10: holdfast.manage.v1.DeleteTransitJobsResponse
 	(*NodeWaitsRequest)(nil),          // 11: holdfast.manage.v1.NodeWaitsRequest
 	(*NodeWaits)(nil),                 // 12: holdfast.manage.v1.NodeWaits
-	(*NodeSubscriberPace)(nil),        // 13: holdfast.manage.v1.NodeSubscriberPace
-	(*NodeCompleteWait)(nil),          // 14: holdfast.manage.v1.NodeCompleteWait
-	(*NodeSubscriberWait)(nil),        // 15: holdfast.manage.v1.NodeSubscriberWait
-	(*timestamppb.Timestamp)(nil),     // 16: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 17: google.protobuf.Duration
+	(*NodePushProblem)(nil),           // 13: holdfast.manage.v1.NodePushProblem
+	(*NodeSubscriberPace)(nil),        // 14: holdfast.manage.v1.NodeSubscriberPace
+	(*NodeCompleteWait)(nil),          // 15: holdfast.manage.v1.NodeCompleteWait
+	(*NodeSubscriberWait)(nil),        // 16: holdfast.manage.v1.NodeSubscriberWait
+	(*timestamppb.Timestamp)(nil),     // 17: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 18: google.protobuf.Duration
 }
 var file_holdfast_manage_v1_waits_proto_depIdxs = []int32{
 	2,  // 0: holdfast.manage.v1.WhyResponse.causes:type_name -> holdfast.manage.v1.WaitCause
-	16, // 1: holdfast.manage.v1.WhyResponse.time:type_name -> google.protobuf.Timestamp
-	16, // 2: holdfast.manage.v1.WaitCause.since:type_name -> google.protobuf.Timestamp
-	16, // 3: holdfast.manage.v1.WaitCause.until:type_name -> google.protobuf.Timestamp
+	17, // 1: holdfast.manage.v1.WhyResponse.time:type_name -> google.protobuf.Timestamp
+	17, // 2: holdfast.manage.v1.WaitCause.since:type_name -> google.protobuf.Timestamp
+	17, // 3: holdfast.manage.v1.WaitCause.until:type_name -> google.protobuf.Timestamp
 	5,  // 4: holdfast.manage.v1.ListTransitResponse.transits:type_name -> holdfast.manage.v1.Transit
-	16, // 5: holdfast.manage.v1.Transit.since:type_name -> google.protobuf.Timestamp
+	17, // 5: holdfast.manage.v1.Transit.since:type_name -> google.protobuf.Timestamp
 	8,  // 6: holdfast.manage.v1.ListTransitJobsResponse.jobs:type_name -> holdfast.manage.v1.TransitJob
-	16, // 7: holdfast.manage.v1.TransitJob.leave_time:type_name -> google.protobuf.Timestamp
-	14, // 8: holdfast.manage.v1.NodeWaits.completes:type_name -> holdfast.manage.v1.NodeCompleteWait
-	15, // 9: holdfast.manage.v1.NodeWaits.subscribers:type_name -> holdfast.manage.v1.NodeSubscriberWait
-	13, // 10: holdfast.manage.v1.NodeWaits.paces:type_name -> holdfast.manage.v1.NodeSubscriberPace
-	17, // 11: holdfast.manage.v1.NodeCompleteWait.waited:type_name -> google.protobuf.Duration
-	17, // 12: holdfast.manage.v1.NodeSubscriberWait.down:type_name -> google.protobuf.Duration
-	17, // 13: holdfast.manage.v1.NodeSubscriberWait.hold_left:type_name -> google.protobuf.Duration
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	17, // 7: holdfast.manage.v1.TransitJob.leave_time:type_name -> google.protobuf.Timestamp
+	15, // 8: holdfast.manage.v1.NodeWaits.completes:type_name -> holdfast.manage.v1.NodeCompleteWait
+	16, // 9: holdfast.manage.v1.NodeWaits.subscribers:type_name -> holdfast.manage.v1.NodeSubscriberWait
+	14, // 10: holdfast.manage.v1.NodeWaits.paces:type_name -> holdfast.manage.v1.NodeSubscriberPace
+	13, // 11: holdfast.manage.v1.NodeWaits.push_problems:type_name -> holdfast.manage.v1.NodePushProblem
+	18, // 12: holdfast.manage.v1.NodePushProblem.age:type_name -> google.protobuf.Duration
+	18, // 13: holdfast.manage.v1.NodeCompleteWait.waited:type_name -> google.protobuf.Duration
+	18, // 14: holdfast.manage.v1.NodeSubscriberWait.down:type_name -> google.protobuf.Duration
+	18, // 15: holdfast.manage.v1.NodeSubscriberWait.hold_left:type_name -> google.protobuf.Duration
+	16, // [16:16] is the sub-list for method output_type
+	16, // [16:16] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_manage_v1_waits_proto_init() }
@@ -1477,7 +1598,7 @@ func file_holdfast_manage_v1_waits_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_manage_v1_waits_proto_rawDesc), len(file_holdfast_manage_v1_waits_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

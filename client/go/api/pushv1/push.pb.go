@@ -79,6 +79,59 @@ func (PushMode) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{0}
 }
 
+// How many requests a subscriber with a URL gets at once.
+type PushPace int32
+
+const (
+	// The same as PUSH_PACE_ADAPTIVE.
+	PushPace_PUSH_PACE_UNSPECIFIED PushPace = 0
+	// One at first, and up to `concurrency` while the responses stay quick.
+	PushPace_PUSH_PACE_ADAPTIVE PushPace = 1
+	// The whole `concurrency`, unless the subscriber is down or on hold. Needs feature level 8.
+	PushPace_PUSH_PACE_FIXED PushPace = 2
+)
+
+// Enum value maps for PushPace.
+var (
+	PushPace_name = map[int32]string{
+		0: "PUSH_PACE_UNSPECIFIED",
+		1: "PUSH_PACE_ADAPTIVE",
+		2: "PUSH_PACE_FIXED",
+	}
+	PushPace_value = map[string]int32{
+		"PUSH_PACE_UNSPECIFIED": 0,
+		"PUSH_PACE_ADAPTIVE":    1,
+		"PUSH_PACE_FIXED":       2,
+	}
+)
+
+func (x PushPace) Enum() *PushPace {
+	p := new(PushPace)
+	*p = x
+	return p
+}
+
+func (x PushPace) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (PushPace) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_push_v1_push_proto_enumTypes[1].Descriptor()
+}
+
+func (PushPace) Type() protoreflect.EnumType {
+	return &file_holdfast_push_v1_push_proto_enumTypes[1]
+}
+
+func (x PushPace) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use PushPace.Descriptor instead.
+func (PushPace) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{1}
+}
+
 // How far a subscriber is with a job.
 type PushState int32
 
@@ -128,11 +181,11 @@ func (x PushState) String() string {
 }
 
 func (PushState) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_push_v1_push_proto_enumTypes[1].Descriptor()
+	return file_holdfast_push_v1_push_proto_enumTypes[2].Descriptor()
 }
 
 func (PushState) Type() protoreflect.EnumType {
-	return &file_holdfast_push_v1_push_proto_enumTypes[1]
+	return &file_holdfast_push_v1_push_proto_enumTypes[2]
 }
 
 func (x PushState) Number() protoreflect.EnumNumber {
@@ -141,7 +194,7 @@ func (x PushState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PushState.Descriptor instead.
 func (PushState) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{1}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{2}
 }
 
 // A receiver of a queue's jobs. Set either `url` or `queue`.
@@ -162,7 +215,8 @@ type Subscriber struct {
 	// else with a name that the caller chose.
 	Secrets []*PushSecret `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty"`
 	// At most 8 conditions, each on another attribute. The subscriber gets only the jobs that meet
-	// all of them. A job that no subscriber wants is done. Empty: all jobs. Needs feature level 7.
+	// all of them. A job that no subscriber wants is done, or buried if its queue was a work queue
+	// (see docs/topics.md). Empty: all jobs. Needs feature level 7.
 	Match         []*AttributeMatch `protobuf:"bytes,6,rep,name=match,proto3" json:"match,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -429,8 +483,7 @@ type PushSettings struct {
 	AckTime *durationpb.Duration `protobuf:"bytes,4,opt,name=ack_time,json=ackTime,proto3" json:"ack_time,omitempty"`
 	// How long one request may take. 10 ms..1 hour. Unset or 0: 10 s.
 	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
-	// The most requests in flight to one subscriber. The node begins with one, and sends more while
-	// the answers stay quick. 1..1000. Default and 0: 32.
+	// The most requests in flight to one subscriber. See `pace`. 1..1000. Default and 0: 32.
 	Concurrency uint32 `protobuf:"varint,6,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
 	// The newest first. Only the server sets them.
 	Secrets []*PushSecret `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`
@@ -450,8 +503,10 @@ type PushSettings struct {
 	// turned on, the queue's secrets still sign for its existing subscribers for 24 hours. When it is
 	// turned off, the subscribers' secrets are forgotten. Needs feature level 7.
 	SecretPerSubscriber bool `protobuf:"varint,12,opt,name=secret_per_subscriber,json=secretPerSubscriber,proto3" json:"secret_per_subscriber,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// How the node uses `concurrency`. Default: adaptive. Responses set it only if it is fixed.
+	Pace          PushPace `protobuf:"varint,13,opt,name=pace,proto3,enum=holdfast.push.v1.PushPace" json:"pace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PushSettings) Reset() {
@@ -566,6 +621,13 @@ func (x *PushSettings) GetSecretPerSubscriber() bool {
 		return x.SecretPerSubscriber
 	}
 	return false
+}
+
+func (x *PushSettings) GetPace() PushPace {
+	if x != nil {
+		return x.Pace
+	}
+	return PushPace_PUSH_PACE_UNSPECIFIED
 }
 
 // For UpdatePush.
@@ -963,7 +1025,8 @@ type GetPushRequest struct {
 	// Whether to show secrets, header values, and the credentials and queries of URLs. This needs the
 	// permission manage.
 	ShowSecrets bool `protobuf:"varint,2,opt,name=show_secrets,json=showSecrets,proto3" json:"show_secrets,omitempty"`
-	// Whether to fill `activities`. The node then asks the others, which can take a second.
+	// Whether to fill `activities` and `progress`. The node then reads jobs and asks the other nodes,
+	// which can take a second.
 	ShowActivity  bool `protobuf:"varint,3,opt,name=show_activity,json=showActivity,proto3" json:"show_activity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1028,7 +1091,10 @@ type GetPushResponse struct {
 	// Rises with each change. 0 if the queue does not push.
 	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	// With show_activity: one for each subscriber with a URL. Empty if the shard's leader is silent.
-	Activities    []*SubscriberActivity `protobuf:"bytes,3,rep,name=activities,proto3" json:"activities,omitempty"`
+	Activities []*SubscriberActivity `protobuf:"bytes,3,rep,name=activities,proto3" json:"activities,omitempty"`
+	// With show_activity: how far the subscribers are. Unset if the jobs could not be read, or the
+	// server is older than this field.
+	Progress      *PushProgress `protobuf:"bytes,4,opt,name=progress,proto3" json:"progress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1084,12 +1150,151 @@ func (x *GetPushResponse) GetActivities() []*SubscriberActivity {
 	return nil
 }
 
+func (x *GetPushResponse) GetProgress() *PushProgress {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+// How far a queue's subscribers are with its jobs. Set by the server.
+type PushProgress struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One for each subscriber, in their order.
+	Backlogs []*SubscriberBacklog `protobuf:"bytes,1,rep,name=backlogs,proto3" json:"backlogs,omitempty"`
+	// True: the queue has too many jobs to read them all. The backlogs are then estimated from the
+	// first and last ones, and the lags are lower bounds.
+	Estimated bool `protobuf:"varint,2,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	// The jobs that ended undelivered because they matched no subscriber's filter. The shard's leader
+	// counts them, and a new leader starts from 0.
+	UnmatchedJobs uint64 `protobuf:"varint,3,opt,name=unmatched_jobs,json=unmatchedJobs,proto3" json:"unmatched_jobs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PushProgress) Reset() {
+	*x = PushProgress{}
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PushProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PushProgress) ProtoMessage() {}
+
+func (x *PushProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PushProgress.ProtoReflect.Descriptor instead.
+func (*PushProgress) Descriptor() ([]byte, []int) {
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *PushProgress) GetBacklogs() []*SubscriberBacklog {
+	if x != nil {
+		return x.Backlogs
+	}
+	return nil
+}
+
+func (x *PushProgress) GetEstimated() bool {
+	if x != nil {
+		return x.Estimated
+	}
+	return false
+}
+
+func (x *PushProgress) GetUnmatchedJobs() uint64 {
+	if x != nil {
+		return x.UnmatchedJobs
+	}
+	return 0
+}
+
+// The jobs that one subscriber has yet to receive. Set by the server.
+type SubscriberBacklog struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subscriber's name.
+	Subscriber string `protobuf:"bytes,1,opt,name=subscriber,proto3" json:"subscriber,omitempty"`
+	// Includes requests in flight, retries and copies in transit. Excludes buried jobs, and those
+	// that their producer has scheduled for later.
+	Jobs uint64 `protobuf:"varint,2,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	// The longest time for which one of them has been due. A retry is due after its delay, and jobs
+	// of paused groups do not count. 0: none is due.
+	Lag           *durationpb.Duration `protobuf:"bytes,3,opt,name=lag,proto3" json:"lag,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscriberBacklog) Reset() {
+	*x = SubscriberBacklog{}
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscriberBacklog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscriberBacklog) ProtoMessage() {}
+
+func (x *SubscriberBacklog) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscriberBacklog.ProtoReflect.Descriptor instead.
+func (*SubscriberBacklog) Descriptor() ([]byte, []int) {
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *SubscriberBacklog) GetSubscriber() string {
+	if x != nil {
+		return x.Subscriber
+	}
+	return ""
+}
+
+func (x *SubscriberBacklog) GetJobs() uint64 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
+func (x *SubscriberBacklog) GetLag() *durationpb.Duration {
+	if x != nil {
+		return x.Lag
+	}
+	return nil
+}
+
 // How a subscriber with a URL fares now, as its shard's leader knows it. Set by the server.
 type SubscriberActivity struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The subscriber's name.
 	Subscriber string `protobuf:"bytes,1,opt,name=subscriber,proto3" json:"subscriber,omitempty"`
-	// How many requests it may have in flight now. It adapts, from 1 up to `concurrency`.
+	// How many requests it may have in flight now. From 1 up to `concurrency`.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// How many it has.
 	InFlight uint32 `protobuf:"varint,3,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
@@ -1098,14 +1303,19 @@ type SubscriberActivity struct {
 	// Since when it is down. Unset: it is not.
 	DownTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=down_time,json=downTime,proto3" json:"down_time,omitempty"`
 	// Its last failure, while it is on hold or down. Otherwise empty.
-	Reason        string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Reason string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	// True: the adaptive pace allows no further request now, although `concurrency` would.
+	Paced bool `protobuf:"varint,7,opt,name=paced,proto3" json:"paced,omitempty"`
+	// Its 2xx responses that had no length and did not end cleanly. Their jobs count as delivered. A
+	// new leader starts from 0.
+	UnfinishedResponses uint64 `protobuf:"varint,8,opt,name=unfinished_responses,json=unfinishedResponses,proto3" json:"unfinished_responses,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *SubscriberActivity) Reset() {
 	*x = SubscriberActivity{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[13]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1117,7 +1327,7 @@ func (x *SubscriberActivity) String() string {
 func (*SubscriberActivity) ProtoMessage() {}
 
 func (x *SubscriberActivity) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[13]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1130,7 +1340,7 @@ func (x *SubscriberActivity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscriberActivity.ProtoReflect.Descriptor instead.
 func (*SubscriberActivity) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SubscriberActivity) GetSubscriber() string {
@@ -1175,6 +1385,20 @@ func (x *SubscriberActivity) GetReason() string {
 	return ""
 }
 
+func (x *SubscriberActivity) GetPaced() bool {
+	if x != nil {
+		return x.Paced
+	}
+	return false
+}
+
+func (x *SubscriberActivity) GetUnfinishedResponses() uint64 {
+	if x != nil {
+		return x.UnfinishedResponses
+	}
+	return 0
+}
+
 // For DeletePush.
 type DeletePushRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1186,7 +1410,7 @@ type DeletePushRequest struct {
 
 func (x *DeletePushRequest) Reset() {
 	*x = DeletePushRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[14]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1198,7 +1422,7 @@ func (x *DeletePushRequest) String() string {
 func (*DeletePushRequest) ProtoMessage() {}
 
 func (x *DeletePushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[14]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1211,7 +1435,7 @@ func (x *DeletePushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePushRequest.ProtoReflect.Descriptor instead.
 func (*DeletePushRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeletePushRequest) GetQueue() string {
@@ -1230,7 +1454,7 @@ type DeletePushResponse struct {
 
 func (x *DeletePushResponse) Reset() {
 	*x = DeletePushResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[15]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1242,7 +1466,7 @@ func (x *DeletePushResponse) String() string {
 func (*DeletePushResponse) ProtoMessage() {}
 
 func (x *DeletePushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[15]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1255,7 +1479,7 @@ func (x *DeletePushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePushResponse.ProtoReflect.Descriptor instead.
 func (*DeletePushResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{17}
 }
 
 // For RotatePushSecret.
@@ -1274,7 +1498,7 @@ type RotatePushSecretRequest struct {
 
 func (x *RotatePushSecretRequest) Reset() {
 	*x = RotatePushSecretRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[16]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1510,7 @@ func (x *RotatePushSecretRequest) String() string {
 func (*RotatePushSecretRequest) ProtoMessage() {}
 
 func (x *RotatePushSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[16]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1523,7 @@ func (x *RotatePushSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotatePushSecretRequest.ProtoReflect.Descriptor instead.
 func (*RotatePushSecretRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RotatePushSecretRequest) GetQueue() string {
@@ -1334,7 +1558,7 @@ type RotatePushSecretResponse struct {
 
 func (x *RotatePushSecretResponse) Reset() {
 	*x = RotatePushSecretResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[17]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1346,7 +1570,7 @@ func (x *RotatePushSecretResponse) String() string {
 func (*RotatePushSecretResponse) ProtoMessage() {}
 
 func (x *RotatePushSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[17]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1359,7 +1583,7 @@ func (x *RotatePushSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotatePushSecretResponse.ProtoReflect.Descriptor instead.
 func (*RotatePushSecretResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RotatePushSecretResponse) GetSecrets() []*PushSecret {
@@ -1386,7 +1610,7 @@ type RotateSubscriberSecretRequest struct {
 
 func (x *RotateSubscriberSecretRequest) Reset() {
 	*x = RotateSubscriberSecretRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[18]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1622,7 @@ func (x *RotateSubscriberSecretRequest) String() string {
 func (*RotateSubscriberSecretRequest) ProtoMessage() {}
 
 func (x *RotateSubscriberSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[18]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1635,7 @@ func (x *RotateSubscriberSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSubscriberSecretRequest.ProtoReflect.Descriptor instead.
 func (*RotateSubscriberSecretRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RotateSubscriberSecretRequest) GetQueue() string {
@@ -1453,7 +1677,7 @@ type RotateSubscriberSecretResponse struct {
 
 func (x *RotateSubscriberSecretResponse) Reset() {
 	*x = RotateSubscriberSecretResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[19]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1689,7 @@ func (x *RotateSubscriberSecretResponse) String() string {
 func (*RotateSubscriberSecretResponse) ProtoMessage() {}
 
 func (x *RotateSubscriberSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[19]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1702,7 @@ func (x *RotateSubscriberSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSubscriberSecretResponse.ProtoReflect.Descriptor instead.
 func (*RotateSubscriberSecretResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RotateSubscriberSecretResponse) GetSecrets() []*PushSecret {
@@ -1515,7 +1739,7 @@ type PushStatus struct {
 
 func (x *PushStatus) Reset() {
 	*x = PushStatus{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[20]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1527,7 +1751,7 @@ func (x *PushStatus) String() string {
 func (*PushStatus) ProtoMessage() {}
 
 func (x *PushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[20]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1540,7 +1764,7 @@ func (x *PushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushStatus.ProtoReflect.Descriptor instead.
 func (*PushStatus) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PushStatus) GetSubscriber() string {
@@ -1610,7 +1834,7 @@ type GetPushStatusRequest struct {
 
 func (x *GetPushStatusRequest) Reset() {
 	*x = GetPushStatusRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[21]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1622,7 +1846,7 @@ func (x *GetPushStatusRequest) String() string {
 func (*GetPushStatusRequest) ProtoMessage() {}
 
 func (x *GetPushStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[21]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1635,7 +1859,7 @@ func (x *GetPushStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPushStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetPushStatusRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetPushStatusRequest) GetJobId() uint64 {
@@ -1658,7 +1882,7 @@ type GetPushStatusResponse struct {
 
 func (x *GetPushStatusResponse) Reset() {
 	*x = GetPushStatusResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[22]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1670,7 +1894,7 @@ func (x *GetPushStatusResponse) String() string {
 func (*GetPushStatusResponse) ProtoMessage() {}
 
 func (x *GetPushStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[22]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1683,7 +1907,7 @@ func (x *GetPushStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPushStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetPushStatusResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetPushStatusResponse) GetQueue() string {
@@ -1713,7 +1937,7 @@ type AckPushRequest struct {
 
 func (x *AckPushRequest) Reset() {
 	*x = AckPushRequest{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[23]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1725,7 +1949,7 @@ func (x *AckPushRequest) String() string {
 func (*AckPushRequest) ProtoMessage() {}
 
 func (x *AckPushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[23]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1738,7 +1962,7 @@ func (x *AckPushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckPushRequest.ProtoReflect.Descriptor instead.
 func (*AckPushRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AckPushRequest) GetAck() string {
@@ -1764,7 +1988,7 @@ type AckPushResponse struct {
 
 func (x *AckPushResponse) Reset() {
 	*x = AckPushResponse{}
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[24]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +2000,7 @@ func (x *AckPushResponse) String() string {
 func (*AckPushResponse) ProtoMessage() {}
 
 func (x *AckPushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_push_v1_push_proto_msgTypes[24]
+	mi := &file_holdfast_push_v1_push_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +2013,7 @@ func (x *AckPushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckPushResponse.ProtoReflect.Descriptor instead.
 func (*AckPushResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_push_v1_push_proto_rawDescGZIP(), []int{26}
 }
 
 var File_holdfast_push_v1_push_proto protoreflect.FileDescriptor
@@ -1819,7 +2043,7 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"expireTime\";\n" +
 	"\vIronMqQueue\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xc1\x04\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xf1\x04\n" +
 	"\fPushSettings\x12>\n" +
 	"\vsubscribers\x18\x01 \x03(\v2\x1c.holdfast.push.v1.SubscriberR\vsubscribers\x12.\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x1a.holdfast.push.v1.PushModeR\x04mode\x12\x1b\n" +
@@ -1834,7 +2058,8 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\x0fsend_attributes\x18\n" +
 	" \x01(\bR\x0esendAttributes\x12*\n" +
 	"\x11no_retry_statuses\x18\v \x03(\rR\x0fnoRetryStatuses\x122\n" +
-	"\x15secret_per_subscriber\x18\f \x01(\bR\x13secretPerSubscriber\"\x96\x03\n" +
+	"\x15secret_per_subscriber\x18\f \x01(\bR\x13secretPerSubscriber\x12.\n" +
+	"\x04pace\x18\r \x01(\x0e2\x1a.holdfast.push.v1.PushPaceR\x04pace\"\x96\x03\n" +
 	"\x11UpdatePushRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12:\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1e.holdfast.push.v1.PushSettingsR\bsettings\x12;\n" +
@@ -1870,13 +2095,24 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\x0eGetPushRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12!\n" +
 	"\fshow_secrets\x18\x02 \x01(\bR\vshowSecrets\x12#\n" +
-	"\rshow_activity\x18\x03 \x01(\bR\fshowActivity\"\xad\x01\n" +
+	"\rshow_activity\x18\x03 \x01(\bR\fshowActivity\"\xe9\x01\n" +
 	"\x0fGetPushResponse\x12:\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1e.holdfast.push.v1.PushSettingsR\bsettings\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12D\n" +
 	"\n" +
 	"activities\x18\x03 \x03(\v2$.holdfast.push.v1.SubscriberActivityR\n" +
-	"activities\"\xf8\x01\n" +
+	"activities\x12:\n" +
+	"\bprogress\x18\x04 \x01(\v2\x1e.holdfast.push.v1.PushProgressR\bprogress\"\x94\x01\n" +
+	"\fPushProgress\x12?\n" +
+	"\bbacklogs\x18\x01 \x03(\v2#.holdfast.push.v1.SubscriberBacklogR\bbacklogs\x12\x1c\n" +
+	"\testimated\x18\x02 \x01(\bR\testimated\x12%\n" +
+	"\x0eunmatched_jobs\x18\x03 \x01(\x04R\runmatchedJobs\"t\n" +
+	"\x11SubscriberBacklog\x12\x1e\n" +
+	"\n" +
+	"subscriber\x18\x01 \x01(\tR\n" +
+	"subscriber\x12\x12\n" +
+	"\x04jobs\x18\x02 \x01(\x04R\x04jobs\x12+\n" +
+	"\x03lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03lag\"\xc1\x02\n" +
 	"\x12SubscriberActivity\x12\x1e\n" +
 	"\n" +
 	"subscriber\x18\x01 \x01(\tR\n" +
@@ -1885,7 +2121,9 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\tin_flight\x18\x03 \x01(\rR\binFlight\x12>\n" +
 	"\rhold_end_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\vholdEndTime\x127\n" +
 	"\tdown_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bdownTime\x12\x16\n" +
-	"\x06reason\x18\x06 \x01(\tR\x06reason\")\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05paced\x18\a \x01(\bR\x05paced\x121\n" +
+	"\x14unfinished_responses\x18\b \x01(\x04R\x13unfinishedResponses\")\n" +
 	"\x11DeletePushRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\"\x14\n" +
 	"\x12DeletePushResponse\"}\n" +
@@ -1931,7 +2169,11 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\bPushMode\x12\x19\n" +
 	"\x15PUSH_MODE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PUSH_MODE_MULTICAST\x10\x01\x12\x15\n" +
-	"\x11PUSH_MODE_UNICAST\x10\x02*\x9c\x01\n" +
+	"\x11PUSH_MODE_UNICAST\x10\x02*R\n" +
+	"\bPushPace\x12\x19\n" +
+	"\x15PUSH_PACE_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12PUSH_PACE_ADAPTIVE\x10\x01\x12\x13\n" +
+	"\x0fPUSH_PACE_FIXED\x10\x02*\x9c\x01\n" +
 	"\tPushState\x12\x1a\n" +
 	"\x16PUSH_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12PUSH_STATE_PENDING\x10\x01\x12\x17\n" +
@@ -1964,98 +2206,105 @@ func file_holdfast_push_v1_push_proto_rawDescGZIP() []byte {
 	return file_holdfast_push_v1_push_proto_rawDescData
 }
 
-var file_holdfast_push_v1_push_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_push_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_holdfast_push_v1_push_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_holdfast_push_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_holdfast_push_v1_push_proto_goTypes = []any{
 	(PushMode)(0),                          // 0: holdfast.push.v1.PushMode
-	(PushState)(0),                         // 1: holdfast.push.v1.PushState
-	(*Subscriber)(nil),                     // 2: holdfast.push.v1.Subscriber
-	(*AttributeMatch)(nil),                 // 3: holdfast.push.v1.AttributeMatch
-	(*PushSecret)(nil),                     // 4: holdfast.push.v1.PushSecret
-	(*IronMqQueue)(nil),                    // 5: holdfast.push.v1.IronMqQueue
-	(*PushSettings)(nil),                   // 6: holdfast.push.v1.PushSettings
-	(*UpdatePushRequest)(nil),              // 7: holdfast.push.v1.UpdatePushRequest
-	(*UpdatePushResponse)(nil),             // 8: holdfast.push.v1.UpdatePushResponse
-	(*PutSubscriberRequest)(nil),           // 9: holdfast.push.v1.PutSubscriberRequest
-	(*PutSubscriberResponse)(nil),          // 10: holdfast.push.v1.PutSubscriberResponse
-	(*DeleteSubscriberRequest)(nil),        // 11: holdfast.push.v1.DeleteSubscriberRequest
-	(*DeleteSubscriberResponse)(nil),       // 12: holdfast.push.v1.DeleteSubscriberResponse
-	(*GetPushRequest)(nil),                 // 13: holdfast.push.v1.GetPushRequest
-	(*GetPushResponse)(nil),                // 14: holdfast.push.v1.GetPushResponse
-	(*SubscriberActivity)(nil),             // 15: holdfast.push.v1.SubscriberActivity
-	(*DeletePushRequest)(nil),              // 16: holdfast.push.v1.DeletePushRequest
-	(*DeletePushResponse)(nil),             // 17: holdfast.push.v1.DeletePushResponse
-	(*RotatePushSecretRequest)(nil),        // 18: holdfast.push.v1.RotatePushSecretRequest
-	(*RotatePushSecretResponse)(nil),       // 19: holdfast.push.v1.RotatePushSecretResponse
-	(*RotateSubscriberSecretRequest)(nil),  // 20: holdfast.push.v1.RotateSubscriberSecretRequest
-	(*RotateSubscriberSecretResponse)(nil), // 21: holdfast.push.v1.RotateSubscriberSecretResponse
-	(*PushStatus)(nil),                     // 22: holdfast.push.v1.PushStatus
-	(*GetPushStatusRequest)(nil),           // 23: holdfast.push.v1.GetPushStatusRequest
-	(*GetPushStatusResponse)(nil),          // 24: holdfast.push.v1.GetPushStatusResponse
-	(*AckPushRequest)(nil),                 // 25: holdfast.push.v1.AckPushRequest
-	(*AckPushResponse)(nil),                // 26: holdfast.push.v1.AckPushResponse
-	nil,                                    // 27: holdfast.push.v1.Subscriber.HeadersEntry
-	nil,                                    // 28: holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
-	(*timestamppb.Timestamp)(nil),          // 29: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),            // 30: google.protobuf.Duration
-	(*fieldmaskpb.FieldMask)(nil),          // 31: google.protobuf.FieldMask
-	(*holdfastv1.CallWarning)(nil),         // 32: holdfast.v1.CallWarning
+	(PushPace)(0),                          // 1: holdfast.push.v1.PushPace
+	(PushState)(0),                         // 2: holdfast.push.v1.PushState
+	(*Subscriber)(nil),                     // 3: holdfast.push.v1.Subscriber
+	(*AttributeMatch)(nil),                 // 4: holdfast.push.v1.AttributeMatch
+	(*PushSecret)(nil),                     // 5: holdfast.push.v1.PushSecret
+	(*IronMqQueue)(nil),                    // 6: holdfast.push.v1.IronMqQueue
+	(*PushSettings)(nil),                   // 7: holdfast.push.v1.PushSettings
+	(*UpdatePushRequest)(nil),              // 8: holdfast.push.v1.UpdatePushRequest
+	(*UpdatePushResponse)(nil),             // 9: holdfast.push.v1.UpdatePushResponse
+	(*PutSubscriberRequest)(nil),           // 10: holdfast.push.v1.PutSubscriberRequest
+	(*PutSubscriberResponse)(nil),          // 11: holdfast.push.v1.PutSubscriberResponse
+	(*DeleteSubscriberRequest)(nil),        // 12: holdfast.push.v1.DeleteSubscriberRequest
+	(*DeleteSubscriberResponse)(nil),       // 13: holdfast.push.v1.DeleteSubscriberResponse
+	(*GetPushRequest)(nil),                 // 14: holdfast.push.v1.GetPushRequest
+	(*GetPushResponse)(nil),                // 15: holdfast.push.v1.GetPushResponse
+	(*PushProgress)(nil),                   // 16: holdfast.push.v1.PushProgress
+	(*SubscriberBacklog)(nil),              // 17: holdfast.push.v1.SubscriberBacklog
+	(*SubscriberActivity)(nil),             // 18: holdfast.push.v1.SubscriberActivity
+	(*DeletePushRequest)(nil),              // 19: holdfast.push.v1.DeletePushRequest
+	(*DeletePushResponse)(nil),             // 20: holdfast.push.v1.DeletePushResponse
+	(*RotatePushSecretRequest)(nil),        // 21: holdfast.push.v1.RotatePushSecretRequest
+	(*RotatePushSecretResponse)(nil),       // 22: holdfast.push.v1.RotatePushSecretResponse
+	(*RotateSubscriberSecretRequest)(nil),  // 23: holdfast.push.v1.RotateSubscriberSecretRequest
+	(*RotateSubscriberSecretResponse)(nil), // 24: holdfast.push.v1.RotateSubscriberSecretResponse
+	(*PushStatus)(nil),                     // 25: holdfast.push.v1.PushStatus
+	(*GetPushStatusRequest)(nil),           // 26: holdfast.push.v1.GetPushStatusRequest
+	(*GetPushStatusResponse)(nil),          // 27: holdfast.push.v1.GetPushStatusResponse
+	(*AckPushRequest)(nil),                 // 28: holdfast.push.v1.AckPushRequest
+	(*AckPushResponse)(nil),                // 29: holdfast.push.v1.AckPushResponse
+	nil,                                    // 30: holdfast.push.v1.Subscriber.HeadersEntry
+	nil,                                    // 31: holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
+	(*timestamppb.Timestamp)(nil),          // 32: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),            // 33: google.protobuf.Duration
+	(*fieldmaskpb.FieldMask)(nil),          // 34: google.protobuf.FieldMask
+	(*holdfastv1.CallWarning)(nil),         // 35: holdfast.v1.CallWarning
 }
 var file_holdfast_push_v1_push_proto_depIdxs = []int32{
-	27, // 0: holdfast.push.v1.Subscriber.headers:type_name -> holdfast.push.v1.Subscriber.HeadersEntry
-	4,  // 1: holdfast.push.v1.Subscriber.secrets:type_name -> holdfast.push.v1.PushSecret
-	3,  // 2: holdfast.push.v1.Subscriber.match:type_name -> holdfast.push.v1.AttributeMatch
-	29, // 3: holdfast.push.v1.PushSecret.expire_time:type_name -> google.protobuf.Timestamp
-	2,  // 4: holdfast.push.v1.PushSettings.subscribers:type_name -> holdfast.push.v1.Subscriber
+	30, // 0: holdfast.push.v1.Subscriber.headers:type_name -> holdfast.push.v1.Subscriber.HeadersEntry
+	5,  // 1: holdfast.push.v1.Subscriber.secrets:type_name -> holdfast.push.v1.PushSecret
+	4,  // 2: holdfast.push.v1.Subscriber.match:type_name -> holdfast.push.v1.AttributeMatch
+	32, // 3: holdfast.push.v1.PushSecret.expire_time:type_name -> google.protobuf.Timestamp
+	3,  // 4: holdfast.push.v1.PushSettings.subscribers:type_name -> holdfast.push.v1.Subscriber
 	0,  // 5: holdfast.push.v1.PushSettings.mode:type_name -> holdfast.push.v1.PushMode
-	30, // 6: holdfast.push.v1.PushSettings.ack_time:type_name -> google.protobuf.Duration
-	30, // 7: holdfast.push.v1.PushSettings.timeout:type_name -> google.protobuf.Duration
-	4,  // 8: holdfast.push.v1.PushSettings.secrets:type_name -> holdfast.push.v1.PushSecret
-	5,  // 9: holdfast.push.v1.PushSettings.ironmq:type_name -> holdfast.push.v1.IronMqQueue
-	6,  // 10: holdfast.push.v1.UpdatePushRequest.settings:type_name -> holdfast.push.v1.PushSettings
-	31, // 11: holdfast.push.v1.UpdatePushRequest.update_mask:type_name -> google.protobuf.FieldMask
-	28, // 12: holdfast.push.v1.UpdatePushRequest.subscriber_secrets:type_name -> holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
-	6,  // 13: holdfast.push.v1.UpdatePushResponse.settings:type_name -> holdfast.push.v1.PushSettings
-	32, // 14: holdfast.push.v1.UpdatePushResponse.warnings:type_name -> holdfast.v1.CallWarning
-	2,  // 15: holdfast.push.v1.PutSubscriberRequest.subscriber:type_name -> holdfast.push.v1.Subscriber
-	2,  // 16: holdfast.push.v1.PutSubscriberResponse.subscriber:type_name -> holdfast.push.v1.Subscriber
-	32, // 17: holdfast.push.v1.PutSubscriberResponse.warnings:type_name -> holdfast.v1.CallWarning
-	6,  // 18: holdfast.push.v1.GetPushResponse.settings:type_name -> holdfast.push.v1.PushSettings
-	15, // 19: holdfast.push.v1.GetPushResponse.activities:type_name -> holdfast.push.v1.SubscriberActivity
-	29, // 20: holdfast.push.v1.SubscriberActivity.hold_end_time:type_name -> google.protobuf.Timestamp
-	29, // 21: holdfast.push.v1.SubscriberActivity.down_time:type_name -> google.protobuf.Timestamp
-	30, // 22: holdfast.push.v1.RotatePushSecretRequest.keep_old:type_name -> google.protobuf.Duration
-	4,  // 23: holdfast.push.v1.RotatePushSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
-	30, // 24: holdfast.push.v1.RotateSubscriberSecretRequest.keep_old:type_name -> google.protobuf.Duration
-	4,  // 25: holdfast.push.v1.RotateSubscriberSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
-	1,  // 26: holdfast.push.v1.PushStatus.state:type_name -> holdfast.push.v1.PushState
-	29, // 27: holdfast.push.v1.PushStatus.last_try_time:type_name -> google.protobuf.Timestamp
-	29, // 28: holdfast.push.v1.PushStatus.due_time:type_name -> google.protobuf.Timestamp
-	15, // 29: holdfast.push.v1.PushStatus.activity:type_name -> holdfast.push.v1.SubscriberActivity
-	22, // 30: holdfast.push.v1.GetPushStatusResponse.statuses:type_name -> holdfast.push.v1.PushStatus
-	7,  // 31: holdfast.push.v1.Push.UpdatePush:input_type -> holdfast.push.v1.UpdatePushRequest
-	9,  // 32: holdfast.push.v1.Push.PutSubscriber:input_type -> holdfast.push.v1.PutSubscriberRequest
-	11, // 33: holdfast.push.v1.Push.DeleteSubscriber:input_type -> holdfast.push.v1.DeleteSubscriberRequest
-	13, // 34: holdfast.push.v1.Push.GetPush:input_type -> holdfast.push.v1.GetPushRequest
-	16, // 35: holdfast.push.v1.Push.DeletePush:input_type -> holdfast.push.v1.DeletePushRequest
-	18, // 36: holdfast.push.v1.Push.RotatePushSecret:input_type -> holdfast.push.v1.RotatePushSecretRequest
-	20, // 37: holdfast.push.v1.Push.RotateSubscriberSecret:input_type -> holdfast.push.v1.RotateSubscriberSecretRequest
-	23, // 38: holdfast.push.v1.Push.GetPushStatus:input_type -> holdfast.push.v1.GetPushStatusRequest
-	25, // 39: holdfast.push.v1.Push.AckPush:input_type -> holdfast.push.v1.AckPushRequest
-	8,  // 40: holdfast.push.v1.Push.UpdatePush:output_type -> holdfast.push.v1.UpdatePushResponse
-	10, // 41: holdfast.push.v1.Push.PutSubscriber:output_type -> holdfast.push.v1.PutSubscriberResponse
-	12, // 42: holdfast.push.v1.Push.DeleteSubscriber:output_type -> holdfast.push.v1.DeleteSubscriberResponse
-	14, // 43: holdfast.push.v1.Push.GetPush:output_type -> holdfast.push.v1.GetPushResponse
-	17, // 44: holdfast.push.v1.Push.DeletePush:output_type -> holdfast.push.v1.DeletePushResponse
-	19, // 45: holdfast.push.v1.Push.RotatePushSecret:output_type -> holdfast.push.v1.RotatePushSecretResponse
-	21, // 46: holdfast.push.v1.Push.RotateSubscriberSecret:output_type -> holdfast.push.v1.RotateSubscriberSecretResponse
-	24, // 47: holdfast.push.v1.Push.GetPushStatus:output_type -> holdfast.push.v1.GetPushStatusResponse
-	26, // 48: holdfast.push.v1.Push.AckPush:output_type -> holdfast.push.v1.AckPushResponse
-	40, // [40:49] is the sub-list for method output_type
-	31, // [31:40] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	33, // 6: holdfast.push.v1.PushSettings.ack_time:type_name -> google.protobuf.Duration
+	33, // 7: holdfast.push.v1.PushSettings.timeout:type_name -> google.protobuf.Duration
+	5,  // 8: holdfast.push.v1.PushSettings.secrets:type_name -> holdfast.push.v1.PushSecret
+	6,  // 9: holdfast.push.v1.PushSettings.ironmq:type_name -> holdfast.push.v1.IronMqQueue
+	1,  // 10: holdfast.push.v1.PushSettings.pace:type_name -> holdfast.push.v1.PushPace
+	7,  // 11: holdfast.push.v1.UpdatePushRequest.settings:type_name -> holdfast.push.v1.PushSettings
+	34, // 12: holdfast.push.v1.UpdatePushRequest.update_mask:type_name -> google.protobuf.FieldMask
+	31, // 13: holdfast.push.v1.UpdatePushRequest.subscriber_secrets:type_name -> holdfast.push.v1.UpdatePushRequest.SubscriberSecretsEntry
+	7,  // 14: holdfast.push.v1.UpdatePushResponse.settings:type_name -> holdfast.push.v1.PushSettings
+	35, // 15: holdfast.push.v1.UpdatePushResponse.warnings:type_name -> holdfast.v1.CallWarning
+	3,  // 16: holdfast.push.v1.PutSubscriberRequest.subscriber:type_name -> holdfast.push.v1.Subscriber
+	3,  // 17: holdfast.push.v1.PutSubscriberResponse.subscriber:type_name -> holdfast.push.v1.Subscriber
+	35, // 18: holdfast.push.v1.PutSubscriberResponse.warnings:type_name -> holdfast.v1.CallWarning
+	7,  // 19: holdfast.push.v1.GetPushResponse.settings:type_name -> holdfast.push.v1.PushSettings
+	18, // 20: holdfast.push.v1.GetPushResponse.activities:type_name -> holdfast.push.v1.SubscriberActivity
+	16, // 21: holdfast.push.v1.GetPushResponse.progress:type_name -> holdfast.push.v1.PushProgress
+	17, // 22: holdfast.push.v1.PushProgress.backlogs:type_name -> holdfast.push.v1.SubscriberBacklog
+	33, // 23: holdfast.push.v1.SubscriberBacklog.lag:type_name -> google.protobuf.Duration
+	32, // 24: holdfast.push.v1.SubscriberActivity.hold_end_time:type_name -> google.protobuf.Timestamp
+	32, // 25: holdfast.push.v1.SubscriberActivity.down_time:type_name -> google.protobuf.Timestamp
+	33, // 26: holdfast.push.v1.RotatePushSecretRequest.keep_old:type_name -> google.protobuf.Duration
+	5,  // 27: holdfast.push.v1.RotatePushSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
+	33, // 28: holdfast.push.v1.RotateSubscriberSecretRequest.keep_old:type_name -> google.protobuf.Duration
+	5,  // 29: holdfast.push.v1.RotateSubscriberSecretResponse.secrets:type_name -> holdfast.push.v1.PushSecret
+	2,  // 30: holdfast.push.v1.PushStatus.state:type_name -> holdfast.push.v1.PushState
+	32, // 31: holdfast.push.v1.PushStatus.last_try_time:type_name -> google.protobuf.Timestamp
+	32, // 32: holdfast.push.v1.PushStatus.due_time:type_name -> google.protobuf.Timestamp
+	18, // 33: holdfast.push.v1.PushStatus.activity:type_name -> holdfast.push.v1.SubscriberActivity
+	25, // 34: holdfast.push.v1.GetPushStatusResponse.statuses:type_name -> holdfast.push.v1.PushStatus
+	8,  // 35: holdfast.push.v1.Push.UpdatePush:input_type -> holdfast.push.v1.UpdatePushRequest
+	10, // 36: holdfast.push.v1.Push.PutSubscriber:input_type -> holdfast.push.v1.PutSubscriberRequest
+	12, // 37: holdfast.push.v1.Push.DeleteSubscriber:input_type -> holdfast.push.v1.DeleteSubscriberRequest
+	14, // 38: holdfast.push.v1.Push.GetPush:input_type -> holdfast.push.v1.GetPushRequest
+	19, // 39: holdfast.push.v1.Push.DeletePush:input_type -> holdfast.push.v1.DeletePushRequest
+	21, // 40: holdfast.push.v1.Push.RotatePushSecret:input_type -> holdfast.push.v1.RotatePushSecretRequest
+	23, // 41: holdfast.push.v1.Push.RotateSubscriberSecret:input_type -> holdfast.push.v1.RotateSubscriberSecretRequest
+	26, // 42: holdfast.push.v1.Push.GetPushStatus:input_type -> holdfast.push.v1.GetPushStatusRequest
+	28, // 43: holdfast.push.v1.Push.AckPush:input_type -> holdfast.push.v1.AckPushRequest
+	9,  // 44: holdfast.push.v1.Push.UpdatePush:output_type -> holdfast.push.v1.UpdatePushResponse
+	11, // 45: holdfast.push.v1.Push.PutSubscriber:output_type -> holdfast.push.v1.PutSubscriberResponse
+	13, // 46: holdfast.push.v1.Push.DeleteSubscriber:output_type -> holdfast.push.v1.DeleteSubscriberResponse
+	15, // 47: holdfast.push.v1.Push.GetPush:output_type -> holdfast.push.v1.GetPushResponse
+	20, // 48: holdfast.push.v1.Push.DeletePush:output_type -> holdfast.push.v1.DeletePushResponse
+	22, // 49: holdfast.push.v1.Push.RotatePushSecret:output_type -> holdfast.push.v1.RotatePushSecretResponse
+	24, // 50: holdfast.push.v1.Push.RotateSubscriberSecret:output_type -> holdfast.push.v1.RotateSubscriberSecretResponse
+	27, // 51: holdfast.push.v1.Push.GetPushStatus:output_type -> holdfast.push.v1.GetPushStatusResponse
+	29, // 52: holdfast.push.v1.Push.AckPush:output_type -> holdfast.push.v1.AckPushResponse
+	44, // [44:53] is the sub-list for method output_type
+	35, // [35:44] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_push_v1_push_proto_init() }
@@ -2068,8 +2317,8 @@ func file_holdfast_push_v1_push_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_push_v1_push_proto_rawDesc), len(file_holdfast_push_v1_push_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   27,
+			NumEnums:      3,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -89,6 +89,18 @@ var (
 		"A filter compares plain text and has no operators, so this one will probably " +
 			"never match. For a prefix, use prefixes (--match-prefix). Give each attribute a " +
 			"separate match."}
+	WorkQueueBecomesTopic = Kind{"work_queue_becomes_topic", true, true,
+		"The queue was a work queue. Its waiting and later jobs now go to its subscribers" +
+			" instead of its workers. To undo this, run holdfast queue set QUEUE --push none," +
+			" which says how to get buried jobs back. If you meant it, set the label " +
+			"holdfast:push:unmatched=drop to drop unmatched jobs."}
+	SubscriberRemoved = Kind{"subscriber_removed", true, true,
+		"A subscriber that is replaced gets no further jobs, not even those that wait for" +
+			" it. To add a subscriber, subscribe it under a new name (holdfast push " +
+			"subscribe). To remove one, unsubscribe it."}
+	FilterNarrowed = Kind{"filter_narrowed", true, true,
+		"A subscriber has one filter, and the new one replaces the old one. List all " +
+			"values in one call, or give each subscription a different name."}
 	PushAddressNotAllowed = Kind{"push_address_not_allowed", true, true,
 		"This node may not push to the subscriber's address, so its jobs will fail. Add " +
 			"the address to --push-allow on every node."}
@@ -98,6 +110,13 @@ var (
 	IronAlertsIgnored = Kind{"iron_alerts_ignored", true, false,
 		"IronMQ's alerts are accepted, but never sent. Use the queue's alert age, or " +
 			"alert on the metrics."}
+	IronHeadersMissing = Kind{"iron_headers_missing", true, false,
+		"The queue has subscribers that were set through another protocol, so its pushes " +
+			"lack IronMQ's headers and the messages' push_headers. Name all subscribers in " +
+			"one call, or run holdfast queue set with --push-ironmq."}
+	WorkerOnTopic = Kind{"worker_on_topic", true, true,
+		"The queue pushes its jobs, and a job that this worker takes reaches no " +
+			"subscriber. Subscribe another queue to this one, and run the worker there."}
 	WorkerRetriesIgnored = Kind{"worker_retries_ignored", true, true,
 		"The queue has its own retry policy, so the worker's max_attempts and backoff are" +
 			" ignored. Set them on the queue, or remove its policy (--default-retry)."}
@@ -188,9 +207,14 @@ var Kinds = []Kind{
 	ScheduleInOtherQueue,
 	CronWeekdayNumbers,
 	FilterIsPlainText,
+	WorkQueueBecomesTopic,
+	SubscriberRemoved,
+	FilterNarrowed,
 	PushAddressNotAllowed,
 	CopyIgnoresSqsSettings,
 	IronAlertsIgnored,
+	IronHeadersMissing,
+	WorkerOnTopic,
 	WorkerRetriesIgnored,
 	WorkerSkipsDeadLetters,
 	BulkRunsAlone,

@@ -474,6 +474,31 @@ groups:
             node or read its log. The alert ends 4 minutes after a recovery, so that it outlasts a change of
             leader.
 
+      - alert: HoldfastSubscriberLate
+        expr: |
+          max by (job, namespace, queue, subscriber) (
+            holdfast_push_subscriber_lag_seconds
+              > ignoring (subscriber) group_left () (holdfast_queue_alert_age_seconds > 0)
+            or (holdfast_push_subscriber_lag_seconds > 900
+                unless ignoring (subscriber) holdfast_queue_alert_age_seconds > 0))
+          unless on (job, namespace, queue) holdfast_queue_paused == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subscriber }} is {{ $value | humanizeDuration }} behind queue {{ $labels.queue }}."
+          description: >-
+            Run `holdfast why QUEUE`. The subscriber may be slow, down or on hold. The queue's concurrency or
+            its adaptive pace may also hold the jobs back.
+
+      - alert: HoldfastWorkerOnTopic
+        expr: max by (job, namespace) (holdfast_problems{kind="worker_on_topic"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A worker of {{ $labels.job }} takes jobs away from a topic's subscribers."
+          description: >-
+            `holdfast problems` names the topic, and `holdfast workers` lists the workers. Subscribe a queue
+            to the topic, and move the worker to that queue.
+
       - alert: HoldfastBackupTooOld
         expr: time() - (max by (job, namespace) (holdfast_last_backup_timestamp_seconds) > 0) > 26 * 3600
         for: 5m

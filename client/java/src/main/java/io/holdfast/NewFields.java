@@ -239,6 +239,9 @@ final class NewFields {
     if (known < 7 && m.getUpdateMask().getPathsList().contains("ironmq")) {
       return 7;
     }
+    if (known < 8 && m.getUpdateMask().getPathsList().contains("pace")) {
+      return 8;
+    }
     if (known < 7 && m.getSubscriberSecretsCount() > 0) {
       return 7;
     }
@@ -259,6 +262,9 @@ final class NewFields {
     }
     if (known < 7 && m.getSecretPerSubscriber()) {
       return 7;
+    }
+    if (known < 8 && m.getPaceValue() > 1) {
+      return 8;
     }
     return 0;
   }
