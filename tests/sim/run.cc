@@ -6,9 +6,9 @@
 #include "tests/sim/messages/message_run.h"
 #include "tests/sim/pipeline_run.h"
 #include "tests/sim/profile.h"
-#include "tests/sim/push_run.h"
+#include "tests/sim/push/push_run.h"
+#include "tests/sim/push/topic_run.h"
 #include "tests/sim/story_run.h"
-#include "tests/sim/topic_run.h"
 #include "tests/sim/travel_run.h"
 #include "tests/sim/workflows/workflow_run.h"
 

@@ -90,14 +90,15 @@ void ExpectPush(const RunStats& stats) {
   }
   for (const uint64_t rare :
        {stats.repeated_pushes, stats.refused_acknowledgements, stats.lapsed_acknowledgements,
-        stats.status_conflicts, stats.graceful_stops, stats.snapshots}) {
+        stats.status_conflicts, stats.graceful_stops, stats.moves, stats.snapshots}) {
     EXPECT_GT(rare, 0u);
   }
 }
 
-// What TopicJudge has seen.
+// What the judges of topics have seen.
 void ExpectTopics(const RunStats& stats) {
-  for (const uint64_t common : {stats.pushed_jobs, stats.pushed_copies, stats.ordered_pushes}) {
+  for (const uint64_t common :
+       {stats.pushed_jobs, stats.pushed_copies, stats.ordered_pushes, stats.letters, stats.moves}) {
     EXPECT_GT(common, stats.runs);
   }
   EXPECT_GT(stats.pushes, 0u);

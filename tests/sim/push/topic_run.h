@@ -1,9 +1,11 @@
 // One run of the topics profile: the daemon's pushers copy the jobs of topic_workload.h under all
 // faults, and topic_judge.h judges what arrives. After the faults, the limits are lifted. The topic
 // must then drain, and every copy must arrive.
+//
+// Odd seeds also run send_back_workload.h during the faults. Even seeds end with obstacle_trial.h.
 
-#ifndef HOLDFAST_TESTS_SIM_TOPIC_RUN_H_
-#define HOLDFAST_TESTS_SIM_TOPIC_RUN_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_TOPIC_RUN_H_
+#define HOLDFAST_TESTS_SIM_PUSH_TOPIC_RUN_H_
 
 #include <cstdio>
 
@@ -17,4 +19,4 @@ RunResult RunTopics(const Schedule& schedule, std::FILE* trace);
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_TOPIC_RUN_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_TOPIC_RUN_H_

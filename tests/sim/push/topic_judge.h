@@ -6,11 +6,10 @@
 //
 // Thread-safety: thread-compatible. Ownership: what it is given outlives it.
 
-#ifndef HOLDFAST_TESTS_SIM_TOPIC_JUDGE_H_
-#define HOLDFAST_TESTS_SIM_TOPIC_JUDGE_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_TOPIC_JUDGE_H_
+#define HOLDFAST_TESTS_SIM_PUSH_TOPIC_JUDGE_H_
 
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -22,6 +21,7 @@
 #include "server/engine/codec/push_codec.h"
 #include "server/services/push/push_sender.h"
 #include "tests/sim/log_replay.h"
+#include "tests/sim/push/payload_book.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"
 
@@ -63,12 +63,13 @@ class TopicJudge {
   RaftChecker* const checker_;
   RunStats* const stats_;
   std::vector<PushSettings> settings_ = {PushSettings()};
-  std::map<uint64_t, std::string> payloads_;  // by digest
-  std::map<std::string, Event> events_;       // by body
-  std::map<JobId, Event*> jobs_;              // of all queues; nullptr for a copy
+  PayloadBook payloads_;
+  std::set<std::string> targets_;        // all queues that have ever subscribed
+  std::map<std::string, Event> events_;  // by body
+  std::map<JobId, Event*> jobs_;         // of all queues; nullptr outside the topic
   std::map<std::pair<std::string, std::string>, JobId> latest_;  // by queue and group
 };
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_TOPIC_JUDGE_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_TOPIC_JUDGE_H_

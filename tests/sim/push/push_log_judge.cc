@@ -1,4 +1,4 @@
-#include "tests/sim/push_log_judge.h"
+#include "tests/sim/push/push_log_judge.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -27,6 +27,7 @@ bool AnyRecentSettings(const PushedJob& job, const std::function<bool(const Push
 
 // A subscriber that is a queue has that queue's name.
 bool HasGotJob(const PushedJob& job, const std::string& subscriber) {
+  if (job.origin != nullptr && job.origin->done.contains(subscriber)) return true;
   return job.copies.contains(subscriber) || CountTries(job, subscriber, [](const PushTry& one) {
                                               return one.is_success() || one.is_acknowledged;
                                             }) > 0;
@@ -78,12 +79,14 @@ void PushLogJudge::Expect(bool holds, const char* rule, const PushedJob& job,
 void PushLogJudge::Judge(const AppliedCommand& command) {
   if (command.outcome.replayed) return;
   applied_ = &command;
+  payloads_.Note(command);
   std::visit([this](const auto& body) { On(body); }, command.decoded.command.body);
   for (const AppliedCommand::JobChange& change : command.jobs) JudgeChange(change);
   for (const Grant& grant : command.outcome.grants) JudgeHandOut(grant);
 }
 
 std::string PushLogJudge::MissingCopy() const {
+  if (!returns_due_.empty()) return returns_due_.begin()->first.second + " has not returned";
   if (copies_due_.empty()) return "";
   return absl::StrCat(copies_due_.begin()->second, " is not in ", copies_due_.begin()->first);
 }
@@ -96,15 +99,13 @@ PushedQueue& PushLogJudge::QueueNamed(std::string_view name) {
   return queue;
 }
 
-void PushLogJudge::On(const EnqueueCommand& command) {
-  for (size_t i = 0; i < command.jobs.size(); ++i) {
-    payloads_[command.jobs[i].payload_digest] = applied_->decoded.payloads[i];
-  }
-}
-
-void PushLogJudge::On(const DeliverCommand& command) {
-  for (const Arrival& arrival : command.arrivals) {
-    payloads_[arrival.job.spec.payload_digest] = arrival.job.payload;
+void PushLogJudge::On(const MoveCommand& command) {
+  if (command.as_letters) return;
+  for (size_t i = 0; i < applied_->outcome.items.size(); ++i) {
+    if (applied_->outcome.items[i].code != OutcomeCode::kOk) continue;
+    PushedJob& letter = history_->jobs.at(command.moves[i].job);
+    letter.has_left = true;
+    returns_due_[{letter.origin->queue->name, letter.body}] = letter.origin;
   }
 }
 
@@ -137,11 +138,22 @@ void PushLogJudge::On(const DeleteQueueCommand& command) {
 }
 
 void PushLogJudge::AddJob(const Job& row, const std::string& queue) {
-  const PayloadView payload = DecodePayload(payloads_.at(row.payload_digest)).value();
-  const PushedJob& job = history_->jobs[row.id] = {.queue = &QueueNamed(queue),
-                                                   .body = std::string(payload.body),
-                                                   .group = std::string(payload.group),
-                                                   .row = row};
+  const PayloadView payload = payloads_.Of(row);
+  PushedJob& job = history_->jobs[row.id] = {.queue = &QueueNamed(queue),
+                                             .body = std::string(payload.body),
+                                             .group = std::string(payload.group),
+                                             .row = row};
+  if (row.is_letter) {
+    ++stats_->letters;
+    const Provenance provenance = DecodeProvenance(payload.provenance).value();
+    job.origin = &history_->jobs.at(provenance.origin.value_or(JobOrigin()).job);
+  } else if (const auto returned = returns_due_.extract({queue, job.body})) {
+    ++stats_->moves;
+    job.origin = returned.mapped();
+    job.done = job.origin->done;
+    job.copies = job.origin->copies;
+    return;
+  }
   const bool is_enqueued = std::holds_alternative<EnqueueCommand>(applied_->decoded.command.body);
   if (is_enqueued || !copy_targets_.contains(queue)) return;
   const auto due = copies_due_.find({queue, job.body});
@@ -163,7 +175,6 @@ void PushLogJudge::On(const SettlePushCommand& command) {
   PushedJob& job = history_->jobs.at(command.held.job);
   Expect(!job.has_left, "a job that has left takes no step", job);
   for (const AddressedJob& copy : command.follow_ups) {
-    payloads_[copy.spec.payload_digest] = copy.payload;
     if (copy_targets_.contains(copy.queue)) AddCopy(copy, &job);
   }
   PushStatuses statuses = DecodePushStatuses(command.statuses).value();

@@ -4,8 +4,8 @@
 //
 // Thread-safety: thread-compatible. Ownership: what it is given outlives it.
 
-#ifndef HOLDFAST_TESTS_SIM_PUSH_RECEIVERS_H_
-#define HOLDFAST_TESTS_SIM_PUSH_RECEIVERS_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_PUSH_RECEIVERS_H_
+#define HOLDFAST_TESTS_SIM_PUSH_PUSH_RECEIVERS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -18,8 +18,9 @@
 #include "server/engine/codec/push_codec.h"
 #include "server/services/push/push_sender.h"
 #include "tests/sim/patient_client.h"
-#include "tests/sim/push_history.h"
-#include "tests/sim/push_request_judge.h"
+#include "tests/sim/push/push_history.h"
+#include "tests/sim/push/push_reply.h"
+#include "tests/sim/push/push_request_judge.h"
 #include "tests/sim/timeline.h"
 
 namespace holdfast::sim {
@@ -27,10 +28,6 @@ namespace holdfast::sim {
 class PushReceivers {
  public:
   enum class Outage : uint8_t { kRefuses, kHangs, kAsksForAnHour };
-  struct Reply {
-    SimTime after{0};  // at most the timeout
-    PushAnswer answer = {};
-  };
 
   // A healthy web server whose jobs all take the same time, and what it has seen.
   struct SteadyServer {
@@ -58,7 +55,7 @@ class PushReceivers {
   // Ends all outages. From now on the receivers fail only the jobs that they always fail.
   void Heal();
 
-  Reply Receive(PushTry* request);
+  PushReply Receive(PushTry* request);
   // True for a few requests, which the sender then does not send.
   bool RunsOutOfConnections() { return !is_healed_ && random_.Chance(1, 60); }
   // No acknowledgement is planned or in flight.
@@ -81,9 +78,9 @@ class PushReceivers {
   };
 
   // May take longer than the timeout.
-  Reply Answer(const Receiver& receiver, PushTry* request, SimTime latency);
-  Reply AnswerSteadily(const PushTry& request);
-  Reply Accept(PushTry* request, SimTime latency);
+  PushReply Answer(const Receiver& receiver, PushTry* request, SimTime latency);
+  PushReply AnswerSteadily(const PushTry& request);
+  PushReply Accept(PushTry* request, SimTime latency);
   void Acknowledge(PushTry* request, SimTime after);
   SimTime Draw(SimTime longest);
 
@@ -99,4 +96,4 @@ class PushReceivers {
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_PUSH_RECEIVERS_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_PUSH_RECEIVERS_H_

@@ -5,8 +5,8 @@
 //
 // Plain values. Nothing is removed, so pointers into it last as long as the run.
 
-#ifndef HOLDFAST_TESTS_SIM_PUSH_HISTORY_H_
-#define HOLDFAST_TESTS_SIM_PUSH_HISTORY_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_PUSH_HISTORY_H_
+#define HOLDFAST_TESTS_SIM_PUSH_PUSH_HISTORY_H_
 
 #include <algorithm>
 #include <cstddef>
@@ -83,6 +83,8 @@ struct PushedJob {
   std::set<std::string> done = {};    // the subscribers whose success was ever logged
   std::set<std::string> copies = {};  // the queues for which a copy was logged
   std::deque<PushTry> tries = {};
+  // Of a dead letter, and of a letter that was sent back: the job that became the letter.
+  const PushedJob* origin = nullptr;
 
   bool is_pending() const { return !has_left && row.state != JobState::kBuried; }
 };
@@ -114,4 +116,4 @@ inline uint32_t CountTries(const PushedJob& job, std::string_view subscriber,
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_PUSH_HISTORY_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_PUSH_HISTORY_H_

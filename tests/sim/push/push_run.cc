@@ -1,4 +1,4 @@
-#include "tests/sim/push_run.h"
+#include "tests/sim/push/push_run.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -26,12 +26,14 @@
 #include "tests/sim/log_replay.h"
 #include "tests/sim/lost_nodes.h"
 #include "tests/sim/patient_client.h"
-#include "tests/sim/push_history.h"
-#include "tests/sim/push_log_judge.h"
-#include "tests/sim/push_receivers.h"
-#include "tests/sim/push_replica.h"
-#include "tests/sim/push_request_judge.h"
-#include "tests/sim/push_workload.h"
+#include "tests/sim/push/obstacle_trial.h"
+#include "tests/sim/push/pause_judge.h"
+#include "tests/sim/push/push_history.h"
+#include "tests/sim/push/push_log_judge.h"
+#include "tests/sim/push/push_receivers.h"
+#include "tests/sim/push/push_replica.h"
+#include "tests/sim/push/push_request_judge.h"
+#include "tests/sim/push/push_workload.h"
 
 namespace holdfast::sim {
 namespace {
@@ -78,7 +80,9 @@ class PushRun {
         log_judge_(&history_, &checker_, &stats_),
         request_judge_(&history_, around_),
         receivers_(&history_, &request_judge_, &client_),
-        workload_(&history_, &receivers_, &client_) {
+        workload_(&history_, &receivers_, &client_),
+        pauses_(&checker_),
+        obstacles_(&client_) {
     for (uint32_t i = 0; i < schedule.setup.shards; ++i) {
       replays_.emplace_back(ShardId(i), schedule.setup.shards);
     }
@@ -111,11 +115,21 @@ class PushRun {
   }
 
  private:
-  enum class Phase : uint8_t { kClients, kJobs, kReports, kTrial, kResume, kPace, kDone };
+  enum class Phase : uint8_t {
+    kClients,
+    kJobs,
+    kReports,
+    kTrial,
+    kResume,
+    kPace,
+    kObstacle,
+    kDone
+  };
 
   std::shared_ptr<void> StartPusher(EngineNode* node, ShardId shard) {
     const auto replica = std::make_shared<PushReplica>(
-        node, shard, PushReplica::Parts{&receivers_, &request_judge_, &trace_});
+        node, shard,
+        PushReplica::Parts{&receivers_, &request_judge_, &pauses_, &obstacles_, &trace_});
     pushers_[{node->slot(), shard}] = replica;
     return replica;
   }
@@ -127,6 +141,7 @@ class PushRun {
       if (trace_.on()) trace_.Line(Describe(command));
       if (trace_.on() && step != nullptr) trace_.Line(DescribePushStep(*step));
       log_judge_.Judge(command);
+      pauses_.Note(command);
     });
     if (is_new) cluster_.checker(shard).OnState(ReplicaId(), entry.index, replay.StateHash());
   }
@@ -158,12 +173,12 @@ class PushRun {
     }
   }
 
-  // Except in gentle runs and the trial of the pace, a node that still runs can be judged lost.
+  // Except in gentle runs and the last two trials, a node that still runs can be judged lost.
   void FindLostNodes() {
     timeline_.After(kLostNodesEvery, [this] { FindLostNodes(); });
     for (uint32_t i = 0; i < schedule_.setup.shards; ++i) {
       ReportLostNodes(&cluster_, ShardId(i), [this] {
-        return !schedule_.setup.gentle && phase_ != Phase::kPace && client_.random().Chance(1, 4);
+        return !schedule_.setup.gentle && phase_ < Phase::kPace && client_.random().Chance(1, 4);
       });
     }
   }
@@ -175,6 +190,7 @@ class PushRun {
     if (phase_ == Phase::kTrial) return MissingInTrial();
     if (phase_ == Phase::kResume) return trial_.held.empty() ? "" : UnfinishedInTrial();
     if (phase_ == Phase::kPace) return UnfinishedInTrial();
+    if (phase_ == Phase::kObstacle) return obstacles_.Missing();
     if (phase_ != Phase::kJobs) return "";
     for (const auto& [id, job] : history_.jobs) {
       if (!job.is_pending() || job.queue->settings.back().subscribers.empty()) continue;
@@ -230,8 +246,9 @@ class PushRun {
     if (phase_ == Phase::kTrial && lasted > kPushTrialWithin) {
       checker_.Fail("a dead subscriber holds up no other", missing_);
     }
-    if (phase_ != Phase::kTrial && lasted > kPushesEndWithin)
+    if (phase_ != Phase::kTrial && phase_ != Phase::kObstacle && lasted > kPushesEndWithin) {
       checker_.Fail("every job ends or is buried", missing_);
+    }
   }
 
   void BeginNextPhase() {
@@ -244,6 +261,10 @@ class PushRun {
       workload_.Resume(trial_);
     }
     if (phase_ == Phase::kPace) BeginPaceTrial();
+    if (phase_ == Phase::kObstacle) {
+      workload_.EndTrial();
+      obstacles_.Begin(ObstacleTrial::Subscribers::kWebhook);
+    }
     if (phase_ != Phase::kReports) return;
     const SimTime span = timeline_.now() - schedule_.setup.faults_end;
     stats_.heal_micros = stats_.heal_micros_max = static_cast<uint64_t>(span.count());
@@ -309,6 +330,8 @@ class PushRun {
   PushRequestJudge request_judge_;
   PushReceivers receivers_;
   PushWorkload workload_;
+  PauseJudge pauses_;
+  ObstacleTrial obstacles_;
   std::deque<LogReplay> replays_;  // by shard
   std::map<std::pair<Slot, ShardId>, std::weak_ptr<PushReplica>> pushers_;
   size_t draining_ = 0;  // pushers

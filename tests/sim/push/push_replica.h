@@ -4,8 +4,8 @@
 // Thread-safety: loop-bound with its shard, except for Stop.
 // Ownership: the process owns it, so a crash drops the answers that are on their way.
 
-#ifndef HOLDFAST_TESTS_SIM_PUSH_REPLICA_H_
-#define HOLDFAST_TESTS_SIM_PUSH_REPLICA_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_PUSH_REPLICA_H_
+#define HOLDFAST_TESTS_SIM_PUSH_PUSH_REPLICA_H_
 
 #include <cstdint>
 #include <functional>
@@ -19,10 +19,12 @@
 #include "server/services/push/push_sender.h"
 #include "server/services/push/pusher.h"
 #include "tests/sim/engine_node.h"
-#include "tests/sim/push_call_counter.h"
-#include "tests/sim/push_history.h"
-#include "tests/sim/push_receivers.h"
-#include "tests/sim/push_request_judge.h"
+#include "tests/sim/push/obstacle_trial.h"
+#include "tests/sim/push/pause_judge.h"
+#include "tests/sim/push/push_call_counter.h"
+#include "tests/sim/push/push_history.h"
+#include "tests/sim/push/push_receivers.h"
+#include "tests/sim/push/push_request_judge.h"
 #include "tests/sim/trace.h"
 
 namespace holdfast::sim {
@@ -32,6 +34,8 @@ class PushReplica final : private PushSender, private LeaderWork {
   struct Parts {
     PushReceivers* receivers = nullptr;
     PushRequestJudge* judge = nullptr;
+    const PauseJudge* pauses = nullptr;
+    ObstacleTrial* obstacles = nullptr;
     Trace* trace = nullptr;
   };
 
@@ -73,4 +77,4 @@ class PushReplica final : private PushSender, private LeaderWork {
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_PUSH_REPLICA_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_PUSH_REPLICA_H_

@@ -1,4 +1,4 @@
-#include "tests/sim/push_receivers.h"
+#include "tests/sim/push/push_receivers.h"
 
 #include <algorithm>
 #include <utility>
@@ -60,7 +60,7 @@ SimTime PushReceivers::Draw(SimTime longest) {
   return SimTime(random_.Between(1, static_cast<uint64_t>(longest.count())));
 }
 
-PushReceivers::Reply PushReceivers::Receive(PushTry* request) {
+PushReply PushReceivers::Receive(PushTry* request) {
   const SimTime timeout(request->settings->timeout.micros());
   Receiver& receiver = receivers_.at(request->subscriber);
   SimTime latency = Draw(is_healed_ ? kPromptAnswerWithin : receiver.latency_max);
@@ -68,12 +68,13 @@ PushReceivers::Reply PushReceivers::Receive(PushTry* request) {
     receiver.busy_until = std::max(receiver.busy_until, client_->now()) + latency;
     latency = receiver.busy_until - client_->now();
   }
-  Reply reply = receiver.is_steady ? AnswerSteadily(*request) : Answer(receiver, request, latency);
+  PushReply reply =
+      receiver.is_steady ? AnswerSteadily(*request) : Answer(receiver, request, latency);
   if (reply.after < timeout) return reply;
   return {timeout, {.text = "no answer in time"}};
 }
 
-PushReceivers::Reply PushReceivers::AnswerSteadily(const PushTry& request) {
+PushReply PushReceivers::AnswerSteadily(const PushTry& request) {
   const SimTime now = client_->now();
   std::multiset<SimTime>& ends = steady_.ends;
   ends.erase(ends.begin(), ends.upper_bound(now));
@@ -85,8 +86,7 @@ PushReceivers::Reply PushReceivers::AnswerSteadily(const PushTry& request) {
   return {end - now, {.status_code = kHttpOk}};
 }
 
-PushReceivers::Reply PushReceivers::Answer(const Receiver& receiver, PushTry* request,
-                                           SimTime latency) {
+PushReply PushReceivers::Answer(const Receiver& receiver, PushTry* request, SimTime latency) {
   if (client_->now() < receiver.down_until) {
     if (receiver.outage == Outage::kHangs) return {.after = SimTime::max()};
     if (receiver.outage == Outage::kRefuses) return {latency, {.text = "connection refused"}};
@@ -113,8 +113,8 @@ PushReceivers::Reply PushReceivers::Answer(const Receiver& receiver, PushTry* re
            .text = absl::StrCat(job.body, " is done by ", request->subscriber)}};
 }
 
-PushReceivers::Reply PushReceivers::Accept(PushTry* request, SimTime latency) {
-  Reply reply = {latency, {.status_code = kHttpAccepted}};
+PushReply PushReceivers::Accept(PushTry* request, SimTime latency) {
+  PushReply reply = {latency, {.status_code = kHttpAccepted}};
   const PushSettings& settings = *request->settings;
   if (!settings.ack_later) return reply;
   const SimTime time(

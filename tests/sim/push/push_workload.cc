@@ -1,4 +1,4 @@
-#include "tests/sim/push_workload.h"
+#include "tests/sim/push/push_workload.h"
 
 #include <cstddef>
 #include <utility>
@@ -16,6 +16,8 @@ namespace holdfast::sim {
 namespace {
 
 constexpr SimTime kInterruptionWithin{300'000};
+constexpr char kPushLetterQueue[] = "dead";
+constexpr char kPushTrialQueue[] = "trial";
 
 }  // namespace
 
@@ -73,7 +75,7 @@ QueueOptions PushWorkload::DrawOptions() {
                         .burst = static_cast<uint32_t>(random_.Between(1, 4)),
                         .period = LogDuration::Seconds(1)};
   }
-  if (random_.Chance(1, 5)) options.dead_letter_queue = "dead";
+  if (random_.Chance(1, 5)) options.dead_letter_queue = kPushLetterQueue;
   if (random_.Chance(1, 2)) options.keep_finished = LogDuration::Seconds(3600);
   return options;
 }
@@ -196,6 +198,7 @@ void PushWorkload::TakeReceiverDown(const Source& source) {
 }
 
 void PushWorkload::Disrupt(const Source& source) {
+  SendLettersBack();
   const uint64_t choice = random_.Below(12);
   if (choice < 5) return Send(KickCommand{source.name, 3, KickFrom::kBuried});
   if (choice < 7) return Send(KickCommand{source.name, 2, KickFrom::kDelayed});
@@ -211,9 +214,19 @@ void PushWorkload::Disrupt(const Source& source) {
   if (seen > 0) Send(DeleteJobCommand{{picked}, ReservedJobs::kCancel});
 }
 
+void PushWorkload::SendLettersBack() {
+  MoveCommand move = {.queue = kPushLetterQueue};
+  for (const auto& [id, job] : history_->jobs) {
+    if (job.has_left || job.queue->name != kPushLetterQueue) continue;
+    move.moves.push_back({.job = id, .target = job.origin->queue->name});
+  }
+  if (!move.moves.empty()) Send(move);
+}
+
 // --- After the faults.
 
 void PushWorkload::LiftLimits() {
+  SendLettersBack();
   if (has_small_outbox_) Send(PutOutboxCommand{.jobs_max = OutboxRow().jobs_max});
   for (const std::string_view queue : narrow_) {
     Send(PutQueueOptionsCommand{.queue = queue, .options = {}, .fields = kFieldMaxJobs});
@@ -222,7 +235,7 @@ void PushWorkload::LiftLimits() {
 
 PushWorkload::Trial PushWorkload::BeginTrial() {
   const auto outage = static_cast<PushReceivers::Outage>(random_.Below(3));
-  Source& source = sources_.emplace_back(Source{.name = "trial"});
+  Source& source = sources_.emplace_back(Source{.name = kPushTrialQueue});
   source.options.retry = {.backoff_min = LogDuration::Millis(10),
                           .backoff_max = LogDuration::Millis(10)};
   // In unicast, a job that went to a subscriber which hangs must wait for the timeout.
@@ -265,6 +278,8 @@ PushWorkload::Trial PushWorkload::BeginPaceTrial() {
   Configure(&source, [this, &source, jobs] { Add(source.name, jobs); });
   return {.queue = source.name, .healthy = "", .jobs = jobs};
 }
+
+void PushWorkload::EndTrial() { Send(DeleteQueueCommand{kPushTrialQueue}); }
 
 // --- Sending.
 

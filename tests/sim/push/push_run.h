@@ -5,11 +5,12 @@
 //   2. One subscriber of a new queue is dead, and the other gets all jobs.
 //   3. If the first one had asked for a pause, it gets all jobs after a resume.
 //   4. A serial receiver gets all jobs without repeats, or a concurrent one gets many at once.
+//   5. Good jobs pass the obstacle of obstacle_trial.h.
 //
 // In a gentle run the only faults are leader transfers and graceful stops.
 
-#ifndef HOLDFAST_TESTS_SIM_PUSH_RUN_H_
-#define HOLDFAST_TESTS_SIM_PUSH_RUN_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_PUSH_RUN_H_
+#define HOLDFAST_TESTS_SIM_PUSH_PUSH_RUN_H_
 
 #include <cstdio>
 
@@ -23,4 +24,4 @@ RunResult RunPush(const Schedule& schedule, std::FILE* trace);
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_PUSH_RUN_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_PUSH_RUN_H_

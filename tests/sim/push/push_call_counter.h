@@ -2,8 +2,8 @@
 //
 // Thread-safety: thread-compatible. Ownership: the real engine outlives it.
 
-#ifndef HOLDFAST_TESTS_SIM_PUSH_CALL_COUNTER_H_
-#define HOLDFAST_TESTS_SIM_PUSH_CALL_COUNTER_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_PUSH_CALL_COUNTER_H_
+#define HOLDFAST_TESTS_SIM_PUSH_PUSH_CALL_COUNTER_H_
 
 #include <memory>
 #include <set>
@@ -70,4 +70,4 @@ class PushCallCounter final : public Engine {
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_PUSH_CALL_COUNTER_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_PUSH_CALL_COUNTER_H_

@@ -8,10 +8,9 @@
 //
 // Thread-safety: thread-compatible. Ownership: what it is given outlives it.
 
-#ifndef HOLDFAST_TESTS_SIM_PUSH_LOG_JUDGE_H_
-#define HOLDFAST_TESTS_SIM_PUSH_LOG_JUDGE_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_PUSH_LOG_JUDGE_H_
+#define HOLDFAST_TESTS_SIM_PUSH_PUSH_LOG_JUDGE_H_
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
@@ -23,7 +22,8 @@
 #include "queue/model/outcome.h"
 #include "server/engine/codec/push_codec.h"
 #include "tests/sim/log_replay.h"
-#include "tests/sim/push_history.h"
+#include "tests/sim/push/payload_book.h"
+#include "tests/sim/push/push_history.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"
 
@@ -36,12 +36,11 @@ class PushLogJudge {
 
   // REQUIRES: no replica has applied the command yet.
   void Judge(const AppliedCommand& command);
-  // Names a copy that has not arrived yet. Empty: there is none.
+  // Names a copy or a returning letter that has not arrived yet. Empty: there is none.
   std::string MissingCopy() const;
 
  private:
-  void On(const EnqueueCommand& command);
-  void On(const DeliverCommand& command);
+  void On(const MoveCommand& command);
   void On(const ConfigureQueueCommand& command);
   void On(const PurgeQueueCommand& command);
   void On(const DeleteQueueCommand& command);
@@ -64,7 +63,9 @@ class PushLogJudge {
   PushHistory* const history_;
   RaftChecker* const checker_;
   RunStats* const stats_;
-  std::map<uint64_t, std::string> payloads_;  // by digest
+  PayloadBook payloads_;
+  // The origins of the letters that are on their way back, by target and body.
+  std::map<std::pair<std::string, std::string>, const PushedJob*> returns_due_;
   // By target and body. A queue may only get a job that is in here.
   std::multiset<std::pair<std::string, std::string>> copies_due_;
   std::set<std::string, std::less<>> copy_targets_;
@@ -73,4 +74,4 @@ class PushLogJudge {
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_PUSH_LOG_JUDGE_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_PUSH_LOG_JUDGE_H_

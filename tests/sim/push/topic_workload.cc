@@ -1,4 +1,4 @@
-#include "tests/sim/topic_workload.h"
+#include "tests/sim/push/topic_workload.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -57,10 +57,12 @@ void TopicWorkload::Operate() {
   const uint64_t choice = random_.Below(100);
   if (choice < changes_per_100_) return ChangeSubscriber();
   if (choice >= 90) return Send(PurgeQueueCommand{.queue = candidates_.front().queue});
+  if (choice >= 85) return OverrideGroup({.paused = random_.Chance(1, 3)});
   Publish(random_.Chance(1, 5) ? 4 : 1);
 }
 
 void TopicWorkload::LiftLimits() {
+  OverrideGroup({});
   Send(PutOutboxCommand{.jobs_max = OutboxRow().jobs_max});
   Send(PutQueueOptionsCommand{
       .queue = candidates_.front().queue, .options = {}, .fields = kFieldMaxJobs});
@@ -106,6 +108,11 @@ void TopicWorkload::Configure() {
         is_changing_ = false;
         --busy_;
       });
+}
+
+void TopicWorkload::OverrideGroup(const GroupOverrides& overrides) {
+  Send(UpdateGroupCommand{
+      .queue = topic_, .group = "a", .fields = kOverridePaused, .overrides = overrides});
 }
 
 void TopicWorkload::Publish(uint64_t jobs) {

@@ -1,13 +1,14 @@
 // Producers and operators of push queues. Each seed has its own queues: multicast or unicast, with
 // URLs and queues as subscribers, strict groups, rates, limits, dead letters and error queues. The
-// operators change settings, take receivers down, kick, cancel, purge and delete.
+// operators change settings, take receivers down, kick, cancel, purge, delete and send letters
+// back.
 //
 // They check nothing. They look at the history only to choose commands that have an effect.
 //
 // Thread-safety: thread-compatible. Ownership: what it is given outlives it.
 
-#ifndef HOLDFAST_TESTS_SIM_PUSH_WORKLOAD_H_
-#define HOLDFAST_TESTS_SIM_PUSH_WORKLOAD_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_PUSH_WORKLOAD_H_
+#define HOLDFAST_TESTS_SIM_PUSH_PUSH_WORKLOAD_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -22,8 +23,8 @@
 #include "queue/model/queue_options.h"
 #include "server/engine/codec/push_codec.h"
 #include "tests/sim/patient_client.h"
-#include "tests/sim/push_history.h"
-#include "tests/sim/push_receivers.h"
+#include "tests/sim/push/push_history.h"
+#include "tests/sim/push/push_receivers.h"
 
 namespace holdfast::sim {
 
@@ -54,6 +55,8 @@ class PushWorkload {
   void Resume(const Trial& trial);
   // Fills a queue whose subscribers are at the receivers' steady server.
   Trial BeginPaceTrial();
+  // Deletes the queue of BeginTrial, whose retries would only slow the simulation.
+  void EndTrial();
 
  private:
   struct Source {
@@ -72,6 +75,7 @@ class PushWorkload {
   void Add(const std::string& queue, uint64_t jobs);
   void TakeReceiverDown(const Source& source);
   void Disrupt(const Source& source);
+  void SendLettersBack();
   LogDuration Millis(uint64_t least, uint64_t most);
   // The text lives as long as the run.
   std::string_view Keep(std::string text);
@@ -92,4 +96,4 @@ class PushWorkload {
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_PUSH_WORKLOAD_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_PUSH_WORKLOAD_H_

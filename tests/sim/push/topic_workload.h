@@ -1,11 +1,11 @@
 // The producers and subscribers of one topic. Subscribers leave, return and change their filters.
 // One of them stays full, and gets a little room now and then. In most runs the outbox is so small
-// that the topic feels this at once.
+// that the topic feels this at once. An operator pauses and resumes the largest group.
 //
 // Thread-safety: thread-compatible. Ownership: the client outlives it.
 
-#ifndef HOLDFAST_TESTS_SIM_TOPIC_WORKLOAD_H_
-#define HOLDFAST_TESTS_SIM_TOPIC_WORKLOAD_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_TOPIC_WORKLOAD_H_
+#define HOLDFAST_TESTS_SIM_PUSH_TOPIC_WORKLOAD_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -16,6 +16,7 @@
 
 #include "base/prng.h"
 #include "queue/model/command.h"
+#include "queue/model/group_record.h"
 #include "queue/model/queue_options.h"
 #include "server/engine/codec/push_codec.h"
 #include "tests/sim/patient_client.h"
@@ -39,6 +40,7 @@ class TopicWorkload {
   std::vector<AttributeCondition> DrawFilter();
   void ChangeSubscriber();
   void Configure();
+  void OverrideGroup(const GroupOverrides& overrides);
   void Publish(uint64_t jobs);
   void Send(const CommandBody& body);
 
@@ -56,4 +58,4 @@ class TopicWorkload {
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_TOPIC_WORKLOAD_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_TOPIC_WORKLOAD_H_

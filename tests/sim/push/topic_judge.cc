@@ -1,4 +1,4 @@
-#include "tests/sim/topic_judge.h"
+#include "tests/sim/push/topic_judge.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -45,20 +45,11 @@ void TopicJudge::Expect(bool holds, const char* rule, const Event& event,
 
 void TopicJudge::NoteCommand(const AppliedCommand& command) {
   const CommandBody& body = command.decoded.command.body;
-  if (const auto* const enqueue = std::get_if<EnqueueCommand>(&body)) {
-    for (size_t i = 0; i < enqueue->jobs.size(); ++i) {
-      payloads_[enqueue->jobs[i].payload_digest] = command.decoded.payloads[i];
-    }
-  } else if (const auto* const deliver = std::get_if<DeliverCommand>(&body)) {
-    for (const Arrival& arrival : deliver->arrivals) {
-      payloads_[arrival.job.spec.payload_digest] = arrival.job.payload;
-    }
-  } else if (const auto* const step = std::get_if<SettlePushCommand>(&body)) {
-    for (const AddressedJob& copy : step->follow_ups) {
-      payloads_[copy.spec.payload_digest] = copy.payload;
-    }
-  } else if (const auto* const configure = std::get_if<ConfigureQueueCommand>(&body)) {
+  payloads_.Note(command);
+  const auto* const configure = std::get_if<ConfigureQueueCommand>(&body);
+  if (configure != nullptr && configure->queue == topic_) {
     settings_.push_back(DecodePushSettings(configure->push.value_or("")).value());
+    for (const PushSubscriber& each : settings_.back().subscribers) targets_.insert(each.queue);
   } else if (std::holds_alternative<ReleaseCommand>(body)) {
     ++stats_->push_holds;
   }
@@ -77,8 +68,12 @@ void TopicJudge::Judge(const AppliedCommand& command) {
       if (!stays && known->second != nullptr && !known->second->has_left) OnLeave(known->second);
     } else if (stays) {
       jobs_[id] = nullptr;
-      const PayloadView payload = DecodePayload(payloads_.at(row.payload_digest)).value();
-      change->queue == topic_ ? OnEnqueue(id, payload) : OnArrival(change->queue, payload);
+      const PayloadView payload = payloads_.Of(row);
+      if (change->queue == topic_) {
+        OnEnqueue(id, payload);
+      } else if (targets_.contains(change->queue) || events_.contains(std::string(payload.body))) {
+        OnArrival(change->queue, payload);
+      }
     }
   }
 }

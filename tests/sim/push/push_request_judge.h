@@ -6,8 +6,8 @@
 //
 // Thread-safety: thread-compatible. Ownership: what it is given outlives it.
 
-#ifndef HOLDFAST_TESTS_SIM_PUSH_REQUEST_JUDGE_H_
-#define HOLDFAST_TESTS_SIM_PUSH_REQUEST_JUDGE_H_
+#ifndef HOLDFAST_TESTS_SIM_PUSH_PUSH_REQUEST_JUDGE_H_
+#define HOLDFAST_TESTS_SIM_PUSH_PUSH_REQUEST_JUDGE_H_
 
 #include <cstdint>
 #include <map>
@@ -19,7 +19,7 @@
 #include "queue/model/outcome.h"
 #include "server/services/push/push_sender.h"
 #include "tests/sim/patient_client.h"
-#include "tests/sim/push_history.h"
+#include "tests/sim/push/push_history.h"
 #include "tests/sim/timeline.h"
 
 namespace holdfast::sim {
@@ -68,4 +68,4 @@ class PushRequestJudge {
 
 }  // namespace holdfast::sim
 
-#endif  // HOLDFAST_TESTS_SIM_PUSH_REQUEST_JUDGE_H_
+#endif  // HOLDFAST_TESTS_SIM_PUSH_PUSH_REQUEST_JUDGE_H_

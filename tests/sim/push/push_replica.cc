@@ -1,4 +1,4 @@
-#include "tests/sim/push_replica.h"
+#include "tests/sim/push/push_replica.h"
 
 #include "absl/strings/str_cat.h"
 #include "tests/sim/timeline.h"
@@ -28,14 +28,16 @@ void PushReplica::BeginReign() {
 }
 
 void PushReplica::Send(PushAttempt attempt, PushAnswered done) {
+  parts_.pauses->OnRequest(attempt, host_->machine().now());
   PushTry* request = nullptr;
-  PushReceivers::Reply reply = {SimTime(100), {.text = "no connection left", .is_unsent = true}};
+  PushReply reply = {SimTime(100), {.text = "no connection left", .is_unsent = true}};
   if (!parts_.receivers->RunsOutOfConnections()) {
     request = parts_.judge->OnRequest(attempt, reign_, host_->Now());
   }
   if (request != nullptr) {
     TraceRequest(*request, "pushes");
-    reply = parts_.receivers->Receive(request);
+    reply = attempt.queue == ObstacleTrial::kQueue ? parts_.obstacles->Receive(attempt)
+                                                   : parts_.receivers->Receive(request);
   }
   const uint64_t number = ++requests_;
   in_flight_[number] = std::move(done);

@@ -1,4 +1,4 @@
-#include "tests/sim/push_request_judge.h"
+#include "tests/sim/push/push_request_judge.h"
 
 #include <algorithm>
 #include <cstddef>
