@@ -43,4 +43,27 @@ std::vector<Violation> CheckPushes(const PushHistory& history) {
   return violations;
 }
 
+std::vector<Violation> CheckEvents(const EventHistory& history) {
+  std::vector<Violation> violations;
+  for (const std::string& body : history.acknowledged) {
+    const auto event = history.received.find(body);
+    if (event == history.received.end() || !event->second.has_succeeded) {
+      violations.push_back({kPushArrivalRule, body + " misses the webhook"});
+    }
+    if (!history.copies.contains(body)) {
+      violations.push_back({kPushArrivalRule, body + " has no copy"});
+    }
+  }
+  for (const auto& [body, event] : history.received) {
+    if (event.webhook_ids.size() == 1 && !event.webhook_ids.contains("")) continue;
+    violations.push_back(
+        {kEventOnceRule, body + " has the ids " + absl::StrJoin(event.webhook_ids, ",")});
+  }
+  for (const auto& [body, jobs] : history.copies) {
+    if (jobs.size() == 1) continue;
+    violations.push_back({kEventOnceRule, body + " has the copies " + absl::StrJoin(jobs, ",")});
+  }
+  return violations;
+}
+
 }  // namespace holdfast::testing

@@ -3,6 +3,8 @@
 //
 // A leader that is lost may have sent a request that arrives late, so repeats are never wrong.
 //
+// Also checks the events of a topic whose dead letters are sent back.
+//
 // Functions without state.
 
 #ifndef HOLDFAST_TESTS_CLUSTER_CHAOS_PUSH_CHECKERS_H_
@@ -20,6 +22,7 @@ namespace holdfast::testing {
 
 inline constexpr char kPushArrivalRule[] = "every pushed job reaches each subscriber";
 inline constexpr char kPushOrderRule[] = "a group's pushes arrive in order";
+inline constexpr char kEventOnceRule[] = "an event has one copy and one id";
 
 struct ReceivedPush {
   std::string subscriber = {};
@@ -34,8 +37,24 @@ struct PushHistory {
   std::vector<ReceivedPush> received = {};                      // in order
 };
 
-// Checks both rules. REQUIRES: the queues have drained, or have had time to.
+// Checks arrival and order. REQUIRES: the queues have drained, or have had time to.
 std::vector<Violation> CheckPushes(const PushHistory& history);
+
+struct ReceivedEvent {
+  std::set<uint64_t> jobs = {};  // a letter that is sent back is a new job
+  std::set<std::string> webhook_ids = {};
+  bool has_succeeded = false;
+};
+
+// Events are known by their bodies.
+struct EventHistory {
+  std::set<std::string> acknowledged = {};
+  std::map<std::string, ReceivedEvent> received = {};
+  std::map<std::string, std::set<uint64_t>> copies = {};  // the jobs of the subscribing queue
+};
+
+// Checks kPushArrivalRule and kEventOnceRule.
+std::vector<Violation> CheckEvents(const EventHistory& history);
 
 }  // namespace holdfast::testing
 

@@ -1,5 +1,6 @@
 #include "tests/cluster/chaos/push_checkers.h"
 
+#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
@@ -47,6 +48,26 @@ TEST(PushCheckers, EachSubscriberMustAcceptEachJob) {
   EXPECT_EQ(BrokenByPushes(received), PushRuleNames{kPushArrivalRule});
   received.insert(received.end(), {{"a", "g", 2, true}, {"b", "g", 2, false}});
   EXPECT_EQ(BrokenByPushes(received), PushRuleNames{kPushArrivalRule});
+}
+
+PushRuleNames BrokenByEvent(const ReceivedEvent& event, const std::set<uint64_t>& copies) {
+  EventHistory history = {.acknowledged = {"e"}, .received = {{"e", event}}};
+  if (!copies.empty()) history.copies["e"] = copies;
+  PushRuleNames rules;
+  for (const Violation& found : CheckEvents(history)) rules.insert(found.rule);
+  return rules;
+}
+
+TEST(PushCheckers, AnEventThatIsSentBackHasOneCopyAndOneId) {
+  EXPECT_EQ(BrokenByEvent({{1, 2}, {"x"}, true}, {7}), PushRuleNames());
+  EXPECT_EQ(BrokenByEvent({{1, 2}, {"x"}, true}, {7, 8}), PushRuleNames{kEventOnceRule});
+  EXPECT_EQ(BrokenByEvent({{1, 2}, {"x", "y"}, true}, {7}), PushRuleNames{kEventOnceRule});
+  EXPECT_EQ(BrokenByEvent({{1, 2}, {""}, true}, {7}), PushRuleNames{kEventOnceRule});
+}
+
+TEST(PushCheckers, AnEventMustReachTheWebhookAndTheQueue) {
+  EXPECT_EQ(BrokenByEvent({{1}, {"x"}, false}, {7}), PushRuleNames{kPushArrivalRule});
+  EXPECT_EQ(BrokenByEvent({{1}, {"x"}, true}, {}), PushRuleNames{kPushArrivalRule});
 }
 
 }  // namespace

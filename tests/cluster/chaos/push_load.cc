@@ -33,11 +33,13 @@ absl::StatusOr<std::vector<std::string>> ArgumentsForPushLoad(const std::string&
 PushLoad::PushLoad(const std::vector<std::string>& addresses, LoopbackPort port, uint64_t seed)
     : port_(port.number),
       receiver_(std::move(port.listeners), seed),
+      send_backs_(addresses, &receiver_),
       client_(addresses, &stop_),
       history_{.subscribers = {"billing", "search"}} {}
 
 absl::Status PushLoad::Start() {
   for (const char* const queue : kPushedQueues) RETURN_IF_ERROR(CreateQueue(queue));
+  RETURN_IF_ERROR(send_backs_.Start(port_));
   producer_ = std::thread([this] { Produce(); });
   return absl::OkStatus();
 }
@@ -120,6 +122,11 @@ PushLoad::Result PushLoad::Finish() {
   }
   for (const ReceivedPush& push : history_.received) {
     result.checked["pushed jobs: failed requests"] += push.is_success ? 0 : 1;
+  }
+  const EventHistory events = send_backs_.Finish();
+  for (Violation& found : CheckEvents(events)) result.violations.push_back(std::move(found));
+  for (const auto& [body, event] : events.received) {
+    result.checked[kReturnedEventsChecked] += event.jobs.size() > 1 ? 1 : 0;
   }
   return result;
 }

@@ -1,5 +1,5 @@
 // A producer for push queues with ordered groups, and the receiver behind their two subscribers.
-// push_checkers.h judges what it saw.
+// push_checkers.h judges what it saw. It also runs send_back_load.h, with the same receiver.
 //
 // Bounds: one record for each job and each request.
 // Thread-safety: thread-compatible.
@@ -19,13 +19,15 @@
 #include "tests/cluster/chaos/patient_client.h"
 #include "tests/cluster/chaos/push_checkers.h"
 #include "tests/cluster/chaos/push_receiver.h"
+#include "tests/cluster/chaos/send_back_load.h"
 #include "tests/cluster/workload.h"
 #include "tests/support/checkers.h"
 
 namespace holdfast::testing {
 
-// A key of PushLoad::Result::checked.
+// Keys of PushLoad::Result::checked.
 inline constexpr char kPushedJobsChecked[] = "pushed jobs";
+inline constexpr char kReturnedEventsChecked[] = "pushed events that were sent back";
 
 // The arguments with which a node may connect to the receiver. Empty: this `holdfast` has no push.
 // Errors: it could not be run.
@@ -60,6 +62,7 @@ class PushLoad {
 
   const int port_;
   PushReceiver receiver_;
+  SendBackLoad send_backs_;
   StopSignal stop_;
   PatientClient client_;
   PushHistory history_;  // the producer's, while it runs

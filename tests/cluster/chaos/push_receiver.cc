@@ -7,7 +7,6 @@
 #include <array>
 #include <cerrno>
 #include <cstddef>
-#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -52,6 +51,11 @@ std::vector<ReceivedPush> PushReceiver::received() const {
   return received_;
 }
 
+std::map<std::string, ReceivedEvent> PushReceiver::events() const {
+  const absl::MutexLock lock(&mutex_);
+  return events_;
+}
+
 void PushReceiver::Serve() {
   while (!stop_.IsSet()) {
     std::vector<pollfd> sockets;
@@ -85,22 +89,29 @@ bool PushReceiver::ReadFrom(int socket, std::string* input) {
   std::string body = input->substr(head_end + 4);
   if (body.size() < NumberInHeader(head, "content-length")) return true;
   input->clear();
-  return Answer(socket, {.subscriber = TextAfter(head, "post /", ' '),
-                         .group = std::move(body),
-                         .job = NumberInHeader(head, "holdfast-job-id")});
+  return Answer(socket,
+                {.subscriber = TextAfter(head, "post /", ' '),
+                 .group = std::move(body),
+                 .job = NumberInHeader(head, "holdfast-job-id")},
+                TextAfter(head, "\r\nwebhook-id:", '\r'));
 }
 
-bool PushReceiver::Answer(int socket, ReceivedPush push) {
+bool PushReceiver::Answer(int socket, ReceivedPush push, const std::string& webhook_id) {
   const uint64_t percentile = random_.Below(100);
-  const bool is_success = percentile >= 12;
-  push.is_success = is_success;
-  {
-    const absl::MutexLock lock(&mutex_);
+  int status = percentile >= 12 ? 200 : 500;
+  if (const absl::MutexLock lock(&mutex_); push.subscriber == kEventPath) {
+    ReceivedEvent& event = events_[push.group];
+    event.jobs.insert(push.job);
+    event.webhook_ids.insert(webhook_id);
+    if (push.group.starts_with(kBadEventPrefix) && push.job == *event.jobs.begin()) status = 502;
+    event.has_succeeded |= status == 200;
+  } else {
+    push.is_success = status == 200;
     received_.push_back(std::move(push));
   }
   if (percentile < 2) return percentile == 0;
-  const std::string_view answer = is_success ? "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
-                                             : "HTTP/1.1 500 Oops\r\nContent-Length: 0\r\n\r\n";
+  const std::string answer =
+      absl::StrCat("HTTP/1.1 ", status, " Status\r\nContent-Length: 0\r\n\r\n");
   return send(socket, answer.data(), answer.size(), MSG_NOSIGNAL) ==
          static_cast<ssize_t>(answer.size());
 }

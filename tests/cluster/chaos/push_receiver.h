@@ -21,6 +21,10 @@
 
 namespace holdfast::testing {
 
+// At this path, a body names an event. The first job of a bad event never succeeds.
+inline constexpr char kEventPath[] = "events";
+inline constexpr char kBadEventPrefix[] = "bad-";
+
 class PushReceiver {
  public:
   // Takes over the listening sockets, which must not block.
@@ -31,12 +35,13 @@ class PushReceiver {
 
   // Each request is recorded before it is answered.
   std::vector<ReceivedPush> received() const;
+  std::map<std::string, ReceivedEvent> events() const;
 
  private:
   void Serve();
   // False: the connection is to be closed.
   bool ReadFrom(int socket, std::string* input);
-  bool Answer(int socket, ReceivedPush push);
+  bool Answer(int socket, ReceivedPush push, const std::string& webhook_id);
 
   const std::vector<int> listeners_;
   // Only the thread uses these two.
@@ -44,6 +49,7 @@ class PushReceiver {
   std::map<int, std::string> inputs_;  // the unfinished request of each connection
   mutable absl::Mutex mutex_;
   std::vector<ReceivedPush> received_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, ReceivedEvent> events_ ABSL_GUARDED_BY(mutex_);
   StopSignal stop_;
   std::thread thread_;
 };

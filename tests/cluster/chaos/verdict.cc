@@ -110,7 +110,8 @@ std::vector<std::pair<std::string, std::string>> RulesCheckedIn(const Verdict& v
   }
   if (verdict.checked.contains(kPushedJobsChecked)) {
     rules.insert(rules.end(), {{"pushes that never arrived", kPushArrivalRule},
-                               {"pushes that passed one of their group", kPushOrderRule}});
+                               {"pushes that passed one of their group", kPushOrderRule},
+                               {"events with several copies or ids", kEventOnceRule}});
   }
   if (verdict.checked.contains(kSqsFifoChecked)) {
     rules.insert(rules.end(), {{"SQS messages out of FIFO order", kSqsOrderRule},
