@@ -36,6 +36,19 @@ const push::v1::Subscriber* FindContinuedSubscriber(const push::v1::Subscriber& 
   return found;
 }
 
+std::string RemovedSubscriberLabels(const push::v1::PushSettings& before,
+                                    const push::v1::PushSettings& after) {
+  std::string labels;
+  for (const push::v1::Subscriber& old : before.subscribers()) {
+    const auto continues = [&old](const push::v1::Subscriber& each) {
+      return each.queue() == old.queue() && (each.url() == old.url() || each.name() == old.name());
+    };
+    if (std::any_of(after.subscribers().begin(), after.subscribers().end(), continues)) continue;
+    absl::StrAppend(&labels, labels.empty() ? "" : ", ", ShownUrl(old.name(), UrlForm::kLabel));
+  }
+  return labels;
+}
+
 // Names the command that gives the unmatched jobs of a former work queue back to its workers.
 // Empty if there can be none.
 std::string UnmatchedJobsHint(const std::string& name, Client* client) {
@@ -73,6 +86,23 @@ absl::StatusOr<std::string> ReadPushSecretFile(const std::string& flag, const st
   const absl::StatusOr<std::string> key = ParsePushSecret(lines->front());
   if (!key.ok()) return WrongPushFlag(flag, absl::StrCat("the secret ", key.status().message()));
   return lines->front();
+}
+
+bool StopPushing(CliContext* context, const std::string& queue) {
+  push::v1::GetPushRequest get;
+  get.set_queue(queue);
+  const auto before =
+      context->client().Call<push::v1::GetPushResponse>(PushMethodPath("GetPush"), get);
+  // The caller may lack the permission to inspect the queue.
+  const std::string removed = before.ok() ? RemovedSubscriberLabels(before->settings(), {}) : "";
+  const std::string hint = before.ok() ? UnmatchedJobsHint(queue, &context->client()) : "";
+  push::v1::DeletePushRequest request;
+  request.set_queue(queue);
+  if (!context->Call<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request))
+    return false;
+  if (!removed.empty()) std::fprintf(stderr, "holdfast: unsubscribed %s\n", removed.c_str());
+  std::fputs(hint.c_str(), stderr);
+  return true;
 }
 
 void PushFlags::AddTo(CLI::App* command) {
@@ -287,19 +317,11 @@ absl::Status PushFlags::MergeSubscribers(const push::v1::GetPushResponse& curren
   return absl::InvalidArgumentError("--push-header needs a subscriber with a URL");
 }
 
-bool PushFlags::ConfirmRemovals(CliContext* context, const push::v1::PushSettings& current) {
-  if (targets_.empty()) return true;
-  const auto& wanted = request_.settings().subscribers();
-  for (const push::v1::Subscriber& old : current.subscribers()) {
-    const auto continues = [&old](const push::v1::Subscriber& each) {
-      return each.queue() == old.queue() && (each.url() == old.url() || each.name() == old.name());
-    };
-    if (std::any_of(wanted.begin(), wanted.end(), continues)) continue;
-    absl::StrAppend(&removed_, removed_.empty() ? "" : ", ", ShownUrl(old.name(), UrlForm::kLabel));
-  }
-  return removed_.empty() || yes_ || !WasTypedAtTerminal() ||
-         AskToConfirm(context, absl::StrCat("unsubscribe ", removed_, " from ",
-                                            Printable(request_.queue())));
+bool PushFlags::ConfirmRemovals(CliContext* context, const push::v1::PushSettings& current) const {
+  if (targets_.empty() || yes_ || !WasTypedAtTerminal()) return true;
+  const std::string removed = RemovedSubscriberLabels(current, request_.settings());
+  return removed.empty() || AskToConfirm(context, absl::StrCat("unsubscribe ", removed, " from ",
+                                                               Printable(request_.queue())));
 }
 
 bool PushFlags::Prepare(CliContext* context, const std::string& queue) {
@@ -341,16 +363,7 @@ bool PushFlags::Rehearse(CliContext* context) const {
 }
 
 bool PushFlags::Apply(CliContext* context) {
-  if (turns_off_) {
-    const std::string hint = UnmatchedJobsHint(request_.queue(), &context->client());
-    push::v1::DeletePushRequest request;
-    request.set_queue(request_.queue());
-    if (!context->Call<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request))
-      return false;
-    if (!removed_.empty()) std::fprintf(stderr, "holdfast: unsubscribed %s\n", removed_.c_str());
-    std::fputs(hint.c_str(), stderr);
-    return true;
-  }
+  if (turns_off_) return StopPushing(context, request_.queue());
   const auto response = SendPushUpdate(request_, &context->client());
   if (!response.ok()) {
     context->Fail(response.status());

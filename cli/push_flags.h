@@ -23,6 +23,10 @@ namespace holdfast {
 // part of a secret.
 absl::StatusOr<std::string> ReadPushSecretFile(const std::string& flag, const std::string& path);
 
+// Turns pushing off. It names the subscribers that this removes, and says how to get back the jobs
+// that no filter matched. False after a complaint.
+bool StopPushing(CliContext* context, const std::string& queue);
+
 // The flags are turned into a request first, and applied later. So a command that also sets options
 // can find the mistakes in both before it changes anything.
 class PushFlags {
@@ -49,7 +53,7 @@ class PushFlags {
   absl::Status ReadSecretFlags();
   absl::Status CheckSecretFlags(const push::v1::PushSettings& current) const;
   absl::Status MergeSubscribers(const push::v1::GetPushResponse& current);
-  bool ConfirmRemovals(CliContext* context, const push::v1::PushSettings& current);
+  bool ConfirmRemovals(CliContext* context, const push::v1::PushSettings& current) const;
 
   std::vector<std::string> targets_;
   std::vector<std::string> header_flags_;
@@ -68,7 +72,6 @@ class PushFlags {
   std::vector<std::string> subscriber_secret_files_;
 
   bool yes_ = false;
-  std::string removed_;  // the labels of the subscribers that --push leaves out
   bool turns_off_ = false;
   bool turns_on_ = false;
   std::vector<std::pair<std::string, std::string>> headers_;

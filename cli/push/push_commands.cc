@@ -121,9 +121,7 @@ void RunPushAck(CliContext* context, const PushArguments& arguments) {
 }
 
 void RunPushOff(CliContext* context, const PushArguments& arguments) {
-  push::v1::DeletePushRequest request;
-  request.set_queue(arguments.queue);
-  if (context->Call<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request)) {
+  if (StopPushing(context, arguments.queue)) {
     PrintPushResult(*context, {{"queue", arguments.queue}, {"pushes", false}},
                     NotPushingText(arguments.queue));
   }

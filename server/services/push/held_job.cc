@@ -43,14 +43,6 @@ bool IsSubscriberAsFar(const SubscriberStatus& a, const SubscriberStatus& b) {
   return a.state == b.state && a.tries == b.tries;
 }
 
-bool MustKeepUnmatched(const PushStatuses& statuses, const PushMoment& at) {
-  if (MutantIs(Mutant::kWorkQueueJobDropped)) return false;
-  const auto is_skipped = [](const SubscriberStatus& each) {
-    return each.state == SubscriberState::kSkipped;
-  };
-  return at.keeps_unmatched && std::ranges::all_of(statuses.subscribers, is_skipped);
-}
-
 absl::Status CheckSendablePush(const PushSettings& settings, const PayloadRef& payload) {
   if (!settings.send_attributes) return absl::OkStatus();
   const absl::StatusOr<PayloadView> view = DecodePayload(payload.bytes);
@@ -373,7 +365,9 @@ void HeldJob::PlanEnd(const PushMoment& at, size_t report_bytes_max, PushStatuse
                       PushEntry* entry) const {
   const PushSettings& settings = *route_->settings;
   const PushVerdict verdict = VerdictOf(settings.mode, *statuses);
-  if (verdict == PushVerdict::kDone && former_.empty() && MustKeepUnmatched(*statuses, at)) {
+  bool is_kept = at.keeps_unmatched && verdict == PushVerdict::kDone && IsUnmatched();
+  if (MutantIs(Mutant::kWorkQueueJobDropped)) is_kept = false;
+  if (is_kept) {
     entry->step = PushStep::kGiveUp;
     entry->failure = PushFailure{
         .type = "No subscriber",
