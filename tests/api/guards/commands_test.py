@@ -85,6 +85,15 @@ class CommandsTest(unittest.TestCase):
         self.node.cli("push", "off", "mail")
         self.assertEqual(self.ready(), 3)
 
+    def test_push_flag_asks_before_it_removes_a_subscriber(self) -> None:
+        self.assert_unasked("push subscribe orders queue:billing")
+        self.assert_unasked("queue set orders --push queue:billing --push queue:audit")
+        line = "queue set orders --push queue:audit"
+        self.assert_declined(line, "unsubscribe billing from orders")
+        self.assertIn("removes billing.", type_line(self.node, f"{line} --yes").stderr)
+        done = type_line(self.node, "queue set orders --push none", in_script=True)
+        self.assertEqual((done.returncode, done.stderr), (0, "holdfast: unsubscribed audit\n"))
+
     def test_limits_that_are_too_low_delete_no_waiting_job(self) -> None:
         self.node.cli("queue", "set", "mail", "--ttl", "1ms", "--on-expiry", "delete")
         self.node.cli("enqueue", "mail", "x")

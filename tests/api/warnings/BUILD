@@ -20,6 +20,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "queues_test",
     "schedules_test",
     "subscribers_test",
+    "topics_test",
 ]]
 
 holdfast_python_test(

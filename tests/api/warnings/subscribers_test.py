@@ -18,6 +18,7 @@ class SubscribersTest(WarningCase):
         def state() -> object:
             return self.post("Push/GetPush", queue="q")
 
+        self.post("Push/DeletePush", queue="q")
         message = self.rejected_then_warned(code, state, "Push/PutSubscriber", queue="q",
                                             subscriber=subscriber)
         self.quiet("Push/DeletePush", queue="q")
@@ -29,11 +30,55 @@ class SubscribersTest(WarningCase):
     def test_a_filter_with_operators(self) -> None:
         self.start()
         for attribute, kind, item in (("type", "values", "refund.*"), ("type!", "values", "paid"),
+                                      ("amount>", "values", "100"), ("amount", "values", ">100"),
+                                      ("type", "values", '"paid"'), ("type", "values", "*.paid"),
+                                      ("type", "values", "order.#"),
                                       ("type", "prefixes", "region=eu")):
             self.assertIn(item, self.subscribe_warned(
                 "filter_is_plain_text", queue="b", match=[{"attribute": attribute, kind: [item]}]))
-        self.subscribe(queue="b", match=[
-            {"attribute": "type", "values": ["paid", "YQ==", "/a?b=c"], "prefixes": ["refund."]}])
+        plain = ["paid", "YQ==", "/a?b=c", "<id@host>", "C#", "auth0|17"]
+        self.subscribe(queue="c", match=[
+            {"attribute": "type", "values": plain, "prefixes": ["refund."]}])
+
+    def test_a_list_that_leaves_out_subscribers(self) -> None:
+        self.start(push_allow="only,127.0.0.1")
+        url = f"http://127.0.0.1:{self.own_port()}"
+        self.subscribe(queue="billing")
+        self.subscribe(url=f"{url}/secret")
+        self.subscribe(name="hook", url=f"{url}/old")
+        self.subscribe(queue="audit")
+        kept = [{"name": "hook", "url": f"{url}/new"}, {"name": "log", "queue": "audit"}]
+        message = self.rejected_then_warned(
+            "subscriber_removed", lambda: self.post("Push/GetPush", queue="q"), "Push/UpdatePush",
+            queue="q", settings={"subscribers": kept})
+        self.assertRegex(message, rf"^The change removes billing, {url}/\.\.\.[0-9a-f]+\. ")
+        self.assertIn("log (queue audit)", self.warned(
+            "subscriber_removed", "Push/PutSubscriber", queue="q",
+            subscriber={"name": "log", "queue": "other"}))
+
+    def test_the_longest_list_of_removals_is_cut(self) -> None:
+        self.start()
+        self.quiet("Push/UpdatePush", queue="q", settings={
+            "subscribers": [{"queue": f"{number:0200}"} for number in range(100)]})
+        self.assertIn(" and 97 more.", self.node.text(
+            "queue set q --push queue:b --warnings error", code=1))
+
+    def test_a_filter_that_loses_values(self) -> None:
+        def narrow(**condition: list[str]) -> str:
+            return self.rejected_then_warned(
+                "filter_narrowed", lambda: self.post("Push/GetPush", queue="q"),
+                "Push/PutSubscriber", queue="q",
+                subscriber={"queue": "b", "match": [{"attribute": "type", **condition}]})
+
+        self.start()
+        self.subscribe(queue="b")
+        self.assertIn("b no longer gets jobs with another or no type.",
+                      narrow(values=["paid", "sent"], prefixes=["re"]))
+        self.assertIn("with type=paid, type beginning with 're'.",
+                      narrow(values=["sent"], prefixes=["refund"]))
+        for _ in range(2):
+            self.subscribe(queue="b", match=[{"attribute": "type", "prefixes": ["s", "r"]}])
+        self.subscribe(queue="b")
 
     def test_an_address_that_the_node_does_not_allow(self) -> None:
         allowed, other = self.own_port(), self.own_port()

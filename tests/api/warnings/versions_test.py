@@ -43,6 +43,19 @@ class TwoVersions(unittest.TestCase):
     def test_strict_calls_work_before_the_upgrade(self):
         self.check_upgrade(self.enterContext(Nodes(RELEASED, 3, "--shards=4")))
 
+    def test_token_subscribes_and_jobs_are_kept_before_the_upgrade(self) -> None:
+        nodes = self.enterContext(Nodes(RELEASED, 3, "--shards=1"))
+        new = nodes[0]
+        switch(new, HOLDFAST)
+        new.client_env["HOLDFAST_TOKEN"] = new.cli("token", "create", "admin").stdout.strip()
+        for leader in (2, 1):
+            wait_until(lambda to=leader: new.cli("cluster", "transfer", to), ignore=AssertionError)
+            new.cli("push", "subscribe", "topic", f"queue:q{leader}")
+        if new.ask("cluster", "status", codes=range(10))["feature_level"] >= 7:
+            new.cli("enqueue", "mail", "x")
+            new.cli("push", "subscribe", "mail", "queue:audit", "--match", "type=invoice")
+            wait_until(lambda: new.ask("queue", "get", "mail")["counts"]["buried"] == 1)
+
     def test_older_apply_sees_no_change_in_a_key_without_a_scope(self):
         node = self.enterContext(Nodes(HOLDFAST, 1))[0]
         node.binary = RELEASED  # only for cli()
