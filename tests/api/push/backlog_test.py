@@ -35,8 +35,8 @@ def await_backlogs(node: Node, **jobs: int) -> None:
 
 
 def problems(node: Node, kind: str) -> list[str]:
-    found = node.ask("problems", codes=range(256)) or {}
-    return [each["message"] for each in found.get("problems", []) if each["kind"] == kind]
+    found = node.ask("problems", codes=range(256)) or []
+    return [each["message"] for each in found if each["kind"] == kind]
 
 
 def await_problem(node: Node, kind: str, text: str) -> None:
@@ -110,8 +110,10 @@ class Backlog(unittest.TestCase):
 
     def test_retry_and_paused_group_are_backlog_but_no_lag(self) -> None:
         node = Node(self).wait_ready()
-        failing = Receiver(self, lambda _: (429, {"Retry-After": "600"}, b""))
-        node.subscribe("t", {"name": "app", "url": failing.url()}, attempts=9)
+        failing = Receiver(self, lambda _: (500, {}, b""))
+        node.subscribe("t", {"name": "app", "url": failing.url()})
+        retry = {"max_attempts": 9, "backoff_min": "600s", "backoff_max": "600s"}
+        node.call("UpdateQueue", queue={"name": "t", "retry_policy": retry})
         node.cli("queue", "group", "pause", "t", "g")
         publish(node, 2, "--group", "g")
         publish(node, 1)
