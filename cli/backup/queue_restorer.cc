@@ -46,6 +46,16 @@ bool HasDefaultOptions(v1::Queue queue) {
   return ReadQueueOptions(queue, &options) == nullptr && options == QueueOptions();
 }
 
+// A lost topic that its producers have recreated has jobs, so it would count as a work queue.
+absl::Status ConfirmLostTopic(const QueueRecord& saved, const v1::Queue& found, Client* client) {
+  const bool has_workers = found.counts().reserved() + found.counts().total_deleted() > 0;
+  if (has_workers || KeepsUnmatchedJobs(saved.options)) return absl::OkStatus();
+  v1::UpdateQueueRequest request;
+  request.mutable_queue()->set_name(saved.name);
+  (*request.mutable_queue()->mutable_labels())[std::string(kUnmatchedLabel)] = kDropUnmatched;
+  return client->Call(&v1::Holdfast::Stub::UpdateQueue, request).status();
+}
+
 v1::UpdateQueueRequest OptionsRequest(const QueueRecord& record) {
   v1::UpdateQueueRequest request;
   request.mutable_update_mask()->add_paths("*");
@@ -157,9 +167,9 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   ASSIGN_OR_RETURN(const bool exists, OpenTarget(queue.name));
   Target& target = targets_[queue.name];
   shard_targets_[queue.id] = &target;
-  if (!exists || LogTimeOf(target.queue.create_time(), wall_shift_) != queue.created) {
-    omissions_.NoteLostQueue(queue);
-  }
+  const bool is_recreated =
+      exists && LogTimeOf(target.queue.create_time(), wall_shift_) != queue.created;
+  if (!exists || is_recreated) omissions_.NoteLostQueue(queue);
   if (has_overrides) RETURN_IF_ERROR(FindOverriddenGroups(&target));
   // Producers recreate a deleted queue at once, but without its options.
   const bool is_blank = !exists || HasDefaultOptions(target.queue);
@@ -167,6 +177,9 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (lacks_push && is_blank) RETURN_IF_ERROR(pushes_->Check(queue));
   if (lacks_push && !is_blank) ++counts_.not_pushing;
   if (!exists) RETURN_IF_ERROR(RestorePause(queue, wall_shift_, client_));
+  if (lacks_push && is_blank && is_recreated) {
+    RETURN_IF_ERROR(ConfirmLostTopic(queue, target.queue, client_));
+  }
   // Before the options, because a second run would not find the queue blank after them.
   if (lacks_push && is_blank) RETURN_IF_ERROR(pushes_->Restore(queue));
   if (queue.has_options && is_blank) {

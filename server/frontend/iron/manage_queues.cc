@@ -219,7 +219,10 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
     const Subscribers earlier = draft->push->subscribers;
     merge(filtered, &draft->push->subscribers);
     NoteSubscriberCreators(earlier, call->caller().name(), &draft->push->subscribers);
-    warnings->clear();
+    // A call that gives only names removes them on purpose.
+    *warnings = parts == SubscriberParts::kAll
+                    ? RemovalWarnings({.subscribers = earlier}, *draft->push)
+                    : SettingWarnings();
     if (parts == SubscriberParts::kAll) AdoptOrWarn(given, call->target(), draft, warnings.get());
     return std::nullopt;
   };

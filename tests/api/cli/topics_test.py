@@ -55,6 +55,7 @@ class TopicsTest(ApplyCase):
                 (r"--match 'type=\ a\\,b\,c,d\e'", [" a\\", "b,c", r"d\e"], []),
                 ("--match type=a --match-prefix type=b.,c.", ["a"], ["b.", "c."]),
                 ("--match-prefix type=", [], [""])):
+            self.push("unsubscribe q b")
             self.assertEqual(self.push(f"subscribe q queue:b {flags}").stderr, "")
             (match,) = self.filters()["b"]
             self.assertEqual((match["attribute"], match.get("values", []),

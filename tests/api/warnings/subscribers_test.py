@@ -72,7 +72,7 @@ class SubscribersTest(WarningCase):
 
         self.start()
         self.subscribe(queue="b")
-        self.assertIn("b no longer gets jobs with another or no type.",
+        self.assertIn("b no longer gets jobs with an unlisted or missing type.",
                       narrow(values=["paid", "sent"], prefixes=["re"]))
         self.assertIn("with type=paid, type beginning with 're'.",
                       narrow(values=["sent"], prefixes=["refund"]))

@@ -64,7 +64,7 @@ class TopicsTest(WarningCase):
         self.await_jobs("q", buried=1)
 
     def test_queue_that_has_only_a_worker_is_a_work_queue(self) -> None:
-        self.node.reserve("q")
+        self.quiet("Reserve", queues=["q"], worker={"name": "mailer"})
         self.warned(CODE, "Push/PutSubscriber", queue="q", subscriber=AUDIT)
         self.enqueue()
         self.await_jobs("q", buried=1)
@@ -93,10 +93,25 @@ class TopicsTest(WarningCase):
             self.node.text(f"apply -f {folder}/q.yaml")
             self.assertNotIn("unmatched", self.node.text(f"apply -f {folder}/q.yaml"))
         self.node.text(f"backup create {folder}/backup")
-        self.node.text("queue delete q --force")
+        self.node.text("queue delete q")
         self.node.text(f"backup restore {folder}/backup --queue q")
         self.enqueue()
         self.await_jobs("q", buried=2)
+
+    def test_restored_topic_stays_one_although_a_producer_has_recreated_it(self) -> None:
+        folder = self.enterContext(temporary_folder())
+        self.quiet("Push/PutSubscriber", queue="q", subscriber=AUDIT)
+        self.node.text(f"backup create {folder}/backup")
+        self.node.text("queue delete q")
+        self.enqueue()
+        self.node.text(f"backup restore {folder}/backup --queue q")
+        self.await_jobs("q")
+
+    def test_queue_without_room_for_the_label_keeps_its_jobs(self) -> None:
+        self.set_queue(labels={str(number): "" for number in range(100)})
+        self.enqueue()
+        self.warned(CODE, "Push/PutSubscriber", queue="q", subscriber=AUDIT)
+        self.await_jobs("q", buried=1)
 
     def test_worker_on_a_topic_is_rejected_even_if_it_may_only_work(self) -> None:
         self.quiet("Push/PutSubscriber", queue="q", subscriber=AUDIT)

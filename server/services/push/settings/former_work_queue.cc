@@ -17,13 +17,12 @@ bool MayLeaveJobsUnmatched(const PushSettings& settings) {
   return !settings.subscribers.empty() && std::ranges::all_of(settings.subscribers, HasFilter);
 }
 
-// False if they do not fit.
-bool SetDraftLabels(QueueLabels::Map map, QueueDraft* draft) {
+// Does nothing if they do not fit.
+void SetDraftLabels(QueueLabels::Map map, QueueDraft* draft) {
   QueueLabels labels(std::move(map));
-  if (!labels.valid()) return false;
+  if (!labels.valid()) return;
   draft->options.labels = std::move(labels);
   draft->fields |= kFieldOf<&QueueOptions::labels>;
-  return true;
 }
 
 }  // namespace
@@ -43,10 +42,7 @@ SettingWarnings GuardFormerWorkQueue(const std::optional<PushSettings>& before, 
   }
   const bool was_in_use = draft->has_had_jobs || draft->has_had_workers;
   if (!was_in_use || !labels.emplace(kUnmatchedLabel, kKeepUnmatched).second) return {};
-  if (!SetDraftLabels(labels, draft)) {
-    return {{&kWarnWorkQueueBecomesTopic,
-             "There is no room for another label, so jobs that match no filter will be dropped."}};
-  }
+  SetDraftLabels(labels, draft);
   if (filters) return {{&kWarnWorkQueueBecomesTopic, kUnmatchedAreBuried}};
   // A URL for a backlog that nobody works on is simply its first worker.
   const auto is_url = [](const PushSubscriber& each) { return each.queue.empty(); };

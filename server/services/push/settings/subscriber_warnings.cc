@@ -61,7 +61,7 @@ std::vector<std::string> MatchesLostBy(const PushSubscriber& old, const PushSubs
     const std::string name = ShownFilterText(now.attribute);
     const auto was = std::ranges::find(old.match, now.attribute, &AttributeCondition::attribute);
     if (was == old.match.end()) {
-      lost.push_back(absl::StrCat("another or no ", name));
+      lost.push_back(absl::StrCat("an unlisted or missing ", name));
       continue;
     }
     const auto has_prefix = [&now](const std::string& text) {
