@@ -6,7 +6,7 @@ import os
 import unittest
 from typing import Any
 
-from tests.api.http.http_node import HOLDFAST
+from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.push.push_node import Node
 from tests.api.push.receiver import OK, Receiver
 from tests.harness import node as harness
@@ -106,7 +106,11 @@ class SendBack(TopicCase):
             self.node.call("UpdateQueue", queue={"name": "orders"}, update_mask="deadLetterQueue")
             job = self.node.enqueue("orders")
             self.wait_counts("orders", buried=1)
-            self.node.cli("jobs", "move", job if by_id else "--queue=orders", "--to=lot", "--yes")
+            spec = {"action": "TASK_ACTION_MOVE", "queue": "orders", "state": "JOB_STATE_BURIED",
+                    "target_queue": "lot", "job_ids": [job] if by_id else []}
+            # The console sends this request.
+            self.node.request("POST", "/v1/Manage/StartTask", json.dumps({"spec": spec}), JSON)
+            self.wait_counts("lot", ready=1)
             self.mend()
             self.move("lot", "--to=orders", "--state=ready")
             self.expect_once()
