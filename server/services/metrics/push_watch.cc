@@ -100,7 +100,9 @@ void PushWatch::ReadBacklogs(std::vector<Subject> subjects) {
     if (is_idle && watched.idle_at == mark) continue;
     const std::optional<PushBacklog> found = parts_.read(sample.name);
     watched.read_at = now = parts_.now();
-    watched.backlog = found.value_or(PushBacklog());
+    // An overloaded node keeps the last numbers, or its problems would seem to have ended.
+    if (!found.has_value()) continue;
+    watched.backlog = *found;
     for (SubscriberBacklog& each : watched.backlog.subscribers) {
       each.name = SubscriberLabel(each.name);
       is_idle &= each.jobs == 0;
@@ -108,7 +110,7 @@ void PushWatch::ReadBacklogs(std::vector<Subject> subjects) {
     std::ranges::stable_sort(watched.backlog.subscribers, std::ranges::greater(),
                              &SubscriberBacklog::lag);
     watched.idle_at.reset();
-    if (is_idle && found.has_value()) watched.idle_at = mark;
+    if (is_idle) watched.idle_at = mark;
   }
   next_round_ = now + std::min((now - begin) * kBacklogRestFactor, kBacklogRestMax);
 }

@@ -47,12 +47,14 @@ class PushWatchTest : public testing::Test {
   std::optional<PushBacklog> Read(const std::string& queue) {
     reads_ += queue;
     now_ = now_ + absl::Milliseconds(60);
+    if (fails_) return std::nullopt;
     return backlog_;
   }
 
   PushSnapshot shard_;
   std::vector<QueueSample> samples_;
   PushBacklog backlog_;
+  bool fails_ = false;
   MonotonicTime now_;
   std::string reads_;
   std::string message_;
@@ -73,6 +75,14 @@ TEST_F(PushWatchTest, LateSubscriberRecoversAtHalfOfTheAlertAge) {
   Lag(61);
   samples_[0].paused = true;
   EXPECT_EQ(After(5), "");
+}
+
+TEST_F(PushWatchTest, FailedReadEndsNoProblem) {
+  samples_[0].alert_age = LogDuration::Seconds(60);
+  Lag(61);
+  After(5);
+  fails_ = true;
+  EXPECT_EQ(After(5), "subscriber_late");
 }
 
 TEST_F(PushWatchTest, PaceIsBlamedOnlyIfItsLimitIsUsedAndJobsWait) {

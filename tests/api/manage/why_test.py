@@ -314,13 +314,15 @@ class SubscribersTest(WhyCase):
     def test_busy_subscriber_gets_more_requests(self) -> None:
         self.subscribe(OK, "--push-concurrency", "1", "--push-timeout", "10m")
         self.may_answer.clear()
-        *_, job = self.add("q", 5)
+        *_, job = self.add("q", 9)
         self.receiver.wait_for(1)
         self.expect(job, "workers_busy", since=True)
-        self.lift(job, REQUESTS="5")
-        (cause,) = self.node.wait_until(
-            lambda: [each for each in self.ask("why", "q")["causes"] if not each.get("command")])
-        self.assertIn("is limited to 1 request at a time", cause["message"])
+        self.assertIn("is 9 jobs behind",
+                      self.expect("q", "subscriber_behind", since=True, place=1)["message"])
+        self.lift(job, REQUESTS="9")
+        self.node.wait_until(lambda: "--push-pace fixed" in self.causes("q")[0]["message"])
+        self.lift("q")
+        self.receiver.wait_for(9)
 
 
 class ClusterTest(WhyCase):
