@@ -133,13 +133,13 @@ struct OutboxDispatcher::Transfer {
   }
 
   std::optional<EarlierPushes> PushesOf(const LaneEnds& lane, const JobView& view) const {
+    if (view.job.travel == Travel::kFollowUp) return std::nullopt;
     if (machine->level() < kLevelOfPushReceipts) return std::nullopt;
     if (view.note.has_value() && !view.note->statuses.empty()) {
       return EarlierPushes{.cluster = cluster_id, .statuses = view.note->statuses};
     }
     // A receiver may know the job's id although no response was logged.
-    const QueueRecord* const source =
-        view.job.reserves == 0 ? nullptr : machine->FindQueue(lane.source);
+    const QueueRecord* const source = machine->FindQueue(lane.source);
     if (source == nullptr || source->push == nullptr) return std::nullopt;
     return EarlierPushes{.cluster = cluster_id};
   }
