@@ -60,8 +60,9 @@ void PushBoard::Show(BoardRowId id, const SubscriberGate& gate, const PushAnswer
   if (found == rows_.end()) return;
   Row& row = found->second;
   row.view.in_flight = gate.in_flight();
-  row.view.limit = gate.Limit();
-  row.view.is_slowed = gate.Limit() < gate.concurrency();
+  // A silent receiver gets a few requests beyond the pace's limit.
+  row.view.limit = std::max(gate.Limit(), std::min(gate.in_flight(), gate.concurrency()));
+  row.view.is_slowed = row.view.limit < gate.concurrency();
   row.held_until = gate.held_until();
   row.down_since = gate.down_since();
   if (!counts) return;

@@ -274,7 +274,11 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
   } else if (facts.queue->push != nullptr) {
     cause.message = "the subscribers are busy with " + CountOf(reserved, "job");
     cause.remedy = ConcurrencyRemedy(facts);
-    const auto slowed = std::ranges::find(workers.paces, true, &SubscriberPace::is_slowed);
+    // A subscriber that keeps up may have a low limit too, which holds nothing back.
+    const auto slowed = std::ranges::find_if(workers.paces, [&facts](const SubscriberPace& pace) {
+      return pace.is_slowed &&
+             (facts.lagging.empty() || facts.lagging.front().pace.name == pace.name);
+    });
     if (slowed != workers.paces.end()) {
       absl::StrAppend(&cause.message, ", and ", slowed->name, ClauseOfPace(*slowed));
       cause.remedy = FixedPaceRemedy(facts);
@@ -351,7 +355,9 @@ bool IsSubjectLate(const WaitFacts& facts) {
   const LogTime since = ReadyTimeOfSubject(facts);
   // A queue's first job may be old only because its group is paused.
   if (!facts.job.has_value() && facts.queue->groups->overridden.paused_jobs > 0) return false;
-  return limit > LogDuration() && since != LogTime() && since + limit < facts.now;
+  if (limit == LogDuration()) return false;
+  if (!facts.lagging.empty() && facts.lagging.front().lag > limit) return true;
+  return since != LogTime() && since + limit < facts.now;
 }
 
 }  // namespace

@@ -148,6 +148,13 @@ class Backlog(unittest.TestCase):
         self.release.set()
         await_backlogs(node, slow=0, quick=0)
 
+    def test_pace_is_not_blamed_once_the_whole_concurrency_is_in_flight(self) -> None:
+        node = Node(self).wait_ready()
+        node.subscribe("t", self.slow, {"queue": "quick"}, concurrency=2)
+        publish(node, 20)
+        await_cause(node, "t", "uses its whole concurrency of 2 requests")
+        self.assertIn("2 in flight, limit 2\n", node.cli("push", "show", "t").stdout)
+
     def test_unmatched_jobs_are_counted(self) -> None:
         node = Node(self).wait_ready()
         node.subscribe("t", {"queue": "paid", "match": PAID})
