@@ -40,7 +40,6 @@ void HeldJobs::Add(TakenJob taken, std::shared_ptr<const PushRoute> route) {
   if (!jobs_.emplace(KeyOf(*job), Held{.job = job, .since_micros = at.micros}).second) return;
   parts_.shares->Add(job->job().payload_size_bytes, &load_);
   parts_.board->CountHeld(1);
-  added_micros_ = at.micros;
   order_.Add(job.get());
   Advance(job.get(), at);
 }
@@ -201,7 +200,6 @@ void HeldJobs::OutdateAll() {
 void HeldJobs::Review() {
   const PushMoment at = parts_.moment();
   CloseStale(at);
-  CloseBackedUp(at);
   for (const JobPtr& job : All()) {
     if (parts_.is_stopped(*job, at)) job->Close();
     Advance(job.get(), at, HeldJob::Repeats::kYes);
@@ -218,20 +216,6 @@ void HeldJobs::CloseStale(const PushMoment& at) {
   if (stale == jobs_.end() || stale->second.job->route().Demand(at) > 0) return;
   for (const auto& [key, held] : jobs_) {
     if (held.job->IsUntouched()) held.job->Close();
-  }
-}
-
-// While nothing is reserved, an urgent job cannot pass those in the lines. So they go back.
-void HeldJobs::CloseBackedUp(const PushMoment& at) {
-  if (!at.offers_jobs || at.micros - added_micros_ <= kUnsentMicrosMax) return;
-  // A job that is not closed has the current route.
-  const auto open =
-      std::ranges::find_if(jobs_, [](const auto& entry) { return !entry.second.job->is_closed(); });
-  if (open == jobs_.end()) return;
-  const PushRoute& route = open->second.job->route();
-  if (route.Demand(at) > 0 || !route.IsBackedUp(at)) return;
-  for (const std::shared_ptr<PushLine>& line : route.lines) {
-    while (!line->waiting.empty()) line->waiting.front()->Close();
   }
 }
 

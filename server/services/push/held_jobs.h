@@ -87,7 +87,6 @@ class HeldJobs {
   void OnFailedCall(HeldJob* job, const PushMoment& at);
   void Reread(const JobPtr& job);
   void CloseStale(const PushMoment& at);
-  void CloseBackedUp(const PushMoment& at);
   void RenewLeases(const PushMoment& at);
 
   const Parts parts_;
@@ -95,7 +94,6 @@ class HeldJobs {
   std::map<Key, Held> jobs_;
   CopyOrder order_;
   HeldLoad load_;
-  int64_t added_micros_ = 0;  // of the last job
   bool is_renewing_ = false;
   int64_t patience_end_ = INT64_MAX;
 };

@@ -167,9 +167,12 @@ TEST_F(PushOrderTest, UrgentJobPassesWhileTheQuickSubscriberIsOnHold) {
   Run(kSecond / 4);
   quick_answer_ = {.status_code = 429, .retry_after = LogDuration::Seconds(600)};
   Put({"hold"}, Spec(""));
+  Put({"plain"}, Spec(""));
+  Run(2 * kSecond);
+  EXPECT_EQ(Count(JobState::kReady), 1u);
   Put({"!"}, Spec("", 1));
-  Run(3 * kSecond);
-  EXPECT_EQ(sent_, (Bodies{"0", "1", "!", "2"}));
+  Run(2 * kSecond);
+  EXPECT_EQ(sent_, (Bodies{"0", "1", "2", "!", "3"}));
 }
 
 TEST_F(PushOrderTest, JobsOfOneGroupShareCommits) {

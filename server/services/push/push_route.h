@@ -33,7 +33,6 @@ struct PushMoment {
   RetryPolicy retry = {};
   // A rate counts hand-outs, so each hand-out must be one request that begins at once.
   bool has_rate = false;
-  bool offers_jobs = false;  // see OfferedJobs
   bool keeps_record = false;
   bool keeps_unmatched = false;    // see KeepsUnmatchedJobs
   bool is_paused = false;          // or on hold

@@ -31,6 +31,8 @@ namespace {
 
 constexpr int64_t kPushReviewMicros = 100'000;
 constexpr int64_t kResumeCheckMicros = 1'000'000;
+constexpr int64_t kBackedUpMicrosMax = 1'000'000;
+constexpr uint32_t kReadyJobsCompared = 8;
 constexpr size_t kResumeWatchersMax = 32;
 constexpr int64_t kTurnCheckMicros = 20'000;
 constexpr int64_t kTakeOverMicrosMax = 10'000'000;
@@ -220,7 +222,6 @@ PushMoment QueuePusher::Moment() {
     const QueueOptions& options = queue->options;
     moment_.retry = PolicyOr(options.retry, parts_.host->machine().default_retry());
     moment_.has_rate = !options.max_rate.none() || HasGroupRates(*queue);
-    moment_.offers_jobs = OfferedJobs(*queue) > 0;
     // The label goes with the push settings, but jobs may still be held then.
     if (queue->push != nullptr) moment_.keeps_unmatched = KeepsUnmatchedJobs(options);
     moment_.keeps_record = options.keep_finished > LogDuration();
@@ -235,6 +236,7 @@ PushMoment QueuePusher::Moment() {
 void QueuePusher::OnJob(TakenJob taken) {
   // The queue may have been deleted, and another may have its name.
   if (!HasCurrentRoute() || taken.job.queue != id_) return intake_.GiveBack(taken.job);
+  last_job_micros_ = loop_->MonotonicMicros();
   jobs_.Add(std::move(taken), route_);
 }
 
@@ -259,6 +261,7 @@ void QueuePusher::Pump() {
   const PushMoment at = Moment();
   if (at.micros >= review_micros_) {
     review_micros_ = at.micros + kPushReviewMicros;
+    MakeWay(at);
     jobs_.Review();
   }
   FollowResume(at);
@@ -320,6 +323,24 @@ bool QueuePusher::AwaitsLastLeader(const QueueRecord& queue, const PushMoment& a
   }
   PumpAt(std::max(start_micros_, std::min(at.micros + kTurnCheckMicros, start_micros_max_)));
   return true;
+}
+
+// While all lines are backed up, nothing is reserved. If a ready job would pass those in a line,
+// they are closed, and the review sends them back.
+void QueuePusher::MakeWay(const PushMoment& at) {
+  if (FindRecord() == nullptr || at.micros - last_job_micros_ <= kBackedUpMicrosMax ||
+      route_->Demand(at) > 0 || !route_->IsBackedUp(at)) {
+    return;
+  }
+  const Machine& machine = parts_.host->machine();
+  const Offer offer = OfferNow(machine, {name_}, kReadyJobsCompared, at.now);
+  for (const Offer::Head& head : offer.heads) {
+    const Job* const ready = head.job == JobId() ? nullptr : machine.FindHotJob(head.job);
+    for (const std::shared_ptr<PushLine>& line : route_->lines) {
+      if (ready == nullptr || !line->waiting.WouldPass(*ready)) continue;
+      while (!line->waiting.empty()) line->waiting.front()->Close();
+    }
+  }
 }
 
 void QueuePusher::PassTurns(const PushMoment& at) {

@@ -91,6 +91,7 @@ class QueuePusher : public std::enable_shared_from_this<QueuePusher> {
   void PumpSoon();
   void PumpAt(int64_t micros);
   void Pump();
+  void MakeWay(const PushMoment& at);
   void PassTurns(const PushMoment& at);
   uint64_t Demand(const QueueRecord& queue, const PushMoment& at) const;
   void Reserve(const PushMoment& at);
@@ -126,6 +127,7 @@ class QueuePusher : public std::enable_shared_from_this<QueuePusher> {
   bool is_pump_posted_ = false;
   EarliestTimer timer_;
   int64_t review_micros_ = 0;
+  int64_t last_job_micros_ = 0;
   // After TakeOver, nothing is reserved before the first time. Until the second, nothing is
   // reserved while the queue has leases.
   int64_t start_micros_ = 0;
