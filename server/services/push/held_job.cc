@@ -30,6 +30,8 @@ bool WantsResult(const Job& job, const PushMoment& at) {
 }
 
 constexpr int64_t kFullTargetRestMicros = 1'000'000;
+// A job that leaves the probes to others returns after half of this, however long an outage lasts.
+constexpr LogDuration kYieldCountedMax = LogDuration::Seconds(60);
 constexpr LogDuration kUnreportedDelay = LogDuration::Seconds(5);
 
 ResultKind ResultKindOfAnswer(const PushAnswer& answer) {
@@ -379,9 +381,12 @@ void HeldJob::PlanEnd(const PushMoment& at, size_t report_bytes_max, PushStatuse
   } else if (verdict == PushVerdict::kOpen) {
     absl::InlinedVector<SubscriberRoom, 4> rooms;
     for (size_t place = 0; place < errands_.size(); ++place) {
-      rooms.push_back({.wait = std::max(route_->WaitAt(place, at), YieldTimeAt(place, at)),
+      const LogDuration yield = YieldTimeAt(place, at);
+      const bool only_yields = yield > LogDuration() && !route_->PutsJobsAside();
+      const LogDuration counted = only_yields ? kYieldCountedMax : LogDuration::Max();
+      rooms.push_back({.wait = std::max(route_->WaitAt(place, at), yield),
                        .has_room = is_closed_ || HasRoomAt(place, at),
-                       .since_resume = route_->SinceResumeAt(place, at)});
+                       .since_resume = std::min(route_->SinceResumeAt(place, at), counted)});
     }
     const PushPause pause = PlanPushPause(CaseAt(at), rooms, statuses);
     entry->step = pause.step;
