@@ -110,8 +110,8 @@ inline constexpr WarningKind kWarnFilterIsPlainText = {
 inline constexpr WarningKind kWarnWorkQueueBecomesTopic = {
     "work_queue_becomes_topic", "0.4.0", true, true,
     "The queue was a work queue. Its waiting and later jobs now go to its subscribers"
-    " instead of its workers. To undo this, run holdfast queue set QUEUE --push none,"
-    " which says how to get buried jobs back. If you meant it, set the label "
+    " instead of its workers. To undo this, run holdfast push off QUEUE, which says "
+    "how to get buried jobs back. If you meant it, set the label "
     "holdfast:push:unmatched=drop to drop unmatched jobs."};
 inline constexpr WarningKind kWarnSubscriberRemoved = {
     "subscriber_removed", "0.4.0", true, true,

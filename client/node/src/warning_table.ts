@@ -149,8 +149,8 @@ export const WARNING_KINDS = {
     fromServer: true,
     rejectable: true,
     text: "The queue was a work queue. Its waiting and later jobs now go to its subscribers" +
-      " instead of its workers. To undo this, run holdfast queue set QUEUE --push none," +
-      " which says how to get buried jobs back. If you meant it, set the label " +
+      " instead of its workers. To undo this, run holdfast push off QUEUE, which says " +
+      "how to get buried jobs back. If you meant it, set the label " +
       "holdfast:push:unmatched=drop to drop unmatched jobs.",
   },
   subscriber_removed: {

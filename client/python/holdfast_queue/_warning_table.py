@@ -112,8 +112,8 @@ WARNING_KINDS = {
     "work_queue_becomes_topic": WarningKind(
         True, True,
         "The queue was a work queue. Its waiting and later jobs now go to its subscribers"
-        " instead of its workers. To undo this, run holdfast queue set QUEUE --push none,"
-        " which says how to get buried jobs back. If you meant it, set the label "
+        " instead of its workers. To undo this, run holdfast push off QUEUE, which says "
+        "how to get buried jobs back. If you meant it, set the label "
         "holdfast:push:unmatched=drop to drop unmatched jobs."),
     "subscriber_removed": WarningKind(
         True, True,

@@ -91,8 +91,8 @@ var (
 			"separate match."}
 	WorkQueueBecomesTopic = Kind{"work_queue_becomes_topic", true, true,
 		"The queue was a work queue. Its waiting and later jobs now go to its subscribers" +
-			" instead of its workers. To undo this, run holdfast queue set QUEUE --push none," +
-			" which says how to get buried jobs back. If you meant it, set the label " +
+			" instead of its workers. To undo this, run holdfast push off QUEUE, which says " +
+			"how to get buried jobs back. If you meant it, set the label " +
 			"holdfast:push:unmatched=drop to drop unmatched jobs."}
 	SubscriberRemoved = Kind{"subscriber_removed", true, true,
 		"A subscriber that is replaced gets no further jobs, not even those that wait for" +
