@@ -120,6 +120,7 @@ class Backlog(unittest.TestCase):
         node.wait_until(lambda: node.counts("t") == {"ready": 2, "delayed": 1})
         await_backlogs(node, app=3)
         self.assertEqual(lags(node), [0])
+        node.cli("pause", "t")  # Otherwise these jobs would soon wait for a retry, too.
         node.cli("queue", "group", "resume", "t", "g")
         self.assertGreater(lags(node)[0], 0)
 
