@@ -11,6 +11,7 @@
 #include "queue/model/job_views.h"
 #include "queue/model/push.h"
 #include "queue/model/state_hash.h"
+#include "queue/model/workflow.h"
 #include "queue/push_queries.h"
 
 namespace holdfast {
@@ -105,6 +106,21 @@ void FinishPushedJob(const SettlePushCommand& command, QueueState* queue, JobNod
                              .statuses = command.statuses});
 }
 
+// A group waits only for a delayed job that has been reserved (WaitsForRetry).
+bool MustStayReservedOnce(const SettlePushCommand& command, const QueueState& queue, const Job& job,
+                          const MachineParts& machine) {
+  return machine.globals.level() >= kLevelOfPushChains && command.step == PushStep::kRetry &&
+         command.delay > LogDuration() && HasGroup(job) && job.reserves == 1 &&
+         queue.record.options.group_failure != GroupFailure::kNext;
+}
+
+bool ShortensPushDelay(const SettlePushCommand& command, const Job& job,
+                       const MachineParts& machine) {
+  return machine.globals.level() >= kLevelOfPushChains && command.step == PushStep::kNote &&
+         command.delay > LogDuration() && job.state == JobState::kDelayed && !IsSuspended(job) &&
+         machine.globals.now() + command.delay < job.due;
+}
+
 // For the steps that need a lease.
 void EndPushLease(const SettlePushCommand& command, QueueState* queue, JobNode* node,
                   MachineParts* machine) {
@@ -117,6 +133,7 @@ void EndPushLease(const SettlePushCommand& command, QueueState* queue, JobNode* 
     return lifecycle.Bury(queue, node, BuriedReason::kAttemptsExhausted);
   const LogTime started = StartOfLease(job);
   if (command.is_unsent) {
+    if (MustStayReservedOnce(command, *queue, job, *machine)) ++job.reserves;
     RefundHandOut(queue, &job, machine);
     job.charged = LogTime();
     machine->tables.queues.Wake(queue);  // another job may take the token
@@ -140,6 +157,11 @@ ItemOutcome TakePushStep(const SettlePushCommand& command, QueueState* queue, Jo
   } else {
     machine->lifecycle.ChangeInPlace(
         queue, node, [&] { NotePushStep(command, queue, &job, &machine->lifecycle); });
+  }
+  if (ShortensPushDelay(command, job, *machine)) {
+    machine->lifecycle.Unlink(queue, node);
+    job.due = machine->now() + command.delay;
+    machine->lifecycle.Link(queue, node);
   }
   if (command.step >= PushStep::kDone) {
     FinishPushedJob(command, queue, node, machine);

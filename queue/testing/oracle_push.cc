@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "queue/model/push.h"
+#include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
@@ -76,8 +77,12 @@ ItemOutcome Oracle::TakePushStep(const SettlePushCommand& command, Job* job) {
     ++QueueOf(*job)->total_failed;
   }
   if (command.step != PushStep::kNote) Settled(*job);
+  const bool has_level8_delay = level_ >= FeatureLevel(8) && command.delay > LogDuration();
   switch (command.step) {
     case PushStep::kNote:
+      if (has_level8_delay && job->state == JobState::kDelayed && !IsSuspended(*job)) {
+        job->due = std::min(job->due, now_ + command.delay);
+      }
       break;
     case PushStep::kAwait:
       if (command.is_unsent) {
@@ -91,6 +96,10 @@ ItemOutcome Oracle::TakePushStep(const SettlePushCommand& command, Job* job) {
       job->last_try = true;  // without a holder, this is how the row says so
       break;
     case PushStep::kRetry:
+      if (has_level8_delay && command.is_unsent && HasGroup(*job) && job->reserves == 1 &&
+          QueueOf(*job)->options.group_failure != GroupFailure::kNext) {
+        job->reserves = 2;  // one outlasts the refund, so that its group waits
+      }
       command.is_unsent ? Refund(job) : SpendKey(job);
       MakeReadyOrDelayed(job, command.delay);
       break;

@@ -60,7 +60,7 @@ void CopyOrder::Remove(const HeldJob& job) {
 }
 
 void CopyOrder::Recheck(const HeldJob& job) {
-  if (job.has_turn() && lines_.contains(job.job().group)) due_.insert(job.job().group);
+  if (job.turn().is_given && lines_.contains(job.job().group)) due_.insert(job.job().group);
 }
 
 CopyOrder::Turns CopyOrder::PassTurns(const Scene& scene) {
@@ -85,15 +85,15 @@ void CopyOrder::PassTurn(GroupId group, const Scene& scene, Line* line, Turns* t
   bool is_taken = false;
   bool has_new = false;
   for (const auto& [key, waiter] : line->jobs) {
-    is_taken |= waiter.job->has_turn();
+    is_taken |= waiter.job->turn().is_given;
     has_new |= !waiter.is_checked;
   }
   const Obstacle obstacle = has_new && !goes_back ? FindObstacle(group, scene) : Obstacle();
   Jobs chain;
   for (auto& [key, waiter] : line->jobs) {
     HeldJob& job = *waiter.job;
-    if (job.has_turn()) continue;
-    goes_back |= job.is_closed() || left < key.first;
+    if (job.turn().is_given) continue;
+    goes_back |= job.stage().is_closed() || left < key.first;
     if (!std::exchange(waiter.is_checked, true) && !goes_back && obstacle.place < key.first) {
       goes_back = true;
       if (obstacle.lasts) job.Defer();

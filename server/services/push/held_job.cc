@@ -119,11 +119,10 @@ bool HeldJob::OwesCopyIn(const PushStatuses& statuses) const {
   return false;
 }
 
-void HeldJob::GiveTurn(const Turn& turn) {
-  has_turn_ = true;
-  turn_ = turn;
+void HeldJob::GiveTurn(bool follows, LeaseRef next) {
+  turn_ = {.is_given = true, .follows = follows, .next = next};
   if (MutantIs(Mutant::kCopiesIgnoreEarlier)) return;
-  if (turn.follows) ++job_.releases;
+  if (follows) ++job_.releases;
 }
 
 void HeldJob::DeferCopies() {
@@ -147,7 +146,7 @@ bool HeldJob::HasRoomForCopy(size_t place, const PushMoment& at) const {
 
 // In multicast, it copies to all queues or to none.
 void HeldJob::JoinCopyLines(const PushMoment& at) {
-  if (!has_turn_ || IsBusy()) return;
+  if (!turn_.is_given || IsBusy()) return;
   const bool needs_all = route_->settings->mode == PushMode::kMulticast;
   SubscriberPlaces places;
   for (const size_t place : DueSubscribers(CaseAt(at), statuses_)) {
@@ -166,7 +165,7 @@ void HeldJob::JoinCopyLines(const PushMoment& at) {
 // --- Requests.
 
 void HeldJob::JoinLines(const PushMoment& at, Repeats repeats) {
-  if (is_closed_ || (entry_.has_value() && entry_->step != PushStep::kNote)) return;
+  if (stage_.is_closed() || (entry_.has_value() && entry_->step != PushStep::kNote)) return;
   const PushCase push = CaseAt(at);
   for (SubscriberStatus& status : statuses_.subscribers) {
     if (auto failure = ExpireAcceptance(push, &status)) NoteChange(std::move(failure));
@@ -234,7 +233,7 @@ void HeldJob::LeaveLine(size_t place) {
 }
 
 void HeldJob::Close() {
-  is_closed_ = true;
+  stage_.Close();
   for (size_t place = 0; place < errands_.size(); ++place) LeaveLine(place);
 }
 
@@ -339,26 +338,26 @@ std::optional<PushEntry> HeldJob::BeginEntry(const PushMoment& at, size_t report
   if (!goes_on && failures_.size() <= 1 && (!stays_busy || is_done)) {
     PlanEnd(at, report_bytes_max, &statuses, &entry);
   }
-  if (!has_lease_ && EndsPushLease(entry.step)) {
+  if (!stage_.has_lease() && EndsPushLease(entry.step)) {
     if (!has_news) return std::nullopt;
     entry.step = PushStep::kNote;
+    entry.delay = {};
   }
-  // Without its only hand-out, a delayed job would not count as a retry, and its group would go on.
   const bool must_count =
-      at.retry_holds_group && HasGroup(job_) && job_.reserves == 1 && entry.delay > LogDuration();
+      at.refund_frees_group && HasGroup(job_) && job_.reserves == 1 && entry.delay > LogDuration();
   entry.is_unsent =
       EndsPushLease(entry.step) && requests_ == 0 && !must_count &&
       std::ranges::count(statuses.subscribers, job_.token, &SubscriberStatus::token) == 0;
   // Only the first entry can continue a chain, because the next job must know of it.
   const LeaseRef next = std::exchange(turn_.next, {});
   if (!OwesCopyIn(statuses)) entry.next = next;
+  turn_.is_passed = entry.next.job != JobId();
   entry.statuses = EncodeStepStatuses(entry.step, std::move(statuses), former_);
   if (!failures_.empty()) entry.failure = failures_.front();
   if (!copies.empty() && !finisher_.has_value()) finisher_ = copies.back();
   entry_ = OpenEntry{.step = entry.step,
                      .copies = std::move(copies),
                      .has_failure = !failures_.empty(),
-                     .passes_turn = entry.next.job != JobId(),
                      .changes = changes_};
   return entry;
 }
@@ -385,7 +384,7 @@ void HeldJob::PlanEnd(const PushMoment& at, size_t report_bytes_max, PushStatuse
       const bool only_yields = yield > LogDuration() && !route_->PutsJobsAside();
       const LogDuration counted = only_yields ? kYieldCountedMax : LogDuration::Max();
       rooms.push_back({.wait = std::max(route_->WaitAt(place, at), yield),
-                       .has_room = is_closed_ || HasRoomAt(place, at),
+                       .has_room = stage_.is_closed() || HasRoomAt(place, at),
                        .since_resume = std::min(route_->SinceResumeAt(place, at), counted)});
     }
     const PushPause pause = PlanPushPause(CaseAt(at), rooms, statuses);
@@ -430,6 +429,7 @@ SettlePushCommand HeldJob::CommandOf(const PushEntry& entry) const {
 }
 
 HeldJob::OpenEntry HeldJob::EndEntry() {
+  turn_.is_passed = false;
   return std::exchange(entry_, std::nullopt).value_or(OpenEntry());
 }
 
@@ -462,7 +462,7 @@ void HeldJob::EntryLackedRoom(const PushMoment& at) {
     may_report_ = false;
     return;
   }
-  if (OwesCopy() && (follows() || route_->settings->mode == PushMode::kMulticast)) {
+  if (OwesCopy() && (turn_.follows || route_->settings->mode == PushMode::kMulticast)) {
     return DeferCopies();
   }
   // Entries with one copy each will tell which queue has no room.
@@ -487,7 +487,7 @@ void HeldJob::Merge(const JobView& stored) {
   }
   // If it still owes a copy, its chain has broken before it.
   turn_.follows &= OwesCopy();
-  if (follows()) DeferCopies();
+  if (turn_.follows) DeferCopies();
   // An entry in doubt may have been applied, and may have ended the lease.
   if (stored.job.state != JobState::kReserved || stored.job.holder.none()) LoseLease();
   if (failures_.empty() &&
@@ -499,12 +499,12 @@ void HeldJob::Merge(const JobView& stored) {
 // --- The lease.
 
 void HeldJob::LoseLease() {
-  has_lease_ = false;
+  stage_.LoseLease();
   Close();
 }
 
 void HeldJob::Abandon() {
-  is_abandoned_ = true;
+  stage_.Abandon();
   LoseLease();
   for (size_t place = 0; place < errands_.size(); ++place) {
     if (errands_[place] == Errand::kCopying) SetErrand(place, Errand::kNone);

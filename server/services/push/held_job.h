@@ -27,6 +27,7 @@
 #include "queue/model/job_note.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/services/push/held_states.h"
 #include "server/services/push/push_intake.h"
 #include "server/services/push/push_plan.h"
 #include "server/services/push/push_route.h"
@@ -54,12 +55,6 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
  public:
   enum class Repeats : uint8_t { kNo, kYes };
 
-  // Its place in a chain (copy_order.h).
-  struct Turn {
-    bool follows = false;  // the entry of the job before it has named it
-    LeaseRef next = {};
-  };
-
   // One entry takes no further copy once it has this many bytes of them.
   static constexpr size_t kEntryCopyBytesMax = 1 << 20;
 
@@ -68,14 +63,10 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   // --- Ordered copies.
   // True if it has a group, and a subscribing queue must get it before the group's later jobs.
   bool OwesCopy() const;
-  void GiveTurn(const Turn& turn);
+  void GiveTurn(bool follows, LeaseRef next);
   // Closes it. It goes back, with a hold on its group unless it follows another job.
   void Defer();
-  bool has_turn() const { return has_turn_; }
-  // True while its revision depends on the entry of another job.
-  bool follows() const { return turn_.follows; }
-  // True if its entry in flight names the next job.
-  bool passes_turn() const { return entry_.has_value() && entry_->passes_turn; }
+  const CopyTurn& turn() const { return turn_; }
 
   // --- Requests.
   // Joins the lines of the subscribers that are due and have room. With kYes, that includes those
@@ -114,9 +105,7 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
 
   const Job& job() const { return job_; }
   const PushRoute& route() const { return *route_; }
-  bool is_closed() const { return is_closed_; }
-  bool is_abandoned() const { return is_abandoned_; }
-  bool has_lease() const { return has_lease_; }
+  HeldStage stage() const { return stage_; }
   bool has_entry() const { return entry_.has_value(); }
   // It waits in a line, or for an answer or a copy.
   bool IsBusy() const;
@@ -132,7 +121,6 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
     PushStep step = PushStep::kNote;
     SubscriberPlaces copies = {};
     bool has_failure = false;
-    bool passes_turn = false;
     uint64_t changes = 0;
   };
 
@@ -161,13 +149,10 @@ class HeldJob : public std::enable_shared_from_this<HeldJob> {
   PushStatuses statuses_;
   absl::InlinedVector<Errand, 8> errands_;  // by subscriber
   uint32_t requests_ = 0;                   // that may have been sent, and logged copies
-  Turn turn_;
-  bool is_closed_ = false;
+  CopyTurn turn_;
+  HeldStage stage_;
   bool is_outdated_ = false;
-  bool has_turn_ = false;
   bool is_deferred_ = false;
-  bool has_lease_ = true;
-  bool is_abandoned_ = false;
   bool may_report_ = true;
   bool copies_singly_ = false;
 

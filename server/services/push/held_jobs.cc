@@ -57,9 +57,9 @@ void HeldJobs::Drop(HeldJob* job) {
 // Only a job that owes an ordered copy comes here after it was touched. A hold raises the
 // revision, which could let the late entry of a job that follows another succeed.
 void HeldJobs::Return(HeldJob* job, const PushMoment& at) {
-  if (job->has_lease() && !job->IsUntouched() && !job->follows()) {
+  if (job->stage().has_lease() && !job->IsUntouched() && !job->turn().follows) {
     parts_.intake->HoldGroup(job->job(), GroupHoldFor(job->job(), at));
-  } else if (job->has_lease()) {
+  } else if (job->stage().has_lease()) {
     parts_.intake->GiveBack(job->job());
   }
   Drop(job);
@@ -69,7 +69,7 @@ void HeldJobs::Return(HeldJob* job, const PushMoment& at) {
 uint64_t HeldJobs::CountCold(const Machine& machine, GroupId group) const {
   return static_cast<uint64_t>(std::ranges::count_if(jobs_, [&](const auto& entry) {
     const HeldJob& held = *entry.second.job;
-    return held.job().group == group && held.has_lease() && !held.has_entry() &&
+    return held.job().group == group && held.stage().has_lease() && !held.has_entry() &&
            !machine.IsJobKnown(held.job().id) && machine.IsAlive(held.job());
   }));
 }
@@ -85,12 +85,12 @@ void HeldJobs::PassTurns(const CopyOrder::Scene& scene, const PushMoment& at) {
 // The chain ends early at a job that finds no room, or needs several entries.
 void HeldJobs::BeginChain(const CopyOrder::Jobs& chain, const PushMoment& at) {
   for (size_t i = 0; i < chain.size(); ++i) {
-    HeldJob::Turn turn = {.follows = i > 0};
+    LeaseRef next;
     const bool is_last = i + 1 == chain.size();
-    if (!is_last) turn.next = {chain[i + 1]->job().id, chain[i + 1]->job().token};
-    chain[i]->GiveTurn(turn);
+    if (!is_last) next = {chain[i + 1]->job().id, chain[i + 1]->job().token};
+    chain[i]->GiveTurn(/*follows=*/i > 0, next);
     Advance(chain[i].get(), at);
-    if (!is_last && !chain[i]->passes_turn()) return order_.Recheck(*chain[i]);
+    if (!is_last && !chain[i]->turn().is_passed) return order_.Recheck(*chain[i]);
   }
 }
 
@@ -102,16 +102,16 @@ std::vector<HeldJobs::JobPtr> HeldJobs::All() const {
 }
 
 void HeldJobs::Advance(HeldJob* job, const PushMoment& at, HeldJob::Repeats repeats) {
-  if (job->is_abandoned()) return;
+  if (job->stage().is_abandoned()) return;
   job->JoinLines(at, repeats);
   if (job->has_entry()) return;
   if (job->OwesCopy() && !job->IsBusy()) {
-    if (job->is_closed()) Return(job, at);
+    if (job->stage().is_closed()) Return(job, at);
     return;
   }
   // While another subscriber wants jobs, this one would come back at once. It is put aside then.
   if (!job->IsBusy() && job->IsUntouched() &&
-      (job->is_closed() || (job->route().Demand(at) == 0 && !job->IsDone()))) {
+      (job->stage().is_closed() || (job->route().Demand(at) == 0 && !job->IsDone()))) {
     return Return(job, at);
   }
   const std::optional<PushEntry> entry = job->BeginEntry(at, report_bytes_max_);
@@ -226,7 +226,7 @@ void HeldJobs::RenewLeases(const PushMoment& at) {
   for (const auto& [key, held] : jobs_) {
     const Job& job = held.job->job();
     const LogDuration used = job.current_lease - (job.due - at.now);
-    if (!held.job->has_lease() || 2 * used.micros() < kLeaseMargin.micros()) continue;
+    if (!held.job->stage().has_lease() || 2 * used.micros() < kLeaseMargin.micros()) continue;
     touch.leases.push_back({job.id, job.token});
     due.push_back(held.job);
     if (due.size() == kItemsPerCommandMax) break;

@@ -19,6 +19,7 @@ constexpr uint32_t kWakePageJobs = 256;
 constexpr uint32_t kWakePassesMax = 60;
 constexpr int64_t kWakePassEveryMicros = 1'000'000;
 constexpr LogDuration kWakeGainMin = LogDuration::Seconds(1);
+constexpr LogDuration kWakeDelay = LogDuration::Micros(1);  // 0 would leave the job as it is
 constexpr LogDuration kWakeLease = LogDuration::Seconds(60);
 
 // True if a pusher has delayed the job, for longer than a subscriber's retry delay requires.
@@ -96,9 +97,10 @@ void JobWaker::OnPage(const JobListResult& page) {
     const bool is_freed =
         remaining_ != nullptr && WaitsForFormerSubscriber(view, *remaining_, page.now);
     if (state_ == JobState::kDelayed) {
-      if (is_freed || IsPutAside(view, page.now)) Wake(view.job.id);
+      if (is_freed || IsPutAside(view, page.now)) Wake(view);
     } else if (is_freed && AsReserved(view.job).awaits_ack()) {
-      EndWaitForAck(view);
+      // The other subscribers keep their time to acknowledge, because that is in their statuses.
+      LogStep(view, PushStep::kRetry, LogDuration());
     }
   }
   if (is_at_end_ && remaining_ != nullptr && state_ == JobState::kDelayed) {
@@ -108,8 +110,7 @@ void JobWaker::OnPage(const JobListResult& page) {
   }
 }
 
-// The other subscribers keep their time to acknowledge, because that is in their statuses.
-void JobWaker::EndWaitForAck(const JobView& view) {
+void JobWaker::LogStep(const JobView& view, PushStep step, LogDuration delay) {
   const std::string statuses = view.note.value_or(JobNote()).statuses;
   auto settled = [this](const ExecuteResult& result) {
     --open_calls_;
@@ -119,12 +120,14 @@ void JobWaker::EndWaitForAck(const JobView& view) {
   parts_.engine->Execute({.request = {},
                           .body = SettlePushCommand{.held = {view.job.id, view.job.token},
                                                     .revision = view.job.releases,
-                                                    .step = PushStep::kRetry,
+                                                    .step = step,
+                                                    .delay = delay,
                                                     .statuses = statuses}},
                          parts_.calls->Await(std::move(settled)), kNoClient);
 }
 
-void JobWaker::Wake(JobId job) {
+void JobWaker::Wake(const JobView& view) {
+  if (level_ >= kLevelOfPushChains) return LogStep(view, PushStep::kNote, kWakeDelay);
   auto reserved = [this](const ExecuteResult& result) {
     --open_calls_;
     has_missed_ |= result.outcome.grants.empty();
@@ -133,7 +136,7 @@ void JobWaker::Wake(JobId job) {
   ++open_calls_;
   parts_.engine->Execute(
       {.request = {},
-       .body = ReserveJobCommand{.job = job, .holder = holder_, .lease = kWakeLease}},
+       .body = ReserveJobCommand{.job = view.job.id, .holder = holder_, .lease = kWakeLease}},
       parts_.calls->Await(std::move(reserved)), kNoClient);
 }
 

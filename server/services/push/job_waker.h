@@ -1,8 +1,8 @@
 // Makes the jobs of a push queue ready that were put aside for a subscriber which took none, or
 // that wait for a subscriber which has left.
 //
-// It reserves each by its id and gives it back, because a kick would renew the attempts. The job's
-// statuses stay, so no retry comes early.
+// It ends each delay with a note, because a kick would renew the attempts. Below level 8, it
+// reserves the job by its id and gives it back. The job's statuses stay, so no retry comes early.
 //
 // Bounds: one page at a time, of the jobs that are due within the longest hold. After a subscriber
 // has left, it reads all delayed and reserved jobs. While a rate or a limit rejects reserves, it
@@ -19,6 +19,8 @@
 
 #include "base/executor.h"
 #include "base/types.h"
+#include "queue/model/command.h"
+#include "queue/model/feature_level.h"
 #include "queue/model/job.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/engine.h"
@@ -44,6 +46,7 @@ class JobWaker {
   // The same, and also wakes the jobs that wait for a subscriber which `settings` lack.
   void Start(Holder holder, std::shared_ptr<const PushSettings> settings);
   void Stop() { passes_left_ = 0; }
+  void SetLevel(FeatureLevel level) { level_ = level; }
   // Makes the next call, if one is due.
   void Pump();
 
@@ -52,11 +55,12 @@ class JobWaker {
 
  private:
   void OnPage(const JobListResult& page);
-  void Wake(JobId job);
-  void EndWaitForAck(const JobView& view);
+  void Wake(const JobView& view);
+  void LogStep(const JobView& view, PushStep step, LogDuration delay);
 
   const Parts parts_;
   Holder holder_;
+  FeatureLevel level_ = kFirstLevel;
   std::shared_ptr<const PushSettings> remaining_;  // nullptr: no subscriber has left
   uint32_t passes_left_ = 0;
   bool is_restart_due_ = false;

@@ -34,10 +34,11 @@ struct PushMoment {
   // A rate counts hand-outs, so each hand-out must be one request that begins at once.
   bool has_rate = false;
   bool keeps_record = false;
-  bool keeps_unmatched = false;    // see KeepsUnmatchedJobs
-  bool is_paused = false;          // or on hold
-  bool is_crowded = false;         // see HeldShares
-  bool retry_holds_group = false;  // GroupFailure::kWait or kStop
+  bool keeps_unmatched = false;  // see KeepsUnmatchedJobs
+  bool is_paused = false;        // or on hold
+  bool is_crowded = false;       // see HeldShares
+  // Below level 8, a group does not wait for a delayed job whose only hand-out was refunded.
+  bool refund_frees_group = false;
   uint64_t held_groups = 0;
   const Outbox* outbox = nullptr;  // valid until the next command. nullptr: unknown
 };

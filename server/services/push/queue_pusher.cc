@@ -16,6 +16,7 @@
 #include "queue/history_queries.h"
 #include "queue/machine.h"
 #include "queue/model/ended_lease.h"
+#include "queue/model/feature_level.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/job_times.h"
 #include "queue/model/retiming.h"
@@ -226,7 +227,8 @@ PushMoment QueuePusher::Moment() {
     if (queue->push != nullptr) moment_.keeps_unmatched = KeepsUnmatchedJobs(options);
     moment_.keeps_record = options.keep_finished > LogDuration();
     moment_.is_paused = std::max(queue->paused_until, queue->held_until) > moment_.now;
-    moment_.retry_holds_group = options.group_failure != GroupFailure::kNext;
+    moment_.refund_frees_group = options.group_failure != GroupFailure::kNext &&
+                                 parts_.host->machine().level() < kLevelOfPushChains;
     moment_.held_groups = queue->groups->waiting[static_cast<size_t>(GroupWait::kHold)];
     moment_.outbox = &TravelQueries(parts_.host->machine()).outbox();
   }
@@ -265,6 +267,7 @@ void QueuePusher::Pump() {
     jobs_.Review();
   }
   FollowResume(at);
+  if (FindRecord() != nullptr) waker_.SetLevel(parts_.host->machine().level());
   waker_.Pump();
   PassTurns(at);
   for (size_t place = 0; place < route_->lines.size(); ++place) Dispatch(place, at);

@@ -164,6 +164,26 @@ TEST_F(TopicsTest, JobThatWaitsForAHeldSubscriberKeepsItsPlaceInAStrictGroup) {
   EXPECT_EQ(pushed_ + "|" + Bodies("a"), "01|2");
 }
 
+TEST_F(TopicsTest, JobOfAStrictGroupIsPutAsideAndWokenWithoutAnAttempt) {
+  options_.group_max_reserved = 1;
+  options_.group_failure = GroupFailure::kWait;
+  answer_ = {.status_code = 429, .retry_after = LogDuration::Seconds(600)};
+  Subscribe({ToHook("paid"), ToQueue("a", "other")});
+  node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfPushChains); });
+  Publish("0", kPaid);
+  Run(kSecond);
+  answer_ = {.status_code = 200};
+  const JobId job = Publish("1", kPaid, "g");
+  Publish("2", kOther, "g");
+  Run(5 * kSecond);
+  EXPECT_EQ(Report(job).found.jobs.at(0).job.attempts, 0u);
+  EXPECT_EQ(Bodies("a"), "");
+  Do(PauseQueueCommand{.queue = "q", .duration = {}});
+  Run(5 * kSecond);
+  EXPECT_EQ(Bodies("a"), "2");
+  EXPECT_EQ(Report(job).found.jobs.at(0).job.token, LeaseToken(2));  // waking took no lease
+}
+
 // Jobs that found no room were put aside for different times, and later ones overtook them.
 TEST_F(TopicsTest, FullSubscriberGetsItsGroupInOrderAndHoldsUpNoOtherGroup) {
   Subscribe({ToQueue("full", "paid"), ToQueue("all")});
