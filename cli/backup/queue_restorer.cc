@@ -149,6 +149,7 @@ absl::Status QueueRestorer::FindOverriddenGroups(Target* target) {
 }
 
 absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
+  if (queue.push != nullptr) push_queues_.insert(queue.name);
   if (!names_.contains(queue.name)) return absl::OkStatus();
   RETURN_IF_ERROR(CheckNodeKnowsLevel6(queue, client_));
   if (queue.options.cancel_mode == CancelMode::kWait) {
@@ -498,6 +499,11 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
     target.held_groups[spec.group()] = FromProto(spec.delay());
   }
   SetRestoreKey(cluster_id_, absl::StrCat(entry.job.id.value()), &spec);
+  // The statuses become a receipt only on arrival. An entry with an ending has a note in any case.
+  const bool has_statuses =
+      entry.job.note_bytes != 0 &&
+      (entry.job.ending == Ending::kNone || push_queues_.contains(std::string(lane.source)));
+  if (has_statuses || HasPushReceipts(job.payload)) ++counts_.statuses_lost;
   return Add(std::move(spec), job.payload, &target, entry.batch, {});
 }
 

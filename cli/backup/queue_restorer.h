@@ -187,6 +187,7 @@ class QueueRestorer final : public BackupVisitor {
   std::map<std::string, Target> targets_;
   std::deque<RestoredBatch> batches_;
   std::map<JobId, SavedOutboxEntry> outbox_entries_;
+  std::set<std::string> push_queues_;  // all in the backup
 
   // Of the current shard.
   std::map<QueueId, Target*> shard_targets_;

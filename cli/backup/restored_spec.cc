@@ -9,6 +9,7 @@
 #include "queue/model/job.h"
 #include "queue/model/queue_options.h"
 #include "server/api/message_attributes.h"
+#include "server/engine/codec/inherited_ttl.h"
 
 namespace holdfast {
 
@@ -61,7 +62,8 @@ v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload) {
 }
 
 void SetRestoreKey(std::string_view cluster_id, std::string_view name, v1::JobSpec* spec) {
-  spec->set_dedup_key(absl::StrCat("backup:", std::string(cluster_id), ":", std::string(name)));
+  spec->set_dedup_key(
+      absl::StrCat(kRestoreKeyPrefix, std::string(cluster_id), ":", std::string(name)));
   *spec->mutable_dedup_window() = ToProto(SpanOf(kDedupWindowMax));
   spec->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
   spec->clear_on_repeat();

@@ -70,14 +70,21 @@ OutcomeCode SendWaitingLetter(QueueState* queue, JobNode* node, std::string_view
   return OutcomeCode::kOk;
 }
 
+// A move without statuses is stale too if the job has got its first ones since it was read.
+bool IsMoveStale(const MoveCommand::Move& move, const Job& job, const QueueState& queue,
+                 const MachineParts& machine) {
+  const bool may_have_statuses = queue.record.push != nullptr && job.note_bytes != 0 &&
+                                 machine.globals.level() >= kLevelOfPushReceipts;
+  return (may_have_statuses || !move.statuses.empty()) && move.revision != job.releases;
+}
+
 OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move, QueueState* queue,
                     MachineParts* machine) {
   JobNode* node = machine->FindNamedJob(move.job);
   if (node == nullptr || node->job.queue != queue->record.id) return OutcomeCode::kJobNotFound;
-  if (!move.statuses.empty() && move.revision != node->job.releases) {
-    return OutcomeCode::kJobNotFound;
-  }
   if (command.as_letters) {
+    // The letter keeps waiting, so the next pass sends it.
+    if (IsMoveStale(move, node->job, *queue, *machine)) return OutcomeCode::kJobNotFound;
     const bool waits = node->job.awaits_outbox && node->job.state == command.state &&
                        machine->tables.queues.FindOwner(node->job) != nullptr;
     return waits ? SendWaitingLetter(queue, node, move.statuses, machine)
@@ -87,6 +94,7 @@ OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move, Q
   if (node == nullptr || node->job.state != command.state || IsInWorkflow(node->job)) {
     return OutcomeCode::kJobNotFound;
   }
+  if (IsMoveStale(move, node->job, *queue, *machine)) return OutcomeCode::kRecordChanged;
   if (!machine->outbox.HasRoom(move.target)) return OutcomeCode::kOutboxFull;
   const Journey journey = {.target = move.target,
                            .needs_target = command.existence == Existence::kRequire,
@@ -116,7 +124,10 @@ Outcome Execute(const MoveCommand& command, MachineParts* machine) {
   ItemOutcome item;
   for (const MoveCommand::Move& move : command.moves) {
     item.job = move.job;
-    if (item.code != OutcomeCode::kOutboxFull) item.code = MoveOne(command, move, queue, machine);
+    // No job may overtake one that the caller will send again.
+    if (item.code != OutcomeCode::kOutboxFull && item.code != OutcomeCode::kRecordChanged) {
+      item.code = MoveOne(command, move, queue, machine);
+    }
     outcome.items.push_back(item);
   }
   Summarise(&outcome);

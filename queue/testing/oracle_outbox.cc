@@ -166,12 +166,16 @@ OutcomeCode Oracle::MoveOne(const MoveCommand& command, const MoveCommand::Move&
   QueueRecord* const queue = Queue(command.queue);
   Job* job = Find(Scoped(move.job));
   if (job == nullptr || job->queue != queue->id) return OutcomeCode::kJobNotFound;
-  if (!move.statuses.empty() && job->releases != move.revision) return OutcomeCode::kJobNotFound;
   if (!command.as_letters) job = Refreshed(move.job);
   if (job == nullptr || job->state != command.state) return OutcomeCode::kJobNotFound;
   if (!job->kin.empty()) {
     Use("job of a workflow is not moved");
     return OutcomeCode::kJobNotFound;
+  }
+  const bool is_noted =
+      level_ >= FeatureLevel(8) && queue->push != nullptr && history_.notes.contains(move.job);
+  if ((is_noted || !move.statuses.empty()) && job->releases != move.revision) {
+    return command.as_letters ? OutcomeCode::kJobNotFound : OutcomeCode::kRecordChanged;
   }
   if (command.as_letters) {
     if (!job->awaits_outbox) return OutcomeCode::kJobNotFound;
@@ -205,7 +209,9 @@ Outcome Oracle::Do(const MoveCommand& command) {
   Outcome outcome;
   OutcomeCode code = OutcomeCode::kOk;
   for (const MoveCommand::Move& move : command.moves) {
-    if (code != OutcomeCode::kOutboxFull) code = MoveOne(command, move);
+    if (code != OutcomeCode::kOutboxFull && code != OutcomeCode::kRecordChanged) {
+      code = MoveOne(command, move);
+    }
     outcome.items.push_back(Refused(move.job, code));
   }
   return Summed(std::move(outcome));

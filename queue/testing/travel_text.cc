@@ -268,7 +268,7 @@ std::string TravelText(const MoveCommand& c) {
                      (c.existence == Existence::kRequire ? " existing" : "");
   for (const MoveCommand::Move& move : c.moves) {
     text += " " + std::to_string(move.job.value()) + ":" + std::string(move.target);
-    if (move.statuses.empty()) continue;
+    if (move.statuses.empty() && move.revision == 0) continue;
     text += ":" + std::string(move.statuses) + ":" + std::to_string(move.revision);
   }
   return text;

@@ -7,6 +7,7 @@
 
 #include "queue/model/command_traits.h"
 #include "queue/model/option_table.h"
+#include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/naming_key_levels.h"
 #include "server/engine/codec/note_codec.h"
@@ -54,8 +55,10 @@ FeatureLevel LevelOfBody(const MoveCommand& body) {
 }
 FeatureLevel LevelOfBody(const DeliverCommand& body) {
   if (std::ranges::any_of(body.arrivals, HasNamingKey, &Arrival::job)) return kLevelOfNamingKeys;
-  const auto has_receipt = [](const Arrival& each) { return HasPushReceipts(each.job.payload); };
-  if (std::ranges::any_of(body.arrivals, has_receipt)) return kLevelOfPushReceipts;
+  const auto is_for_pushes = [](const Arrival& each) {
+    return HasPushReceipts(each.job.payload) || HasInheritedTtlMark(each.job.payload);
+  };
+  if (std::ranges::any_of(body.arrivals, is_for_pushes)) return kLevelOfPushReceipts;
   const auto is_of_workflow = [](const Arrival& arrival) {
     return arrival.parent != JobId() || arrival.depth != 0 || arrival.job.role != JobRole::kPlain;
   };
@@ -169,7 +172,7 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
     if (level < kLevelOfQueueTurns) reserve->turn = 0;
   } else if (auto* move = std::get_if<MoveCommand>(body)) {
     for (MoveCommand::Move& each : move->moves) {
-      if (level < kLevelOfPushReceipts) each.statuses = {};
+      if (level < kLevelOfPushReceipts) each = {.job = each.job, .target = each.target};
     }
   } else if (auto* deliver = std::get_if<DeliverCommand>(body)) {
     for (Arrival& arrival : deliver->arrivals) arrival.is_retry &= level >= kLevelOfDraining;

@@ -273,7 +273,8 @@ bool ReadBody(ByteReader* in, SettlePushCommand* body) {
 }
 
 bool HasPushStatuses(const MoveCommand& body) {
-  return std::ranges::any_of(body.moves, [](const auto& move) { return !move.statuses.empty(); });
+  return std::ranges::any_of(
+      body.moves, [](const auto& move) { return !move.statuses.empty() || move.revision != 0; });
 }
 
 void PutBody(std::string* out, const MoveCommand& body) {
@@ -288,7 +289,7 @@ void PutBody(std::string* out, const MoveCommand& body) {
   if (!has_statuses) return;
   for (const MoveCommand::Move& move : body.moves) {
     PutBytes(out, move.statuses);
-    if (!move.statuses.empty()) Put(out, move.revision);
+    Put(out, move.revision);
   }
 }
 bool ReadBody(ByteReader* in, MoveCommand* body) {
@@ -307,7 +308,7 @@ bool ReadBody(ByteReader* in, MoveCommand* body) {
   if ((flags & kMoveHasStatuses) == 0) return true;
   for (MoveCommand::Move& move : body->moves) {
     if (!in->Bytes(&move.statuses) || move.statuses.size() > kPushStatusesBytesMax) return false;
-    if (!move.statuses.empty() && !Read(in, &move.revision)) return false;
+    if (!Read(in, &move.revision)) return false;
   }
   return HasPushStatuses(*body);
 }

@@ -15,6 +15,7 @@
 #include "queue/model/job.h"
 #include "queue/model/workflow.h"
 #include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {
@@ -156,7 +157,8 @@ absl::StatusOr<Provenance> DecodeProvenance(std::string_view bytes) {
       ((parts & kProvenanceHasStep) == 0 ||
        (in.Bytes(&provenance.step) && provenance.step.size() <= kStepNameBytesMax)) &&
       ((parts & kProvenanceHasReceipts) == 0 || ReadPushReceipts(&in, &provenance.receipts));
-  if (ok && parts == PartsOfProvenance(provenance) && in.Done()) return provenance;
+  if (ok && (parts & ~kProvenanceInheritsTtl) == PartsOfProvenance(provenance) && in.Done())
+    return provenance;
   return absl::DataLossError("provenance of " + std::to_string(bytes.size()) +
                              " bytes: malformed at byte " +
                              std::to_string(bytes.size() - in.remaining()));

@@ -52,13 +52,15 @@ TEST(PushReceipts, LimitsKeepTheFirstQueueAndTheLatestRecipients) {
 }
 
 TEST(PushReceipts, MoveLosesItsStatusesBelowTheirLevel) {
-  const auto encoded = [](std::string_view statuses) {
-    return EncodeCommand({{}, MoveCommand{.queue = "q", .moves = {{JobId(1), "t", statuses, 3}}}});
+  const auto encoded = [](std::string_view statuses, unsigned revision) {
+    return EncodeCommand(
+        {{}, MoveCommand{.queue = "q", .moves = {{JobId(1), "t", statuses, revision}}}});
   };
-  std::string command = encoded("s");
-  EXPECT_EQ(LevelOf(command), kLevelOfPushReceipts);
-  FitToLevel(FeatureLevel(7), &command);
-  EXPECT_EQ(command, encoded(""));
+  for (std::string command : {encoded("s", 3), encoded("", 3)}) {
+    EXPECT_EQ(LevelOf(command), kLevelOfPushReceipts);
+    FitToLevel(FeatureLevel(7), &command);
+    EXPECT_EQ(command, encoded("", 0));
+  }
 }
 
 }  // namespace

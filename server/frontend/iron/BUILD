@@ -9,6 +9,7 @@ holdfast_package(
     unit = "daemon",
     deps = [
         "//base",
+        "//base:logging",
         "//base:monotonic_time",
         "//base:pure",
         "//base/warnings",

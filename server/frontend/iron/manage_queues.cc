@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/logging.h"
 #include "base/warnings/warning_table.h"
 #include "queue/model/command.h"
 #include "queue/model/queue_options.h"
@@ -140,11 +141,31 @@ SettingWarnings WarningsOfChange(const QueueChange& change, const QueueOptions& 
   return found;
 }
 
+// An edit may be repeated or fail, so its warnings wait until it is stored.
+struct EditWarnings {
+  SettingWarnings settings = {};
+  bool starts_ack_later = false;
+};
+
+void NoteEditWarnings(const EditWarnings& warnings, const std::string& queue) {
+  NoteSettingWarnings(warnings.settings, queue);
+  if (!warnings.starts_ack_later) return;
+  LogEvent(Severity::kWarning, "push_ack_later_enabled",
+           absl::StrCat("an IronMQ call has turned on ack_later for queue '", queue,
+                        "', so a push that gets a 202 is now repeated until it is acknowledged. "
+                        "To undo this, run holdfast queue set with --no-push-ack-later"),
+           {{"queue", queue}});
+}
+
 void AdoptOrWarn(const Subscribers& given, const Target& target, QueueDraft* draft,
-                 SettingWarnings* warnings) {
-  if (draft->push && !AdoptPushQueue(given, target, &*draft->push)) {
-    warnings->push_back({.kind = &kWarnIronHeadersMissing});
+                 EditWarnings* warnings) {
+  if (!draft->push) return;
+  PushSettings& push = *draft->push;
+  const bool had_ack_later = push.ack_later;
+  if (!AdoptPushQueue(given, target, &push)) {
+    warnings->settings.push_back({.kind = &kWarnIronHeadersMissing});
   }
+  warnings->starts_ack_later = push.ack_later && !had_ack_later;
 }
 
 void FinishPushEdit(const Call& call, const std::optional<PushSettings>& before, QueueDraft* draft,
@@ -168,7 +189,7 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
   if (std::string letters = change->dead_letter_queue.value_or(""); !letters.empty()) {
     targets.push_back(std::move(letters));
   }
-  const auto warnings = std::make_shared<SettingWarnings>();
+  const auto warnings = std::make_shared<EditWarnings>();
   const auto edit = [call, existence, warnings, change = *std::move(change)](QueueDraft* draft) {
     if (existence == Existence::kRequire && !draft->exists) {
       return std::optional(FailureOf(OutcomeCode::kQueueNotFound));
@@ -181,19 +202,19 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
       SetDefaults(draft);
     }
     std::optional<Failure> failure = ApplyChange(change, call->target(), draft);
-    *warnings = WarningsOfChange(change, before, *draft);
+    *warnings = {.settings = WarningsOfChange(change, before, *draft)};
     if (change.type || change.subscribers) {
       AdoptOrWarn(change.subscribers.value_or(Subscribers()), call->target(), draft,
                   warnings.get());
     }
-    FinishPushEdit(*call, pushed, draft, warnings.get());
+    FinishPushEdit(*call, pushed, draft, &warnings->settings);
     return failure;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,
             [call, warnings, targets = std::move(targets)](std::optional<Failure> failure,
                                                            QueueDraft stored) mutable {
               if (failure) return call->Fail(*failure);
-              NoteSettingWarnings(*warnings, call->queue());
+              NoteEditWarnings(*warnings, call->queue());
               CreateTargets(call, std::move(targets), [call, stored = std::move(stored)] {
                 ReplyWithQueue(call.get(), stored.options, stored.push, "");
               });
@@ -207,7 +228,7 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
   if (!given.ok()) return call->Fail(given.status());
   call->Audit(AuditDetailOf(*given));
   std::vector<std::string> targets = QueuesAmong(*given);
-  const auto warnings = std::make_shared<SettingWarnings>();
+  const auto warnings = std::make_shared<EditWarnings>();
   const auto edit = [call, parts, warnings, merge,
                      given = *std::move(given)](QueueDraft* draft) -> std::optional<Failure> {
     if (!draft->exists) return FailureOf(OutcomeCode::kQueueNotFound);
@@ -220,9 +241,9 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
     merge(filtered, &draft->push->subscribers);
     NoteSubscriberCreators(earlier, call->caller().name(), &draft->push->subscribers);
     // A call that gives only names removes them on purpose.
-    *warnings = parts == SubscriberParts::kAll
-                    ? RemovalWarnings({.subscribers = earlier}, *draft->push)
-                    : SettingWarnings();
+    warnings->settings = parts == SubscriberParts::kAll
+                             ? RemovalWarnings({.subscribers = earlier}, *draft->push)
+                             : SettingWarnings();
     if (parts == SubscriberParts::kAll) AdoptOrWarn(given, call->target(), draft, warnings.get());
     return std::nullopt;
   };
@@ -230,7 +251,7 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
             [call, warnings, targets = std::move(targets)](std::optional<Failure> failure,
                                                            const QueueDraft&) mutable {
               if (failure) return call->Fail(*failure);
-              NoteSettingWarnings(*warnings, call->queue());
+              NoteEditWarnings(*warnings, call->queue());
               CreateTargets(call, std::move(targets), [call] { call->Confirm("Updated"); });
             });
 }

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/types.h"
@@ -30,6 +31,8 @@ namespace {
 
 // A shorter wait without a refusal needs no explanation.
 constexpr LogDuration kArrivalIsSlowAfter = LogDuration::Seconds(5);
+// After this many commands have met new push statuses, the task repeats the batch later.
+constexpr int kMoveCommandsPerBatchMax = 16;
 
 // Empty: it has none, or is there already.
 std::string_view OriginQueueOf(const manage::v1::TaskSpec& spec, const JobView& view) {
@@ -149,12 +152,15 @@ Failure WhyOutboxIsFull(BlockingEngine* engine, const std::string& source,
                                   std::string(target), "'. See holdfast problems.")};
 }
 
-void ExecuteMove(BlockingEngine* engine, const MoveCommand& move, TaskBatch* batch) {
+// Returns the place of the job whose new push statuses have stopped the command, if any.
+std::optional<size_t> ExecuteMoveOnce(BlockingEngine* engine, const MoveCommand& move,
+                                      TaskBatch* batch) {
   const ExecuteResult result = engine->Execute({.request = {}, .body = move});
   batch->failure = WholeFailure(result, move.moves.size());
-  if (batch->failure.has_value()) return;
+  if (batch->failure.has_value()) return std::nullopt;
   for (size_t i = 0; i < move.moves.size(); ++i) {
     const OutcomeCode code = result.outcome.items[i].code;
+    if (code == OutcomeCode::kRecordChanged) return i;
     if (code == OutcomeCode::kOk) {
       ++batch->changed;
     } else if (code == OutcomeCode::kJobNotFound) {
@@ -165,6 +171,28 @@ void ExecuteMove(BlockingEngine* engine, const MoveCommand& move, TaskBatch* bat
                            : FailureOf(code);
     }
   }
+  return std::nullopt;
+}
+
+// Reads a changed job again by its id, because a retry may have put it beyond the task's cursor.
+void ExecuteMove(BlockingEngine* engine, MoveCommand move, TaskBatch* batch) {
+  JobView fresh;  // the first move points into it
+  for (int commands = 0; commands < kMoveCommandsPerBatchMax; ++commands) {
+    const std::optional<size_t> stale = ExecuteMoveOnce(engine, move, batch);
+    if (!stale.has_value()) return;
+    move.moves.erase(move.moves.begin(), move.moves.begin() + static_cast<std::ptrdiff_t>(*stale));
+    MoveCommand::Move& first = move.moves.front();
+    JobResult found = engine->Ask(JobQuery{.job = first.job, .with_note = true});
+    if (!found.status.ok()) {
+      batch->failure = FailureOf(found.status);
+      return;
+    }
+    if (found.jobs.empty()) continue;  // the next command skips it
+    fresh = std::move(found.jobs.front());
+    first = MoveOfJob(fresh, first.target);
+  }
+  batch->failure = FailureOf(absl::UnavailableError(
+      "pushes keep changing the jobs, which slows the move. Pause the queue to speed it up"));
 }
 
 bool MayHoldJobsOfTask(const LaneView& lane, const TaskCursor& cursor) {

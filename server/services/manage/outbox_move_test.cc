@@ -47,12 +47,24 @@ class OutboxMoveTest : public testing::Test, public Engine {
       view.job.state = JobState::kReady;
       view.job.group = GroupId(1);
       view.queue = "a";
+      if (job->with_note && job->job == JobId(2) && revision_ > 0) {
+        view.job.releases = revision_;
+        view.note.emplace().statuses = absl::StrCat("push ", revision_);
+      }
     }
     std::move(done)(std::move(result));
   }
   void Execute(const Command& command, ExecuteDone done, ClientKey) override {
     ExecuteResult result;
+    if (revision_ < pushes_) ++revision_;
+    bool is_stale = false;
     for (const MoveCommand::Move& move : std::get<MoveCommand>(command.body).moves) {
+      is_stale |= move.job == JobId(2) && move.revision != revision_;
+      if (is_stale) {
+        result.outcome.items.emplace_back().code = OutcomeCode::kRecordChanged;
+        continue;
+      }
+      statuses_ += move.statuses;
       const bool fits = left_.size() < room_;
       if (fits) absl::StrAppend(&left_, move.job.value());
       result.outcome.items.emplace_back().code = fits ? OutcomeCode::kOk : OutcomeCode::kOutboxFull;
@@ -71,6 +83,9 @@ class OutboxMoveTest : public testing::Test, public Engine {
   manage::v1::Task task_;
   std::string left_;  // the ids, in the order of their departure
   size_t room_ = 3;
+  uint32_t pushes_ = 0;  // job 2 gets new statuses just before this many commands
+  uint32_t revision_ = 0;
+  std::string statuses_;  // that have left
   std::vector<LaneView> lanes_ = {{.target = "other"}, {.target = "b"}};
   LogTime last_departure_ = LogTime::FromMicros(100);
 };
@@ -86,6 +101,25 @@ TEST_F(OutboxMoveTest, FullOutboxDelaysJobsWithoutSkippingOrReorderingThem) {
   const TaskBatch rest = RunBatch();
   EXPECT_EQ(rest.changed, 2u);
   EXPECT_EQ(rest.skipped, 0u);
+  EXPECT_EQ(left_, "123");
+}
+
+TEST_F(OutboxMoveTest, JobThatIsPushedAfterTheReadMovesInOrderWithItsLatestStatuses) {
+  pushes_ = 2;
+  RunBatch();
+  const TaskBatch batch = RunBatch();
+  EXPECT_FALSE(batch.failure.has_value());
+  EXPECT_EQ(batch.changed, 3u);
+  EXPECT_EQ(batch.skipped, 0u);
+  EXPECT_EQ(left_, "123");
+  EXPECT_EQ(statuses_, "push 2");
+}
+
+TEST_F(OutboxMoveTest, BatchIsRepeatedIfPushesKeepChangingAJob) {
+  pushes_ = 20;
+  RunBatch();
+  EXPECT_TRUE(RunBatch().failure.has_value());
+  EXPECT_EQ(RunBatch().changed, 2u);
   EXPECT_EQ(left_, "123");
 }
 

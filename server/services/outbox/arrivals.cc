@@ -13,6 +13,7 @@
 #include "queue/model/command.h"
 #include "queue/model/job_views.h"
 #include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/codec/push_receipts.h"
@@ -27,8 +28,9 @@ absl::StatusOr<Provenance> ProvenanceIn(const PayloadView& payload) {
 }
 
 std::string AddressWith(const Provenance& provenance, std::string_view queue, const JobSpec& spec,
-                        PayloadView payload) {
-  const std::string encoded = EncodeProvenance(provenance);
+                        PayloadView payload, bool inherits_ttl = false) {
+  std::string encoded = EncodeProvenance(provenance);
+  if (inherits_ttl) MarkInheritedTtl(&encoded);
   payload.provenance = encoded;
   return EncodeAddressedJob(queue, spec, payload);
 }
@@ -70,14 +72,18 @@ JobOrigin OriginOfLetter(const Job& entry, std::string_view source,
 }  // namespace
 
 MoveCommand::Move MoveOfJob(const JobView& view, std::string_view target) {
-  MoveCommand::Move move = {.job = view.job.id, .target = target, .revision = view.job.releases};
-  if (view.note.has_value()) move.statuses = view.note->statuses;
-  return move;
+  if (!view.note.has_value()) return {.job = view.job.id, .target = target};
+  // If the note is a worker's progress, the revision proves that no statuses have replaced it.
+  return {.job = view.job.id,
+          .target = target,
+          .statuses = view.note->statuses,
+          .revision = view.job.releases};
 }
 
 absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& lane,
                                               std::string_view payload, LogTime now,
-                                              const std::optional<EarlierPushes>& pushes) {
+                                              const std::optional<EarlierPushes>& pushes,
+                                              FeatureLevel level) {
   if (entry.travel == Travel::kFollowUp) return EncodeArrivingFollowUp(entry, payload, now);
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
   ASSIGN_OR_RETURN(Provenance provenance, ProvenanceIn(view));
@@ -104,7 +110,10 @@ absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& 
     if (!is_home && !moved.is_renewed()) spec.ttl = moved.TtlLeft(now);
     if (is_home || (!has_turned_back && moved.is_renewed())) provenance.origin.reset();
   }
-  return AddressWith(provenance, lane.target, spec, view);
+  const bool brings_ttl = spec.ttl != LogDuration() && spec.ttl != LogDuration::Max();
+  const bool inherits_ttl = brings_ttl && level >= kLevelOfPushReceipts &&
+                            (!entry.has_own_ttl || HasInheritedTtlMark(payload));
+  return AddressWith(provenance, lane.target, spec, view, inherits_ttl);
 }
 
 absl::StatusOr<std::string> EncodeEndOfChild(const JobView& child) {

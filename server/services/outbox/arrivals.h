@@ -14,6 +14,7 @@
 #include "base/types.h"
 #include "queue/model/batch_record.h"
 #include "queue/model/command.h"
+#include "queue/model/feature_level.h"
 #include "queue/model/job.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/engine.h"
@@ -33,7 +34,7 @@ struct EarlierPushes {
 // its own shard. `payload` is the outbox entry's. DataLoss if that is malformed.
 absl::StatusOr<std::string> EncodeArrivingJob(
     const Job& entry, const LaneEnds& lane, std::string_view payload, LogTime now,
-    const std::optional<EarlierPushes>& pushes = std::nullopt);
+    const std::optional<EarlierPushes>& pushes = std::nullopt, FeatureLevel level = kFirstLevel);
 
 // The step that tells a parent of its child's end. DataLoss if the payload names no step.
 // REQUIRES: the view is of an outbox entry with Travel::kResult, with its payload, note and newest

@@ -146,8 +146,9 @@ struct OutboxDispatcher::Transfer {
 
   absl::Status PackJob(const LaneEnds& lane, LogTime now, JobView* view, Arrival* arrival) {
     const Job& outbox_entry = view->job;
-    ASSIGN_OR_RETURN(std::string job, EncodeArrivingJob(outbox_entry, lane, view->payload.bytes,
-                                                        now, PushesOf(lane, *view)));
+    ASSIGN_OR_RETURN(std::string job,
+                     EncodeArrivingJob(outbox_entry, lane, view->payload.bytes, now,
+                                       PushesOf(lane, *view), machine->level()));
     ASSIGN_OR_RETURN(arrival->job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
     arrival->batch = outbox_entry.batch;
     arrival->depth = outbox_entry.kin.depth;

@@ -18,6 +18,7 @@
 #include "base/utf8.h"
 #include "queue/model/command.h"
 #include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/services/push/iron_words.h"
 #include "server/services/push/subscriber_label.h"
@@ -62,8 +63,8 @@ absl::StatusOr<std::string> ExtendPushPath(const PayloadView& payload, std::stri
 }
 
 // 0: that of the copy's queue. A topic's ttl limits only the wait in the topic.
-LogDuration TtlOfPushCopy(const PushSource& source) {
-  bool travels = source.job.has_own_ttl;
+LogDuration TtlOfPushCopy(const PushSource& source, const PayloadView& payload) {
+  bool travels = source.job.has_own_ttl && !MayHaveInheritedTtl(payload);
   if (MutantIs(Mutant::kCopyForgetsTtl)) travels = false;
   if (MutantIs(Mutant::kCopyTakesQueueTtl)) travels = true;
   const LogTime expires = source.job.expires;
@@ -150,6 +151,7 @@ absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string
   if (!IsValidQueueName(target)) return absl::InvalidArgumentError("the queue's name is not valid");
   ASSIGN_OR_RETURN(PayloadView copy, DecodePayload(source.payload));
   ASSIGN_OR_RETURN(const std::string path, ExtendPushPath(copy, source.queue, target));
+  const LogDuration ttl = TtlOfPushCopy(source, copy);
   auto& attributes = copy.attributes;
   attributes.erase(std::remove_if(attributes.begin(), attributes.end(), IsPathAttribute),
                    attributes.end());
@@ -168,7 +170,7 @@ absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string
   JobSpec spec;
   spec.priority = source.job.priority;
   spec.group = copy.group;
-  spec.ttl = TtlOfPushCopy(source);
+  spec.ttl = ttl;
   return EncodeAddressedJob(target, spec, copy);
 }
 

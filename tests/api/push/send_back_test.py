@@ -1,6 +1,7 @@
 """A job that returns to its topic reaches each subscriber once, under one id."""
 
 import functools
+import itertools
 import json
 import os
 import unittest
@@ -159,6 +160,30 @@ class SendBack(TopicCase):
         self.node = Node(self, data_dir=data, shards=None).wait_ready()
         self.send_back_and_expect_once()
 
+    def test_restore_of_one_queue_warns_of_pushed_jobs_in_the_outbox(self) -> None:
+        self.subscribe(Node(self))
+        node = self.node
+        self.make_letter()
+        for queue in "dead", "lot":
+            node.cli("queue", "set", queue, "--max-jobs=1")
+        node.enqueue("lot")
+        node.cli("jobs", "move", "--queue=dead", "--state=ready", "--to=lot", "--yes", "--no-wait")
+        node.wait_empty("dead")
+        node.enqueue("dead")
+        for keep in "0", "1h":
+            node.cli("queue", "set", "orders", f"--keep-finished={keep}")
+            node.enqueue("orders")
+            node.wait_empty("orders")
+        node.cli("queue", "set", "plain", "--dead-letter-queue=dead", "--keep-finished=1h")
+        node.enqueue("plain", ttl="0.001s")
+        node.wait_empty("plain")
+        node.cli("backup", "create", node.folder / "backup")
+        for queue, jobs in ("dead", 2), ("lot", 1):
+            other = Node(self).wait_ready()
+            other.cli("queue", "set", queue, "--max-jobs=9")
+            restore = other.cli("backup", "restore", node.folder / "backup", "--queue", queue)
+            self.assertIn(f"get them again (jobs: {jobs})", restore.stderr)
+
     def test_another_leader_sends_the_letter_back(self) -> None:
         nodes = self.enterContext(Cluster(
             HOLDFAST, 3, shards=2, node_class=lambda _binary, **settings: Node(self, **settings)))
@@ -175,9 +200,33 @@ class TtlOfCopies(TopicCase):
         self.subscribe(Node(self), "--ttl=1h")
         self.node.enqueue("orders", group="g")
         self.node.enqueue("orders", group="g", ttl="7200s")
-        self.wait_counts("billing", ready=2)
-        copies = self.node.call("ListJobs", queue="billing", state="JOB_STATE_READY")["jobs"]
-        self.assertEqual(["expire_time" in each for each in copies], [False, True])
+        self.assertEqual(self.copies_expire(2), [False, True])
+
+    def copies_expire(self, copies: int) -> list[bool]:
+        self.wait_counts("billing", ready=copies)
+        jobs = self.node.call("ListJobs", queue="billing", state="JOB_STATE_READY")["jobs"]
+        return ["expire_time" in each for each in jobs]
+
+    def test_moves_do_not_turn_a_queues_ttl_into_the_producers(self) -> None:
+        for path in ["first", "orders"], ["first", "lot", "orders"]:
+            self.subscribe(Node(self))
+            self.node.cli("queue", "set", "first", "--ttl=1h")
+            self.node.enqueue("first", group="g")
+            self.node.enqueue("first", group="g", ttl="7200s")
+            for source, target in itertools.pairwise(path):
+                self.move(source, "--to", target, "--state=ready")
+            self.assertEqual(self.copies_expire(2), [False, True])
+
+    def test_restored_job_keeps_its_queues_ttl_to_itself(self) -> None:
+        old = Node(self).wait_ready()
+        old.cli("queue", "set", "orders", "--ttl=1h")
+        old.enqueue("orders")
+        old.cli("backup", "create", old.folder / "backup")
+        self.subscribe(Node(self))
+        self.node.cli("backup", "restore", old.folder / "backup", "--queue=orders")
+        self.assertEqual(self.copies_expire(1), [False])
+        self.node.enqueue("orders", ttl="7200s", dedup_key="backup:db:monday")
+        self.assertEqual(self.copies_expire(2), [False, True])
 
     def test_ttl_keeps_running_while_the_copy_waits_for_room(self) -> None:
         self.subscribe(Node(self))
@@ -203,7 +252,7 @@ class BeforeTheUpgrade(TopicCase):
         old.settings["push_allow"] = "only,127.0.0.1"
         old.restart().wait_ready()
         bad = Receiver(self, lambda _: FAILURE)
-        for queue, flags in ("a", ["--dead-letter-queue=dead"]), ("b", []):
+        for queue, flags in ("a", ["--dead-letter-queue=dead"]), ("b", ["--ttl=1h"]):
             old.cli("queue", "set", queue, "--push", bad.url(), "--max-attempts=1", *flags)
             old.cli("enqueue", queue, "event")
         for queue, state in ("dead", "ready"), ("b", "buried"):

@@ -53,6 +53,18 @@ class ProtocolsTest(WarningCase):
         self.iron("PUT", type="multicast", push={"subscribers": [{"name": "a", "url": url}]})
         self.assertEqual(self.counted()["iron_headers_missing"], 1)
 
+    def test_ironmq_warns_when_it_changes_the_meaning_of_a_202(self) -> None:
+        url = "http://127.0.0.1/hook"
+        push = {"subscribers": [{"name": "a", "url": url}]}
+        self.node.cli("queue", "set", "p.q", "--push", url)
+        self.iron("PUT", type="multicast", push=push)
+        self.node.wait_until(lambda: "turned on ack_later for queue 'p.q'" in self.node.log_tail())
+        # The remedy outlasts the application's next start.
+        self.node.cli("queue", "set", "p.q", "--no-push-ack-later")
+        self.iron("PUT", type="multicast", push=push)
+        self.assertFalse(self.node.ask("push", "show", "p.q")["push"].get("ack_later"))
+        self.assertEqual(self.node.log.read_text().count("turned on ack_later"), 1)
+
     def test_sqs(self) -> None:
         self.sqs("DeleteQueue", **self.sqs("CreateQueue", QueueName="a.fifo",
                                            Attributes={"FifoQueue": "true"}))
