@@ -141,10 +141,15 @@ void ReceiverPace::End(const Ticket& ticket, Result result, int64_t now) {
   if (result == Result::kRejected) return;
   if (result == Result::kTimedOut) NoteTimeout(ticket, now);
   const int64_t latency = std::max<int64_t>(now - ticket.micros, 1);
-  const bool is_overtaken = newest_.ticket.number > ticket.number;
+  bool is_overtaken = newest_.ticket.number > ticket.number;
   bool has_leapt = false;
   if (result == Result::kServed) {
-    has_leapt = Leap(ticket, latency, now - served_at_, now);
+    const int64_t gap = now - served_at_;
+    gap_min_ = is_cold_ ? latency : std::min(gap_min_, gap);
+    // Responses that come one job apart show a serial receiver, whatever their order. A blocked
+    // event loop serves its open connections before a new one.
+    if (gap_min_ >= base_ / 2 && step_ <= 3 * base_) is_overtaken = false;
+    has_leapt = Leap(ticket, latency, gap, now);
     served_at_ = now;
     // The requests that this probe has passed may hang, and must not use up the limit.
     const uint32_t probes_max = kSilentRequestsMax + std::exchange(silent_timeouts_, 0);
@@ -154,7 +159,7 @@ void ReceiverPace::End(const Ticket& ticket, Result result, int64_t now) {
     step_ = std::max(std::min(latency, now - progress_), is_cold_ ? 0 : step_ - step_ / 8);
     NoteJobTime(ticket, latency, is_overtaken);
     is_cold_ = false;
-    if (!is_overtaken) newest_ = {.ticket = ticket, .latency = latency};
+    if (ticket.number > newest_.ticket.number) newest_ = {.ticket = ticket, .latency = latency};
   }
   progress_ = now;
   if (has_leapt) return;

@@ -95,7 +95,8 @@ class ReceiverPace {
   int64_t step_ = 0;      // the longest recent time between two responses while it was busy
   int64_t progress_ = 0;  // the time of the last response or timeout, or when it became busy
   int64_t served_at_ = 0;
-  Sample newest_;  // the highest ticket that was served
+  int64_t gap_min_ = 0;  // the shortest time between two responses since it was cold
+  Sample newest_;        // the highest ticket that was served
 
   // --- Responses that overtake others.
   int64_t own_ = 0;      // the longest recent time by which a request has outlasted a later one

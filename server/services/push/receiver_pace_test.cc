@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "base/prng.h"
@@ -283,10 +284,12 @@ TEST_F(ReceiverPaceTest, JobsThatVaryWidelyOrHangKeepAConcurrentReceiverBusy) {
   for (size_t mix = 0; mix < mixes.size(); ++mix) {
     job_micros_ = mixes[mix];
     double in_flight = 0;
-    for (uint32_t run = 0; run < kRandomRuns; ++run) {
+    // The second mix varies the most between runs.
+    const uint32_t runs = mix == 1 ? 20 * kRandomRuns : kRandomRuns;
+    for (uint32_t run = 0; run < runs; ++run) {
       Reset(kManyWorkers);
       Run(60 * kSecond);
-      in_flight += Run(60 * kSecond) / kRandomRuns;
+      in_flight += Run(60 * kSecond) / runs;
     }
     // Most jobs of the fourth mix look like a backlog, until a rare quick one passes them.
     constexpr double kInFlightMin[] = {28, 27, 28, 16, 28};
@@ -454,6 +457,69 @@ TEST_F(ReceiverPaceTest, FixedPaceWaitsForNoOtherSubscriberAndStarvesNone) {
   Run(22 * kSecond);
   EXPECT_EQ(served_[1], 96u);
   EXPECT_GE(served_[0], 2u);
+}
+
+// A server such as uvicorn, whose handler blocks the event loop. In each turn, the loop takes every
+// request one step further. A new connection needs more steps, so later requests overtake its own.
+class BlockedLoopReceiver {
+ public:
+  // Returns the longest latency.
+  int64_t Serve(int jobs, const std::function<int64_t()>& job_micros) {
+    gate_.Configure(32, LogDuration::Seconds(10));
+    jobs_left_ = jobs;
+    int64_t longest = 0;
+    for (int turn = 0; turn < 100 * jobs && (jobs_left_ > 0 || !open_.empty()); ++turn) {
+      for (Request request : std::exchange(open_, {})) {
+        if (--request.steps > 0) {
+          open_.push_back(request);
+          continue;
+        }
+        Block(job_micros());
+        longest = std::max(longest, now_ - request.ticket.pace.micros);
+        gate_.End(request.ticket, {.status_code = 200}, now_);
+        ++idle_connections_;
+      }
+      Block(200);
+    }
+    EXPECT_EQ(jobs_left_, 0);
+    return longest;
+  }
+
+ private:
+  struct Request {
+    SubscriberGate::Ticket ticket = {};
+    int steps = 0;
+  };
+
+  void Block(int64_t micros) {
+    for (const int64_t end = now_ + micros; now_ < end; now_ = std::min(end, now_ + 100'000)) {
+      gate_.Age(now_);
+      for (; jobs_left_ > 0 && gate_.Slots(now_) > 0; --jobs_left_) {
+        open_.push_back({.ticket = gate_.Begin(now_), .steps = idle_connections_ > 0 ? 2 : 5});
+        if (idle_connections_ > 0) --idle_connections_;
+      }
+    }
+  }
+
+  SubscriberGate gate_;
+  std::vector<Request> open_;
+  int jobs_left_ = 0;
+  int idle_connections_ = 0;
+  int64_t now_ = 1'000'000'000;
+};
+
+TEST_F(ReceiverPaceTest, SerialReceiverThatRespondsOutOfOrderSeesNoTimeout) {
+  for (const uint64_t job : {250'000, 500'000, 1'000'000}) {
+    for (const uint64_t jitter : {job / 16, job / 2}) {
+      for (uint64_t seed = 1; seed <= 200; ++seed) {
+        Prng prng(seed);
+        uint64_t warm_up = prng.Between(0, kSecond);
+        const int64_t longest = BlockedLoopReceiver().Serve(
+            100, [&] { return prng.Between(job, job + jitter) + std::exchange(warm_up, 0); });
+        ASSERT_LT(longest, 10 * kSecond) << job << " + " << jitter << ", seed " << seed;
+      }
+    }
+  }
 }
 
 TEST(SharedServersTest, UrlsWithTheSameOriginShareAServer) {
