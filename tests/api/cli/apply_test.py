@@ -66,7 +66,8 @@ class ApplyTest(ApplyCase):
         self.assertEqual(options("file"), options("plain"))
 
         flags = re.findall(
-            r"(?m)^  --(?!push-|no-|default-retry|label|remove-|expected-|retroactive-|yes)([\w-]+)",
+            r"(?m)^  --(?!push-|no-|default-retry|label|remove-|expected-|retroactive-|yes)"
+            r"([\w-]+)",
             self.cli("queue", "set", "--help").stdout)
         keys = self.apply({"q": {"x": 1}}, code=2).stderr.split("are: ")[1].strip().split(", ")
         self.assertCountEqual(keys, [*flags, "schedules", "groups", "labels", "sqs"])
