@@ -173,12 +173,37 @@ absl::StatusOr<std::string> FindSubscriberName(const std::string& text, Client* 
       "several subscribers have that target. Name one of them: ", absl::StrJoin(names, ", ")));
 }
 
+// A line that says what removing the subscriber does to its backlog. Empty if it has none, or the
+// node does not show it. The removal must work without the permission to inspect the queue.
+std::string RemovedBacklogNote(const std::string& name, Client* client, const std::string& queue) {
+  push::v1::GetPushRequest request;
+  request.set_queue(queue);
+  request.set_show_activity(true);
+  const auto stored = client->Call<push::v1::GetPushResponse>(PushMethodPath("GetPush"), request);
+  if (!stored.ok()) return "";
+  const char* fate = "";
+  if (stored->settings().subscribers_size() == 1) {
+    fate = ". The queue's jobs wait for a new subscriber";
+  } else if (stored->settings().mode() == push::v1::PUSH_MODE_UNICAST) {
+    fate = ". The queue's jobs go to the other subscribers that match";
+  }
+  for (const push::v1::SubscriberBacklog& backlog : stored->progress().backlogs()) {
+    if (backlog.subscriber() != name || backlog.jobs() == 0) continue;
+    return absl::StrCat("holdfast: ended ", stored->progress().estimated() ? "about " : "",
+                        backlog.jobs(), " pending ",
+                        backlog.jobs() == 1 ? "delivery" : "deliveries", " to ", ShellWord(name),
+                        fate, "\n");
+  }
+  return "";
+}
+
 void RunPushUnsubscribe(CliContext* context, const SubscribeArguments& arguments) {
   const absl::StatusOr<std::string> name =
       FindSubscriberName(arguments.subscriber, &context->client(), arguments.queue);
   if (!name.ok()) return FailSubscriberCall(context, name.status());
   bool deleted = false;
   if (!name->empty()) {
+    const std::string note = RemovedBacklogNote(*name, &context->client(), arguments.queue);
     push::v1::DeleteSubscriberRequest request;
     request.set_queue(arguments.queue);
     request.set_name(*name);
@@ -186,6 +211,7 @@ void RunPushUnsubscribe(CliContext* context, const SubscribeArguments& arguments
         PushMethodPath("DeleteSubscriber"), request);
     if (!response.ok()) return FailSubscriberCall(context, response.status());
     deleted = response->deleted();
+    if (deleted) std::fputs(note.c_str(), stderr);
   }
   const std::string queue = ShellWord(arguments.queue);
   if (context->json()) {

@@ -86,6 +86,21 @@ class TopicsTest(ApplyCase):
                           self.push(f"unsubscribe q {word}").stdout)
         self.assertIn("none, so the jobs wait", self.push("show q").stdout)
 
+    def test_unsubscribe_says_how_many_deliveries_it_ends(self) -> None:
+        for words in "a --match type=other", "b --match type=paid", "c", "d", "e":
+            self.push(f"subscribe q queue:{words}")
+        self.cli("pause", "q")
+        for kind in "paid", "shipped", "shipped":
+            self.cli("enqueue", "q", "x", "--attribute", f"type={kind}")
+        for name, note in (("a", "^$"), ("b", "^holdfast: ended 1 pending delivery to b$"),
+                           ("c", "ended 3 pending deliveries to c$")):
+            done = self.push(f"unsubscribe q {name}")
+            self.assertEqual(done.stdout, f"subscriber {name} of queue q removed\n")
+            self.assertRegex(done.stderr, note)
+        self.cli("queue", "set", "q", "--push-mode", "unicast")
+        self.assertRegex(self.push("unsubscribe q d").stderr, "3 pending .* the other subscribers")
+        self.assertRegex(self.push("unsubscribe q e").stderr, "3 pending .* wait for a new")
+
     def test_queue_set_keeps_the_filters_of_the_subscribers_that_stay(self) -> None:
         self.push("subscribe q queue:b --match type=paid")
         self.push(f"subscribe q hook={URL} --match type=paid")
