@@ -187,6 +187,12 @@ constexpr Found kFound[] = {
     // A job that was handed out right after a change of settings was copied by the old ones.
     {"push", 117},
     {"push", 188},
+    // To wake a job, the pusher reserved it ahead of an earlier job of its strict group.
+    {"push", 589},
+    // A strict group's job paid for a first hand-out that sent nothing.
+    {"push", 590},
+    // A waiting letter left without the statuses of a late step, and was copied again.
+    {"topics", 345},
     // A held lane ended the rest of a full target, so the dispatcher read it in a busy loop.
     {"pipelines", 82},
     // No outbox entry could be deleted while the target's disk was full and another lane had outbox
