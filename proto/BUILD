@@ -73,7 +73,7 @@ holdfast_python_test(
     size = "small",
     srcs = ["method_options.py"],
     args = ["--check"],
-    data = API_SOURCES + ["//client/python:holdfast_queue/_methods.py"],
+    data = API_SOURCES + ["//client/python:holdfast_queue/_model/_methods.py"],
     main = "python_methods.py",
 )
 

@@ -1,7 +1,7 @@
 package(default_visibility = ["//tests:__subpackages__"])
 
 exports_files(
-    ["holdfast_queue/_methods.py"],
+    ["holdfast_queue/_model/_methods.py"],
     visibility = ["//proto:__pkg__"],
 )
 
@@ -15,7 +15,7 @@ filegroup(
             "*.toml",
             "examples/*.py",
             "holdfast_queue/**/*.py",
-            "tests/*.py",
+            "tests/**/*.py",
         ],
     ) + ["holdfast_queue/py.typed"],
 )

@@ -127,10 +127,11 @@ def oldest_dependencies():
 
 def run_tests(holdfast, python, folder):
     """Runs every file of tests, and shows the output of those that fail."""
-    environment = {**os.environ, "PYTHONPATH": str(ROOT), "HOME": str(folder)}
+    environment = {**os.environ, "PYTHONPATH": f"{ROOT}:{ROOT / TESTS}", "HOME": str(folder)}
 
     def passes(name):
-        command = [python, TESTS / f"{name}_test.py", *([holdfast] if name in WITH_NODE else [])]
+        (file,) = TESTS.rglob(f"{name}_test.py")
+        command = [python, file, *([holdfast] if name in WITH_NODE else [])]
         # A file, because processes that a failed test leaves behind would keep a pipe open.
         log = folder / f"{name}.log"
         with log.open("wb") as output:
@@ -170,7 +171,7 @@ def check_table_finds_a_changed_rule(holdfast: str, python: pathlib.Path,
                                      folder: pathlib.Path) -> None:
     """Runs the table on a copy of the installed package that lacks one rule."""
     (installed,) = python.parent.parent.glob("lib/*/site-packages/holdfast_queue")
-    chain = shutil.copytree(installed, folder / "holdfast_queue") / "_chain.py"
+    chain = shutil.copytree(installed, folder / "holdfast_queue") / "_worker/_chain.py"
     source = chain.read_text(encoding="utf-8")
     assert source.count(RULE) == 1, "RULE must quote _chain.py"
     chain.write_text(source.replace(RULE, "if False:"), encoding="utf-8")

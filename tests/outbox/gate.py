@@ -4,7 +4,7 @@ import queue
 from concurrent.futures import Future, ThreadPoolExecutor
 
 import grpc
-from holdfast_queue._protocol import METHODS
+from holdfast_queue._model._protocol import METHODS
 
 from tests.harness import ports
 from tests.harness.wait import PATIENCE_S

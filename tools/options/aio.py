@@ -60,12 +60,12 @@ def _list_method(method: ast.FunctionDef, returns: str) -> str:
 
 def outputs() -> dict[pathlib.Path, str]:
     # `submit` never waits, so it has no counterpart.
-    done = {"submit", *_methods(_parse(PYTHON / "_aio.py"), "AsyncClient")}
+    done = {"submit", *_methods(_parse(PYTHON / "_client/_aio.py"), "AsyncClient")}
     imports = collections.defaultdict(set, {
         "._aio_threads": {"HasClient", "iterate", "on_thread"}, "._client": {"Client"},
         "collections.abc": {"AsyncIterator"}})
     methods = lists = ""
-    for path in [PYTHON / "_client.py", *sorted(PYTHON.glob("_*_commands.py"))]:
+    for path in sorted(PYTHON.glob("_client/_[b-z]*.py")):
         module = _parse(path)
         for name, method in _methods(module, "Client", "Commands").items():
             if name.startswith("_") or name in done or not isinstance(method, ast.FunctionDef):
@@ -81,7 +81,7 @@ def outputs() -> dict[pathlib.Path, str]:
                     imports[_origin(node.id, module, path.stem)].add(node.id)
     lines = [f"from {origin} import {', '.join(sorted(names))}\n"
              for origin, names in sorted(imports.items()) if origin]
-    path = PYTHON / "_aio_calls.py"
+    path = PYTHON / "_client/_aio_calls.py"
     return {path: notice(path, "the methods of Client") + MODULE.format(
         standard="".join(line for line in lines if not line.startswith("from .")),
         imports="".join(line for line in lines if line.startswith("from .")),

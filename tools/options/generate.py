@@ -286,7 +286,8 @@ def main() -> int:
         options, fields = read_options(), read_job_fields()
         files = {
             DOCS: docs_page(options),
-            pathlib.Path("client/python/holdfast_queue/_option_table.py"): python_module(options),
+            pathlib.Path("client/python/holdfast_queue/_model/_option_table.py"):
+                python_module(options),
             pathlib.Path("client/node/src/option_table.ts"): node_module(options),
             pathlib.Path("console/web/lib/option_table.js"): console_module(options),
             **job_fields_cpp.outputs(fields),

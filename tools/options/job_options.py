@@ -210,7 +210,7 @@ def python(fields: list[JobField]) -> dict[pathlib.Path, str]:
         least, most = _range(field, SECOND_US)
         if field.kind in RANGED_KINDS:
             ranges += f'    "{field.name}": ("{field.kind}", {least:_}, {most:_}),\n'
-    path, client = PYTHON / "_job_fields.py", PYTHON / "_client.py"
+    path, client = PYTHON / "_model/_job_fields.py", PYTHON / "_client/_client.py"
     text = PYTHON_MODULE.format(members=members, conversions=conversions, ranges=ranges)
     return {path: notice(path, TABLE) + text,
             client: fill_region(client, "The job's options:", "Durations are", f"\n{docs}\n")}

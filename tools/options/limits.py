@@ -39,7 +39,7 @@ SPANS = {"DELAY": "kTenYears", "HOLD": "kHoldMax", "KEEP": "kKeepFinishedMax",
          "LEASE": "kLeaseLongest"}
 # By file: its head, the line of a size, the line of a span in seconds, and its end.
 LIMIT_FILES = {
-    PYTHON / "_limits.py": ("", "{name}_MAX = {n:_}\n", "{name}_MAX_S = {n:_}\n", ""),
+    PYTHON / "_model/_limits.py": ("", "{name}_MAX = {n:_}\n", "{name}_MAX_S = {n:_}\n", ""),
     NODE / "limits.ts": ("", "export const {name}_MAX = {n:_};\n",
                          "export const {name}_MS_MAX = {n:_}_000;\n", ""),
     GO / "internal/limits/limits.go": (
@@ -53,7 +53,7 @@ LIMIT_FILES = {
 }
 # By file: its head, a class, a reason, and its end.
 REASON_FILES = {
-    PYTHON / "_reasons.py": ("", "# {doc}\n{name} = {{\n{rows}}}\n", '    "{}",\n', ""),
+    PYTHON / "_model/_reasons.py": ("", "# {doc}\n{name} = {{\n{rows}}}\n", '    "{}",\n', ""),
     NODE / "reasons.ts": ("", "/** {doc} */\nexport const {name} = [\n{rows}];\n", "  '{}',\n", ""),
     GO / "reasons.go": ("package holdfast\n\n", "// {doc}\nvar {go} = []string{{\n{rows}}}\n",
                         '\t"{}",\n', ""),

@@ -75,7 +75,7 @@ class Language:
 
 LANGUAGES = (
     Language(
-        PYTHON / "_new_fields.py", str,
+        PYTHON / "_model/_new_fields.py", str,
         module="from __future__ import annotations\n\nfrom typing import Any, Callable\n\n"
                "FIRST_VERSIONS = {{\n{versions}}}\n{functions}\n\n"
                "BY_METHOD: dict[str, Callable[[Any, int], tuple[str, int] | None]] = {{\n"

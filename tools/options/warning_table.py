@@ -55,7 +55,7 @@ FORMS = {
         row="inline constexpr WarningKind kWarn{pascal} = {{\n"
             '    "{code}", "{since}", {server}, {rejectable},\n    {text}}};\n',
         joint="\n    ", name="    &kWarn{pascal},\n"),
-    PYTHON / "_warning_table.py": Form(
+    PYTHON / "_model/_warning_table.py": Form(
         file="from typing import NamedTuple\n\n\nclass WarningKind(NamedTuple):\n"
              "    from_server: bool\n    rejectable: bool\n    text: str\n\n\n"
              "WARNING_KINDS = {{\n{rows}}}\n",

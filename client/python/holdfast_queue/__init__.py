@@ -1,24 +1,10 @@
 """Client and worker for Holdfast, a replicated job queue."""
 
-from ._aio import AsyncBatch, AsyncClient
-from ._attributes import JobEnvelope, TypedAttribute
-from ._batch import Batch
-from ._client import Client
-from ._codecs import Codec, TypedJson
-from ._durable import Handle
-from ._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
-from ._events import Event
-from ._failures import FailureRecord
-from ._fake import FakeHoldfast
-from ._follow_ups import FollowUp
-from ._group_commands import GroupInfo
-from ._job import Job
-from ._job_info import JobInfo
-from ._matches import Prefix
-from ._options import WorkerStatus
-from ._outcomes import Bury, Retry, Return, Skip, Snooze, Suspended
-from ._progress import Progress
-from ._push_commands import (
+from ._client._aio import AsyncBatch, AsyncClient
+from ._client._batch import Batch
+from ._client._client import Client
+from ._client._groups import GroupInfo
+from ._client._push import (
     IronMqQueue,
     PushInfo,
     PushProgress,
@@ -29,18 +15,32 @@ from ._push_commands import (
     SubscriberBacklog,
     Subscription,
 )
-from ._queue_commands import QueueCounts, QueueInfo, RateLimit
-from ._retry_policy import RetryPolicy
-from ._schedule_commands import ScheduleInfo
-from ._specs import EnqueueResult, Item
-from ._step_rows import ChildFailed, StepInfo
-from ._tasks import Task, TaskFailed
-from ._temporary_node import TemporaryNode
-from ._test_clock import DrainError, DrainResult
-from ._tracing import trace_jobs
-from ._wait_errors import JobFailed, ResultLost, WaitTimeout
-from ._worker import Worker
-from ._workflow_info import BatchInfo, JobOrigin
+from ._client._queues import QueueCounts, QueueInfo, RateLimit
+from ._client._schedules import ScheduleInfo
+from ._client._wait_errors import JobFailed, ResultLost, WaitTimeout
+from ._job._durable import Handle
+from ._job._failures import FailureRecord
+from ._job._follow_ups import FollowUp
+from ._job._job import Job
+from ._job._job_info import JobInfo
+from ._job._outcomes import Bury, Retry, Return, Skip, Snooze, Suspended
+from ._job._progress import Progress
+from ._job._step_rows import ChildFailed, StepInfo
+from ._job._tracing import trace_jobs
+from ._model._attributes import JobEnvelope, TypedAttribute
+from ._model._codecs import Codec, TypedJson
+from ._model._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
+from ._model._events import Event
+from ._model._matches import Prefix
+from ._model._retry_policy import RetryPolicy
+from ._model._specs import EnqueueResult, Item
+from ._model._tasks import Task, TaskFailed
+from ._model._workflow_info import BatchInfo, JobOrigin
+from ._testing._fake import FakeHoldfast
+from ._testing._temporary_node import TemporaryNode
+from ._testing._test_clock import DrainError, DrainResult
+from ._worker._options import WorkerStatus
+from ._worker._worker import Worker
 
 __all__ = [
     "AsyncBatch",

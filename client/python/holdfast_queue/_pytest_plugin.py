@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from ._temporary_node import TemporaryNode
+from ._testing._temporary_node import TemporaryNode
 
 
 @pytest.fixture

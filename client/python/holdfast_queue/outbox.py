@@ -15,13 +15,13 @@ import inspect
 from collections.abc import Coroutine, Iterable
 from typing import TYPE_CHECKING, Any
 
-from . import _checks
-from ._aio import _at_once
-from ._codecs import Codec, check_codec
-from ._job_fields import JobOptions
-from ._outbox_rows import NO_ROWS, insert_statement, to_rows
-from ._specs import make_spec, make_specs
-from ._tracing import trace_attributes
+from ._client._aio import _at_once
+from ._job._tracing import trace_attributes
+from ._model import _checks
+from ._model._codecs import Codec, check_codec
+from ._model._job_fields import JobOptions
+from ._model._outbox_rows import NO_ROWS, insert_statement, to_rows
+from ._model._specs import make_spec, make_specs
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

@@ -19,14 +19,20 @@ import grpc
 from google.rpc import error_details_pb2, status_pb2
 from node_case import PATIENCE_S, freeze_streams, open_stream, wait_until
 
-from holdfast_queue import Client, HoldfastError, _shortcut
-from holdfast_queue._calls import request_id_lifetime
-from holdfast_queue._channel import ChannelOptions
-from holdfast_queue._enqueue_stream import _DEADLINE_S, _IDLE_CHECKS_MAX, _IDLE_S, EnqueueStream
-from holdfast_queue._nodes import Node, Nodes
-from holdfast_queue._protocol import METHODS, messages
-from holdfast_queue._routes import Hint
-from holdfast_queue._shortcut import ENQUEUES_MIN, RECHECK_JOBS, Shortcut
+from holdfast_queue import Client, HoldfastError
+from holdfast_queue._model._protocol import METHODS, messages
+from holdfast_queue._transport import _shortcut
+from holdfast_queue._transport._calls import request_id_lifetime
+from holdfast_queue._transport._channel import ChannelOptions
+from holdfast_queue._transport._enqueue_stream import (
+    _DEADLINE_S,
+    _IDLE_CHECKS_MAX,
+    _IDLE_S,
+    EnqueueStream,
+)
+from holdfast_queue._transport._nodes import Node, Nodes
+from holdfast_queue._transport._routes import Hint
+from holdfast_queue._transport._shortcut import ENQUEUES_MIN, RECHECK_JOBS, Shortcut
 
 USUAL_TIMES = {"_GAP_S": _shortcut._GAP_S, "_RECHECK_S": _shortcut._RECHECK_S}
 # Valid for this machine, for two days.
@@ -366,7 +372,7 @@ class StreamTest(unittest.TestCase):
 
     def test_a_stream_that_has_grown_old_in_a_frozen_process_gets_no_job(self) -> None:
         hf = self.streaming_client()
-        with mock.patch("holdfast_queue._enqueue_stream.time") as clock:
+        with mock.patch("holdfast_queue._transport._enqueue_stream.time") as clock:
             clock.monotonic.return_value = time.monotonic() + 365 * 86_400
             self.assertEqual(hf.enqueue("q", 0), 1)
         self.assertEqual(self.server.streamed, [])
@@ -380,7 +386,9 @@ class StreamTest(unittest.TestCase):
         self.assert_opens_no_stream(self.client())
 
     def test_a_short_timeout_opens_no_stream(self) -> None:
-        with mock.patch("holdfast_queue._producer._STREAM_TIMEOUT_MIN_S", 20 * PATIENCE_S):
+        with mock.patch(
+            "holdfast_queue._transport._producer._STREAM_TIMEOUT_MIN_S", 20 * PATIENCE_S
+        ):
             self.assert_opens_no_stream(self.client())
 
     def test_without_h2_all_enqueues_are_calls(self) -> None:
@@ -418,7 +426,7 @@ class StreamTest(unittest.TestCase):
     def test_a_silent_stream_is_given_up(self) -> None:
         hf = self.streaming_client()
         self.server.on_message = self.hold
-        with mock.patch("holdfast_queue._producer._STREAM_PATIENCE_S", 0.01):
+        with mock.patch("holdfast_queue._transport._producer._STREAM_PATIENCE_S", 0.01):
             self.assertEqual(hf.enqueue("q", 0), 1)
         self.assertTrue(self.server.ended.wait(PATIENCE_S))
 
@@ -467,7 +475,7 @@ class StreamTest(unittest.TestCase):
         """A signal's handler that closed the client once waited forever for that lock."""
         hf, leader = self.client(), Enqueues()
         routes, hint = hf._nodes.routes, Hint(serve(self, leader), "cluster", 1)
-        with mock.patch("holdfast_queue._routes.ask", return_value=hint):
+        with mock.patch("holdfast_queue._transport._routes.ask", return_value=hint):
             routes.learn("q", hint)
             wait_until(lambda: routes.find("q"))
         wait_until(lambda: hf.flush() and hf.enqueue("q", 0) == 2)
@@ -487,7 +495,7 @@ class StreamTest(unittest.TestCase):
         self.assert_repeated()
 
     def test_an_idle_stream_closes(self) -> None:
-        with mock.patch("holdfast_queue._enqueue_stream._IDLE_S", 0.01):
+        with mock.patch("holdfast_queue._transport._enqueue_stream._IDLE_S", 0.01):
             EnqueueStream(self.endpoint, ChannelOptions())
             self.assertTrue(self.server.ended.wait(PATIENCE_S))
 

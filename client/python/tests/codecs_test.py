@@ -25,9 +25,9 @@ from typing import Any, Callable, NamedTuple
 from uuid import UUID
 
 from holdfast_queue import TypedJson
-from holdfast_queue._codecs import PLAIN_JSON, Codec, encode
-from holdfast_queue._protocol import messages
-from holdfast_queue._results import decode_result, encode_result
+from holdfast_queue._job._results import decode_result, encode_result
+from holdfast_queue._model._codecs import PLAIN_JSON, Codec, encode
+from holdfast_queue._model._protocol import messages
 
 SEED = int(os.environ.get("SEED", random.randrange(2**32)))
 VALUES = int(os.environ.get("VALUES", "2500"))

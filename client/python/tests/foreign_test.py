@@ -15,8 +15,8 @@ from impostor import Impostor, Reply, bare, no_status, page, reset
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
 from holdfast_queue import AsyncClient, Client, HoldfastError, TemporaryNode, TooLarge, Unavailable
-from holdfast_queue._protocol import METHODS
-from holdfast_queue._statuses import foreign
+from holdfast_queue._model._protocol import METHODS
+from holdfast_queue._transport._statuses import foreign
 
 HTML = b"<html>Please try again later.</html>"
 REPLIES: dict[str, Reply | bytes] = {
@@ -107,7 +107,7 @@ class ForeignTest(NodeTest):
     def test_a_request_that_grpc_cannot_send_is_not_retried(self) -> None:
         self.behind(None)
         limit = {"grpc.max_send_message_length": 1000}
-        with mock.patch.dict("holdfast_queue._channel._OPTIONS", limit):
+        with mock.patch.dict("holdfast_queue._transport._channel._OPTIONS", limit):
             self.assertRaises(TooLarge, self.hf.enqueue, self.queue, bytes(2000))
 
     def test_a_worker_warns_once_and_replaces_its_connection(self) -> None:
@@ -147,7 +147,7 @@ class ForeignTest(NodeTest):
         wait_until(lambda: worker.status().node)
         node = self.hf._nodes.current
         with mock.patch.object(node._channel, "close", wraps=node._channel.close) as close:
-            with mock.patch("holdfast_queue._nodes._FOREIGN_S", 0):
+            with mock.patch("holdfast_queue._transport._nodes._FOREIGN_S", 0):
                 node.failed(foreign(node.endpoint, "HTTP 429"))
             self.hf.enqueue_and_wait(self.queue, 1, timeout=PATIENCE_S)
             close.assert_not_called()
@@ -158,7 +158,7 @@ class ForeignTest(NodeTest):
 class ErrorTest(NodeTest):
     def test_a_failure_keeps_its_backoff_if_the_policy_cannot_be_read(self) -> None:
         outage = foreign(self.node.endpoint, "HTTP 503")
-        with mock.patch("holdfast_queue._policies.Policies.read", side_effect=outage):
+        with mock.patch("holdfast_queue._worker._policies.Policies.read", side_effect=outage):
             self.work(lambda job: 1 / 0, backoff=lambda failures: "1h", max_attempts=1)
             with mock.patch.object(self.hf._calls, "call", wraps=self.hf._calls.call) as call:
                 self.hf.enqueue(self.queue, 0)
@@ -167,7 +167,9 @@ class ErrorTest(NodeTest):
         self.assertEqual(release.delay.seconds, 3600)
 
     def test_an_unexpected_error_in_the_stream_fails_the_worker(self) -> None:
-        with mock.patch("holdfast_queue._feed.Feed._begin_to_follow", side_effect=MemoryError):
+        with mock.patch(
+            "holdfast_queue._worker._feed.Feed._begin_to_follow", side_effect=MemoryError
+        ):
             worker = self.work(print)
             wait_until(lambda: worker.status().state == "failed")
 

@@ -19,7 +19,7 @@ HAS_UWSGI = shutil.which("uwsgi-core") and os.path.exists(
 )
 WEB = """
     import threading
-    from holdfast_queue import _enqueue_stream, _producer
+    from holdfast_queue._transport import _enqueue_stream, _producer
     _enqueue_stream._IDLE_S = _producer._IDLE_S = 3600
     for _ in range(30):  # enough to open a stream elsewhere
         hf.enqueue("at-import", 1)
@@ -32,7 +32,7 @@ WEB = """
 """
 IN_CHILD = """
     import ctypes, threading
-    from holdfast_queue import _grpc_use
+    from holdfast_queue._transport import _grpc_use
     def in_child(function):
         if ctypes.PyDLL(None).fork() == 0:
             print("child:", function())

@@ -1,4 +1,7 @@
-"""What the tests against a real node share. Run them as NAME_test.py HOLDFAST [TEST...]"""
+"""What the tests against a real node share. Run them as NAME_test.py HOLDFAST [TEST...]
+
+PYTHONPATH needs the repository's root and this folder.
+"""
 
 import contextlib
 import dataclasses

@@ -10,9 +10,9 @@ from google.protobuf import any_pb2
 from google.rpc import error_details_pb2, status_pb2
 
 from holdfast_queue import Client, FakeHoldfast, LeaseLost, TooLarge, Unavailable
-from holdfast_queue._durations import describe, seconds
-from holdfast_queue._endpoints import parse_endpoints
-from holdfast_queue._errors import from_status
+from holdfast_queue._model._durations import describe, seconds
+from holdfast_queue._model._errors import from_status
+from holdfast_queue._transport._endpoints import parse_endpoints
 
 
 class EndpointsTest(unittest.TestCase):
@@ -46,7 +46,7 @@ class PlainTokenTest(unittest.TestCase):
     """A client connects at its first call, so these send nothing."""
 
     def warnings(self, endpoints: str, kind: type[Client] = Client, **options: object) -> list[str]:
-        with mock.patch("holdfast_queue._client.log") as log:
+        with mock.patch("holdfast_queue._client._client.log") as log:
             kind(endpoints, **options).close()
         return [call.args[0] % call.args[1:] for call in log.warning.call_args_list]
 

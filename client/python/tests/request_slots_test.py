@@ -5,9 +5,9 @@ import time
 import unittest
 from unittest import mock
 
-from holdfast_queue._calls import identify
-from holdfast_queue._protocol import messages
-from holdfast_queue._request_slots import RequestSlot
+from holdfast_queue._model._protocol import messages
+from holdfast_queue._transport._calls import identify
+from holdfast_queue._transport._request_slots import RequestSlot
 
 
 class RequestSlotTest(unittest.TestCase):

@@ -11,10 +11,10 @@ from impostor import Impostor
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
 from holdfast_queue import Client, Unavailable
-from holdfast_queue._leases import Leases
-from holdfast_queue._link import Link
-from holdfast_queue._link_watch import LinkWatch
-from holdfast_queue._protocol import METHODS
+from holdfast_queue._model._protocol import METHODS
+from holdfast_queue._transport._link import Link
+from holdfast_queue._transport._link_watch import LinkWatch
+from holdfast_queue._worker._leases import Leases
 
 
 class LimitTest(unittest.TestCase):
@@ -35,7 +35,7 @@ class LimitTest(unittest.TestCase):
             late = Unavailable("late", code="DEADLINE_EXCEEDED", retryable=True)
             return late if delay > limit else method.response()
 
-        clock = mock.patch("holdfast_queue._calls.time", monotonic=lambda: self.now)
+        clock = mock.patch("holdfast_queue._transport._calls.time", monotonic=lambda: self.now)
         with clock, mock.patch.object(self.calls, "_attempt", attempt):
             self.calls.call(name, METHODS[name].request(**fields), 15, usual)
         return limits
@@ -79,17 +79,17 @@ class StreamTest(NodeTest):
 
     def test_a_late_call_alone_ends_no_stream(self) -> None:
         watch, link = self.watch(is_silent=False)
-        with mock.patch("holdfast_queue._link_watch._PROBE_AFTER_LATE_S", PATIENCE_S):
+        with mock.patch("holdfast_queue._transport._link_watch._PROBE_AFTER_LATE_S", PATIENCE_S):
             self.assertFalse(watch._must_leave(link, is_late=True))
 
     def test_a_stream_stays_if_no_other_node_is_faster(self) -> None:
         watch, link = self.watch(is_silent=True, others_are=True)
-        with mock.patch("holdfast_queue._link_watch._PROBE_S", 0.1):
+        with mock.patch("holdfast_queue._transport._link_watch._PROBE_S", 0.1):
             self.assertFalse(watch._must_leave(link, is_late=True))
 
     def test_a_stream_leaves_the_only_silent_node(self) -> None:
         watch, link = self.watch(is_silent=True)
-        with mock.patch("holdfast_queue._link_watch._PROBE_S", PATIENCE_S):
+        with mock.patch("holdfast_queue._transport._link_watch._PROBE_S", PATIENCE_S):
             self.assertTrue(watch._must_leave(link, is_late=True))
 
     def test_a_stream_leaves_a_node_that_responds_only_to_probes(self) -> None:

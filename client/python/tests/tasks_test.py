@@ -22,7 +22,7 @@ from holdfast_queue import (
     Unavailable,
     WaitTimeout,
 )
-from holdfast_queue._calls import Calls
+from holdfast_queue._transport._calls import Calls
 
 
 class TasksTest(NodeTest):

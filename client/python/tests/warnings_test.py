@@ -21,7 +21,7 @@ from holdfast_queue import (
     RetryPolicy,
     Worker,
 )
-from holdfast_queue._warnings import CODES_MAX, Warnings
+from holdfast_queue._model._warnings import CODES_MAX, Warnings
 
 TOO_LATE = {"delay": "2h", "ttl": "1h"}
 
@@ -89,7 +89,8 @@ class CallsTest(WarningsTest):
         with self.assertRaisesRegex(HoldfastError, "delay_beyond_ttl") as caught:
             self.strict.enqueue_many(self.queue, [*range(900), Item(0, **TOO_LATE), *range(900)])
         self.assertEqual({one.reason for one in caught.exception.results}, {"WARNING_REJECTED"})
-        with mock.patch("holdfast_queue._producer.JOBS_MAX", 2):  # The call has to wait for room.
+        # The call has to wait for room.
+        with mock.patch("holdfast_queue._transport._producer.JOBS_MAX", 2):
             self.strict.enqueue_many(self.queue, range(5))
         self.assertEqual(self.hf.get_queue(self.queue).counts.total_enqueued, 5)
 

@@ -264,7 +264,7 @@ class WorkerTest(NodeTest):
                 "worker", "work:in,enqueue:in,inspect:in", "--max-stored-jobs", "2"
             )
             self.hf, self.queue = Client(cluster.endpoints, token=token), "in"
-            patience = mock.patch("holdfast_queue._settler._PATIENCE_S", 0)
+            patience = mock.patch("holdfast_queue._worker._settler._PATIENCE_S", 0)
             with self.hf, self.watching() as seen, patience:
                 job_id = self.hf.enqueue("in", 0)
                 worker = self.work(

@@ -14,9 +14,9 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management.base import CommandError
 from django.db import connections, transaction
 
-from .._client import Client
-from .._job_fields import JobOptions
-from .._job_info import JobInfo
+from .._client._client import Client
+from .._job._job_info import JobInfo
+from .._model._job_fields import JobOptions
 from ._framework import BaseTaskBackend, InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from ._message import Message, UnknownTask
 from ._receipts import note_job, receipts, refusal_of

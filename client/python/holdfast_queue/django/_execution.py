@@ -8,12 +8,12 @@ from typing import Any
 
 from django.utils import timezone
 
-from .._codecs import PLAIN_JSON
-from .._errors import HoldfastError, from_status
-from .._failures import attach_report, describe_error, recorded_name
-from .._job import Job
-from .._outcomes import Bury, Outcome, Return, Skip, as_outcome, decisive
-from .._results import LOST, encode_result
+from .._job._failures import attach_report, describe_error, recorded_name
+from .._job._job import Job
+from .._job._outcomes import Bury, Outcome, Return, Skip, as_outcome, decisive
+from .._job._results import LOST, encode_result
+from .._model._codecs import PLAIN_JSON
+from .._model._errors import HoldfastError, from_status
 from . import _receipts
 from ._backend import HoldfastBackend
 from ._framework import Status, base, signals

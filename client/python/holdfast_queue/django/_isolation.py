@@ -15,7 +15,7 @@ from django.db.transaction import TransactionManagementError
 from django.urls import set_script_prefix, set_urlconf
 from django.utils import timezone, translation
 
-from .._job import Job
+from .._job._job import Job
 
 # The thread of the job's innermost scope. Async middleware makes a job use two threads.
 _scope: contextvars.ContextVar[int | None] = contextvars.ContextVar("holdfast_scope", default=None)

@@ -18,8 +18,8 @@ from django.apps import apps
 from django.db import Error, connections, transaction
 from django.utils import timezone
 
-from .._errors import HoldfastError
-from .._limits import KEEP_MAX_S
+from .._model._errors import HoldfastError
+from .._model._limits import KEEP_MAX_S
 from ._search import read_job
 from ._settings import Settings
 

@@ -16,12 +16,12 @@ from datetime import datetime, timedelta, timezone
 from types import SimpleNamespace
 from typing import Any
 
-from .._client import Client
-from .._durations import time_of
-from .._errors import HoldfastError
-from .._job_info import JobInfo, to_info
-from .._protocol import VIEW_FULL
-from .._queue_commands import STATES
+from .._client._client import Client
+from .._client._queues import STATES
+from .._job._job_info import JobInfo, to_info
+from .._model._durations import time_of
+from .._model._errors import HoldfastError
+from .._model._protocol import VIEW_FULL
 from ._message import Message
 
 # A search examines the newest 100 jobs of each state, and a long one the newest 100,000.

@@ -10,11 +10,11 @@ from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
 
-from .. import _checks
-from .._client import CALL_TIMEOUT_S, Client
-from .._durations import seconds
-from .._limits import KEEP_MAX_S
-from .._unlimited import UNLIMITED
+from .._client._client import CALL_TIMEOUT_S, Client
+from .._model import _checks
+from .._model._durations import seconds
+from .._model._limits import KEEP_MAX_S
+from .._model._unlimited import UNLIMITED
 from ..outbox import Outbox
 
 _DEFAULTS: dict[str, Any] = {

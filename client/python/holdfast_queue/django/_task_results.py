@@ -8,8 +8,8 @@ from typing import Any
 from django.conf import settings
 from django.utils.timezone import make_naive
 
-from .._failures import FailureRecord
-from .._job_info import JobInfo
+from .._job._failures import FailureRecord
+from .._job._job_info import JobInfo
 from ._framework import Status, base
 from ._message import Message
 

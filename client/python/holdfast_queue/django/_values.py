@@ -7,7 +7,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from .._mappings import lost_contents
+from .._model._mappings import lost_contents
 from ._framework import normalize_json
 
 

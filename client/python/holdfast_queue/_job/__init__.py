@@ -1,0 +1,1 @@
+"""Job, and what a handler makes of it: outcomes, results, failures, progress and steps."""

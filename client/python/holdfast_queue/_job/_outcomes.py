@@ -1,0 +1,264 @@
+"""How a handler says what shall become of its job, and what that means for the server.
+
+returns              the job is done, and the value is its result
+raises Skip          the same, without the rest of the work
+raises Retry         a failure, with a delay of the handler's choice
+raises Snooze        given back without a failure
+raises Bury          set aside: no more attempts
+raises anything else a failure: the queue's retry policy decides, or else the worker's
+
+After a cancellation, only these outcomes count: a plain return is never a success.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, Callable
+
+from .._model._durations import Duration, describe, seconds
+from .._model._forks import jitter
+from .._model._limits import DELAY_MAX_S, HOLD_MAX_S
+
+log = logging.getLogger("holdfast_queue")
+
+# Longer holds and delays are cut, because the server would refuse the whole verdict.
+
+
+class Outcome(Exception):
+    """A handler or middleware raises or returns this to say what happens to its job.
+
+    With hold_queue, Retry and Snooze also stop the queue for that long, at most an hour. With
+    hold_group, they stop only the job's group.
+    """
+
+
+class Retry(Outcome):
+    """The job failed, and is ready again after `delay`; default: as after any failure."""
+
+    delay: float | None = None  # also for subclasses that do not call this __init__
+    hold_queue = 0.0
+    hold_group = 0.0
+
+    def __init__(
+        self,
+        message: str = "",
+        *,
+        delay: Duration | None = None,
+        hold_queue: Duration = 0,
+        hold_group: Duration = 0,
+    ) -> None:
+        super().__init__(message)
+        self.delay = None if delay is None else min(seconds(delay, "delay"), DELAY_MAX_S)
+        self.hold_queue = min(seconds(hold_queue, "hold_queue"), HOLD_MAX_S)
+        self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
+
+
+class Return(Outcome):
+    """The older form of Snooze, and its base class. Its first argument is a message."""
+
+    delay = 0.0
+    hold_queue = 0.0
+    hold_group = 0.0
+
+    def __init__(
+        self,
+        message: str = "",
+        *,
+        delay: Duration = 0,
+        hold_queue: Duration = 0,
+        hold_group: Duration = 0,
+    ) -> None:
+        super().__init__(message)
+        self.delay = min(seconds(delay, "delay"), DELAY_MAX_S)
+        self.hold_queue = min(seconds(hold_queue, "hold_queue"), HOLD_MAX_S)
+        self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
+
+
+class Snooze(Return):
+    """The job goes back without a failure, and is ready again after `delay`."""
+
+    def __init__(
+        self,
+        delay: Duration = 0,
+        *,
+        hold_queue: Duration = 0,
+        hold_group: Duration = 0,
+        message: str = "",
+    ) -> None:
+        super().__init__(message, delay=delay, hold_queue=hold_queue, hold_group=hold_group)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """By default, a copy would get the message as its delay."""
+        return type(self), (), {**vars(self), "args": self.args}
+
+
+class Bury(Outcome):
+    """The job is set aside until someone kicks or deletes it."""
+
+    _limit = ""  # If a limit of attempts is the cause: a sentence that names it.
+
+
+class Skip(Outcome):
+    """The job needs no work and is deleted. A middleware that does not call run() must say so.
+
+    It applies to the whole job, also from one branch of gather(). A TaskGroup or a nursery cancels
+    its other tasks, so a Skip from inside one fails the job.
+    """
+
+
+class Suspended(BaseException):
+    """Unwinds a handler whose job waits for its children, or sleeps. It is no failure.
+
+    Catching it changes nothing: the job is suspended, whatever the handler returns or raises.
+    `finally` blocks run at each suspension, so do not undo work in them.
+    """
+
+
+class JobTimeout(Exception):
+    """Recorded as the failure of a job whose handler took too long."""
+
+    def __init__(self, timeout: float) -> None:
+        super().__init__(f"timed out after {describe(timeout)}")
+
+
+class HandlerCancelled(Exception):
+    """Takes the place of a return that came after a cancellation: the work may be unfinished."""
+
+
+_PRECEDENCE = (Bury, Retry, Return, Skip)
+
+
+def as_outcome(value: Any) -> Outcome | None:
+    """The outcome that a step has returned, as an instance or as a class."""
+    if isinstance(value, type) and issubclass(value, Outcome):
+        return value()
+    return value if isinstance(value, Outcome) else None
+
+
+def _is_group(error: BaseException) -> bool:
+    """Before Python 3.11, the class comes from the package exceptiongroup."""
+    return any(kind.__name__ == "BaseExceptionGroup" for kind in type(error).__mro__)
+
+
+def tree(error: BaseException) -> list[Any]:
+    """The error, and all groups and exceptions inside it."""
+    found: dict[int, Any] = {}
+    stack: list[Any] = [error]
+    while stack:
+        if id(one := stack.pop()) not in found:
+            found[id(one)] = one
+            if _is_group(one):
+                stack += reversed(one.exceptions)
+    return list(found.values())
+
+
+def leaves(error: BaseException) -> list[BaseException]:
+    """The exceptions inside nested exception groups, or else the error itself."""
+    return [one for one in tree(error) if not _is_group(one)]
+
+
+def _is_from_task_group(error: BaseException) -> bool:
+    """The groups of asyncio, anyio and trio differ from others only in their messages."""
+    messages = (one.message for one in tree(error) if _is_group(one))
+    return any("TaskGroup" in message or "nursery" in message for message in messages)
+
+
+def decisive(errors: Sequence[BaseException]) -> BaseException:
+    """The first of `errors` that is or holds a real error, or else the strongest outcome.
+
+    A Skip from a task group becomes an error, because the group has cancelled its other tasks.
+    """
+    outcomes = []
+    for error in errors:
+        parts = leaves(error)
+        if not all(isinstance(part, _PRECEDENCE) for part in parts):
+            return error
+        outcomes += parts
+    strongest = next(one for kind in _PRECEDENCE for one in outcomes if isinstance(one, kind))
+    if isinstance(strongest, Skip) and (groups := list(filter(_is_from_task_group, errors))):
+        failure = RuntimeError(
+            "Skip was raised inside a task group, which then cancels its other tasks, so work may "
+            "be unfinished; return from the task instead, or raise Skip outside the group"
+        )
+        failure.__cause__ = groups[0]
+        return failure
+    return strongest
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """kind: "done", "failed", "returned", "buried" or "suspended".
+
+    delay: None leaves it to the policy.
+    """
+
+    kind: str
+    delay: float | None = None
+    error: BaseException | None = None
+
+    @property
+    def hold(self) -> float:
+        return self.error.hold_queue if isinstance(self.error, (Retry, Return)) else 0.0
+
+    @property
+    def hold_group(self) -> float:
+        return self.error.hold_group if isinstance(self.error, (Retry, Return)) else 0.0
+
+
+@dataclass(frozen=True)
+class Backoff:
+    """What happens after a failure in a queue without a retry policy.
+
+    After its n-th failure a job waits min(longest, first * 2^(n-1)), 25 % more or less; at the
+    max_attempts-th it is buried. With the defaults, that takes nine days, so a bug found on a
+    Friday can be fixed in time.
+
+    chosen: the program asked for it. Otherwise the cluster's default policy comes first.
+    chosen_attempts: the limit that the program has set, or 0. chosen_wait: it has set `first`.
+    """
+
+    max_attempts: int = 25
+    first: float | Callable[[int], Duration] = 2.0
+    longest: float = 86400.0
+    chosen: bool = True
+    chosen_attempts: int = 0
+    chosen_wait: bool = False
+
+    def delay(self, failures: int, spread: float) -> float:
+        """failures: with this one, so at least 1."""
+        first = self.first
+        if callable(first):
+            try:
+                return min(seconds(first(failures), "the result of backoff"), DELAY_MAX_S)
+            except BaseException:  # It must not end the thread that settles jobs.
+                log.exception("the backoff function failed, so the default backoff applies")
+                first = 2.0
+        wait = min(self.longest, first * 2.0 ** min(failures - 1, 60))
+        return float(wait * jitter.uniform(1 - spread, 1 + spread))
+
+
+def verdict_of(error: BaseException | None, stopping: bool) -> Verdict:
+    """error: what the handler raised. stopping: it was cancelled through no fault of the job."""
+    if error is None:
+        return Verdict("done")
+    if isinstance(error, Retry):
+        return Verdict("failed", error.delay, error)
+    if isinstance(error, Return):
+        return Verdict("returned", error.delay, error)
+    if isinstance(error, Bury):
+        return Verdict("buried", None, error)
+    return Verdict("returned", 0.0, error) if stopping else Verdict("failed", None, error)
+
+
+def apply_backoff(
+    verdict: Verdict, failures: int, backoff: Backoff, spread: float = 0.25
+) -> Verdict:
+    """For a queue without a policy. failures: before this one."""
+    if verdict.kind != "failed":
+        return verdict
+    if backoff.max_attempts and failures + 1 >= backoff.max_attempts:
+        return Verdict("buried", None, verdict.error)
+    delay = backoff.delay(failures + 1, spread) if verdict.delay is None else verdict.delay
+    return Verdict("failed", delay, verdict.error)

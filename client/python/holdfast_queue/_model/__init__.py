@@ -1,0 +1,1 @@
+"""Values, checks, errors and the protocol's messages. Nothing here uses the network."""

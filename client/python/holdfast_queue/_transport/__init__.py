@@ -1,0 +1,1 @@
+"""Connections to the nodes, and calls that survive the loss of one."""

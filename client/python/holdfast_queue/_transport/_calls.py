@@ -1,0 +1,302 @@
+"""Unary calls that survive the loss of a node, and never do their work twice.
+
+Each call has a request id, so a repeat answers what the first attempt did.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from typing import Any, Callable
+
+import grpc
+
+from .._model._durations import to_proto
+from .._model._errors import HoldfastError, QueueFull, Unavailable, closed, lacks_room
+from .._model._forks import jitter
+from .._model._protocol import METHODS
+from .._model._warnings import Warnings
+from ._enqueue_stream import EnqueueStream
+from ._giving_up import Cause, given_up
+from ._grpc_use import using_grpc
+from ._latency import Latency
+from ._nodes import Node, Nodes
+from ._old_servers import IN_EVERY_RELEASE, new_field_in, probe_for, rejection_of
+from ._request_slots import RequestSlot, new_request_id
+from ._routes import ROUTED, key_of, read_hint
+from ._statuses import foreign, from_grpc
+
+_PAUSE_MIN_S = 0.05
+_PAUSE_MAX_S = 0.4
+_ATTEMPT_S = 5.0
+# If a leader that a node has named gives one of these, the configured endpoints decide.
+_DOUBTFUL_CODES = ("UNAUTHENTICATED", "UNIMPLEMENTED", "INTERNAL", "CANCELLED")
+
+
+def request_id_lifetime(timeout: float) -> float:
+    """For how long the cluster must remember an id: twice the retries, and half a minute."""
+    return min(max(2 * timeout + 30, 30), 300)
+
+
+def identify(name: str, request: Any, timeout: float) -> RequestSlot | None:
+    """Gives the request an id if it needs one. Returns its slot, which the caller must free."""
+    method, slot = METHODS[name], None
+    if method.takes_request_id and not request.request_id:
+        if method.takes_slot and not getattr(request, "request_sequence", 0):
+            slot = RequestSlot.take()
+            request.request_id_in_slot = True
+        request.request_id = slot.next_id() if slot else new_request_id()
+        if hasattr(request, "request_id_lifetime"):
+            lifetime = to_proto(request_id_lifetime(timeout))
+            request.MergeFrom(method.request(request_id_lifetime=lifetime))
+    return slot
+
+
+def _is_busy(error: HoldfastError) -> bool:
+    """A node that has too much to do is not helped by asking the others, who ask it.
+
+    A full disk may be this node's problem alone.
+    """
+    return error.code == "RESOURCE_EXHAUSTED" and error.reason != "DISK_FULL"
+
+
+def _is_fault_of_node(error: HoldfastError) -> bool:
+    passes = error.retryable and not isinstance(error, QueueFull) and not _is_busy(error)
+    return passes or error.code in _DOUBTFUL_CODES
+
+
+def _may_be_old(response: Any) -> bool:
+    return isinstance(response, HoldfastError) and response._may_be_old
+
+
+def _until(deadline: float) -> float:
+    return max(deadline - time.monotonic(), 0.001)
+
+
+def _final(error: HoldfastError, maybe_done: bool) -> HoldfastError:
+    """Returns the error of the last attempt as that of the whole call.
+
+    Some errors come before any lookup of the request id, so they say nothing of earlier attempts.
+    """
+    if maybe_done and error.reason in ("CALL_CANCELLED", "NOT_AUTHENTICATED", "NOT_PERMITTED"):
+        error.outcome_known = False
+    return error
+
+
+class Calls:
+    """Thread-safe."""
+
+    def __init__(
+        self, nodes: Nodes, warnings: Warnings, on_retry: Callable[[Node, HoldfastError], None]
+    ) -> None:
+        self.nodes = nodes
+        self.warnings = warnings
+        self._on_retry = on_retry
+        self._closed = threading.Event()
+
+    def close(self) -> None:
+        """Ends the pauses between attempts; the nodes' channels end the attempts."""
+        self._closed.set()
+
+    @property
+    def closed(self) -> bool:
+        return self._closed.is_set()
+
+    def pause(self, duration: float) -> None:
+        """Waits, but not beyond close()."""
+        self._closed.wait(duration)
+
+    def patience(self, usual: float) -> float:
+        """The timeout for one of the library's own calls: `usual`, or more in a slow cluster."""
+        return max(usual, self.nodes.reads.ample, self.nodes.writes.ample)
+
+    def call(
+        self,
+        name: str,
+        request: Any,
+        timeout: float,
+        attempt_timeout: float | None = None,
+        *,
+        wait_for_room: bool = True,
+        maybe_done: bool = False,
+        cause: Cause | None = None,
+    ) -> Any:
+        """Answers the response, or raises a HoldfastError after `timeout` seconds at the latest.
+
+        attempt_timeout: how long a node may take before the next one is asked. It grows while
+        the cluster is slow; default: a third of the whole, 5 s at most.
+        wait_for_room: False leaves it to the caller to repeat a call that a limit has refused.
+        maybe_done: an earlier attempt with this request id may have been executed.
+        cause: shared with earlier calls that this one has waited for.
+
+        To pass one request several times, `identify` it first. Otherwise its id is released here.
+        """
+        slot = identify(name, request, timeout)
+        try:
+            return self._repeat(
+                name,
+                request,
+                timeout,
+                attempt_timeout,
+                wait_for_room=wait_for_room,
+                maybe_done=maybe_done,
+                cause=cause,
+            )
+        except HoldfastError as error:
+            error.__traceback__ = None  # A cycle through its frames would keep the caller's too.
+            raise error
+        finally:
+            if slot:
+                slot.free()
+
+    def _repeat(
+        self,
+        name: str,
+        request: Any,
+        timeout: float,
+        attempt_timeout: float | None,
+        *,
+        wait_for_room: bool,
+        maybe_done: bool,
+        cause: Cause | None,
+    ) -> Any:
+        method = METHODS[name]
+        repeatable = method.repeatable
+        began, cause = time.monotonic(), cause or Cause()
+        deadline = began + timeout
+        share = attempt_timeout or min(timeout / 3, _ATTEMPT_S)
+        pause, tries = _PAUSE_MIN_S, 0
+        leader = self._leader_for(name, request, timeout)
+        latency = self._latency_of(method, request)
+        while True:
+            node, sent = leader or self.nodes.current, time.monotonic()
+            limit = deadline - sent
+            if repeatable and self.nodes.can_leave(node):
+                limit = latency.limit(share, limit)
+            try:
+                error = self._attempt(node, method, request, max(limit, 0.001))
+            except HoldfastError as unsent:  # The client is closed, or has no token.
+                raise _final(unsent, maybe_done) from unsent.__cause__
+            took = min(time.monotonic() - sent, limit)  # The process may have been frozen.
+            if not isinstance(error, HoldfastError):
+                latency.responded(took, is_repeat=maybe_done)
+                return error
+            if is_late := error.code == "DEADLINE_EXCEEDED":
+                latency.timed_out(took)
+            maybe_done = maybe_done or not error.outcome_known
+            cause.note(error)
+            if leader is not None and _is_fault_of_node(error):
+                self.nodes.move_from(leader, late=is_late)
+                leader = None
+                continue
+            if not error.retryable or isinstance(error, QueueFull) or not repeatable:
+                raise _final(error, maybe_done)
+            tries += 1
+            stay = _is_busy(error)
+            if not stay:
+                self.nodes.move_from(node, late=is_late)
+            if not wait_for_room and not maybe_done and lacks_room(error):
+                raise error
+            wait = 0.0
+            if stay or tries % len(self.nodes) == 0:
+                wait = max(pause * jitter.uniform(0.75, 1.25), error.retry_after)
+                pause = min(pause * 2, _PAUSE_MAX_S)
+            if time.monotonic() + wait >= deadline:
+                raise given_up(name, time.monotonic() - began, cause, error, maybe_done)
+            self._on_retry(node, error)
+            if self._closed.wait(wait):
+                raise closed(outcome_known=not maybe_done)
+
+    def stream_for(self, request: Any) -> EnqueueStream | None:
+        """An open stream to the node that would get this enqueue. Only for one thread at a time.
+
+        It takes no lock that calls need, because a signal's handler may interrupt it and make one.
+        """
+        routes = self.nodes.routes
+        node = (routes and routes.peek(request.queue)) or self.nodes.current
+        if new_field_in("Enqueue", request, node.level):
+            return None
+        return node.shortcut.stream_for(request.queue)
+
+    def lacks_waits(self, node: Node, timeout: float) -> bool:
+        """Whether the node is certainly too old for WaitForJob."""
+        method = METHODS["WaitForJob"]
+        response = self._attempt(node, method, method.request(), timeout)
+        return isinstance(response, HoldfastError) and response.code == "UNIMPLEMENTED"
+
+    def _latency_of(self, method: Any, request: Any) -> Latency:
+        if method.takes_wait and request.wait.ByteSize():
+            return Latency()  # The length of a long poll says nothing about other calls.
+        return self.nodes.reads if method.is_read else self.nodes.writes
+
+    def _leader_for(self, name: str, request: Any, timeout: float) -> Node | None:
+        routes = self.nodes.routes
+        if routes is None or not routes.shards or name not in ROUTED:
+            return None
+        return routes.find(key_of(name, request, routes.shards), timeout)
+
+    def _send(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+        routes = self.nodes.routes
+        if routes is None or method.name not in ROUTED:
+            return node.method(method)(request, timeout=timeout, metadata=node.metadata)
+        answer, call = node.method(method).with_call(request, timeout, node.metadata)
+        if hint := read_hint(call.initial_metadata()):
+            routes.learn(key_of(method.name, request, hint.shards), hint)
+        return answer
+
+    def _attempt(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+        """Returns the response or an error, which is UNIMPLEMENTED only if the node is old."""
+        deadline = time.monotonic() + timeout
+        while field := new_field_in(method.name, request, node.level):
+            name, level = field
+            probe = probe_for(level)
+            response = self._attempt(node, probe, probe.request(), timeout)
+            if rejection := rejection_of(name, level, response):
+                return rejection
+            node.level, timeout = max(node.level, level), _until(deadline)
+        response = self._exchange(node, method, request, timeout)
+        if not _may_be_old(response) or method.name in IN_EVERY_RELEASE:
+            return response
+        # A proxy without a route gives the same status as an old node, but for every method.
+        probe = METHODS["GetNodeInfo"]
+        info = self._exchange(node, probe, probe.request(), _until(deadline))
+        if isinstance(info, HoldfastError) and not info._is_from_node:
+            return response
+        if method.repeatable:
+            response = self._exchange(node, method, request, _until(deadline))
+        if _may_be_old(response):
+            node.answered()
+            message = f"{node.endpoint} is too old for {method.name}; upgrade it"
+            return HoldfastError(message, code="UNIMPLEMENTED")
+        return response
+
+    def _exchange(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+        try:
+            with using_grpc():
+                answer = self._send(node, method, request, timeout)
+        except grpc.RpcError as error:
+            failure = from_grpc(error, node.endpoint)
+            if failure.outcome_known:
+                node.answered()
+            else:
+                node.failed(failure)
+            return failure
+        except HoldfastError as error:
+            if not node.is_hinted:
+                raise
+            return error  # Its connection may have been closed meanwhile.
+        except ValueError:  # gRPC's way to say that the channel was closed meanwhile
+            if self._closed.is_set():
+                raise closed() from None
+            return Unavailable("the channel was closed", code="CANCELLED", retryable=True)
+        if answer is None:
+            node.failed(failure := foreign(node.endpoint, "no message"))
+            return failure
+        node.answered()
+        if method.name == "Enqueue":
+            node.shortcut.answered(request.queue)
+        if method.has_warnings and answer.warnings:
+            self.warnings.receive(answer.warnings)
+            if not answer.DESCRIPTOR.name.endswith("Response"):
+                answer.ClearField("warnings")  # Programs compare a Queue, or send it back.
+        return answer

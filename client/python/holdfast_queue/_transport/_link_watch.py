@@ -1,0 +1,110 @@
+"""Decides when a Work stream must leave its node. Keepalive alone may need 20 s.
+
+The end of a stream loses the jobs in flight until their leases expire. So a late call or a quiet
+stream only starts a check: a node is silent if another one responds to a probe and it does not.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from typing import Callable
+
+import grpc
+
+from .._model._errors import HoldfastError
+from .._model._protocol import METHODS
+from ._grpc_use import using_grpc
+from ._latency import LIMIT_MAX_S
+from ._link import Link
+from ._nodes import Node, Nodes
+from ._statuses import from_grpc
+
+_QUIET_S = 3.0
+_PROBE_S = 3.0
+_PROBE_AFTER_LATE_S = 0.3
+_PROBE = METHODS["GetNodeInfo"]
+
+
+class LinkWatch:
+    """Thread-safe. Calls `leave` from its own thread."""
+
+    def __init__(
+        self,
+        nodes: Nodes,
+        current: Callable[[], Link | None],
+        leave: Callable[[Link], None],
+        *,
+        keeps_leases: bool,
+    ) -> None:
+        """keeps_leases: whether running jobs outlive their stream."""
+        self._nodes = nodes
+        self._current = current
+        self._leave = leave
+        self._keeps_leases = keeps_leases
+        self._wake = threading.Event()
+        self._stopped = False
+
+    def start(self) -> None:
+        self._nodes.on_late(self._on_late)
+        threading.Thread(target=self._run, name="holdfast-watch", daemon=True).start()
+
+    def stop(self) -> None:
+        self._stopped = True
+        self._wake.set()
+
+    def _on_late(self, node: Node) -> None:
+        if (link := self._current()) is not None and link.node is node:
+            link.had_late_call = True
+            self._wake.set()
+
+    def _run(self) -> None:
+        while not self._stopped:
+            is_late = self._wake.wait(_QUIET_S)
+            self._wake.clear()
+            link = self._current()
+            if link is not None and not self._stopped and self._must_leave(link, is_late):
+                self._leave(link)
+        self._nodes.forget(self._on_late)
+
+    def _must_leave(self, link: Link, is_late: bool) -> bool:
+        heard_at = link.heard_at
+        if not is_late and time.monotonic() - heard_at < _QUIET_S:
+            return False
+        if not is_late and self._is_stalled(link):
+            return True
+        patience = max(_PROBE_AFTER_LATE_S if is_late else _PROBE_S, self._nodes.reads.ample)
+        try:
+            return self._is_silent(link.node, patience) and link.heard_at == heard_at
+        except (HoldfastError, ValueError):  # There is no token, or a channel was closed.
+            return False
+
+    def _is_stalled(self, link: Link) -> bool:
+        """A node with a hung disk, or without its peers, still responds to probes."""
+        waited = time.monotonic() - max(link.heard_at, link.asked_at)
+        is_overdue = link.credits > 0 and waited > self._nodes.writes.limit(_QUIET_S)
+        return link.had_late_call and is_overdue and self._keeps_leases
+
+    @using_grpc()
+    def _is_silent(self, node: Node, patience: float) -> bool:
+        ended = threading.Event()
+        probe = node.method(_PROBE).future(_PROBE.request(), 2 * LIMIT_MAX_S, node.metadata)
+        try:
+            probe.add_done_callback(lambda _: ended.set())
+            ended.wait(patience)
+            for other in self._nodes.other_than(node):
+                if ended.is_set() or self._stopped:
+                    break
+                began = time.monotonic()
+                if self._responds(other):
+                    return not ended.wait(2 * (time.monotonic() - began))
+            return False
+        finally:
+            probe.cancel()
+
+    def _responds(self, node: Node) -> bool:
+        try:
+            node.method(_PROBE)(_PROBE.request(), self._nodes.reads.limit(_PROBE_S), node.metadata)
+        except grpc.RpcError as error:
+            return from_grpc(error, node.endpoint)._is_from_node
+        return True

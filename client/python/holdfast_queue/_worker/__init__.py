@@ -1,0 +1,1 @@
+"""Worker: takes jobs, runs their handlers, and reports the outcomes."""

@@ -1,0 +1,284 @@
+"""Tells the server what became of jobs, in batches, until it is sure to know.
+
+While one call is on its way, further outcomes gather and travel together. A call that finds no node
+is repeated with its request id for as long as the lease may hold.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from dataclasses import dataclass, replace
+from typing import Any, Callable, Optional
+
+from .._job._failures import log_failure, recorded_name, to_report
+from .._job._job import Job
+from .._job._outcomes import Bury, Verdict, apply_backoff
+from .._model._durations import to_proto
+from .._model._errors import HoldfastError, QueueFull, from_status, lacks_room
+from .._model._limits import ITEMS_MAX
+from .._model._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
+from .._transport._calls import Calls, identify
+from ._blocked import Blocked
+from ._completer import Completer, complete_request
+from ._leases import Leases
+from ._options import Options
+from ._policies import Policies
+
+_RESULT_BYTES_MAX = 800 << 10  # of a request; proxies commonly allow 1 MiB
+_STACK_BYTES_MAX = 256 << 10  # The server keeps no more for all jobs of a request.
+_SENDERS_MAX = 4
+_CALL_S = 15.0
+_IDLE_S = 10.0
+_PATIENCE_S = 60.0  # at least; longer leases may hold for longer
+
+# With the error, if the outcome did not reach the server.
+OnSettled = Callable[[Job, Verdict, Optional[HoldfastError]], None]
+
+
+@dataclass(frozen=True)
+class _Finished:
+    job: Job
+    verdict: Verdict
+
+
+class Settler:
+    """Thread-safe. Its threads are daemons and end when there is nothing to do."""
+
+    def __init__(
+        self,
+        calls: Calls,
+        options: Options,
+        on_settled: OnSettled,
+        on_progress: Callable[[], None],
+        leases: Leases,
+        *,
+        blocked: Blocked,
+    ) -> None:
+        """on_progress: called when `open` has fallen, or a job has begun to wait for room."""
+        self._calls = calls
+        self._backoff = options.backoff
+        self._name = options.name
+        self._on_settled = on_settled
+        self._on_progress = on_progress
+        self._attempt_timeout = leases.attempt_timeout
+        self.completer = Completer(
+            self._complete, leases.call_later, self._completed, on_progress, blocked
+        )
+        self.policies = Policies(calls, options.backoff, calls.warnings)
+        self._changed = threading.Condition()
+        self._waiting: dict[tuple[str, float | None], list[_Finished]] = {}
+        self._sending: set[Any] = set()  # keys with a call on its way
+        self._open = 0
+        self._senders = 0
+        self._idle = 0
+
+    @property
+    def open(self) -> int:
+        """Outcomes that the server has not acknowledged."""
+        return self._open
+
+    def settle(self, job: Job, verdict: Verdict) -> None:
+        """Returns at once. on_settled follows, from a thread of this."""
+        with self._changed:
+            self._open += 1
+            is_workflow = job._ending is not None or job._buried_by is not None
+            if (job._follow_ups and verdict.kind == "done") or (
+                is_workflow and verdict.kind in ("suspended", "buried")
+            ):
+                self.completer.add(job, verdict)
+                return
+            key = (verdict.kind, verdict.delay)
+            self._waiting.setdefault(key, []).append(_Finished(job, verdict))
+            if key in self._sending:
+                return  # whoever sends for it takes it along next
+            if self._idle > 0:
+                self._changed.notify_all()
+            elif self._senders < _SENDERS_MAX:
+                self._senders += 1
+                threading.Thread(target=self._run, name="holdfast-settle", daemon=True).start()
+
+    def wait(self, timeout: float) -> bool:
+        """Waits until nothing is open. Returns whether that is so."""
+        with self._changed:
+            return self._changed.wait_for(lambda: self._open == 0, timeout)
+
+    def _run(self) -> None:
+        while True:
+            with self._changed:
+                self._idle += 1
+                self._changed.wait_for(lambda: self._next_key() is not None, _IDLE_S)
+                self._idle -= 1
+                key = self._next_key()
+                if key is None:
+                    self._senders -= 1
+                    return
+                self._sending.add(key)
+                batch = self._waiting.pop(key)
+                if len(batch) > ITEMS_MAX:
+                    self._waiting[key] = batch[ITEMS_MAX:]
+                    del batch[ITEMS_MAX:]
+            self._send_all(batch)
+            with self._changed:
+                self._sending.discard(key)
+                self._open -= len(batch)
+                batch.clear()  # An idle thread must not keep the jobs.
+                self._changed.notify_all()
+            self._on_progress()
+
+    def _send_all(self, batch: list[_Finished]) -> None:
+        kind = batch[0].verdict.kind
+        if kind == "failed":
+            batch = list(map(self._after_failure, batch))
+        for alike in _by_request(batch):
+            self._send(alike)
+        if kind == "buried":
+            self._after_burials(batch)
+
+    def _complete(self, job: Job, verdict: Verdict) -> HoldfastError | None:
+        (error,), unsure = self.call("Complete", complete_request(job, self._name, verdict), [job])
+        return None if unsure and error and error.reason == "JOB_NOT_FOUND" else error
+
+    def _completed(
+        self, job: Job, verdict: Verdict, error: HoldfastError | None, unsent: bool
+    ) -> None:
+        if unsent:
+            job._ending = None
+            self.settle(job, verdict)
+        else:
+            self._on_settled(job, verdict, error)
+        with self._changed:
+            self._open -= 1
+            self._changed.notify_all()
+        self._on_progress()
+
+    def _next_key(self) -> tuple[str, float | None] | None:
+        return next((key for key in self._waiting if key not in self._sending), None)
+
+    def _after_failure(self, one: _Finished) -> _Finished:
+        verdict = one.verdict
+        if verdict.error is not None and not one.job._was_logged:
+            log_failure(one.job, verdict.error, with_stack=False)
+        if not self.policies.decide(one.job.queue):
+            verdict = apply_backoff(verdict, one.job.failures, self._backoff)
+            if verdict.kind == "buried":
+                self.policies.note_limit(one.job.queue)
+        elif self._backoff.chosen_wait and not self.policies.knows(one.job.queue):
+            unlimited = replace(self._backoff, max_attempts=0)  # Only a burial could do harm.
+            verdict = apply_backoff(verdict, one.job.failures, unlimited)
+        return _Finished(one.job, verdict)
+
+    def _after_burials(self, batch: list[_Finished]) -> None:
+        """Django's backend counts attempts itself, and raises Bury at its limit."""
+        limits = {
+            one.job.queue: error._limit
+            for one in batch
+            if isinstance(error := one.verdict.error, Bury) and error._limit
+        }
+        for queue, limit in limits.items():
+            self.policies.decide(queue)
+            self.policies.note_limit(queue, limit)
+
+    def _send(self, batch: list[_Finished]) -> None:
+        kind = batch[0].verdict.kind
+        jobs = [one.job for one in batch]
+        method, request = settlement(batch[0].verdict, jobs, self._name)
+        errors, unsure = self.call(method, request, jobs)
+        for one, error in zip(batch, errors):
+            # A delete whose first answer was lost for long finds nothing to delete.
+            done_before = unsure and kind == "done" and error and error.reason == "JOB_NOT_FOUND"
+            self._on_settled(one.job, one.verdict, None if done_before else error)
+
+    def call(
+        self, method: str, request: Any, jobs: list[Job]
+    ) -> tuple[list[HoldfastError | None], bool]:
+        """Returns an error or None for each lease, and whether an attempt's answer was lost."""
+        slot = identify(method, request, _CALL_S)
+        give_up = time.monotonic() + max(_PATIENCE_S, *(job._lease for job in jobs))
+        outcome = self._repeat(method, request, len(jobs), give_up)
+        if slot:
+            slot.free()
+        return outcome
+
+    def _repeat(
+        self, method: str, request: Any, jobs: int, give_up: float
+    ) -> tuple[list[HoldfastError | None], bool]:
+        unsure = False
+        waits = method not in ("Complete", "AddSteps")  # Their callers wait without a time limit.
+        while True:
+            errors: list[HoldfastError | None]
+            timeout = self._calls.patience(_CALL_S)
+            try:
+                results = self._calls.call(
+                    method, request, timeout, self._attempt_timeout(), wait_for_room=waits
+                ).results
+                errors = [
+                    from_status(result.error) if result.HasField("error") else None
+                    for result in results
+                ]
+            except QueueFull as error:  # The cluster remembers this answer for the request id.
+                return [error] * jobs, False
+            except HoldfastError as error:
+                if not waits and not unsure and lacks_room(error):
+                    return [error] * jobs, False
+                errors = [error] * jobs
+            unsure = unsure or any(error and not error.outcome_known for error in errors)
+            # Jobs of several shards: those that are done answer as before.
+            passing = any(error is not None and error.retryable for error in errors)
+            if not passing or self._calls.closed or time.monotonic() > give_up:
+                return errors, unsure
+            self._calls.pause(0.2)
+
+
+def _by_size(batch: list[_Finished]) -> list[list[_Finished]]:
+    requests: list[list[_Finished]] = [[]]
+    size = 0
+    for one in batch:
+        own = len(one.job._result["value"])
+        if size + own > _RESULT_BYTES_MAX:
+            requests.append([])
+            size = 0
+        requests[-1].append(one)
+        size += own
+    return requests
+
+
+def _by_request(batch: list[_Finished]) -> list[list[_Finished]]:
+    """Splits a batch, because a request carries one delay, one of each hold and one report."""
+    if batch[0].verdict.kind == "done":
+        return _by_size(batch)
+    requests: dict[object, list[list[_Finished]]] = {}
+    for one in batch:
+        verdict = one.verdict
+        report = None if verdict.kind == "returned" else to_report(verdict.error, job=one.job)
+        key = (verdict.kind, verdict.delay, verdict.hold, verdict.hold_group, repr(report))
+        alike = requests.setdefault(key, [[]])
+        if report and (len(alike[-1]) + 1) * len(report["stack"].encode()) > _STACK_BYTES_MAX:
+            alike.append([])
+        alike[-1].append(one)
+    return [request for alike in requests.values() for request in alike]
+
+
+def settlement(verdict: Verdict, jobs: list[Job], worker: str) -> tuple[str, Any]:
+    """The call that tells the server of a verdict on some jobs, and its request.
+
+    The jobs must have the same report.
+    """
+    kind, delay = verdict.kind, verdict.delay
+    leases = [{"job_id": job.key[0], "token": job.key[1]} for job in jobs]
+    if kind == "done" and any(job._needs_result for job in jobs):
+        results, name = [job._result for job in jobs], recorded_name(worker)
+        return "Delete", messages.DeleteRequest(leases=leases, results=results, worker=name)
+    if kind == "done":
+        return "Delete", messages.DeleteRequest(leases=leases)
+    if kind == "buried":
+        report = to_report(verdict.error, worker, jobs[0])
+        return "Bury", messages.BuryRequest(leases=leases, failure=report)
+    mode = RELEASE_FAIL if kind == "failed" else RELEASE_RETURN
+    fields = {} if delay is None else {"delay": to_proto(delay)}
+    if verdict.hold:
+        fields["hold_queue"] = to_proto(verdict.hold)
+    if verdict.hold_group:
+        fields["hold_group"] = to_proto(verdict.hold_group)
+    failure = to_report(verdict.error, worker, jobs[0]) if kind == "failed" else None
+    return "Release", messages.ReleaseRequest(leases=leases, mode=mode, failure=failure, **fields)
