@@ -16,6 +16,7 @@ filegroup(
             "examples/*.py",
             "holdfast_queue/**/*.py",
             "tests/**/*.py",
+            "tests/testdata/*",
         ],
     ) + ["holdfast_queue/py.typed"],
 )

@@ -1,5 +1,6 @@
 """Client and worker for Holdfast, a replicated job queue."""
 
+from . import _released_names
 from ._client._aio import AsyncBatch, AsyncClient
 from ._client._batch import Batch
 from ._client._client import Client
@@ -41,6 +42,8 @@ from ._testing._temporary_node import TemporaryNode
 from ._testing._test_clock import DrainError, DrainResult
 from ._worker._options import WorkerStatus
 from ._worker._worker import Worker
+
+_released_names.keep_released_names()
 
 __all__ = [
     "AsyncBatch",

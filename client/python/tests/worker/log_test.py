@@ -94,6 +94,15 @@ class RecordTest(NodeTest):
         with contextlib.closing(self.work(handler, backoff="1h", **options)):
             return self.failure(job_id).stack
 
+    def test_a_stack_begins_at_the_handler_and_has_the_released_type_name(self) -> None:
+        def bury(job: Job) -> None:
+            raise Bury("no")
+
+        for processes in (False, True):
+            lines = self.stack(bury, processes=processes).splitlines()
+            self.assertIn(__file__, lines[1])
+            self.assertEqual(lines[-1], "holdfast_queue._outcomes.Bury: no")
+
     def test_each_kind_of_failure_has_the_log(self) -> None:
         def bury(job: Job) -> None:
             raise Bury("no")
