@@ -19,7 +19,7 @@ def _to_markdown(docstring: str, *_: object) -> str:
 
 
 def _own_members(self: pdoc.doc.Class) -> list[pdoc.doc.Doc]:
-    """Most methods come from private base classes, which pdoc would leave out."""
+    """Most methods of AsyncClient come from a private base class, which pdoc would leave out."""
     members = [one for one in self.members.values() if one.taken_from[0].startswith("holdfast")]
     return sorted(members, key=lambda one: one.name != "__init__")
 

@@ -22,19 +22,17 @@ def _parse(path: pathlib.Path) -> ast.Module:
     return ast.parse(path.read_text(encoding="utf-8"))
 
 
-def _methods(module: ast.Module, *class_endings: str) -> dict[str, ast.stmt]:
+def _methods(module: ast.Module, class_name: str) -> dict[str, ast.stmt]:
     return {method.name: method for node in module.body
-            if isinstance(node, ast.ClassDef) and node.name.endswith(class_endings)
+            if isinstance(node, ast.ClassDef) and node.name == class_name
             for method in node.body if isinstance(method, ast.FunctionDef | ast.AsyncFunctionDef)}
 
 
-def _origin(name: str, module: ast.Module, stem: str) -> str:
+def _origin(name: str, module: ast.Module) -> str:
     """The module to import a name from, or "" for a built-in."""
     for node in module.body:
         if isinstance(node, ast.ImportFrom) and name in (alias.name for alias in node.names):
             return "." * node.level + (node.module or "")
-        if isinstance(node, ast.ClassDef) and node.name == name:
-            return f".{stem}"
     return ""
 
 
@@ -65,20 +63,18 @@ def outputs() -> dict[pathlib.Path, str]:
         "._aio_threads": {"HasClient", "iterate", "on_thread"}, "._client": {"Client"},
         "collections.abc": {"AsyncIterator"}})
     methods = lists = ""
-    for path in sorted(PYTHON.glob("_client/_[b-z]*.py")):
-        module = _parse(path)
-        for name, method in _methods(module, "Client", "Commands").items():
-            if name.startswith("_") or name in done or not isinstance(method, ast.FunctionDef):
-                continue
-            done.add(name)
-            returns = method.returns or ast.Constant(None)
-            if not ast.unparse(returns).startswith("Iterator["):
-                methods += f"    {name} = on_thread(Client.{name})\n"
-                continue
-            lists += _list_method(method, ast.unparse(returns))
-            for node in [*ast.walk(method.args), *ast.walk(returns)]:
-                if isinstance(node, ast.Name) and node.id != "Iterator":
-                    imports[_origin(node.id, module, path.stem)].add(node.id)
+    module = _parse(PYTHON / "_client/_client.py")
+    for name, method in _methods(module, "Client").items():
+        if name.startswith("_") or name in done or not isinstance(method, ast.FunctionDef):
+            continue
+        returns = method.returns or ast.Constant(None)
+        if not ast.unparse(returns).startswith("Iterator["):
+            methods += f"    {name} = on_thread(Client.{name})\n"
+            continue
+        lists += _list_method(method, ast.unparse(returns))
+        for node in [*ast.walk(method.args), *ast.walk(returns)]:
+            if isinstance(node, ast.Name) and node.id != "Iterator":
+                imports[_origin(node.id, module)].add(node.id)
     lines = [f"from {origin} import {', '.join(sorted(names))}\n"
              for origin, names in sorted(imports.items()) if origin]
     path = PYTHON / "_client/_aio_calls.py"

@@ -16,7 +16,6 @@ from ._client._push import (
     SubscriberBacklog,
     Subscription,
 )
-from ._client._queues import QueueCounts, QueueInfo, RateLimit
 from ._client._schedules import ScheduleInfo
 from ._client._wait_errors import JobFailed, ResultLost, WaitTimeout
 from ._job._durable import Handle
@@ -33,6 +32,9 @@ from ._model._codecs import Codec, TypedJson
 from ._model._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
 from ._model._events import Event
 from ._model._matches import Prefix
+from ._model._option_kinds import RateLimit
+from ._model._option_table import QueueInfo
+from ._model._queue_counts import QueueCounts
 from ._model._retry_policy import RetryPolicy
 from ._model._specs import EnqueueResult, Item
 from ._model._tasks import Task, TaskFailed

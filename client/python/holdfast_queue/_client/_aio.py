@@ -21,6 +21,7 @@ from .._model._job_fields import JobOptions
 from .._model._job_names import name_job
 from .._model._specs import EnqueueResult
 from .._model._tasks import Task
+from . import _bulk_tasks
 from ._aio_calls import AsyncCalls
 from ._batch import Batch
 from ._client import Client
@@ -229,7 +230,7 @@ class AsyncClient(AsyncCalls):
 
     async def wait_for_task(self, task: Task | str, timeout: Duration | None = None) -> Task:
         """See Client.wait_for_task. If the coroutine is cancelled, the bulk task goes on."""
-        return await _steps.run_async(self.sync._wait_for_task(task, timeout))
+        return await _steps.run_async(_bulk_tasks.wait_for_task(self.sync, task, timeout))
 
     async def _add_and_wait(self, wait: Wait, queue: str, spec: Any, limit: float) -> Any:
         job_id = await self._id(queue, spec, limit)

@@ -19,24 +19,16 @@ from ._schedules import ScheduleInfo
 class AsyncCalls(HasClient):
     """The methods that AsyncClient takes from Client, with their signatures and docstrings."""
 
-    get_batch = on_thread(Client.get_batch)
-    cancel_batch = on_thread(Client.cancel_batch)
-    move_jobs = on_thread(Client.move_jobs)
-    send_back_jobs = on_thread(Client.send_back_jobs)
-    retry_jobs = on_thread(Client.retry_jobs)
-    delete_matching_jobs = on_thread(Client.delete_matching_jobs)
-    get_task = on_thread(Client.get_task)
-    cancel_task = on_thread(Client.cancel_task)
     flush = on_thread(Client.flush)
-    call = on_thread(Client.call)
-    close = on_thread(Client.close)
+    get_queue = on_thread(Client.get_queue)
+    update_queue = on_thread(Client.update_queue)
+    delete_queue = on_thread(Client.delete_queue)
+    purge_queue = on_thread(Client.purge_queue)
+    pause_queue = on_thread(Client.pause_queue)
+    resume_queue = on_thread(Client.resume_queue)
     update_group = on_thread(Client.update_group)
     pause_group = on_thread(Client.pause_group)
     resume_group = on_thread(Client.resume_group)
-    get_job = on_thread(Client.get_job)
-    cancel_job = on_thread(Client.cancel_job)
-    finish_job = on_thread(Client.finish_job)
-    rerun_job = on_thread(Client.rerun_job)
     kick = on_thread(Client.kick)
     kick_jobs = on_thread(Client.kick_jobs)
     delete_jobs = on_thread(Client.delete_jobs)
@@ -46,6 +38,19 @@ class AsyncCalls(HasClient):
     release = on_thread(Client.release)
     touch = on_thread(Client.touch)
     bury = on_thread(Client.bury)
+    get_job = on_thread(Client.get_job)
+    cancel_job = on_thread(Client.cancel_job)
+    finish_job = on_thread(Client.finish_job)
+    rerun_job = on_thread(Client.rerun_job)
+    get_batch = on_thread(Client.get_batch)
+    cancel_batch = on_thread(Client.cancel_batch)
+    put_schedule = on_thread(Client.put_schedule)
+    get_schedule = on_thread(Client.get_schedule)
+    delete_schedule = on_thread(Client.delete_schedule)
+    pause_schedule = on_thread(Client.pause_schedule)
+    resume_schedule = on_thread(Client.resume_schedule)
+    run_schedule = on_thread(Client.run_schedule)
+    preview_schedule = on_thread(Client.preview_schedule)
     update_push = on_thread(Client.update_push)
     subscribe = on_thread(Client.subscribe)
     unsubscribe = on_thread(Client.unsubscribe)
@@ -55,38 +60,22 @@ class AsyncCalls(HasClient):
     rotate_subscriber_secret = on_thread(Client.rotate_subscriber_secret)
     get_push_status = on_thread(Client.get_push_status)
     ack_push = on_thread(Client.ack_push)
-    get_queue = on_thread(Client.get_queue)
-    update_queue = on_thread(Client.update_queue)
-    delete_queue = on_thread(Client.delete_queue)
-    purge_queue = on_thread(Client.purge_queue)
-    pause_queue = on_thread(Client.pause_queue)
-    resume_queue = on_thread(Client.resume_queue)
-    put_schedule = on_thread(Client.put_schedule)
-    get_schedule = on_thread(Client.get_schedule)
-    delete_schedule = on_thread(Client.delete_schedule)
-    pause_schedule = on_thread(Client.pause_schedule)
-    resume_schedule = on_thread(Client.resume_schedule)
-    run_schedule = on_thread(Client.run_schedule)
-    preview_schedule = on_thread(Client.preview_schedule)
+    move_jobs = on_thread(Client.move_jobs)
+    send_back_jobs = on_thread(Client.send_back_jobs)
+    retry_jobs = on_thread(Client.retry_jobs)
+    delete_matching_jobs = on_thread(Client.delete_matching_jobs)
+    get_task = on_thread(Client.get_task)
+    cancel_task = on_thread(Client.cancel_task)
+    call = on_thread(Client.call)
+    close = on_thread(Client.close)
 
-    def list_batches(
+    def list_queues(
         self,
-        queue: str = "",
-        *,
-        only_running: bool = False,
-    ) -> AsyncIterator[BatchInfo]:
-        """See Client.list_batches. Use it with `async for`."""
-        items = self.sync.list_batches(
-            queue,
-            only_running=only_running,
-        )
-        return iterate(items)
-
-    def list_tasks(
-        self,
-    ) -> AsyncIterator[Task]:
-        """See Client.list_tasks. Use it with `async for`."""
-        items = self.sync.list_tasks(
+        prefix: str = "",
+    ) -> AsyncIterator[QueueInfo]:
+        """See Client.list_queues. Use it with `async for`."""
+        items = self.sync.list_queues(
+            prefix,
         )
         return iterate(items)
 
@@ -146,13 +135,16 @@ class AsyncCalls(HasClient):
         )
         return iterate(items)
 
-    def list_queues(
+    def list_batches(
         self,
-        prefix: str = "",
-    ) -> AsyncIterator[QueueInfo]:
-        """See Client.list_queues. Use it with `async for`."""
-        items = self.sync.list_queues(
-            prefix,
+        queue: str = "",
+        *,
+        only_running: bool = False,
+    ) -> AsyncIterator[BatchInfo]:
+        """See Client.list_batches. Use it with `async for`."""
+        items = self.sync.list_batches(
+            queue,
+            only_running=only_running,
         )
         return iterate(items)
 
@@ -163,5 +155,13 @@ class AsyncCalls(HasClient):
         """See Client.list_schedules. Use it with `async for`."""
         items = self.sync.list_schedules(
             queue,
+        )
+        return iterate(items)
+
+    def list_tasks(
+        self,
+    ) -> AsyncIterator[Task]:
+        """See Client.list_tasks. Use it with `async for`."""
+        items = self.sync.list_tasks(
         )
         return iterate(items)

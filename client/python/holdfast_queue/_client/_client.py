@@ -1,34 +1,67 @@
-"""Client: adds jobs, and makes every other call of the server."""
+"""Client: adds jobs, and makes every other call of the server.
+
+Its methods have the public signatures and docstrings. Longer code belongs in the topic's module.
+"""
 
 from __future__ import annotations
 
+import abc
 import atexit
 import functools
 import logging
 import threading
 import time
 import weakref
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping
 from concurrent.futures import Future
 from concurrent.futures import TimeoutError as FutureTimeout
+from datetime import datetime
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar
 
+from .._job._failures import to_report
+from .._job._follow_ups import FollowUp
 from .._job._handler_watch import note_error, note_wait
 from .._job._job import Job
-from .._job._progress import Pacer, Reported, touch_with_progress
+from .._job._job_info import JobInfo
+from .._job._progress import Pacer, Progress, Reported, touch_with_progress
+from .._job._step_rows import StepInfo
 from .._job._tracing import trace_attributes
 from .._model import _checks, _specs, _steps
+from .._model._checks import (
+    Group,
+    optional_text,
+    plain_function,
+    text,
+)
 from .._model._codecs import Codec, check_codec
-from .._model._durations import Duration, from_proto, seconds, to_proto
-from .._model._errors import HoldfastError, Unavailable, closed
+from .._model._durations import (
+    Duration,
+    from_proto,
+    seconds,
+    to_proto,
+)
+from .._model._errors import (
+    HoldfastError,
+    Unavailable,
+    closed,
+)
 from .._model._events import Event, Listener, tell
 from .._model._forks import after_fork, notice_fork
 from .._model._job_fields import JobOptions
+from .._model._job_names import name_job
 from .._model._limits import KEEP_MAX_S
+from .._model._matches import Match
+from .._model._option_kinds import RateLimit
+from .._model._option_table import QueueInfo, QueueOptions
 from .._model._protocol import METHODS
+from .._model._retry_policy import (
+    RetryPolicy,
+)
 from .._model._specs import EnqueueResult
+from .._model._tasks import Task, to_task
 from .._model._warnings import Warnings
+from .._model._workflow_info import BatchInfo, to_batch_info
 from .._transport import _green
 from .._transport._calls import Calls
 from .._transport._channel import ChannelOptions, only_ca, tls_credentials
@@ -37,10 +70,21 @@ from .._transport._environment import with_environment
 from .._transport._giving_up import MAY_BE_ADDED
 from .._transport._nodes import Node, Nodes
 from .._transport._producer import Producer, Submitted
-from ._batches import BatchCommands
-from ._bulk_tasks import TaskCommands
+from . import _batches, _bulk_tasks, _groups, _history, _jobs, _push, _queues, _schedules
+from ._batch import Batch
+from ._bulk_tasks import TaskOptions
+from ._groups import GroupInfo
 from ._history import KEEP_S
+from ._interfaces import Sender
 from ._polls import LATE_S, Polls
+from ._push import (
+    IronMqQueue,
+    PushInfo,
+    PushStatus,
+    Subscriber,
+    Subscription,
+)
+from ._schedules import ScheduleInfo
 from ._wait import OnProgress, Wait, Watcher
 
 if TYPE_CHECKING:
@@ -53,7 +97,7 @@ _CLOSE_S = 5.0
 C = TypeVar("C", bound="Client")
 
 
-class Client(BatchCommands, TaskCommands):
+class Client(abc.ABC):  # noqa: B024 (released as an ABC, so subclasses may have abstract methods)
     """A connection to a Holdfast cluster. Make one for the whole process. Thread-safe.
 
         hf = Client("10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400")
@@ -158,7 +202,7 @@ class Client(BatchCommands, TaskCommands):
         self._workers: set[Any] = set()  # those that have started and not closed
         self._nodes = Nodes(self.endpoints, self._options, self._follow_leaders)
         self._calls = Calls(self._nodes, self._warnings, self._tell_retry)
-        self._producer = Producer(self._calls)
+        self._producer: Sender = Producer(self._calls)
         self._pacer = Pacer(functools.partial(touch_with_progress, self._calls))
         self._watcher: Watcher = Polls(self._calls, self.timeout, callable(self._options.token))
 
@@ -372,6 +416,724 @@ class Client(BatchCommands, TaskCommands):
         """Waits for the answers to all submitted jobs. Returns whether they came in time."""
         notice_fork()
         return self._producer.flush(self._limit(timeout))
+
+    # --- Queues.
+
+    def get_queue(self, name: str) -> QueueInfo:
+        """Returns the queue's options and counts."""
+        return _queues.to_info(self.call("GetQueue", name=text(name, "name")))
+
+    def update_queue(
+        self,
+        name: str,
+        *,
+        group_ordered: bool | None = None,
+        expected_revision: int | None = None,
+        retroactive_ttl: bool = False,
+        **options: Unpack[QueueOptions],
+    ) -> QueueInfo:
+        """Sets the given options and leaves the others. Creates the queue if necessary.
+
+        group_ordered: True sets group_max_reserved=1 and group_failure="wait", but a queue that has
+        "stop" keeps it. False resets both.
+        labels: replaces them as a whole.
+        expected_revision: fails with QUEUE_CHANGED unless the queue has this QueueInfo.revision.
+        retroactive_ttl: also applies the queue's ttl to the jobs that it already has, unless they
+        have their own. It counts from their enqueue, so a shorter ttl can expire them at once.
+
+        To change one label, edit the labels from get_queue, and pass its revision as
+        expected_revision. To keep "stop", group_ordered needs the permission inspect.
+        """
+        return _queues.update_queue(
+            self,
+            name,
+            options,
+            group_ordered=group_ordered,
+            expected_revision=expected_revision,
+            retroactive_ttl=retroactive_ttl,
+            policy_of=self._followed_policy,
+        )
+
+    def list_queues(self, prefix: str = "") -> Iterator[QueueInfo]:
+        """All queues by name, or those whose names begin with `prefix`."""
+        yield from _queues.list_queues(self, prefix)
+
+    def delete_queue(self, name: str) -> int:
+        """Deletes the queue, its options and all its jobs. Returns how many jobs there were."""
+        return int(self.call("DeleteQueue", name=text(name, "name")).deleted_jobs)
+
+    def purge_queue(self, queue: str, *states: str, forget_dedup_keys: bool = False) -> int:
+        """Deletes all jobs, or those in the states, such as "buried". Returns how many.
+
+        Only the state "finished" deletes the queue's records.
+        forget_dedup_keys: also ends all of the queue's dedup windows.
+        """
+        return _queues.purge_queue(self, queue, states, forget_dedup_keys=forget_dedup_keys)
+
+    def pause_queue(self, queue: str, duration: Duration | None = None) -> None:
+        """Stops handing out jobs of the queue, for `duration` or until resume_queue."""
+        _queues.pause_queue(self, queue, duration)
+
+    def resume_queue(self, queue: str) -> None:
+        """Ends the queue's pause."""
+        self.call("ResumeQueue", queue=text(queue, "queue"))
+
+    def _followed_policy(self, queue: str) -> RetryPolicy:
+        return _queues.followed_policy(self, queue)
+
+    # --- Groups.
+
+    def list_groups(
+        self,
+        queue: str,
+        *,
+        name: Group | None = None,
+        prefix: str = "",
+        only_waiting: bool = False,
+        only_overridden: bool = False,
+    ) -> Iterator[GroupInfo]:
+        """The queue's groups by name: all, one, or those whose names begin with `prefix`.
+
+        only_overridden: only groups that have their own limits or are paused.
+        """
+        yield from _groups.list_groups(
+            self,
+            queue,
+            name=name,
+            prefix=prefix,
+            only_waiting=only_waiting,
+            only_overridden=only_overridden,
+        )
+
+    def update_group(
+        self,
+        queue: str,
+        group: Group,
+        *,
+        max_reserved: int | Literal["inherit", "unlimited"] | None = None,
+        max_rate: RateLimit | Literal[0, "inherit", "unlimited"] | None = None,
+    ) -> GroupInfo:
+        """Gives one group its own limits, in place of group_max_reserved and group_max_rate.
+
+            hf.update_group("mail", "tenant-42", max_reserved=20, max_rate=RateLimit(50))
+
+        For each limit, "unlimited" removes it, "inherit" applies the queue's option again, and
+        None leaves it as it is. The group need not have jobs, and a missing queue is created.
+
+        100,000 groups of a queue can have limits or a pause. Beyond that, the call fails with the
+        reason TOO_MANY_OVERRIDES.
+        """
+        return _groups.update_group(
+            self, queue, group, max_reserved=max_reserved, max_rate=max_rate
+        )
+
+    def pause_group(self, queue: str, group: Group) -> GroupInfo:
+        """Stops handing out the group's jobs until resume_group. Running jobs and enqueues go on.
+
+        resume_queue does not end this pause.
+        """
+        return _groups.set_overrides(self, queue, group, paused=True)
+
+    def resume_group(self, queue: str, group: Group) -> GroupInfo:
+        """Ends the group's pause, and leaves its limits."""
+        return _groups.set_overrides(self, queue, group, paused=False)
+
+    # --- Single jobs, without a Worker.
+
+    def kick(self, queue: str, max_jobs: int) -> int:
+        """Makes buried jobs ready, or delayed ones if none is buried. Returns how many."""
+        return _jobs.kick(self, queue, max_jobs)
+
+    def kick_jobs(self, ids: Iterable[int]) -> list[HoldfastError | None]:
+        """Makes buried or delayed jobs ready. For each: None, or why it was not done."""
+        return _jobs.to_errors(self.call("KickJobs", job_ids=_jobs.to_ids(ids)).results)
+
+    def delete_jobs(
+        self, ids: Iterable[int], *, cancel_reserved: bool = False
+    ) -> list[HoldfastError | None]:
+        """Deletes jobs without a lease. For each: None, or why it was not done.
+
+        cancel_reserved: also deletes jobs that a worker has, and notifies the worker.
+        """
+        return _jobs.delete_jobs(self, ids, cancel_reserved=cancel_reserved)
+
+    def reserve(
+        self,
+        *queues: str,
+        max_jobs: int = 1,
+        wait: Duration = 0,
+        lease: Duration | None = None,
+    ) -> list[Job]:
+        """Leases jobs without a Worker, and waits up to `wait` for the first one.
+
+        The caller renews the leases with touch(), and ends them with delete(), release() or bury().
+        """
+        return _jobs.reserve(
+            self, queues, max_jobs=max_jobs, wait=wait, lease=lease, report=self._report_progress
+        )
+
+    def delete(self, job: Job, *, result: Any = None) -> None:
+        """Deletes the job: its work is done. Raises LeaseLost if another worker may have it.
+
+        The jobs that job.follow_up has noted are added.
+        result: what the job has produced, as a handler would return it.
+        """
+        if getattr(job, "_follow_ups", None):
+            self.complete(job, result=result)
+        else:
+            _jobs.delete(self, job, result)
+
+    def complete(
+        self,
+        job: Job,
+        follow_ups: Iterable[FollowUp] = (),
+        *,
+        mode: Literal["delete", "fail", "bury"] | None = None,
+        error: BaseException | str | None = None,
+        delay: Duration | None = None,
+        result: Any = None,
+    ) -> None:
+        """Ends the lease and adds jobs, all or nothing: those of job.follow_up, then follow_ups.
+
+        mode: what happens to the job; default: "delete", or "fail" with an error. Only "delete"
+        adds the jobs of job.follow_up.
+        error: why it failed, which is kept with the job. delay: with "fail", as for release().
+        result: with "delete", as for delete().
+
+        Raises QueueFull if the outbox is full. The lease is then still valid.
+        """
+        _jobs.complete(self, job, follow_ups, mode=mode, error=error, delay=delay, result=result)
+
+    def release(
+        self,
+        job: Job,
+        *,
+        delay: Duration | None = None,
+        priority: int | None = None,
+        failed: bool = False,
+        error: BaseException | str | None = None,
+        hold_queue: Duration | None = None,
+        hold_group: Duration | None = None,
+    ) -> None:
+        """Gives the job back. failed: counts a failure; the queue's retry policy applies.
+
+        error: why it failed, which is kept with the job. Implies `failed`.
+        hold_queue: the queue hands out no jobs for this long, at most an hour.
+        hold_group: the same for the job's group. A job without a group waits that long itself.
+        """
+        _jobs.release(
+            self,
+            job,
+            delay=delay,
+            priority=priority,
+            failed=failed,
+            error=error,
+            hold_queue=hold_queue,
+            hold_group=hold_group,
+        )
+
+    def touch(self, job: Job, lease: Duration | None = None) -> None:
+        """Renews the lease, with the same length or another.
+
+        Sets job.cancelled if the job was cancelled in a queue with cancel_mode="wait". Any other
+        call on the lease then ends the job, and raises JOB_NOT_FOUND.
+        """
+        _jobs.touch(self, job, lease)
+
+    def bury(self, job: Job, *, error: BaseException | str | None = None) -> None:
+        """Sets the job aside until someone kicks or deletes it. error: is kept with the job."""
+        _jobs.settle(self, "Bury", job, failure=to_report(error, job=job))
+
+    # --- Looking at jobs, and waiting for them.
+
+    def get_job(
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
+        with_finished: bool = False,
+    ) -> JobInfo:
+        """A finished job is not found, unless you ask for its record with with_finished.
+
+        queue, dedup_key: name the job in place of its id. Without a dedup_scope, a key names its
+        newest unfinished job. With one, it names the job while that scope lasts. Version 0.2 fails
+        with the reason SERVER_TOO_OLD.
+        queue, parent, step: name a child in a workflow, for as long as it is in that queue.
+        """
+        return _history.get_job(
+            self,
+            id,
+            queue=queue,
+            dedup_key=dedup_key,
+            parent=parent,
+            step=step,
+            with_finished=with_finished,
+        )
+
+    def list_jobs(
+        self,
+        queue: str,
+        state: str,
+        *,
+        group: Group | None = None,
+        outcome: str | None = None,
+        attributes: Mapping[str, str] | None = None,
+        body_contains: str | None = None,
+        error_contains: str | None = None,
+        batch: Group | None = None,
+        suspended: bool = False,
+    ) -> Iterator[JobInfo]:
+        """The jobs of one state, the next one first. "finished": records, in the order of ends.
+
+        A job must match all filters. group: it was enqueued with this group. outcome: for
+        "finished"; see JobInfo. attributes: it has these. error_contains: in the type or the
+        message of its last failure. batch: it belongs to the batch of this name. suspended: for
+        "delayed": it waits for its children.
+        """
+        yield from _history.list_jobs(
+            self,
+            queue,
+            state,
+            group=group,
+            outcome=outcome,
+            attributes=attributes,
+            body_contains=body_contains,
+            error_contains=error_contains,
+            batch=batch,
+            suspended=suspended,
+        )
+
+    def wait_for_job(
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
+        timeout: Duration | None = None,
+        on_progress: OnProgress | None = None,
+    ) -> Any:
+        """Returns the result of a job when it is done. Follows a job that is replaced.
+
+        The job needs a record: see keep_finished. timeout: by default, none.
+        on_progress: gets each new Progress, on the caller's thread. What it raises ends the wait.
+        queue, dedup_key, parent, step: as for get_job. The wait stays with the job after the key is
+        free again.
+
+        Raises JobFailed, ResultLost, WaitTimeout and other HoldfastErrors. If the job finished
+        without a record before the wait began, the reason is JOB_NOT_FOUND. Closing the client
+        ends the wait, but not the job.
+
+        If no node answers, the wait ends up to 2 s after its timeout, or after 5 minutes if it has
+        none. A client can have 100,000 waits, which use separate connections.
+        """
+        plain_function(on_progress, "on_progress")
+        name = name_job(id, queue, dedup_key, parent, step)
+        return _steps.run(self._wait(timeout, on_progress).for_result(name))
+
+    def wait_for_progress(
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
+        after: Progress | None = None,
+        timeout: Duration | None = None,
+    ) -> Progress | None:
+        """Returns the job's progress when it differs from `after`, or raises WaitTimeout.
+
+        None: the job is finished or buried. queue, dedup_key, parent, step: as for get_job.
+        """
+        name = name_job(id, queue, dedup_key, parent, step)
+        return _steps.run(self._wait(timeout).for_progress(name, after))
+
+    def cancel_job(
+        self,
+        id: int | None = None,
+        *,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
+    ) -> bool:
+        """Removes a job in any state, and keeps its record for at least 5 minutes.
+
+        A handler that runs it sees job.cancelled. False: there is no such job, or it has finished.
+
+        queue, dedup_key, parent, step: as for get_job. With a dedup key, the permission enqueue is
+        enough. The client's retries never remove a later job with the same key.
+        """
+        return _history.cancel_job(
+            self, id, queue=queue, dedup_key=dedup_key, parent=parent, step=step
+        )
+
+    def finish_job(
+        self,
+        job: int | str,
+        /,
+        *,
+        parent: int | None = None,
+        step: str | None = None,
+        dedup_key: str | None = None,
+        result: Any = None,
+    ) -> int:
+        """Finishes a job as done without a worker, as to answer an approval. Returns its id.
+
+            hf.finish_job("approvals", parent=root, step="manager", result="yes")
+
+        job: its id, or its queue together with parent and step, or with dedup_key.
+        result: as a handler would return it. Raises a ValueError if it cannot be encoded or has
+        more than 256 KiB.
+
+        It needs the permission work. It fails with JOB_RESERVED while a worker has the job, and
+        with JOB_NOT_FOUND if the job has ended or has not arrived yet. You can repeat it later.
+        """
+        return _history.finish_job(
+            self, job, parent=parent, step=step, dedup_key=dedup_key, result=result
+        )
+
+    def list_steps(self, id: int) -> Iterator[StepInfo]:
+        """The stored steps of a job or of its record, oldest first."""
+        yield from _history.list_steps(self, id)
+
+    def rerun_job(self, id: int) -> int:
+        """Enqueues a copy of a finished job from its record, and returns the copy's id."""
+        return _history.rerun_job(self, id)
+
+    # --- Batches.
+
+    def batch(
+        self,
+        queue: str,
+        name: Group | None = None,
+        *,
+        on_success: FollowUp | None = None,
+        on_end: FollowUp | None = None,
+        keep: Duration | None = None,
+        strict: bool = False,
+    ) -> Batch:
+        """Returns an object that adds jobs to a batch. The first add opens the batch.
+
+            with hf.batch("rows", on_end=FollowUp("summaries")) as batch:
+                batch.add_many(rows)
+
+        name: within the queue; default: a random one.
+        on_success: is added when the batch ends, if all its jobs were done.
+        on_end: is added when the batch ends, in any case. Both get the counts as job.ended_batch.
+        keep: for how long the batch can be read after its end; default: 1 day.
+        strict: the batch succeeds exactly if all the work that was added is done. It waits for a
+        job that is kicked, and for the earlier job of a duplicate. If another batch has that job,
+        the add raises JOB_IN_OTHER_BATCH.
+        """
+        return _batches.batch(
+            self, queue, name, on_success=on_success, on_end=on_end, keep=keep, strict=strict
+        )
+
+    def get_batch(self, queue: str, name: Group) -> BatchInfo:
+        """Returns the batch's state and counts."""
+        return to_batch_info(self.call("GetBatch", **_batches.to_key(queue, name)))
+
+    def list_batches(self, queue: str = "", *, only_running: bool = False) -> Iterator[BatchInfo]:
+        """The batches of one queue or of all, by queue and name."""
+        yield from _batches.list_batches(self, queue, only_running=only_running)
+
+    def cancel_batch(self, queue: str, name: Group) -> BatchInfo:
+        """Closes a batch and deletes its pending jobs, running ones too. Then on_end is added."""
+        return to_batch_info(self.call("CancelBatch", **_batches.to_key(queue, name)))
+
+    # --- Schedules.
+
+    def put_schedule(
+        self,
+        queue: str,
+        name: str,
+        data: Any,
+        *,
+        cron: str = "",
+        time_zone: str = "",
+        every: Duration | None = None,
+        start: datetime | str | None = None,
+        missed: Literal["one", "all", "none"] = "one",
+        no_overlap: bool = False,
+        **options: Unpack[JobOptions],
+    ) -> ScheduleInfo:
+        """Creates or changes a schedule. A repeat changes nothing, so call it at every start.
+
+        Set either cron, such as "0 3 * * *" in time_zone (default UTC), or every (at least 1 s).
+        start: the first tick of `every`; by default, ticks count from the start of 1970.
+        missed: which ticks run after an outage. no_overlap: skips a tick while the previous job is
+        unfinished. data and the other options are those of enqueue.
+        """
+        return _schedules.put_schedule(
+            self,
+            queue,
+            name,
+            data,
+            options,
+            cron=cron,
+            time_zone=time_zone,
+            every=every,
+            start=start,
+            missed=missed,
+            no_overlap=no_overlap,
+        )
+
+    def get_schedule(self, queue: str, name: str) -> ScheduleInfo:
+        """Returns the schedule, with the body of its job."""
+        return _schedules.to_info(
+            self.call("GetSchedule", **_schedules.to_key(queue, name)).schedule
+        )
+
+    def list_schedules(self, queue: str = "") -> Iterator[ScheduleInfo]:
+        """The schedules of one queue, or of all queues."""
+        yield from _schedules.list_schedules(self, queue)
+
+    def delete_schedule(self, queue: str, name: str) -> None:
+        """The jobs that the schedule has enqueued stay."""
+        self.call("DeleteSchedule", **_schedules.to_key(queue, name))
+
+    def pause_schedule(self, queue: str, name: str) -> None:
+        """Ticks during the pause do not run later."""
+        self.call("PauseSchedule", **_schedules.to_key(queue, name))
+
+    def resume_schedule(self, queue: str, name: str) -> None:
+        """Ends the schedule's pause."""
+        self.call("ResumeSchedule", **_schedules.to_key(queue, name))
+
+    def run_schedule(self, queue: str, name: str) -> int:
+        """Enqueues the job now. Returns its id, or that of the unfinished job with no_overlap."""
+        return int(self.call("RunSchedule", **_schedules.to_key(queue, name)).job_id)
+
+    def preview_schedule(
+        self,
+        *,
+        cron: str = "",
+        time_zone: str = "",
+        every: Duration | None = None,
+        start: datetime | str | None = None,
+        count: int = 5,
+    ) -> list[datetime]:
+        """Returns the next ticks of a timing, up to 100, without saving anything."""
+        return _schedules.preview_schedule(
+            self, cron=cron, time_zone=time_zone, every=every, start=start, count=count
+        )
+
+    # --- Pushes and topics.
+
+    def update_push(
+        self,
+        queue: str,
+        *,
+        subscribers: Iterable[Subscriber | str] | None = None,
+        mode: Literal["multicast", "unicast"] | None = None,
+        ack_later: bool | None = None,
+        ack_time: Duration | None = None,
+        timeout: Duration | None = None,
+        concurrency: int | None = None,
+        secret: str | None = None,
+        expected_version: int = 0,
+        send_attributes: bool | None = None,
+        no_retry_statuses: Iterable[int] | None = None,
+        secret_per_subscriber: bool | None = None,
+        subscriber_secrets: Mapping[str, str] | None = None,
+        error_queue: str | None = None,
+        ironmq: IronMqQueue | Literal[False] | None = None,
+        pace: Literal["adaptive", "fixed"] | None = None,
+    ) -> PushInfo:
+        """Turns pushing on, or sets the given settings and leaves the others. 0 is the default.
+
+        A repeat changes nothing, so call it at every start. The result has the secrets.
+        Like `holdfast queue set`, it creates a missing queue, so a mistyped name is no error.
+        subscribers: replaces all of them. A string is a URL. To change only one, use subscribe.
+        timeout, concurrency: of the requests to one subscriber. secret: replaces all secrets.
+        expected_version: fails with the code ABORTED unless the settings have this version.
+
+        The following fail with the reason SERVER_TOO_OLD on version 0.2:
+        send_attributes: requests have a header Holdfast-Attribute-NAME for each attribute.
+        no_retry_statuses: HTTP statuses that end a subscriber's attempts at once, such as [410].
+        secret_per_subscriber: each subscriber with a URL has its own secrets.
+        subscriber_secrets: by name, replaces a subscriber's secrets. Pass the option above too.
+        error_queue: gets a report of each push that has failed for good. "": none.
+        ironmq: the queue pushes as IronMQ does. False turns that off.
+        pace: "fixed" uses the whole concurrency at once, instead of adapting. Needs version 0.4.
+        """
+        return _push.update_push(
+            self,
+            queue,
+            subscribers=subscribers,
+            mode=mode,
+            ack_later=ack_later,
+            ack_time=ack_time,
+            timeout=timeout,
+            concurrency=concurrency,
+            secret=secret,
+            expected_version=expected_version,
+            send_attributes=send_attributes,
+            no_retry_statuses=no_retry_statuses,
+            secret_per_subscriber=secret_per_subscriber,
+            subscriber_secrets=subscriber_secrets,
+            error_queue=error_queue,
+            ironmq=ironmq,
+            pace=pace,
+        )
+
+    def subscribe(
+        self,
+        topic: str,
+        queue: str | None = None,
+        *,
+        url: str | None = None,
+        name: str | None = None,
+        match: Match | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> Subscription:
+        """Adds a queue or a URL to the subscribers of `topic`, and leaves the others as they are.
+
+            hf.subscribe("orders", queue="billing", match={"type": ["paid", Prefix("refund.")]})
+
+        A topic is a queue that pushes. The call creates it and turns pushing on if necessary. A
+        repeat changes nothing, so call it at every start.
+
+        name: replaces the subscriber with this name as a whole; default: see Subscriber.
+        match: up to 8 attributes, each with a value, a Prefix, or a list of up to 64 of them. The
+        subscriber gets a job only if each attribute matches. Default: it gets all jobs.
+        headers: for each request to the URL.
+        """
+        return _push.subscribe(self, topic, queue, url=url, name=name, match=match, headers=headers)
+
+    def unsubscribe(self, topic: str, name: str) -> bool:
+        """Removes one subscriber. After the last one, the topic's jobs wait.
+
+        name: as in Subscription. For a queue, the default is the queue's name.
+        False: there is no such subscriber, perhaps because an earlier try of this call removed it.
+        """
+        return _push.unsubscribe(self, topic, name)
+
+    def get_push(
+        self, queue: str, *, show_secrets: bool = False, show_activity: bool = False
+    ) -> PushInfo | None:
+        """None: the queue does not push. show_secrets needs the permission manage.
+
+        show_activity: adds each subscriber's pace and hold, which can take a second.
+
+        To edit the subscribers, read them with show_secrets: update_push rejects redacted ones.
+        """
+        return _push.get_push(self, queue, show_secrets=show_secrets, show_activity=show_activity)
+
+    def delete_push(self, queue: str) -> None:
+        """Turns pushing off, and forgets the settings and secrets. The jobs stay."""
+        _push.call_push(self, "DeletePush", queue=text(queue, "queue"))
+
+    def rotate_push_secret(
+        self, queue: str, *, secret: str | None = None, keep_old: Duration | None = None
+    ) -> str:
+        """Adds a secret, by default a random one, and returns it.
+
+        keep_old: how long the earlier secrets still sign; default 24 hours.
+        """
+        return _push.rotate_push_secret(self, queue, secret=secret, keep_old=keep_old)
+
+    def rotate_subscriber_secret(
+        self,
+        queue: str,
+        subscriber: str,
+        *,
+        secret: str | None = None,
+        keep_old: Duration | None = None,
+    ) -> str:
+        """Like rotate_push_secret, for one subscriber of a queue with secret_per_subscriber."""
+        return _push.rotate_subscriber_secret(
+            self, queue, subscriber, secret=secret, keep_old=keep_old
+        )
+
+    def get_push_status(self, id: int) -> list[PushStatus]:
+        """One status for each subscriber of a job or its record. Empty: it is not pushed."""
+        return _push.get_push_status(self, id)
+
+    def ack_push(self, ack: str, subscriber: str | None = None) -> None:
+        """Finishes a push that was answered with 202. LeaseLost: its time is over.
+
+        ack, subscriber: the values of the request's headers Holdfast-Ack and Holdfast-Subscriber.
+
+        JOB_NOT_FOUND can mean that an earlier try of this call has succeeded.
+        """
+        _push.call_push(
+            self,
+            "AckPush",
+            ack=text(ack, "ack"),
+            subscriber=optional_text(subscriber, "subscriber"),
+        )
+
+    # --- Bulk tasks.
+
+    def move_jobs(
+        self, queue: str, target: str, state: str = "buried", **options: Unpack[TaskOptions]
+    ) -> Task:
+        """Starts a task that moves jobs to another queue, and returns at once.
+
+            hf.wait_for_task(hf.move_jobs("mail", "mail.slow", "ready", group="tenant-7"))
+
+        Each job arrives exactly once, with a new id and no failures. A buried job arrives ready.
+        The task skips jobs that a worker has, and those of workflows.
+
+        state: "buried", "delayed" or "ready".
+        group, attributes, body_contains, error_contains, batch, suspended: as for list_jobs.
+        ids: only these jobs, at most 1000.
+        jobs_per_second: 1 to 100,000; default: 5000.
+
+        A job must match all filters. A filter that is None or empty raises a ValueError, so that a
+        missing value never selects all jobs. The task leaves jobs that arrive after its start.
+        """
+        return _bulk_tasks.start_task(
+            self, "move", queue, state, options, target_queue=text(target, "target")
+        )
+
+    def send_back_jobs(
+        self, queue: str, state: str = "ready", **options: Unpack[TaskOptions]
+    ) -> Task:
+        """Starts a task that moves dead letters back to their queues, and skips other jobs.
+
+        queue: the dead-letter queue. Its letters arrive ready. See move_jobs for the options.
+        """
+        return _bulk_tasks.start_task(self, "move", queue, state, options, to_origin=True)
+
+    def retry_jobs(self, queue: str, state: str = "buried", **options: Unpack[TaskOptions]) -> Task:
+        """Starts a task that makes "buried" or "delayed" jobs ready. See move_jobs for the options.
+
+        It skips suspended jobs, unless you pass suspended=True.
+        """
+        return _bulk_tasks.start_task(self, "retry", queue, state, options)
+
+    def delete_matching_jobs(self, queue: str, state: str, **options: Unpack[TaskOptions]) -> Task:
+        """Starts a task that deletes jobs. See move_jobs for the state and the options."""
+        return _bulk_tasks.start_task(self, "delete", queue, state, options)
+
+    def get_task(self, task: Task | str) -> Task:
+        """Returns the current state of a task. task: a Task or its id."""
+        return to_task(self.call("GetTask", id=_bulk_tasks.id_of(task)))
+
+    def list_tasks(self) -> Iterator[Task]:
+        """The latest 100 tasks, newest first."""
+        yield from map(to_task, self.call("ListTasks").tasks)
+
+    def cancel_task(self, task: Task | str) -> Task:
+        """Stops a task without undoing it. A task that has ended stays as it is."""
+        return to_task(self.call("CancelTask", id=_bulk_tasks.id_of(task)))
+
+    def wait_for_task(self, task: Task | str, timeout: Duration | None = None) -> Task:
+        """Returns the task when it is done. timeout: by default, none.
+
+        Raises TaskFailed if it failed or was cancelled, and WaitTimeout after the timeout. If no
+        node responds within the client's timeout, or 2 s after this one, it raises Unavailable.
+        Ending the wait does not stop the task.
+        """
+        return _steps.run(_bulk_tasks.wait_for_task(self, task, timeout))
 
     # --- Everything else.
 

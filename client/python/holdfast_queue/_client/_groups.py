@@ -12,7 +12,7 @@ from .._model._durations import time_of
 from .._model._errors import HoldfastError, too_old
 from .._model._option_kinds import Rate, RateLimit
 from .._model._unlimited import check_zero
-from ._queues import QueueCommands
+from ._interfaces import Caller
 
 # By the number in the API.
 WAITS = (None, "buried", "retry", "hold", "limit", "run", "rate", "paused")
@@ -84,101 +84,76 @@ def _override(value: object, name: str) -> Any:
     return Rate().to_field(RateLimit(0) if is_zero else value, name) or {"jobs": 0}
 
 
-class GroupCommands(QueueCommands):
-    """A part of Client."""
+def list_groups(
+    client: Caller,
+    queue: str,
+    *,
+    name: Group | None,
+    prefix: str,
+    only_waiting: bool,
+    only_overridden: bool,
+) -> Iterator[GroupInfo]:
+    fields: dict[str, Any] = {
+        "queue": text(queue, "queue"),
+        "name": "" if name is None else group_name(name, "name"),
+        "prefix": optional_text(prefix, "prefix"),
+        "only_waiting": flag(only_waiting, "only_waiting"),
+        "only_overridden": flag(only_overridden, "only_overridden"),
+    }
+    token = ""
+    while True:
+        page = client.call("ListGroups", page_token=token, page_size=1000, **fields)
+        yield from (_read_group(client, fields["queue"], group) for group in page.groups)
+        token = page.next_page_token
+        if not token:
+            return
 
-    def list_groups(
-        self,
-        queue: str,
-        *,
-        name: Group | None = None,
-        prefix: str = "",
-        only_waiting: bool = False,
-        only_overridden: bool = False,
-    ) -> Iterator[GroupInfo]:
-        """The queue's groups by name: all, one, or those whose names begin with `prefix`.
 
-        only_overridden: only groups that have their own limits or are paused.
-        """
-        fields: dict[str, Any] = {
-            "queue": text(queue, "queue"),
-            "name": "" if name is None else group_name(name, "name"),
-            "prefix": optional_text(prefix, "prefix"),
-            "only_waiting": flag(only_waiting, "only_waiting"),
-            "only_overridden": flag(only_overridden, "only_overridden"),
-        }
-        token = ""
-        while True:
-            page = self.call("ListGroups", page_token=token, page_size=1000, **fields)
-            yield from (self._read_group(fields["queue"], group) for group in page.groups)
-            token = page.next_page_token
-            if not token:
-                return
+def update_group(
+    client: Caller,
+    queue: str,
+    group: Group,
+    *,
+    max_reserved: int | Literal["inherit", "unlimited"] | None,
+    max_rate: RateLimit | Literal[0, "inherit", "unlimited"] | None,
+) -> GroupInfo:
+    limits = {"max_reserved": max_reserved, "max_rate": max_rate}
+    given = {name: _override(one, name) for name, one in limits.items() if one is not None}
+    if not given:
+        raise ValueError(
+            'pass max_reserved or max_rate: a limit, "unlimited", or "inherit" to follow '
+            "the queue's option again"
+        )
+    queue = text(queue, "queue")
+    for name, limit in limits.items():
+        if client._warnings.has_read_zero(queue, group_name(group, "group"), name):
+            continue
+        number = limit.jobs if isinstance(limit, RateLimit) else limit
+        check_zero(client._warnings, queue, f"The group's {name}", number)
+    return set_overrides(client, queue, group, **given)
 
-    def update_group(
-        self,
-        queue: str,
-        group: Group,
-        *,
-        max_reserved: int | Literal["inherit", "unlimited"] | None = None,
-        max_rate: RateLimit | Literal[0, "inherit", "unlimited"] | None = None,
-    ) -> GroupInfo:
-        """Gives one group its own limits, in place of group_max_reserved and group_max_rate.
 
-            hf.update_group("mail", "tenant-42", max_reserved=20, max_rate=RateLimit(50))
+def set_overrides(client: Caller, queue: str, group: Group, **overrides: Any) -> GroupInfo:
+    try:
+        answer = client.call(
+            "UpdateGroup",
+            queue=text(queue, "queue"),
+            group=group_name(group, "group"),
+            overrides={name: one for name, one in overrides.items() if one is not None},
+            update_mask={"paths": list(overrides)},
+        )
+    except HoldfastError as error:
+        if error.code == "UNIMPLEMENTED":
+            raise too_old("the limits and the pause of one group") from None
+        raise
+    return _read_group(client, text(queue, "queue"), answer)
 
-        For each limit, "unlimited" removes it, "inherit" applies the queue's option again, and
-        None leaves it as it is. The group need not have jobs, and a missing queue is created.
 
-        100,000 groups of a queue can have limits or a pause. Beyond that, the call fails with the
-        reason TOO_MANY_OVERRIDES.
-        """
-        limits = {"max_reserved": max_reserved, "max_rate": max_rate}
-        given = {name: _override(one, name) for name, one in limits.items() if one is not None}
-        if not given:
-            raise ValueError(
-                'pass max_reserved or max_rate: a limit, "unlimited", or "inherit" to follow '
-                "the queue's option again"
-            )
-        queue = text(queue, "queue")
-        for name, limit in limits.items():
-            if self._warnings.has_read_zero(queue, group_name(group, "group"), name):
-                continue
-            number = limit.jobs if isinstance(limit, RateLimit) else limit
-            check_zero(self._warnings, queue, f"The group's {name}", number)
-        return self._update_group(queue, group, **given)
-
-    def pause_group(self, queue: str, group: Group) -> GroupInfo:
-        """Stops handing out the group's jobs until resume_group. Running jobs and enqueues go on.
-
-        resume_queue does not end this pause.
-        """
-        return self._update_group(queue, group, paused=True)
-
-    def resume_group(self, queue: str, group: Group) -> GroupInfo:
-        """Ends the group's pause, and leaves its limits."""
-        return self._update_group(queue, group, paused=False)
-
-    def _update_group(self, queue: str, group: Group, **overrides: Any) -> GroupInfo:
-        try:
-            answer = self.call(
-                "UpdateGroup",
-                queue=text(queue, "queue"),
-                group=group_name(group, "group"),
-                overrides={name: one for name, one in overrides.items() if one is not None},
-                update_mask={"paths": list(overrides)},
-            )
-        except HoldfastError as error:
-            if error.code == "UNIMPLEMENTED":
-                raise too_old("the limits and the pause of one group") from None
-            raise
-        return self._read_group(text(queue, "queue"), answer)
-
-    def _read_group(self, queue: str, group: Any) -> GroupInfo:
-        """Converts a group, and lets the program send its limits back without a warning."""
-        info = _to_info(group)
-        if info.max_reserved == 0:
-            self._warnings.note_zero(queue, info.name, "max_reserved")
-        if info.max_rate is not None and info.max_rate.jobs == 0:
-            self._warnings.note_zero(queue, info.name, "max_rate")
-        return info
+def _read_group(client: Caller, queue: str, group: Any) -> GroupInfo:
+    """Converts a group, and lets the program send its limits back without a warning."""
+    info = _to_info(group)
+    if info.max_reserved == 0:
+        client._warnings.note_zero(queue, info.name, "max_reserved")
+    if info.max_rate is not None and info.max_rate.jobs == 0:
+        client._warnings.note_zero(queue, info.name, "max_rate")
+    return info

@@ -22,7 +22,7 @@ from .._model._checks import (
 from .._model._durations import Duration, from_proto, span, time_of
 from .._model._errors import HoldfastError, add_history_hint, too_old
 from .._model._matches import Match, match_from_proto, match_to_proto
-from ._schedules import ScheduleCommands
+from ._interfaces import Caller
 
 _MODES = ("multicast", "unicast")
 _PACES = ("adaptive", "fixed")
@@ -322,192 +322,131 @@ def _to_status(status: Any) -> PushStatus:
     )
 
 
-class PushCommands(ScheduleCommands):
-    """A part of Client."""
+def update_push(
+    client: Caller,
+    queue: str,
+    *,
+    subscribers: Iterable[Subscriber | str] | None,
+    mode: Literal["multicast", "unicast"] | None,
+    ack_later: bool | None,
+    ack_time: Duration | None,
+    timeout: Duration | None,
+    concurrency: int | None,
+    secret: str | None,
+    expected_version: int,
+    send_attributes: bool | None,
+    no_retry_statuses: Iterable[int] | None,
+    secret_per_subscriber: bool | None,
+    subscriber_secrets: Mapping[str, str] | None,
+    error_queue: str | None,
+    ironmq: IronMqQueue | Literal[False] | None,
+    pace: Literal["adaptive", "fixed"] | None,
+) -> PushInfo:
+    given: dict[str, tuple[Any, Any]] = {
+        "subscribers": (subscribers, _subscribers),
+        "mode": (mode, lambda value, name: one_of(value, name, _MODES)),
+        "ack_later": (ack_later, flag),
+        "ack_time": (ack_time, span),
+        "timeout": (timeout, span),
+        "concurrency": (concurrency, whole),
+        "send_attributes": (send_attributes, flag),
+        "no_retry_statuses": (no_retry_statuses, _statuses),
+        "secret_per_subscriber": (secret_per_subscriber, flag),
+        "error_queue": (error_queue, text),
+        "ironmq": (ironmq, _ironmq),
+        "pace": (pace, lambda value, name: one_of(value, name, _PACES)),
+    }
+    settings = {key: to(value, key) for key, (value, to) in given.items() if value is not None}
+    answer = call_push(
+        client,
+        "UpdatePush",
+        queue=text(queue, "queue"),
+        settings=settings,
+        update_mask={"paths": list(settings)},
+        secret="" if secret is None else _secret(secret),
+        subscriber_secrets=(
+            {} if subscriber_secrets is None else _subscriber_secrets(subscriber_secrets, settings)
+        ),
+        expected_version=whole(expected_version, "expected_version", 0, UINT64_MAX),
+    )
+    return _to_info(answer, redacted=False)
 
-    def update_push(
-        self,
-        queue: str,
-        *,
-        subscribers: Iterable[Subscriber | str] | None = None,
-        mode: Literal["multicast", "unicast"] | None = None,
-        ack_later: bool | None = None,
-        ack_time: Duration | None = None,
-        timeout: Duration | None = None,
-        concurrency: int | None = None,
-        secret: str | None = None,
-        expected_version: int = 0,
-        send_attributes: bool | None = None,
-        no_retry_statuses: Iterable[int] | None = None,
-        secret_per_subscriber: bool | None = None,
-        subscriber_secrets: Mapping[str, str] | None = None,
-        error_queue: str | None = None,
-        ironmq: IronMqQueue | Literal[False] | None = None,
-        pace: Literal["adaptive", "fixed"] | None = None,
-    ) -> PushInfo:
-        """Turns pushing on, or sets the given settings and leaves the others. 0 is the default.
 
-        A repeat changes nothing, so call it at every start. The result has the secrets.
-        Like `holdfast queue set`, it creates a missing queue, so a mistyped name is no error.
-        subscribers: replaces all of them. A string is a URL. To change only one, use subscribe.
-        timeout, concurrency: of the requests to one subscriber. secret: replaces all secrets.
-        expected_version: fails with the code ABORTED unless the settings have this version.
+def subscribe(
+    client: Caller,
+    topic: str,
+    queue: str | None,
+    *,
+    url: str | None,
+    name: str | None,
+    match: Match | None,
+    headers: Mapping[str, str] | None,
+) -> Subscription:
+    if bool(queue) == bool(url):
+        raise ValueError("a subscriber needs either queue or url")
+    if isinstance(queue, str) and "://" in queue:
+        raise ValueError("queue is a URL; pass it as url=")
+    given = Subscriber(url or "", queue or "", name or "", headers or {}, match=match or {})
+    fields = {"queue": text(topic, "topic"), "subscriber": _subscriber(given, "subscriber")}
+    answer = call_push(client, "PutSubscriber", **fields)
+    now = answer.subscriber
+    return Subscription(now.name, answer.created, answer.version, _to_secrets(now.secrets))
 
-        The following fail with the reason SERVER_TOO_OLD on version 0.2:
-        send_attributes: requests have a header Holdfast-Attribute-NAME for each attribute.
-        no_retry_statuses: HTTP statuses that end a subscriber's attempts at once, such as [410].
-        secret_per_subscriber: each subscriber with a URL has its own secrets.
-        subscriber_secrets: by name, replaces a subscriber's secrets. Pass the option above too.
-        error_queue: gets a report of each push that has failed for good. "": none.
-        ironmq: the queue pushes as IronMQ does. False turns that off.
-        pace: "fixed" uses the whole concurrency at once, instead of adapting. Needs version 0.4.
-        """
-        given: dict[str, tuple[Any, Any]] = {
-            "subscribers": (subscribers, _subscribers),
-            "mode": (mode, lambda value, name: one_of(value, name, _MODES)),
-            "ack_later": (ack_later, flag),
-            "ack_time": (ack_time, span),
-            "timeout": (timeout, span),
-            "concurrency": (concurrency, whole),
-            "send_attributes": (send_attributes, flag),
-            "no_retry_statuses": (no_retry_statuses, _statuses),
-            "secret_per_subscriber": (secret_per_subscriber, flag),
-            "error_queue": (error_queue, text),
-            "ironmq": (ironmq, _ironmq),
-            "pace": (pace, lambda value, name: one_of(value, name, _PACES)),
-        }
-        settings = {key: to(value, key) for key, (value, to) in given.items() if value is not None}
-        answer = self._call_push(
-            "UpdatePush",
-            queue=text(queue, "queue"),
-            settings=settings,
-            update_mask={"paths": list(settings)},
-            secret="" if secret is None else _secret(secret),
-            subscriber_secrets=(
-                {}
-                if subscriber_secrets is None
-                else _subscriber_secrets(subscriber_secrets, settings)
-            ),
-            expected_version=whole(expected_version, "expected_version", 0, UINT64_MAX),
-        )
-        return _to_info(answer, redacted=False)
 
-    def subscribe(
-        self,
-        topic: str,
-        queue: str | None = None,
-        *,
-        url: str | None = None,
-        name: str | None = None,
-        match: Match | None = None,
-        headers: Mapping[str, str] | None = None,
-    ) -> Subscription:
-        """Adds a queue or a URL to the subscribers of `topic`, and leaves the others as they are.
+def unsubscribe(client: Caller, topic: str, name: str) -> bool:
+    fields = {"queue": text(topic, "topic"), "name": text(name, "name")}
+    return bool(call_push(client, "DeleteSubscriber", **fields).deleted)
 
-            hf.subscribe("orders", queue="billing", match={"type": ["paid", Prefix("refund.")]})
 
-        A topic is a queue that pushes. The call creates it and turns pushing on if necessary. A
-        repeat changes nothing, so call it at every start.
+def get_push(
+    client: Caller, queue: str, *, show_secrets: bool, show_activity: bool
+) -> PushInfo | None:
+    shown = flag(show_secrets, "show_secrets")
+    answer = call_push(
+        client,
+        "GetPush",
+        queue=text(queue, "queue"),
+        show_secrets=shown,
+        show_activity=flag(show_activity, "show_activity"),
+    )
+    return _to_info(answer, redacted=not shown) if answer.HasField("settings") else None
 
-        name: replaces the subscriber with this name as a whole; default: see Subscriber.
-        match: up to 8 attributes, each with a value, a Prefix, or a list of up to 64 of them. The
-        subscriber gets a job only if each attribute matches. Default: it gets all jobs.
-        headers: for each request to the URL.
-        """
-        if bool(queue) == bool(url):
-            raise ValueError("a subscriber needs either queue or url")
-        if isinstance(queue, str) and "://" in queue:
-            raise ValueError("queue is a URL; pass it as url=")
-        given = Subscriber(url or "", queue or "", name or "", headers or {}, match=match or {})
-        fields = {"queue": text(topic, "topic"), "subscriber": _subscriber(given, "subscriber")}
-        answer = self._call_push("PutSubscriber", **fields)
-        now = answer.subscriber
-        return Subscription(now.name, answer.created, answer.version, _to_secrets(now.secrets))
 
-    def unsubscribe(self, topic: str, name: str) -> bool:
-        """Removes one subscriber. After the last one, the topic's jobs wait.
+def rotate_push_secret(
+    client: Caller, queue: str, *, secret: str | None, keep_old: Duration | None
+) -> str:
+    answer = call_push(client, "RotatePushSecret", **_rotation(queue, secret, keep_old))
+    return str(answer.secrets[0].secret)
 
-        name: as in Subscription. For a queue, the default is the queue's name.
-        False: there is no such subscriber, perhaps because an earlier try of this call removed it.
-        """
-        fields = {"queue": text(topic, "topic"), "name": text(name, "name")}
-        return bool(self._call_push("DeleteSubscriber", **fields).deleted)
 
-    def get_push(
-        self, queue: str, *, show_secrets: bool = False, show_activity: bool = False
-    ) -> PushInfo | None:
-        """None: the queue does not push. show_secrets needs the permission manage.
+def rotate_subscriber_secret(
+    client: Caller, queue: str, subscriber: str, *, secret: str | None, keep_old: Duration | None
+) -> str:
+    answer = call_push(
+        client,
+        "RotateSubscriberSecret",
+        subscriber=text(subscriber, "subscriber"),
+        **_rotation(queue, secret, keep_old),
+    )
+    return str(answer.secrets[0].secret)
 
-        show_activity: adds each subscriber's pace and hold, which can take a second.
 
-        To edit the subscribers, read them with show_secrets: update_push rejects redacted ones.
-        """
-        shown = flag(show_secrets, "show_secrets")
-        answer = self._call_push(
-            "GetPush",
-            queue=text(queue, "queue"),
-            show_secrets=shown,
-            show_activity=flag(show_activity, "show_activity"),
-        )
-        return _to_info(answer, redacted=not shown) if answer.HasField("settings") else None
+def get_push_status(client: Caller, id: int) -> list[PushStatus]:
+    try:
+        answer = call_push(client, "GetPushStatus", job_id=whole(id, "id", 1, UINT64_MAX))
+    except HoldfastError as error:
+        add_history_hint(error)
+        raise
+    return [_to_status(status) for status in answer.statuses]
 
-    def delete_push(self, queue: str) -> None:
-        """Turns pushing off, and forgets the settings and secrets. The jobs stay."""
-        self._call_push("DeletePush", queue=text(queue, "queue"))
 
-    def rotate_push_secret(
-        self, queue: str, *, secret: str | None = None, keep_old: Duration | None = None
-    ) -> str:
-        """Adds a secret, by default a random one, and returns it.
-
-        keep_old: how long the earlier secrets still sign; default 24 hours.
-        """
-        answer = self._call_push("RotatePushSecret", **_rotation(queue, secret, keep_old))
-        return str(answer.secrets[0].secret)
-
-    def rotate_subscriber_secret(
-        self,
-        queue: str,
-        subscriber: str,
-        *,
-        secret: str | None = None,
-        keep_old: Duration | None = None,
-    ) -> str:
-        """Like rotate_push_secret, for one subscriber of a queue with secret_per_subscriber."""
-        answer = self._call_push(
-            "RotateSubscriberSecret",
-            subscriber=text(subscriber, "subscriber"),
-            **_rotation(queue, secret, keep_old),
-        )
-        return str(answer.secrets[0].secret)
-
-    def get_push_status(self, id: int) -> list[PushStatus]:
-        """One status for each subscriber of a job or its record. Empty: it is not pushed."""
-        try:
-            answer = self._call_push("GetPushStatus", job_id=whole(id, "id", 1, UINT64_MAX))
-        except HoldfastError as error:
-            add_history_hint(error)
-            raise
-        return [_to_status(status) for status in answer.statuses]
-
-    def ack_push(self, ack: str, subscriber: str | None = None) -> None:
-        """Finishes a push that was answered with 202. LeaseLost: its time is over.
-
-        ack, subscriber: the values of the request's headers Holdfast-Ack and Holdfast-Subscriber.
-
-        JOB_NOT_FOUND can mean that an earlier try of this call has succeeded.
-        """
-        self._call_push(
-            "AckPush", ack=text(ack, "ack"), subscriber=optional_text(subscriber, "subscriber")
-        )
-
-    def _call_push(self, method: str, **fields: Any) -> Any:
-        try:
-            return self.call(method, **fields)
-        except HoldfastError as error:
-            if error.code == "UNIMPLEMENTED":
-                raise too_old(_FEATURES.get(method, "push")) from None
-            if (error.field or "").startswith("update_mask.paths["):
-                newer = [name for name in _NEWER_SETTINGS if name in fields["settings"]]
-                raise too_old(", ".join(newer)) from None
-            raise
+def call_push(client: Caller, method: str, **fields: Any) -> Any:
+    try:
+        return client.call(method, **fields)
+    except HoldfastError as error:
+        if error.code == "UNIMPLEMENTED":
+            raise too_old(_FEATURES.get(method, "push")) from None
+        if (error.field or "").startswith("update_mask.paths["):
+            newer = [name for name in _NEWER_SETTINGS if name in fields["settings"]]
+            raise too_old(", ".join(newer)) from None
+        raise

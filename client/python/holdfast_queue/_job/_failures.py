@@ -6,6 +6,7 @@ import logging
 import traceback
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
+from types import TracebackType
 from typing import Any
 
 from .._model._limits import (
@@ -13,7 +14,7 @@ from .._model._limits import (
     FAILURE_NAME_BYTES_MAX,
     FAILURE_STACK_BYTES_MAX,
 )
-from .._worker._options import own_trace
+from .._model._protocol import PACKAGE
 from ._identity import worker_name
 
 log = logging.getLogger("holdfast_queue")
@@ -81,6 +82,17 @@ def message_of(error: object, depth: int = 0) -> str:
 def attach_report(error: BaseException, report: dict[str, str]) -> None:
     """Keeps what a child process has reported: a copied exception has no traceback."""
     vars(error)[_REPORT] = report
+
+
+def _is_in_a_layer(trace: TracebackType) -> bool:
+    return str(trace.tb_frame.f_globals.get("__package__")).startswith(f"{PACKAGE}._")
+
+
+def own_trace(trace: TracebackType | None) -> TracebackType | None:
+    """The part of a handler's traceback that is the user's: this library's frames come first."""
+    while trace is not None and _is_in_a_layer(trace):
+        trace = trace.tb_next
+    return trace
 
 
 def describe_error(error: BaseException) -> dict[str, str]:

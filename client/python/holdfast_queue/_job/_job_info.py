@@ -6,12 +6,12 @@ from dataclasses import InitVar, dataclass, field
 from datetime import datetime
 from typing import Any
 
-from .._client._queues import STATES
 from .._model._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
 from .._model._checks import one_of
 from .._model._codecs import PLAIN_JSON, Codec
 from .._model._durations import time_of
 from .._model._protocol import OUTCOME_FAILED
+from .._model._states import STATES
 from .._model._workflow_info import BURIED_REASONS, BatchInfo, JobOrigin, ended_batch_of, origin_of
 from ._failures import FailureRecord, to_record
 from ._progress import Progress, progress_of

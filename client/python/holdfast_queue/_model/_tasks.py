@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from .._client._queues import STATES
 from ._durations import time_of
 from ._errors import HoldfastError
+from ._states import STATES
 
 ACTIONS = {"retry": 1, "move": 2, "delete": 3}
 _ACTION_NAMES = {number: name for name, number in ACTIONS.items()}

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NoReturn
 
 from .._client._client import Client
-from .._client._queues import state_number
+from .._client._interfaces import WorkerHost
 from .._job._job import Job, from_message
 from .._job._job_info import JobInfo
 from .._job._loop import in_own_task
@@ -20,8 +20,9 @@ from .._model._durations import Duration, seconds, to_proto
 from .._model._errors import HoldfastError, from_status
 from .._model._protocol import messages
 from .._model._retry_policy import NEW_CLUSTER_POLICY, RetryPolicy, policy_from_proto
+from .._model._states import state_number
 from .._model._workflow_info import BatchInfo
-from .._transport._producer import Submitted
+from .._transport._producer import Bulk, Submitted
 from .._worker._chain import Chain
 from .._worker._completer import after_refusal, complete_request
 from .._worker._policies import Policies
@@ -37,7 +38,7 @@ _ATTEMPTS_MAX = 100_000
 
 
 class _Direct:
-    """Adds each job at once, where a client has its Producer."""
+    """A Sender that adds each job at once."""
 
     def __init__(self, server: FakeServer) -> None:
         self._server = server
@@ -46,7 +47,7 @@ class _Direct:
         return contextlib.nullcontext()
 
     def submit(
-        self, queue: str, spec: Any, timeout: float, wait: bool = True, bulk: None = None
+        self, queue: str, spec: Any, timeout: float, wait: bool = True, bulk: Bulk | None = None
     ) -> Submitted:
         future = Submitted()
         request = messages.EnqueueRequest(queue=queue, jobs=[spec])
@@ -70,7 +71,7 @@ class _Direct:
         """There is nothing to close."""
 
 
-class FakeHoldfast(Client):
+class FakeHoldfast(Client, WorkerHost):
     """Replaces the Client of the code under test. It starts no thread and no server.
 
     fake = FakeHoldfast()
@@ -98,7 +99,7 @@ class FakeHoldfast(Client):
         self._state = FakeState()
         self._server = WorkflowFakeServer(self._state)
         self._calls: Any = self._server
-        self._producer: Any = _Direct(self._server)
+        self._producer = _Direct(self._server)
         self._watcher: FakeWatcher = FakeWatcher(self)
         self._in_hand: dict[int, Job] = {}
 
@@ -242,6 +243,12 @@ class FakeHoldfast(Client):
             self._server.call(*settlement(verdict, [job], worker.options.name), 1)
         if error is not None and not isinstance(error, (Outcome, HandlerCancelled)) and not retry:
             raise error
+
+    def _adopt(self, worker: Any) -> None:
+        self._watcher.workers.insert(0, worker)
+
+    def _reject_start(self) -> NoReturn:
+        raise TypeError("a worker with a FakeHoldfast cannot start: use FakeHoldfast.drain")
 
     def _warn_of_plain_token(self) -> None:
         """The fake sends nothing."""

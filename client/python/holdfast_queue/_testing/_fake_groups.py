@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .._client._groups import WAITS
-from .._client._queues import STATES
 from .._model._durations import from_proto, to_proto
+from .._model._states import STATES
 
 if TYPE_CHECKING:
     from ._fake_state import Stored

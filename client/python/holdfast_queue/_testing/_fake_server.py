@@ -10,7 +10,6 @@ from google.protobuf import any_pb2
 from google.rpc import error_details_pb2, status_pb2
 
 from .._client._groups import WAITS
-from .._client._queues import STATES
 from .._job._failures import CAUSE_BURIED, CAUSE_FAILED
 from .._model._durations import from_proto, to_proto
 from .._model._errors import Unavailable, from_status
@@ -23,6 +22,7 @@ from .._model._protocol import (
     STATE_FINISHED,
     messages,
 )
+from .._model._states import STATES
 from ._fake_attributes import attribute_fields
 from ._fake_history import FINISHED, LIMITS, keep_of, matches, payload_bytes
 from ._fake_rules import BODY_BYTES_DEFAULT, check_request, not_modelled

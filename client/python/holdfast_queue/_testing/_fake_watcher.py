@@ -11,10 +11,10 @@ import functools
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from .._client._queues import STATES
 from .._client._wait import Wait
 from .._model._errors import closed
 from .._model._protocol import messages
+from .._model._states import STATES
 from .._model._steps import Alarm, Step, Steps
 from ._fake_history import FINISHED
 from ._fake_rules import not_modelled

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from types import TracebackType
 
 from .._job._outcomes import Backoff
 from .._model._errors import HoldfastError
 from .._model._events import Listener
-from .._model._protocol import PACKAGE
 from ._child_limits import ChildLimits
 
 OUTCOMES = ("done", "failed", "returned", "buried", "lost", "suspended")
@@ -56,14 +54,3 @@ class WorkerStatus:
     error: HoldfastError | None = None
     abandoned: int = 0
     blocked: dict[str, str] = field(default_factory=dict)
-
-
-def _is_in_a_layer(trace: TracebackType) -> bool:
-    return str(trace.tb_frame.f_globals.get("__package__")).startswith(f"{PACKAGE}._")
-
-
-def own_trace(trace: TracebackType | None) -> TracebackType | None:
-    """The part of a handler's traceback that is the user's: this library's frames come first."""
-    while trace is not None and _is_in_a_layer(trace):
-        trace = trace.tb_next
-    return trace

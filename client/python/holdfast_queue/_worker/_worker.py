@@ -13,6 +13,7 @@ from typing import Any, Callable, Literal, TypeVar
 
 from .._client._aio import AsyncClient
 from .._client._client import Client
+from .._client._interfaces import WorkerHost
 from .._job._outcomes import Backoff
 from .._model import _checks
 from .._model._durations import Duration, seconds, span
@@ -20,7 +21,6 @@ from .._model._errors import HoldfastError
 from .._model._events import Listener
 from .._model._limits import ITEMS_MAX
 from .._model._unlimited import check_zero
-from .._testing._fake import FakeHoldfast
 from .._transport import _green
 from . import _signals
 from ._child_limits import child_limits
@@ -206,8 +206,8 @@ class Worker:
         self._client = client.sync if isinstance(client, AsyncClient) else client
         if max_attempts == 0:
             check_zero(self._client._warnings, "", "The worker's max_attempts", max_attempts)
-        if isinstance(self._client, FakeHoldfast):
-            self._client._watcher.workers.insert(0, self)
+        if isinstance(self._client, WorkerHost):
+            self._client._adopt(self)
         self._engines: Engines | None = None
         self._sigterm_s = _SIGTERM_S
         self._pid = os.getpid()
@@ -341,8 +341,8 @@ class Worker:
         self._start(None).check_sigterm_after(self._sigterm_s)
 
     def _start(self, loop: Any) -> Engines:
-        if isinstance(self._client, FakeHoldfast):
-            raise TypeError("a worker with a FakeHoldfast cannot start: use FakeHoldfast.drain")
+        if isinstance(self._client, WorkerHost):
+            self._client._reject_start()
         if not self.handlers.queues:
             raise RuntimeError("the worker has no handlers; add one with @worker.job(QUEUE)")
         if self._engines is not None:

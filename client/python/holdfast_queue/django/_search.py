@@ -17,11 +17,11 @@ from types import SimpleNamespace
 from typing import Any
 
 from .._client._client import Client
-from .._client._queues import STATES
 from .._job._job_info import JobInfo, to_info
 from .._model._durations import time_of
 from .._model._errors import HoldfastError
 from .._model._protocol import VIEW_FULL
+from .._model._states import STATES
 from ._message import Message
 
 # A search examines the newest 100 jobs of each state, and a long one the newest 100,000.

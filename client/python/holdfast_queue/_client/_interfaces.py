@@ -1,0 +1,51 @@
+"""What other modules need from a client, and what a fake supplies in place of a cluster."""
+
+from __future__ import annotations
+
+import abc
+from contextlib import AbstractContextManager
+from typing import Any, NoReturn, Protocol
+
+from .._model._codecs import Codec
+from .._model._durations import Duration
+from .._model._specs import EnqueueResult
+from .._model._warnings import Warnings
+from .._transport._producer import Bulk, Submitted
+
+
+class Caller(Protocol):
+    """The part of Client that the modules of its topics use."""
+
+    codec: Codec
+    timeout: float
+    _warnings: Warnings
+
+    def call(self, method: str, /, *, timeout: Duration | None = None, **fields: Any) -> Any: ...
+
+
+class Sender(Protocol):
+    """Adds a client's jobs. Producer describes the methods."""
+
+    def add(self, queue: str, spec: Any, timeout: float) -> EnqueueResult | Submitted: ...
+
+    def bulk(self) -> AbstractContextManager[Bulk | None]: ...
+
+    def submit(
+        self, queue: str, spec: Any, timeout: float, wait: bool = True, bulk: Bulk | None = None
+    ) -> Submitted: ...
+
+    def flush(self, timeout: float) -> bool: ...
+
+    def close(self) -> None: ...
+
+
+class WorkerHost(abc.ABC):
+    """A client that runs its workers' handlers itself, so the workers never start."""
+
+    @abc.abstractmethod
+    def _adopt(self, worker: Any) -> None:
+        """Receives each new Worker of this client."""
+
+    @abc.abstractmethod
+    def _reject_start(self) -> NoReturn:
+        """Raises an error that says how to run the handlers instead."""
