@@ -10,6 +10,7 @@ RULES = [
     "exempt",
     "format",
     "includes",
+    "layout",
     "macros",
     "mentions",
     "names",
@@ -30,6 +31,13 @@ holdfast_python_test(
     size = "small",
     srcs = _LIBRARY,
     main = "rules_test.py",
+)
+
+holdfast_python_test(
+    name = "layout_test",
+    size = "small",
+    srcs = _LIBRARY,
+    main = "layout_test.py",
 )
 
 holdfast_python_test(

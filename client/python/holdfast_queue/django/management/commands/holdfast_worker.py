@@ -14,8 +14,9 @@ from django.core.management.base import BaseCommand, CommandError
 from django.db import connections
 from django.utils.module_loading import autodiscover_modules, import_string
 
-from holdfast_queue import HoldfastError, Worker
+from holdfast_queue._model._errors import HoldfastError
 from holdfast_queue._model._unlimited import check_zero
+from holdfast_queue._worker._worker import Worker
 from holdfast_queue.django._backend import HoldfastBackend, backend_of_command
 from holdfast_queue.django._execution import run_job
 from holdfast_queue.django._isolation import around_middleware
