@@ -9,9 +9,9 @@ _SKIPPED = (".git", "holdfast-data", "node_modules", "__pycache__", ".mypy_cache
 _SKIPPED_PATHS = ("client/node/dist", "client/node/src/generated", "client/python/build",
                   "client/python/dist", "client/java/target", "client/spring/target",
                   "client/spring/tests/target", "dist", "tests/clients/spring_example/target",
-                  "tests/pypi/installed")
+                  "tests/pypi/installed", ".cache", "holdfast-cluster")
 # Settings for one machine.
-_SKIPPED_FILES = ("cache.bazelrc", "user.bazelrc")
+_SKIPPED_FILES = ("cache.bazelrc", "compile_commands.json", "user.bazelrc")
 
 
 class Tree:
