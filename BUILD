@@ -6,9 +6,12 @@ exports_files([
     "README.md",
     "WORKSPACE",
     "package.json",
+    "tools/dev",
     "tools/install",
     "tools/package",
     "tools/packages.txt",
     "tools/run",
+    "tools/setup",
+    "tools/test",
     "tools/usage.sh",
 ])

@@ -133,6 +133,7 @@ exports_files([
     "python_test.sh",
     "release_binary",
     "run_program.sh",
+    "system",
 ])
 
 [holdfast_python_test(

@@ -40,7 +40,7 @@ class System(unittest.TestCase):
     def test_unknown_system_gets_advice(self):
         done = run("tools/build/system", HOLDFAST_SYSTEM="fedora-42")
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertRegex(done.stderr, "(?s)this system is fedora-42.*docker run.*HOLDFAST_SYSTEM")
+        self.assertRegex(done.stderr, "(?s)this system is fedora-42.*tools/dev.*HOLDFAST_SYSTEM")
 
 
 class Launcher(unittest.TestCase):

@@ -27,6 +27,7 @@ holdfast_python_test(
         "//server:holdfast",
         "//tools/build:json_value.py",
         "//tools/build:release_binary",
+        "//tools/build:system",
     ],
     main = "pages_test.py",
     # The pages name fixed ports, so the test needs a network of its own.

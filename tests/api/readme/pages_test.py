@@ -22,7 +22,7 @@ from tests.api.readme.terminal import Terminal
 _A_NODE_IS_MISSING = 6
 # What the commands need of a clone.
 _CLONED = ("tools/run", "tools/build/json_value.py", "tools/build/release_binary",
-           "tools/usage.sh", "client/python", "proto")
+           "tools/build/system", "tools/usage.sh", "client/python", "proto")
 # The programs that `tools/run` installs and builds with.
 _SETUP = "#!/bin/sh\n"
 _BAZEL = """#!/bin/sh
@@ -47,7 +47,8 @@ def make_clone(folder: pathlib.Path, binary: pathlib.Path) -> pathlib.Path:
     write_program(clone / "tools/setup", _SETUP)
     write_program(folder / "bin/bazel", _BAZEL.format(clone=clone))
     (clone / "bazel-bin/server").mkdir(parents=True)
-    (clone / "bazel-bin/server/holdfast").symlink_to(binary)
+    for name in "holdfast", "holdfast_static":
+        (clone / "bazel-bin/server" / name).symlink_to(binary)
     return clone
 
 
@@ -132,6 +133,7 @@ def follow_three_nodes(
 def follow(folder: pathlib.Path, binary: pathlib.Path) -> None:
     clone = make_clone(folder, binary)
     environment = {
+        "HOLDFAST_SYSTEM": "debian-12",
         "HOME": str(folder),
         "PATH": f"{folder}/bin:/usr/sbin:/usr/bin:/sbin:/bin",
         "TMPDIR": str(folder),
@@ -152,7 +154,7 @@ def follow(folder: pathlib.Path, binary: pathlib.Path) -> None:
         kill_a_node(second, nodes[0])
         first.interrupt()
         first.read_until("end of the command")
-        path = f"{clone}/bazel-bin/server:{environment['PATH']}"
+        path = f"{clone}/dist/bin:{environment['PATH']}"
         follow_three_nodes(stack, folder, environment | {"PATH": path})
     assert not readme.unused(), readme.unused()
 
