@@ -13,12 +13,12 @@
 #include "base/printable.h"
 #include "base/quantity.h"
 #include "base/version.h"
-#include "cli/batch_commands.h"
 #include "cli/bench/bench_command.h"
-#include "cli/context.h"
-#include "cli/health_command.h"
+#include "cli/cluster/health_command.h"
+#include "cli/flags/context.h"
 #include "cli/init/init_command.h"
-#include "cli/task_commands.h"
+#include "cli/jobs/batch_commands.h"
+#include "cli/jobs/task_commands.h"
 #include "server/config/unexpected_flag.h"
 
 namespace holdfast {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/child_process.h"
+#include "cli/work/child_process.h"
 #include "server/config/search_list.h"
 
 namespace holdfast {

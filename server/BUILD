@@ -10,7 +10,6 @@ _LIBRARIES = [
     "//cli/backup",
     "//cli/kubernetes",
     "//cli/placement",
-    "//cli/push",
     "//cli/schedule",
     "//cli/security",
     "//cli/support",

@@ -11,7 +11,7 @@
 #include "base/url.h"
 #include "cli/apply/apply_checks.h"
 #include "cli/apply/push_section.h"
-#include "cli/push_requests.h"
+#include "cli/push/push_requests.h"
 #include "client/duration.h"
 #include "proto/holdfast/auth/v1/auth.pb.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"

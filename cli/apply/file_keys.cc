@@ -12,8 +12,8 @@
 #include "base/quantity.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
-#include "cli/limit_words.h"
-#include "cli/values.h"
+#include "cli/flags/limit_words.h"
+#include "cli/flags/values.h"
 #include "client/duration.h"
 #include "google/protobuf/descriptor.h"
 

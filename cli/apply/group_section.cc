@@ -11,7 +11,7 @@
 #include "base/status_macros.h"
 #include "base/utf8.h"
 #include "cli/apply/file_keys.h"
-#include "cli/override_commands.h"
+#include "cli/queues/override_commands.h"
 #include "queue/model/command.h"
 #include "server/api/message_group.h"
 

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "cli/apply/yaml/yaml_node.h"
-#include "cli/push_requests.h"
+#include "cli/push/push_requests.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 
 namespace holdfast {

@@ -11,7 +11,7 @@
 #include "base/status_macros.h"
 #include "cli/apply/file_keys.h"
 #include "cli/apply/sqs_section.h"
-#include "cli/values.h"
+#include "cli/flags/values.h"
 #include "client/duration.h"
 #include "queue/model/option_table.h"
 #include "server/api/message_options.h"

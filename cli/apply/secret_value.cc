@@ -9,7 +9,7 @@
 #include "base/status_macros.h"
 #include "base/utf8.h"
 #include "cli/apply/file_keys.h"
-#include "cli/credential_flags.h"
+#include "cli/flags/credential_flags.h"
 
 namespace holdfast {
 namespace {

@@ -7,7 +7,7 @@
 #include "cli/apply/push_section.h"
 #include "cli/apply/queue_section.h"
 #include "cli/apply/schedule_section.h"
-#include "cli/push_requests.h"
+#include "cli/push/push_requests.h"
 #include "server/api/validation.h"
 
 namespace holdfast {

@@ -5,7 +5,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "cli/context.h"
+#include "cli/flags/context.h"
 
 namespace holdfast {
 

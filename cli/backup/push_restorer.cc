@@ -8,7 +8,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
-#include "cli/push_requests.h"
+#include "cli/push/push_requests.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/services/push/rpc/push_messages.h"

@@ -12,8 +12,8 @@
 #include "base/spare_poller.h"
 #include "cli/bench/bench_run.h"
 #include "cli/bench/scenarios.h"
-#include "cli/credential_flags.h"
-#include "cli/terminal.h"
+#include "cli/flags/credential_flags.h"
+#include "cli/flags/terminal.h"
 #include "client/endpoint_list.h"
 
 namespace holdfast {

@@ -6,8 +6,8 @@
 
 #include "absl/synchronization/notification.h"
 #include "base/monotonic_time.h"
+#include "cli/jobs/wait_command.h"
 #include "cli/placement/placement_output.h"
-#include "cli/wait_command.h"
 
 namespace holdfast {
 namespace {

@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "cli/context.h"
+#include "cli/flags/context.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
 
 namespace holdfast {

@@ -18,7 +18,7 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/quantity.h"
-#include "cli/node_argument.h"
+#include "cli/cluster/node_argument.h"
 #include "cli/placement/placement_calls.h"
 #include "cli/placement/placement_output.h"
 #include "cli/placement/remove_command.h"

@@ -12,7 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
-#include "cli/values.h"
+#include "cli/flags/values.h"
 #include "client/duration.h"
 
 namespace holdfast {

@@ -13,7 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
-#include "cli/cluster_output.h"
+#include "cli/cluster/cluster_output.h"
 #include "cli/placement/placement_calls.h"
 
 namespace holdfast {

@@ -8,7 +8,7 @@
 #ifndef HOLDFAST_CLI_PLACEMENT_RESIZE_COMMAND_H_
 #define HOLDFAST_CLI_PLACEMENT_RESIZE_COMMAND_H_
 
-#include "cli/context.h"
+#include "cli/flags/context.h"
 
 namespace holdfast {
 

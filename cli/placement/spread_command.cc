@@ -10,8 +10,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/flags/values.h"
 #include "cli/placement/spread_names.h"
-#include "cli/values.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
 #include "queue/model/command.h"
 

@@ -21,11 +21,11 @@
 #include "base/printable.h"
 #include "base/quantity.h"
 #include "base/status_macros.h"
-#include "cli/cluster_output.h"
-#include "cli/confirmation.h"
+#include "cli/cluster/cluster_output.h"
+#include "cli/flags/confirmation.h"
+#include "cli/flags/terminal.h"
+#include "cli/jobs/wait_command.h"
 #include "cli/placement/switchover_state.h"
-#include "cli/terminal.h"
-#include "cli/wait_command.h"
 
 namespace holdfast {
 namespace {

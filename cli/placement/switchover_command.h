@@ -6,7 +6,7 @@
 #ifndef HOLDFAST_CLI_PLACEMENT_SWITCHOVER_COMMAND_H_
 #define HOLDFAST_CLI_PLACEMENT_SWITCHOVER_COMMAND_H_
 
-#include "cli/context.h"
+#include "cli/flags/context.h"
 
 namespace holdfast {
 

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status_macros.h"
-#include "cli/cluster_health.h"
-#include "cli/cluster_output.h"
+#include "cli/cluster/cluster_health.h"
+#include "cli/cluster/cluster_output.h"
 #include "cli/placement/placement_calls.h"
 #include "server/cluster/status/standby_status.h"
 

@@ -7,8 +7,8 @@
 #include "absl/time/clock.h"
 #include "base/printable.h"
 #include "base/utf8.h"
-#include "cli/span_text.h"
-#include "cli/values.h"
+#include "cli/flags/values.h"
+#include "cli/output/span_text.h"
 
 namespace holdfast {
 namespace {

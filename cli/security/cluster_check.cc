@@ -12,7 +12,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/monotonic_time.h"
 #include "base/printable.h"
-#include "cli/cluster_health.h"
+#include "cli/cluster/cluster_health.h"
 #include "queue/model/feature_level.h"
 #include "server/auth/calendar.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "cli/context.h"
+#include "cli/flags/context.h"
 #include "proto/holdfast/v1/admin.pb.h"
 
 namespace holdfast {

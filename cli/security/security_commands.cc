@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/version.h"
-#include "cli/context.h"
+#include "cli/flags/context.h"
 #include "cli/security/bill_of_materials.h"
 #include "cli/security/cluster_check.h"
 #include "cli/security/cluster_prepare.h"

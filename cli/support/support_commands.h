@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_CLI_SUPPORT_SUPPORT_COMMANDS_H_
 #define HOLDFAST_CLI_SUPPORT_SUPPORT_COMMANDS_H_
 
-#include "cli/context.h"
+#include "cli/flags/context.h"
 
 namespace holdfast {
 

@@ -50,6 +50,7 @@ holdfast_package(
         "//server/net/http_client:values",
         "//server/net/tls",
         "//server/services/backup",
+        "//server/services/calls",
         "//server/services/manage",
         "//server/services/metrics",
         "//server/services/outbox",

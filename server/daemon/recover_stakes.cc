@@ -9,7 +9,7 @@
 #include "server/cluster/data_dir/saved_clock.h"
 #include "server/engine/node/system_clocks.h"
 #include "server/services/backup/draft_store.h"
-#include "server/services/manage/shard_queues.h"
+#include "server/services/manage/inspection/shard_queues.h"
 #include "storage/memory_log/memory_log_store.h"
 
 namespace holdfast {

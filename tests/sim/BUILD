@@ -38,22 +38,15 @@ holdfast_library(
 )
 
 PROFILES = [
-    "engine_run",
-    "pipeline_judge",
-    "pipeline_limits",
-    "pipeline_plan",
-    "pipeline_run",
-    "pipeline_workers",
-    "pipeline_workload",
+    "engine/engine_run",
+    "pipelines/*",
     "run",
-    "turn_probe",
-    "wait_model",
-    "why_judge",
+    "why/*",
 ]
 
-PROFILES_HDRS = [name + ".h" for name in PROFILES]
+PROFILES_HDRS = glob([name + ".h" for name in PROFILES])
 
-PROFILES_SRCS = [name + ".cc" for name in PROFILES]
+PROFILES_SRCS = glob([name + ".cc" for name in PROFILES])
 
 # Runs any profile. Only these files need the quotas and `why`.
 holdfast_library(
@@ -86,6 +79,13 @@ holdfast_library(
 holdfast_package(
     name = "library",
     exclude = RUNS_SRCS + RUNS_HDRS + PROFILES_SRCS + PROFILES_HDRS,
+    folders = [
+        "core",
+        "engine",
+        "history",
+        "stories",
+        "travel",
+    ],
     optimize = True,
     spare_units = 1,
     test_deps = [":profiles"],

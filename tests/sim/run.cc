@@ -1,15 +1,15 @@
 #include "tests/sim/run.h"
 
 #include "base/check.h"
-#include "tests/sim/core_run.h"
-#include "tests/sim/engine_run.h"
+#include "tests/sim/core/core_run.h"
+#include "tests/sim/engine/engine_run.h"
 #include "tests/sim/messages/message_run.h"
-#include "tests/sim/pipeline_run.h"
+#include "tests/sim/pipelines/pipeline_run.h"
 #include "tests/sim/profile.h"
 #include "tests/sim/push/push_run.h"
 #include "tests/sim/push/topic_run.h"
-#include "tests/sim/story_run.h"
-#include "tests/sim/travel_run.h"
+#include "tests/sim/stories/story_run.h"
+#include "tests/sim/travel/travel_run.h"
 #include "tests/sim/workflows/workflow_run.h"
 
 namespace holdfast::sim {

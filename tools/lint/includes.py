@@ -20,7 +20,8 @@ _ABOVE_ENGINE = ["base/", "proto/", "rpc/", "server/api/", "server/auth/", "serv
                  "server/engine/client_totals.h", "server/engine/hand_out.h",
                  "server/engine/warning_log.h",
                  "server/engine/testing/", "server/net/", "server/services/jobs/",
-                 "server/services/manage/inspector.h", "server/services/manage/worker_registry.h"]
+                 "server/services/calls/inspector.h", "server/services/calls/unary.h",
+                 "server/services/calls/worker_registry.h"]
 _FRONTENDS = ("server/frontend", "server/frontend/iron", "server/frontend/sqs",
               "server/services/jobs")
 
@@ -56,7 +57,7 @@ _ARROWS = {
                              "server/services/push/subscriber_label.h"],
     "server/frontend/sqs": [*_ABOVE_ENGINE, "server/frontend/json/json_tokens.h",
                             "server/frontend/json/json_values.h",
-                            "server/services/manage/move_tasks.h"],
+                            "server/services/calls/move_tasks.h"],
     "server/net": ["base/", "replication/transport/secure_dialer.h", "server/"],
     "server/net/dial": ["base/", "replication/transport/client_stream.h",
                         "replication/transport/record.h", "server/"],

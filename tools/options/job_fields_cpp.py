@@ -149,7 +149,7 @@ def add_flags(fields: Fields, help_column: str) -> list[str]:
             for field in flagged(fields) if help_column in field.row]
 
 
-@region("cli/job_flags.h", "flag members")
+@region("cli/flags/job_flags.h", "flag members")
 def flag_members(fields: Fields) -> list[str]:
     return each(flagged(fields), duration="std::optional<absl::Duration> {n};",
                 time="std::optional<absl::Time> {n};", count="std::optional<uint32_t> {n};",
@@ -157,17 +157,17 @@ def flag_members(fields: Fields) -> list[str]:
                 choice='std::string {n} = "{word}";', dedup_scope="std::string {n};")
 
 
-@region("cli/job_flags.cc", "enqueue flags")
+@region("cli/flags/job_flags.cc", "enqueue flags")
 def enqueue_flags(fields: Fields) -> list[str]:
     return add_flags(fields, "help")
 
 
-@region("cli/job_flags.cc", "schedule flags")
+@region("cli/flags/job_flags.cc", "schedule flags")
 def schedule_flags(fields: Fields) -> list[str]:
     return add_flags(fields, "schedule_help")
 
 
-@region("cli/job_flags.cc", "flag values")
+@region("cli/flags/job_flags.cc", "flag values")
 def flag_values(fields: Fields) -> list[str]:
     """A choice's first word is left unset, except that no scope differs from the scope window."""
     return each(pick(flagged(fields), SIMPLE + " time"),
@@ -180,14 +180,14 @@ def flag_values(fields: Fields) -> list[str]:
         for word in field.words[0 if field.name == "dedup_scope" else 1:]]
 
 
-@region("cli/job_line.cc", "line key names")
+@region("cli/jobs/job_line.cc", "line key names")
 def line_key_names(fields: Fields) -> list[str]:
     first = "priority delay lease ttl group dedup_key dedup_scope on_repeat run_at max_delay"
     names = ", ".join(field.name for field in pick(flagged(fields), first=first))
     return [f'constexpr const char* kJobLineKeys = "{names}";']
 
 
-@region("cli/job_line.cc", "line keys")
+@region("cli/jobs/job_line.cc", "line keys")
 def line_keys(fields: Fields) -> list[str]:
     key, end = 'if (key == "{n}") ', "return absl::OkStatus();\n}}"
     return each(
@@ -204,13 +204,13 @@ def newest_first(fields: Fields) -> Fields:
     return [field for field in reversed(flagged(fields)) if field.level > LAST_LEVEL_WITH_A_VERSION]
 
 
-@region("cli/group_command.cc", "newer options")
+@region("cli/queues/group_command.cc", "newer options")
 def newer_options(fields: Fields) -> list[str]:
     return [f'if ({fill(field, IN_MESSAGE)}) return "{field.flag}";'
             for field in newest_first(fields)]
 
 
-@region("cli/group_command.cc", "node checks")
+@region("cli/queues/group_command.cc", "node checks")
 def node_checks(fields: Fields) -> list[str]:
     return [f'if (feature == "{field.flag}") {{\n'
             f'return CheckNodeKnowsField("holdfast.v1.JobSpec.{field.name}", feature, client);\n}}'

@@ -1,4 +1,4 @@
-// Folds a job's rows into steps, as cli/workflow_tree.cc does.
+// Folds a job's rows into steps, as cli/jobs/workflow_tree.cc does.
 
 import { call, ignoring } from './api.js';
 import { words } from './format.js';

@@ -24,7 +24,7 @@ holdfast_package(
         "//server/engine:hand_out",
         "//server/engine/codec",
         "//server/net",
-        "//server/services/manage",
+        "//server/services/calls",
         "@absl",
         "@spdlog",
     ],

@@ -52,7 +52,7 @@
 #include "server/frontend/beanstalk/reply_queue.h"
 #include "server/frontend/beanstalk/reserve_batch.h"
 #include "server/net/stream.h"
-#include "server/services/manage/worker_registry.h"
+#include "server/services/calls/worker_registry.h"
 
 namespace holdfast::beanstalk {
 

@@ -20,7 +20,7 @@ holdfast_package(
         "//server/engine/codec",
         "//server/frontend/sqs/wire",
         "//server/net/http",
-        "//server/services/manage",
+        "//server/services/calls",
         "@absl",
         "@openssl",
         "@xxhash",

@@ -17,7 +17,7 @@
 #include "server/frontend/sqs/handles.h"
 #include "server/frontend/sqs/names.h"
 #include "server/frontend/sqs/queue_lookup.h"
-#include "server/services/manage/move_tasks.h"
+#include "server/services/calls/move_tasks.h"
 
 namespace holdfast::sqs {
 namespace {

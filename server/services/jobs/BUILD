@@ -20,7 +20,7 @@ holdfast_package(
         "//server/engine",
         "//server/engine:hand_out",
         "//server/engine/codec",
-        "//server/services/manage",
+        "//server/services/calls",
         "//server/services/push",
         "@absl",
         "@protobuf",

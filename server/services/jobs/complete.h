@@ -9,10 +9,10 @@
 #include "base/executor.h"
 #include "queue/model/command.h"
 #include "server/engine/engine.h"
+#include "server/services/calls/unary.h"
+#include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/follow_up_warnings.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
-#include "server/services/manage/worker_registry.h"
 
 namespace holdfast {
 

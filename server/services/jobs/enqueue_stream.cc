@@ -17,7 +17,7 @@
 #include "server/api/stack_arena.h"
 #include "server/api/wire_fields.h"
 #include "server/engine/codec/command_codec.h"
-#include "server/services/jobs/unary.h"
+#include "server/services/calls/unary.h"
 
 namespace holdfast {
 

@@ -13,7 +13,7 @@
 #include "server/api/request_identity.h"
 #include "server/api/validation.h"
 #include "server/engine/hand_out.h"
-#include "server/services/jobs/unary.h"
+#include "server/services/calls/unary.h"
 
 namespace holdfast {
 namespace {

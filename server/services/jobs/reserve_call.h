@@ -18,9 +18,9 @@
 #include "queue/model/command.h"
 #include "rpc/call.h"
 #include "server/engine/engine.h"
+#include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/call_registry.h"
 #include "server/services/jobs/service.h"
-#include "server/services/manage/worker_registry.h"
 
 namespace holdfast {
 

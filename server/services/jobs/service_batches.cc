@@ -10,8 +10,8 @@
 #include "server/api/message_batch.h"
 #include "server/api/message_filter.h"
 #include "server/engine/engine.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
 
 namespace holdfast {
 namespace {

@@ -4,8 +4,8 @@
 #include "server/api/call_warnings.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_enqueue.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
 
 namespace holdfast {
 

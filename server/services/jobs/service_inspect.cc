@@ -11,9 +11,9 @@
 #include "server/api/message_step.h"
 #include "server/api/message_view.h"
 #include "server/api/validation.h"
+#include "server/services/calls/inspector.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
-#include "server/services/manage/inspector.h"
 
 namespace holdfast {
 namespace {

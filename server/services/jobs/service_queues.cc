@@ -9,9 +9,9 @@
 #include "server/api/message_job.h"
 #include "server/api/message_queue.h"
 #include "server/api/validation.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/queue_warnings.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
 
 namespace holdfast {
 namespace {

@@ -23,8 +23,8 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/engine.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
 
 namespace holdfast {
 namespace {

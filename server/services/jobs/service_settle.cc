@@ -7,10 +7,10 @@
 #include "server/api/message_queue.h"
 #include "server/api/message_settle.h"
 #include "server/api/message_step.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/complete.h"
 #include "server/services/jobs/key_delete.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
 
 namespace holdfast {
 namespace {

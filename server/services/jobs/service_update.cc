@@ -14,9 +14,9 @@
 #include "server/api/message_queue.h"
 #include "server/api/sqs_delay.h"
 #include "server/api/visibility_timeout.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/queue_warnings.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
 
 namespace holdfast {
 namespace {

@@ -23,9 +23,9 @@
 #include "server/api/message_view.h"
 #include "server/api/validation.h"
 #include "server/engine/engine.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/call_registry.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/unary.h"
 #include "server/services/jobs/wait_turns.h"
 
 namespace holdfast {

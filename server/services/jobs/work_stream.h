@@ -37,6 +37,7 @@
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
+#include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/call_registry.h"
 #include "server/services/jobs/grant_steps.h"
 #include "server/services/jobs/push_budget.h"
@@ -44,7 +45,6 @@
 #include "server/services/jobs/service.h"
 #include "server/services/jobs/settlement_faults.h"
 #include "server/services/jobs/work_outbox.h"
-#include "server/services/manage/worker_registry.h"
 
 namespace holdfast {
 

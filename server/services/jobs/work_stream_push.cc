@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
-#include "server/services/jobs/unary.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/work_stream.h"
 
 namespace holdfast {

@@ -15,8 +15,8 @@
 #include "server/api/request_gate.h"
 #include "server/api/stack_arena.h"
 #include "server/api/validation.h"
+#include "server/services/calls/unary.h"
 #include "server/services/jobs/complete.h"
-#include "server/services/jobs/unary.h"
 #include "server/services/jobs/work_stream.h"
 #include "server/services/jobs/worker_warnings.h"
 

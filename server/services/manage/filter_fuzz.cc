@@ -12,8 +12,8 @@
 #include "base/utf8.h"
 #include "proto/holdfast/manage/v1/node_queues.pb.h"
 #include "server/api/message_filter.h"
-#include "server/services/manage/failure_groups.h"
-#include "server/services/manage/queue_summaries.h"
+#include "server/services/manage/inspection/failure_groups.h"
+#include "server/services/manage/inspection/queue_summaries.h"
 
 namespace holdfast {
 namespace {

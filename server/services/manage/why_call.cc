@@ -16,7 +16,7 @@
 #include "server/api/message_job.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
-#include "server/services/manage/wall_time.h"
+#include "server/services/manage/inspection/wall_time.h"
 #include "server/services/push/push_backlog.h"
 #include "server/services/push/push_calls.h"
 #include "server/services/push/push_intake.h"

@@ -11,7 +11,7 @@
 #include "proto/holdfast/manage/v1/waits.pb.h"
 #include "rpc/service.h"
 #include "server/engine/engine.h"
-#include "server/services/manage/cluster_workers.h"
+#include "server/services/manage/workers/cluster_workers.h"
 #include "server/services/metrics/standby_metrics.h"
 
 namespace holdfast {

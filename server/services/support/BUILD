@@ -28,7 +28,7 @@ holdfast_package(
         "//server/cluster/peers",
         "//server/config",
         "//server/config:settings",
-        "//server/services/manage",
+        "//server/services/calls",
         "@absl",
         "@grpc//:grpc++",
         "@nlohmann_json//:json",

@@ -17,7 +17,7 @@
 #include "proto/holdfast/manage/v1/support.pb.h"
 #include "server/api/failure.h"
 #include "server/cluster/members/membership.h"
-#include "server/services/manage/call_thread.h"
+#include "server/services/calls/call_thread.h"
 #include "server/services/support/member_calls.h"
 #include "server/services/support/own_diagnostics.h"
 #include "server/services/support/runtime_settings.h"

@@ -29,7 +29,7 @@
 #include "tests/sim/patient_client.h"
 #include "tests/sim/profile.h"
 #include "tests/sim/trace.h"
-#include "tests/sim/travel_backup.h"
+#include "tests/sim/travel/travel_backup.h"
 #include "tests/sim/workflows/workflow_backup.h"
 #include "tests/sim/workflows/workflow_judge.h"
 #include "tests/sim/workflows/workflow_plan.h"

@@ -17,7 +17,7 @@ holdfast_package(
         "//server/engine",
         "//server/engine/codec",
         "//server/net/http_client:values",
-        "//server/services/jobs",
+        "//server/services/calls",
         "//server/services/push",
         "//server/services/push/settings",
         "//server/services/push/settings:secret",

@@ -19,7 +19,7 @@
 #include "server/api/warning_read.h"
 #include "server/auth/caller.h"
 #include "server/engine/engine.h"
-#include "server/services/jobs/unary.h"
+#include "server/services/calls/unary.h"
 #include "server/services/push/push_backlog.h"
 #include "server/services/push/push_calls.h"
 #include "server/services/push/rpc/push_activity.h"

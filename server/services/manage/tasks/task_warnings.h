@@ -1,0 +1,27 @@
+// Finds the warnings of a bulk task before it changes anything: dead_letters_elsewhere,
+// batch_stays_failed and move_breaks_order. A task never touches a reserved job, so it cannot cause
+// cancel_breaks_order.
+//
+// Bounds: it examines 20,000 jobs, 1,000 of their batches, and 10 pages of groups. A read that
+// fails gives no warning.
+// Thread-safety: as DeadLetterCensus.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_TASKS_TASK_WARNINGS_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_TASKS_TASK_WARNINGS_H_
+
+#include "proto/holdfast/manage/v1/manage.pb.h"
+#include "server/api/call_warnings.h"
+#include "server/auth/caller.h"
+#include "server/services/calls/blocking_engine.h"
+#include "server/services/manage/inspection/dead_letter_census.h"
+
+namespace holdfast {
+
+// Reads only the action and the selection of `spec`.
+// REQUIRES: for a move, the caller may inspect the queue.
+void FindTaskWarnings(BlockingEngine* engine, DeadLetterCensus* letters, const auth::Caller& caller,
+                      const manage::v1::TaskSpec& spec, CallWarnings* warnings);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_TASKS_TASK_WARNINGS_H_
