@@ -15,13 +15,13 @@
 #include "cli/flags/context.h"
 #include "cli/flags/job_flags.h"
 #include "cli/flags/label_flags.h"
+#include "cli/flags/node_checks.h"
 #include "cli/jobs/batch_commands.h"
 #include "cli/jobs/batch_enqueuer.h"
 #include "cli/jobs/line_jobs.h"
 #include "cli/jobs/missing_lines.h"
 #include "cli/jobs/wait_command.h"
 #include "cli/output/progress.h"
-#include "cli/queues/group_command.h"
 #include "client/job_result.h"
 
 namespace holdfast {

@@ -5,6 +5,7 @@
 #include "base/status_macros.h"
 #include "cli/flags/context.h"
 #include "cli/flags/job_key.h"
+#include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/jobs/finish_command.h"
 #include "cli/jobs/task_commands.h"
@@ -14,7 +15,6 @@
 #include "cli/output/job_output.h"
 #include "cli/push/push_output.h"
 #include "cli/push/push_requests.h"
-#include "cli/queues/group_command.h"
 #include "client/job_result.h"
 
 namespace holdfast {

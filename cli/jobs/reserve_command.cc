@@ -3,8 +3,8 @@
 #include "base/printable.h"
 #include "cli/flags/context.h"
 #include "cli/flags/label_flags.h"
+#include "cli/flags/node_checks.h"
 #include "cli/output/job_output.h"
-#include "cli/queues/group_command.h"
 
 namespace holdfast {
 namespace {

@@ -7,9 +7,9 @@
 #include "base/status_macros.h"
 #include "base/warnings/warning_table.h"
 #include "cli/flags/context.h"
+#include "cli/flags/node_checks.h"
 #include "cli/jobs/follow_ups.h"
 #include "cli/jobs/result_flags.h"
-#include "cli/queues/group_command.h"
 #include "client/failure_reason.h"
 #include "client/job_result.h"
 

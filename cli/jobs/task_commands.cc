@@ -20,9 +20,9 @@
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "cli/flags/confirmation.h"
+#include "cli/flags/node_checks.h"
 #include "cli/output/missing_shards.h"
 #include "cli/output/progress.h"
-#include "cli/queues/group_command.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 
 namespace holdfast {

@@ -10,7 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/status_macros.h"
-#include "cli/queues/group_command.h"
+#include "cli/flags/node_checks.h"
 #include "client/duration.h"
 
 namespace holdfast {

@@ -16,6 +16,7 @@
 #include "cli/flags/context.h"
 #include "cli/flags/label_flags.h"
 #include "cli/flags/limit_words.h"
+#include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/output/job_output.h"
 #include "cli/push/push_flags.h"

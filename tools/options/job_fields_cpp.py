@@ -204,13 +204,13 @@ def newest_first(fields: Fields) -> Fields:
     return [field for field in reversed(flagged(fields)) if field.level > LAST_LEVEL_WITH_A_VERSION]
 
 
-@region("cli/queues/group_command.cc", "newer options")
+@region("cli/flags/node_checks.cc", "newer options")
 def newer_options(fields: Fields) -> list[str]:
     return [f'if ({fill(field, IN_MESSAGE)}) return "{field.flag}";'
             for field in newest_first(fields)]
 
 
-@region("cli/queues/group_command.cc", "node checks")
+@region("cli/flags/node_checks.cc", "node checks")
 def node_checks(fields: Fields) -> list[str]:
     return [f'if (feature == "{field.flag}") {{\n'
             f'return CheckNodeKnowsField("holdfast.v1.JobSpec.{field.name}", feature, client);\n}}'
