@@ -13,6 +13,18 @@ from tools.lint import tree as trees
 SERVER_LAYERS = ("daemon", "frontend", "services", "auth", "cluster", "api", "engine", "net",
                  "config")
 
+# Each folder whose subfolders have such an order.
+LAYERS = {
+    "cli": ("apply", "auth", "backup", "bench", "init", "kubernetes", "placement", "schedule",
+            "security", "support", "cluster", "queues", "work", "jobs", "push", "output", "flags"),
+    "server": SERVER_LAYERS,
+    "server/services": ("manage", "support", "placement", "backup", "jobs", "metrics", "push",
+                        "schedule", "outbox", "calls", "why"),
+    "server/services/manage": ("tasks", "workers", "problems", "inspection"),
+}
+# These may also have C++ files outside of their subfolders.
+_WITH_ENTRY_POINTS = ("cli", "server/services/manage")
+
 _CALLS = ["base/", "proto/", "rpc/", "server/"]
 _REPLICAS = ["base/", "queue/", "replication/", "server/", "storage/"]
 # Code that turns bytes into calls, or calls into commands, sees the engine only by its interface.
@@ -126,14 +138,26 @@ def _own(path, zone):
     return zone + "/"
 
 
-def _layer(path):
-    """The place of a file's folder in SERVER_LAYERS, or None."""
-    top, folder, *_ = [*path.split("/"), ""]
-    return SERVER_LAYERS.index(folder) if top == "server" and folder in SERVER_LAYERS else None
+def _child(path: str, parent: str) -> str | None:
+    """The name of the file or folder directly in `parent` that a path leads through, or None."""
+    return path[len(parent) + 1:].partition("/")[0] if path.startswith(parent + "/") else None
 
 
-def _points_upward(path, included):
-    return None not in (_layer(path), _layer(included)) and _layer(included) < _layer(path)
+def _order_problem(path: str, included: str) -> str | None:
+    """Why an include breaks an order of LAYERS, or None."""
+    for parent, layers in LAYERS.items():
+        own = _child(path, parent)
+        if own in layers and _child(included, parent) in layers[:layers.index(own)]:
+            return f"it is above {parent}/{own}/, which may not include it"
+    return None
+
+
+def _place_problems(path: str) -> list[str]:
+    """A violation for each order of LAYERS in which the file lacks a place."""
+    if path.rpartition("/")[0] in _WITH_ENTRY_POINTS:
+        return []
+    return [f"{path}: not in a folder that LAYERS lists for {parent}/"
+            for parent, layers in LAYERS.items() if _child(path, parent) not in (None, *layers)]
 
 
 def _ours_problem(path, included, zone, pure):
@@ -147,10 +171,10 @@ def _ours_problem(path, included, zone, pure):
         return "nothing includes tests/"
     if included.startswith("base/testing/"):
         return None
+    if problem := _order_problem(path, included):
+        return problem
     if included.startswith(_own(path, zone)):
         return None
-    if _points_upward(path, included):
-        return f"it is above {zone}/, which may not include it"
     if zone in _FRONTENDS:
         if included in _VOCABULARY:
             return None
@@ -182,8 +206,7 @@ def check(tree):
     problems = []
     for path in tree.cpp():
         zone = _zone(path)
-        if path.startswith("server/") and _layer(path) is None:
-            problems.append(f"{path}: not in a folder of SERVER_LAYERS")
+        problems += _place_problems(path)
         if zone is None:
             continue
         for number, line in enumerate(tree.lines(path), 1):

@@ -164,13 +164,24 @@ class Includes(RuleTest):
                    '"server/services/jobs/service.h"', '"queue/model/outcome.h"',
                    '"server/engine/engine.h"', '"proto/holdfast/v1/job.pb.h"')
 
-    def test_no_folder_of_the_server_includes_one_above_it(self):
-        for place, upper in enumerate(includes.SERVER_LAYERS):
-            for lower in includes.SERVER_LAYERS[place + 1:]:
-                self.caught(f"server/{lower}/a_test.cc", f'"server/{upper}/b.h"', "it is above")
+    def test_no_folder_includes_one_above_it(self):
+        for parent, layers in includes.LAYERS.items():
+            for place, upper in enumerate(layers):
+                for lower in layers[place + 1:]:
+                    # A service needs a place in its own order as well.
+                    inner = {"services": "services/why"}.get(lower, lower)
+                    self.caught(f"{parent}/{inner}/a_test.cc", f'"{parent}/{upper}/b.h"',
+                                "it is above")
 
-    def test_a_new_folder_of_the_server_needs_a_place_among_the_layers(self):
-        self.caught("server/push/a.cc", "<vector>", "not in a folder of SERVER_LAYERS")
+    def test_the_services_cannot_form_a_cycle(self):
+        self.clean("server/services/manage/manager.cc", '"server/services/push/pusher.h"')
+        self.caught("server/services/push/rpc/a.cc", '"server/services/jobs/b.h"', "it is above")
+        self.caught("server/services/jobs/a.cc", '"server/services/manage/b.h"', "it is above")
+
+    def test_a_new_folder_needs_a_place_among_the_layers(self):
+        for path in ("server/push/a.cc", "server/services/mail/a.cc", "server/services/a.cc",
+                     "cli/mail/a.cc"):
+            self.caught(path, "<vector>", "not in a folder that LAYERS lists")
 
     def test_test_code_stays_in_tests(self):
         self.caught("server/engine/shard/shard.cc", '"tests/support/cluster.h"', "nothing includes")
