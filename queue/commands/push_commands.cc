@@ -109,14 +109,14 @@ void FinishPushedJob(const SettlePushCommand& command, QueueState* queue, JobNod
 // A group waits only for a delayed job that has been reserved (WaitsForRetry).
 bool MustStayReservedOnce(const SettlePushCommand& command, const QueueState& queue, const Job& job,
                           const MachineParts& machine) {
-  return machine.globals.level() >= kLevelOfPushChains && command.step == PushStep::kRetry &&
+  return machine.globals.level() >= kLevelOfPushWakes && command.step == PushStep::kRetry &&
          command.delay > LogDuration() && HasGroup(job) && job.reserves == 1 &&
          queue.record.options.group_failure != GroupFailure::kNext;
 }
 
 bool ShortensPushDelay(const SettlePushCommand& command, const Job& job,
                        const MachineParts& machine) {
-  return machine.globals.level() >= kLevelOfPushChains && command.step == PushStep::kNote &&
+  return machine.globals.level() >= kLevelOfPushWakes && command.step == PushStep::kNote &&
          command.delay > LogDuration() && job.state == JobState::kDelayed && !IsSuspended(job) &&
          machine.globals.now() + command.delay < job.due;
 }

@@ -688,7 +688,8 @@ struct ConfigureQueueCommand {
 
 // The numbers are logged. kAwait, kRetry and kGiveUp need a valid lease, and the others do not.
 enum class PushStep : uint8_t {
-  kNote = 0,  // the job stays as it is
+  // The job keeps its state. From level 8, a delayed job is due within `delay`, unless that is 0.
+  kNote = 0,
   // It stays reserved for `delay`, without a holder. If that lease expires, the job is ready again,
   // and no failure is counted.
   kAwait = 1,
@@ -715,6 +716,7 @@ struct SettlePushCommand {
   std::vector<AddressedJob> follow_ups = {};  // none joins a batch
   // With kAwait and kRetry: this hand-out reached no subscriber, so it is refunded as a
   // ReturnUndeliveredCommand would do it.
+  // From level 8, a job that its group must wait for keeps one of its `reserves`.
   bool is_unsent = false;
   // If the step succeeds and this lease is valid, that job's revision rises too. So a step that
   // expects the higher revision can be sent at once, and succeeds only after this one. Job 0: none.

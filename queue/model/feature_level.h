@@ -155,6 +155,8 @@ inline constexpr FeatureLevel kLevelOfPushPace(8);
 inline constexpr FeatureLevel kLevelOfSubscriberCreators(8);
 // The step of a pushed job can depend on that of another (SettlePushCommand::next).
 inline constexpr FeatureLevel kLevelOfPushChains(8);
+// A pushed job is put aside without losing its place in its group, and woken without a lease.
+inline constexpr FeatureLevel kLevelOfPushWakes(8);
 // A pushed job takes its statuses into the outbox, and a copy's ttl keeps running there (push.h).
 inline constexpr FeatureLevel kLevelOfPushReceipts(8);
 

@@ -127,7 +127,7 @@ void JobWaker::LogStep(const JobView& view, PushStep step, LogDuration delay) {
 }
 
 void JobWaker::Wake(const JobView& view) {
-  if (level_ >= kLevelOfPushChains) return LogStep(view, PushStep::kNote, kWakeDelay);
+  if (level_ >= kLevelOfPushWakes) return LogStep(view, PushStep::kNote, kWakeDelay);
   auto reserved = [this](const ExecuteResult& result) {
     --open_calls_;
     has_missed_ |= result.outcome.grants.empty();

@@ -228,7 +228,7 @@ PushMoment QueuePusher::Moment() {
     moment_.keeps_record = options.keep_finished > LogDuration();
     moment_.is_paused = std::max(queue->paused_until, queue->held_until) > moment_.now;
     moment_.refund_frees_group = options.group_failure != GroupFailure::kNext &&
-                                 parts_.host->machine().level() < kLevelOfPushChains;
+                                 parts_.host->machine().level() < kLevelOfPushWakes;
     moment_.held_groups = queue->groups->waiting[static_cast<size_t>(GroupWait::kHold)];
     moment_.outbox = &TravelQueries(parts_.host->machine()).outbox();
   }

@@ -169,7 +169,7 @@ TEST_F(TopicsTest, JobOfAStrictGroupIsPutAsideAndWokenWithoutAnAttempt) {
   options_.group_failure = GroupFailure::kWait;
   answer_ = {.status_code = 429, .retry_after = LogDuration::Seconds(600)};
   Subscribe({ToHook("paid"), ToQueue("a", "other")});
-  node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfPushChains); });
+  node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfPushWakes); });
   Publish("0", kPaid);
   Run(kSecond);
   answer_ = {.status_code = 200};
