@@ -543,13 +543,14 @@ struct CompleteCommand {
 
 // Turns jobs of one queue into outbox entries, in the order given. Item codes: kJobNotFound unless
 // the job is in that queue and state and in no workflow, and kOutboxFull for the first job without
-// room and all after it.
+// room and all after it. The first job with a stale revision and all after it get kRecordChanged.
 // REQUIRES: the state is not kReserved, and each target is a valid name; else kInvalidArgument.
 struct MoveCommand {
   struct Move {
     JobId job;
     std::string_view target;
-    // Of a pushed job (push.h). With them, it is found only if it still has this revision.
+    // Of a pushed job (push.h). With them, it moves only if it still has this revision. A stale
+    // letter is not found.
     std::string_view statuses = {};
     uint32_t revision = 0;  // as in SettlePushCommand
   };
