@@ -38,7 +38,7 @@ Outcome ExecuteUnlessRejected(const Command& command, RequestShare share,
   if (!std::ranges::all_of(warnings, is_allowed) && !MutantIs(Mutant::kRejectedCommandRuns)) {
     std::erase_if(warnings, is_allowed);
     outcome.code = OutcomeCode::kWarningRejected;
-    outcome.count = static_cast<uint64_t>(warnings.front().cause);
+    outcome.number = OutcomeNumber::OfCause(warnings.front().cause);
     outcome.warnings = std::move(warnings);
   } else if (!command.rejects.is_dry_run) {
     outcome = ExecuteAndKeep(command, share, machine);

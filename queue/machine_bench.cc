@@ -161,7 +161,7 @@ void BM_DelayExpireDelete(benchmark::State& state) {
     DeleteJobCommand command;
     command.jobs.push_back(bench.Enqueue(bench.NextQueue(), LogDuration::Micros(1)));
     bench.Pass(LogDuration::Micros(1));
-    if (bench.Apply(ExpireCommand{}).count == 0) state.SkipWithError("nothing was due");
+    if (bench.Apply(ExpireCommand{}).number.jobs() == 0) state.SkipWithError("nothing was due");
     bench.Apply(command);
   }
   state.SetItemsProcessed(3 * state.iterations());
@@ -176,7 +176,7 @@ void BM_ReserveExpire(benchmark::State& state) {
     reserve.lease = LogDuration::Micros(1);
     benchmark::DoNotOptimize(bench.Apply(reserve));
     bench.Pass(LogDuration::Micros(1));
-    if (bench.Apply(ExpireCommand{}).count == 0) state.SkipWithError("nothing was due");
+    if (bench.Apply(ExpireCommand{}).number.jobs() == 0) state.SkipWithError("nothing was due");
   }
   state.SetItemsProcessed(2 * state.iterations());
 }

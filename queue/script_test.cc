@@ -128,7 +128,7 @@ class Runner {
     const Outcome outcome = subject_->Apply(*command, now_);
     printed = OutcomeText(command->body, outcome, Detail::kBrief);
     if (std::holds_alternative<ExpireCommand>(command->body) && subject_->driver() != nullptr) {
-      printed += " count=" + std::to_string(outcome.count);
+      printed += " count=" + outcome.number.Text();
     }
     return printed + "\n";
   }

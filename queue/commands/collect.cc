@@ -255,7 +255,8 @@ Outcome Execute(const ExpireCommand& command, MachineParts* machine) {
   const size_t kept_for_retiming = machine->retimings.empty() ? 0 : (left + 1) / 2;
   const size_t collected = CollectGarbage(left - kept_for_retiming, machine);
   // This comes last, because it makes jobs due whose rows the command has not loaded.
-  outcome.count = ended + collected + ContinueRetiming(left - collected, machine);
+  outcome.number =
+      OutcomeNumber::OfJobs(ended + collected + ContinueRetiming(left - collected, machine));
   outcome.more = machine->HasGarbage() || machine->NextDeadline() <= machine->now();
   return outcome;
 }

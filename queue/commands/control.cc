@@ -106,11 +106,11 @@ Outcome Execute(const PurgeQueueCommand& command, MachineParts* machine) {
   for (int index = 0; index < kJobStates; ++index) {
     if ((command.states & (1u << index)) == 0) continue;
     const JobState state = static_cast<JobState>(index);
-    outcome.count += queue->jobs_in(state);
+    outcome.number.AddJobs(queue->jobs_in(state));
     machine->lifecycle.EndAll(queue, state);
   }
   if ((command.states & kPurgeFinished) != 0 && queue->history != nullptr) {
-    outcome.count += queue->history->live_jobs();
+    outcome.number.AddJobs(queue->history->live_jobs());
     machine->lifecycle.EndAll(queue->history, kHiddenState);
     machine->lifecycle.NoteIdle(queue->history);
   }
@@ -162,7 +162,7 @@ Outcome Execute(const DeleteQueueCommand& command, MachineParts* machine) {
   QueueState* queue = machine->tables.queues.Find(command.queue);
   if (queue == nullptr) return Refused(OutcomeCode::kQueueNotFound);
   Outcome outcome;
-  outcome.count = queue->live_jobs();
+  outcome.number = OutcomeNumber::OfJobs(queue->live_jobs());
   for (int state = 0; state < kJobStates; ++state) {
     machine->lifecycle.EndAll(queue, static_cast<JobState>(state));
   }
@@ -232,7 +232,7 @@ Outcome Execute(const PutClusterRecordCommand& command, MachineParts* machine) {
   Outcome outcome;
   const bool put = machine->cluster_record.Put(command.version, command.record);
   if (!put) outcome.code = OutcomeCode::kRecordChanged;
-  outcome.count = machine->cluster_record.row().version;
+  outcome.number = OutcomeNumber::OfVersion(machine->cluster_record.row().version);
   return outcome;
 }
 
@@ -240,7 +240,7 @@ Outcome Execute(const RaiseLevelCommand& command, MachineParts* machine) {
   if (!IsValidPolicy(command.default_retry)) return Refused(OutcomeCode::kInvalidArgument);
   machine->globals.RaiseLevel(command.level, command.default_retry);
   Outcome outcome;
-  outcome.count = machine->globals.level().value();
+  outcome.number = OutcomeNumber::OfLevel(machine->globals.level());
   return outcome;
 }
 
@@ -259,8 +259,8 @@ Outcome Execute(const PutCatalogCommand& command, MachineParts* machine) {
   Outcome outcome;
   outcome.code = machine->catalog.Check(command.writes);
   if (outcome.code != OutcomeCode::kOk) return outcome;
-  outcome.count = machine->globals.DrawVersion();
-  machine->catalog.Write(command.writes, outcome.count);
+  outcome.number = OutcomeNumber::OfVersion(machine->globals.DrawVersion());
+  machine->catalog.Write(command.writes, outcome.number.version());
   return outcome;
 }
 

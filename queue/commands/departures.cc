@@ -226,7 +226,7 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
   entry.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
   entry.payload_digest = job.digest;
   if (batch != nullptr) {
-    entry.batch = batch->id;
+    entry.part_of = BatchOrParent::OfBatch(batch->id);
     if (!MutantIs(Mutant::kLastMemberAddsLate)) ++machine->tables.batches.Change(batch).arriving;
   }
   EnterLane(lane, machine->lifecycle.Create(lane, entry), machine);
@@ -273,7 +273,7 @@ void ReleaseEndedParent(QueueState* lane, JobNode* node, MachineParts* machine) 
 // It leaves no record, because that would say that it has gone to its target.
 void DiscardOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine) {
   const Job entry = node->job;
-  BatchNode* const batch = machine->tables.batches.Find(entry.batch);
+  BatchNode* const batch = machine->tables.batches.Find(entry.part_of.batch());
   if (batch != nullptr && batch->row.arriving > 0)
     DropMember(batch, MemberEnd::kCancelled, machine);
   machine->lifecycle.FinishOutboxEntry(lane, node, nullptr);

@@ -136,7 +136,7 @@ ItemOutcome EnqueueRepeat(QueueState* queue, const JobSpec& spec, const KeyOwner
 void FinishReplaced(QueueState* queue, JobNode* node, JobId successor, BatchNode* batch,
                     MachineParts* machine) {
   const bool leaves_total =
-      IsStrict(batch) && node->job.batch == batch->id && IsAwaitedByBatch(node->job);
+      IsStrict(batch) && node->job.part_of.batch() == batch->id && IsAwaitedByBatch(node->job);
   machine->lifecycle.Finish(queue, node, {.ending = Ending::kReplaced, .successor = successor});
   if (!leaves_total) return;
   BatchCounts& counts = machine->tables.batches.Change(batch).counts;
@@ -197,7 +197,7 @@ Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change,
     if (!command.jobs.empty() || !change.close || change.has_follow_up()) {
       return Refused(OutcomeCode::kBatchClosed);
     }
-    outcome.count = static_cast<uint64_t>(batch->row.state);
+    outcome.number = OutcomeNumber::OfBatchState(batch->row.state);
     return outcome;
   }
   BatchRow row = {
@@ -212,7 +212,7 @@ Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change,
   batches.Amend(batch, change);
   outcome = EnqueueAll(command, queue, batch, machine);
   if (change.close && outcome.code == OutcomeCode::kOk) batches.Close(batch, now);
-  outcome.count = static_cast<uint64_t>(batch->row.state);
+  outcome.number = OutcomeNumber::OfBatchState(batch->row.state);
   return outcome;
 }
 
@@ -254,7 +254,7 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
   job.is_oversized = caps == Caps::kJobsOnly;
   if (!kin.empty()) {
     job.kin = kin;
-    job.batch = BatchId(ParentInKey(spec.dedup_key).value());
+    job.part_of = BatchOrParent::OfParent(ParentInKey(spec.dedup_key));
   }
   LogTime due = now + spec.delay;
   if (spec.max_delay != LogDuration()) {

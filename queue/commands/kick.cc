@@ -58,7 +58,7 @@ Outcome Execute(const KickCommand& command, MachineParts* machine) {
   const uint64_t bound = std::min<uint64_t>({command.bound, kKickMax, set.total()});
   machine->tables.PrefetchFirst(set, bound);
   Outcome outcome;
-  for (; outcome.count < bound; ++outcome.count) {
+  for (; outcome.number.jobs() < bound; outcome.number.AddJobs(1)) {
     const SetKey* first = set.First();
     CHECK(first != nullptr);
     JobNode* const node = machine->tables.jobs.Find(JobId(first->id));
@@ -81,7 +81,7 @@ Outcome Execute(const KickJobsCommand& command, MachineParts* machine) {
       item.code = OutcomeCode::kJobNotFound;
     } else if (node->job.state == JobState::kBuried || node->job.state == JobState::kDelayed) {
       KickOne(machine->tables.queues.FindOwner(node->job), node, machine);
-      ++outcome.count;
+      outcome.number.AddJobs(1);
     } else {
       item.code = OutcomeCode::kNotKickable;
       item.state = node->job.state;

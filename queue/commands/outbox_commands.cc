@@ -143,9 +143,9 @@ Outcome Execute(const DeliverCommand& command, MachineParts* machine) {
   }
   if (outbox.paused(machine->now())) return Refused(OutcomeCode::kOutboxPaused);
   const ChannelRow& channel = outbox.channel(command.from);
-  if (command.transfer <= channel.received.count) return channel.received;
+  if (command.transfer <= channel.received.number.transfer()) return channel.received;
   Outcome outcome;
-  outcome.count = command.transfer;
+  outcome.number = OutcomeNumber::OfTransfer(command.transfer);
   absl::flat_hash_set<std::string_view, StringHash, StringEqual> refusing_jobs, refusing_children;
   for (const Arrival& arrival : command.arrivals) {
     auto& refusing = arrival.job.role == JobRole::kPlain ? refusing_jobs : refusing_children;

@@ -206,7 +206,7 @@ Outcome Execute(const ConfigureQueueCommand& command, MachineParts* machine) {
                               : MakePushRow(machine->globals.DrawVersion(), *command.push));
   }
   BeginRetiming(command, before, queue, machine);
-  outcome.count = PushVersionOf(queue);
+  outcome.number = OutcomeNumber::OfVersion(PushVersionOf(queue));
   return outcome;
 }
 

@@ -166,7 +166,7 @@ TEST(Retiming, PassKeepsFewJobsInMemoryAndQueuesTakeTurns) {
   shard.Apply(ConfigureQueueCommand{.queue = "small", .delay_change = DelayChange{{}, Secs(5)}});
   for (int steps = 0; steps < 100; ++steps) {
     shard.Pass(LogDuration::Micros(1));
-    EXPECT_LE(shard.Apply(ExpireCommand{.max = 7}).count, 7u);
+    EXPECT_LE(shard.Apply(ExpireCommand{.max = 7}).number.jobs(), 7u);
     shard.driver().Flush();
     ASSERT_LT(shard.driver().machine().totals().hot_jobs, 60u);
     ASSERT_TRUE(steps < 4 || !IsRetiming(shard.queue("small")));

@@ -56,8 +56,8 @@ Outcome Execute(const PutScheduleCommand& command, MachineParts* machine) {
   machine->tables.queues.MarkChanged(queue);
   queue->record.schedule_bytes = queue_bytes;
   machine->lifecycle.NoteIdle(queue);
-  outcome.count = machine->globals.DrawVersion();
-  row.version = outcome.count;
+  outcome.number = OutcomeNumber::OfVersion(machine->globals.DrawVersion());
+  row.version = outcome.number.version();
   row.spec = command.spec;
   row.next = command.next;
   row.shift = command.shift;

@@ -193,7 +193,7 @@ using QueueRevision = StrongInt<struct QueueRevisionTag, uint64_t>;
 // Jobs get ids in the order given. All of one command are for one queue. Each job is accepted or
 // refused on its own (caps, invalid fields).
 //
-// With a batch, the outcome's count is its BatchState afterwards. Codes: kTooManyBatches, and
+// With a batch, the outcome's number is its BatchState afterwards. Codes: kTooManyBatches, and
 // kBatchClosed unless the command only closes a closed batch again. Item code: kInOtherBatch.
 struct EnqueueCommand {
   std::string_view queue;
@@ -322,7 +322,7 @@ enum class KickFrom : uint8_t {
   kDelayed = 2,
 };
 
-// Makes up to `bound` (capped at kKickMax a command; the outcome's count tells) jobs ready,
+// Makes up to `bound` (capped at kKickMax a command; the outcome's number tells) jobs ready,
 // oldest buried or soonest due first. It stops at the first suspended job.
 struct KickCommand {
   std::string_view queue;
@@ -363,7 +363,7 @@ struct PutQueueOptionsCommand {
 };
 
 // Purges all states and the records, and forgets options, counters, schedules and batches. Jobs
-// that have left the queue still arrive. The outcome's count leaves out the records.
+// that have left the queue still arrive. The outcome's number leaves out the records.
 struct DeleteQueueCommand {
   std::string_view queue;
 };
@@ -397,7 +397,7 @@ struct NodeLostCommand {
 enum class DueOrder : uint8_t { kOldestFirst = 0, kNewestFirst = 1 };
 
 // Ends what is due by this entry's log time, and collects what purges, deletes and lost holders
-// left: at most `max` jobs or entries in all. The outcome's count tells how many; `more` in it
+// left: at most `max` jobs or entries in all. The outcome's number tells how many; `more` in it
 // whether there is more to do at once.
 struct ExpireCommand {
   uint32_t max = 1000;
@@ -429,7 +429,7 @@ struct PutSettingsCommand {
 
 // A record that whoever drives the machine keeps in it, for all replicas to agree on; what it says
 // is opaque. Replaced whole, and only if it is still of the version that the writer knows: else
-// kRecordChanged, and nothing happens. The outcome's count is the version there is then.
+// kRecordChanged, and nothing happens. The outcome's number is the version there is then.
 struct PutClusterRecordCommand {
   uint64_t version = 0;     // 0: there is none
   std::string_view record;  // the same bytes as there are: the version stays
@@ -465,7 +465,7 @@ struct CatalogWrite {
   std::optional<std::string_view> value = std::nullopt;  // nullopt: deletes the row
   uint64_t version = kAnyVersion;  // that the row must have; 0: it must not exist
 };
-// Changes catalog rows (catalog.h), all or none. The keys are distinct. The outcome's count is the
+// Changes catalog rows (catalog.h), all or none. The keys are distinct. The outcome's number is the
 // rows' new version. Codes: kRecordChanged, kCatalogFull.
 struct PutCatalogCommand {
   std::vector<CatalogWrite> writes;
@@ -476,7 +476,7 @@ inline constexpr size_t kScheduleNameBytesMax = 200;
 inline constexpr size_t kScheduleSpecBytesMax = 96 << 10;
 
 // Creates or changes a schedule (ScheduleRow), and creates its queue. Keeps the counters. The
-// outcome's count is the new version. Codes: kRecordChanged, kTooManySchedules, kTooManyQueues.
+// outcome's number is the new version. Codes: kRecordChanged, kTooManySchedules, kTooManyQueues.
 struct PutScheduleCommand {
   std::string_view queue = {};
   std::string_view name = {};
@@ -591,7 +591,7 @@ struct Arrival {
 };
 
 // Enqueues a transfer from the shard `from`, unless this shard has had one with that number or a
-// higher one. Either way, the outcome describes the latest transfer: its number is the count, and
+// higher one. Either way, the outcome describes the latest transfer: it has that number, and
 // each outbox entry that it tried has an item with its code, id and departure (`due`). After a
 // refusal, the later outbox entries for that queue are not tried, unless the queue is missing.
 // Codes without items: kOutboxPaused, kInvalidArgument.
@@ -667,7 +667,7 @@ struct DelayChange {
 };
 
 // A PutQueueOptionsCommand with conditions, which can also change the push settings: all or
-// nothing. The outcome's count is the version of the push settings afterwards, or 0 without any.
+// nothing. The outcome's number is the version of the push settings afterwards, or 0 without any.
 // Codes: kQueueNotFound with kPresent; kRecordChanged with kAbsent, and for another version;
 // kTooManyQueues, also beyond kPushQueuesMax.
 struct ConfigureQueueCommand {

@@ -35,8 +35,8 @@ struct CommandWarning {
 };
 
 // A command that would get one of these warnings changes nothing, and has the code
-// kWarningRejected, with the cause as its count. A request id does not remember that refusal, and a
-// request that is remembered is never rejected.
+// kWarningRejected, with the cause as its number. A request id does not remember that refusal, and
+// a request that is remembered is never rejected.
 struct Rejections {
   uint32_t causes = 0;
   // The command is only checked, so that one for several shards can be rejected as a whole.

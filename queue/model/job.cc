@@ -24,7 +24,7 @@ JobPlaces PlacesOf(const Job& job) {
       job.state == JobState::kReady ? ReadyKeyOf(job) : SetKey{job.due.micros(), job.id.value()};
   if (job.awaits_outbox && HasGroup(job)) places.state_key.key = 0;  // see letter_order.h
   places.group = job.group;
-  if (IsBatchMember(job)) places.batch = job.batch;
+  if (IsBatchMember(job)) places.batch = job.part_of.batch();
   places.is_retry = HasGroup(job) && WaitsForRetry(job);
   const bool may_expire =
       job.state == JobState::kReady || job.state == JobState::kDelayed || IsFinished(job);

@@ -81,6 +81,31 @@ using GroupId = StrongInt<struct GroupIdTag, uint64_t>;
 // Names a batch (batch_record.h) within its shard. Never reused. 0: none.
 using BatchId = StrongInt<struct BatchIdTag, uint64_t>;
 
+// A job's batch, or a child's parent. They share one stored number, because a child has no batch.
+// Kinship::depth says which it is: for a job of unknown kind, use BatchOf or ParentOf.
+class BatchOrParent {
+ public:
+  constexpr BatchOrParent() = default;
+
+  static BatchOrParent OfBatch(BatchId batch) { return BatchOrParent(batch.value()); }
+  BatchId batch() const { return BatchId(id_); }
+
+  static BatchOrParent OfParent(JobId parent) { return BatchOrParent(parent.value()); }
+  JobId parent() const { return JobId(id_); }
+
+  // Only for the codec and the state hash.
+  static BatchOrParent FromStored(uint64_t stored) { return BatchOrParent(stored); }
+  uint64_t stored() const { return id_; }
+
+  bool none() const { return id_ == 0; }
+  bool operator==(const BatchOrParent&) const = default;
+
+ private:
+  explicit BatchOrParent(uint64_t id) : id_(id) {}
+
+  uint64_t id_ = 0;
+};
+
 // Why a job is an outbox entry (outbox.h). The numbers are stored.
 enum class Travel : uint8_t {
   kNone = 0,      // it is in a queue
@@ -190,8 +215,8 @@ struct Job {
   LogTime charged = {};
   GroupId group = {};
   // See `tie`. The batch may be gone, unless it waits for the job. An outbox entry joins it on
-  // arrival. A child has no batch, and keeps its parent's id here (ParentOf).
-  BatchId batch = {};
+  // arrival.
+  BatchOrParent part_of = {};
   // See history.h for most of the rest. ReserveCommand::notes_start also sets the two times.
   uint32_t keep_seconds : 24 = 0;  // that the job itself asks for
   // Of a finished job, and of an outbox entry that becomes one when it has arrived.
@@ -262,10 +287,12 @@ inline bool HasHistoryFields(const Job& job) {
 inline LogTime StartOfLease(const Job& job) {
   return job.started != LogTime() ? job.started : job.due + (LogDuration() - job.current_lease);
 }
-// Job::batch, unless that names a parent.
-inline BatchId BatchOf(const Job& job) { return job.kin.depth == 0 ? job.batch : BatchId(); }
+// 0 for a child.
+inline BatchId BatchOf(const Job& job) {
+  return job.kin.depth == 0 ? job.part_of.batch() : BatchId();
+}
 inline bool IsInBatch(const Job& job) {
-  return job.batch != BatchId() && !IsOutboxEntry(job) && job.kin.depth == 0;
+  return !job.part_of.none() && !IsOutboxEntry(job) && job.kin.depth == 0;
 }
 
 inline bool IsBatchMember(const Job& job) { return IsInBatch(job) && job.tie <= BatchTie::kFailed; }

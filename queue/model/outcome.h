@@ -12,6 +12,7 @@
 #include "base/types.h"
 #include "queue/model/command_warning.h"
 #include "queue/model/job.h"
+#include "queue/model/outcome_number.h"
 
 namespace holdfast {
 
@@ -80,9 +81,8 @@ struct Outcome {
   OutcomeCode code = OutcomeCode::kOk;
   bool more = false;      // expire: more is due or to be collected at once
   bool replayed = false;  // a remembered outcome of an earlier, equal request
-  uint64_t count = 0;     // kick: jobs moved; purge and delete queue: jobs ended; expire: done;
-                          // put cluster record, catalog or schedule: the version
-  SessionId session;      // open session
+  OutcomeNumber number;
+  SessionId session;  // open session
   absl::InlinedVector<ItemOutcome, 1> items;
   std::vector<Grant> grants;  // reserve, reserve job
   // A shard gives at most one for each cause. A remembered outcome has none.

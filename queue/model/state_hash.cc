@@ -106,8 +106,8 @@ void AddRetiming(const Retiming& retiming, RecordHash* hash) {
   if (job.charged != LogTime()) hash.Add(Bits(job.charged), 0);
   if (HasGroup(job)) hash.Add(0, job.group.value());
   if (!job.kin.empty()) hash.Add(PackKinship(job.kin), 1);
-  if (job.batch != BatchId() || IsOutboxEntry(job) || MarksOf(job) != 0) {
-    hash.Add(job.batch.value(), Pair(static_cast<uint32_t>(job.travel), 2u + MarksOf(job)));
+  if (!job.part_of.none() || IsOutboxEntry(job) || MarksOf(job) != 0) {
+    hash.Add(job.part_of.stored(), Pair(static_cast<uint32_t>(job.travel), 2u + MarksOf(job)));
   }
   const FailureTally& tally = job.failure_records;
   for (uint32_t slot = 0; slot < tally.kept(); ++slot)
@@ -146,9 +146,9 @@ uint64_t HashOf(const Job& job) {
       .Add(job.holder.n, Bits(job.current_lease));
   // Most jobs have none of the later fields, and one test is cheaper than one for each.
   const uint64_t later = job.losses | job.failure_records.count | Bits(job.charged) |
-                         job.group.value() | job.batch.value() | static_cast<uint8_t>(job.travel) |
-                         MarksOf(job) | static_cast<uint8_t>(job.last_try) |
-                         std::bit_cast<uint64_t>(job.kin);
+                         job.group.value() | job.part_of.stored() |
+                         static_cast<uint8_t>(job.travel) | MarksOf(job) |
+                         static_cast<uint8_t>(job.last_try) | std::bit_cast<uint64_t>(job.kin);
   return later == 0 && !HasHistoryFields(job) ? hash.Finish() : FinishWithLaterFields(job, hash);
 }
 
@@ -236,7 +236,7 @@ uint64_t HashOf(const DedupRecord& record) {
 uint64_t HashOf(const Outcome& outcome) {
   RecordHash hash(4);
   hash.Add(static_cast<uint64_t>(outcome.code), outcome.more)
-      .Add(outcome.count, outcome.session.value())
+      .Add(outcome.number.stored(), outcome.session.value())
       .Add(outcome.items.size(), outcome.grants.size());
   for (const ItemOutcome& item : outcome.items) {
     const uint64_t flags =

@@ -64,7 +64,9 @@ inline uint32_t CountedBytesOfStep(std::string_view step) {
 }
 
 // 0: none. The outbox entry of a child that has not arrived has only the depth.
-inline JobId ParentOf(const Job& job) { return JobId(job.kin.depth == 0 ? 0 : job.batch.value()); }
+inline JobId ParentOf(const Job& job) {
+  return job.kin.depth == 0 ? JobId() : job.part_of.parent();
+}
 inline bool IsChild(const Job& job) { return ParentOf(job) != JobId(); }
 inline bool MayHaveChildren(const Job& job) {
   return job.kin.open_children != 0 || job.kin.has_strays != 0;

@@ -131,7 +131,7 @@ void BatchTable::Untie(BatchNode* batch, const Job& job) {
 void BatchTable::Add(BatchNode* batch, Job* job) {
   BatchRow& row = Change(batch);
   ++row.counts.total;
-  job->batch = batch->id;
+  job->part_of = BatchOrParent::OfBatch(batch->id);
   job->tie = job->is_cancelled ? BatchTie::kStopping : BatchTie::kPending;
   if (job->state == JobState::kBuried) {
     ++row.counts.failed;
@@ -141,7 +141,7 @@ void BatchTable::Add(BatchNode* batch, Job* job) {
 }
 
 void BatchTable::Retie(Job* job, BatchTie tie, LogTime now) {
-  BatchNode* const batch = Find(job->batch);
+  BatchNode* const batch = Find(job->part_of.batch());
   if (batch == nullptr) {
     job->tie = BatchTie::kNamed;
     return;
@@ -156,7 +156,7 @@ void BatchTable::Retie(Job* job, BatchTie tie, LogTime now) {
 }
 
 void BatchTable::Leave(Job* job, MemberEnd end, LogTime now) {
-  if (BatchNode* const batch = Find(job->batch)) {
+  if (BatchNode* const batch = Find(job->part_of.batch())) {
     BatchCounts& counts = Change(batch).counts;
     if (IsAwaitedByBatch(*job)) {
       if (end == MemberEnd::kDone) ++counts.done;
@@ -166,7 +166,7 @@ void BatchTable::Leave(Job* job, MemberEnd end, LogTime now) {
     Untie(batch, *job);
     Settle(batch, now);
   }
-  job->batch = BatchId();
+  job->part_of = {};
   job->tie = BatchTie::kPending;
 }
 

@@ -37,7 +37,7 @@ struct Tables {
   GroupNode* FindGroupOf(const SetRef& ref) const;
   // nullptr if the job is in no batch, or its batch has gone.
   BatchNode* FindBatchOf(const Job& job) const {
-    return IsInBatch(job) ? batches.Find(job.batch) : nullptr;
+    return IsInBatch(job) ? batches.Find(job.part_of.batch()) : nullptr;
   }
   // The dedup keys of a queue, live or deleted; nullptr if it has none.
   DedupTable* FindDedups(QueueId queue);

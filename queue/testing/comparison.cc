@@ -147,7 +147,7 @@ class OraclePair {
     const uint32_t max = std::get<ExpireCommand>(timed.command.body).max;
     for (int i = 0; i < kExpiresMax; ++i) {
       if (outcome.code != OutcomeCode::kOk) return "expire is refused";
-      if (outcome.count > max) return "expire did more than its max";
+      if (outcome.number.jobs() > max) return "expire did more than its max";
       if (!outcome.more) return "";
       outcome = driver_.Apply(timed.command, timed.now);
     }
@@ -358,7 +358,7 @@ std::optional<Difference> CompareMachines(const CommandStream& stream,
     for (size_t n = 0; n < drivers.size(); ++n) {
       const Outcome outcome = drivers[n]->Apply(stream[i].command, stream[i].now);
       const std::string text = OutcomeText(stream[i].command.body, outcome, Detail::kFull) +
-                               "\ncount " + std::to_string(outcome.count) + "\n" +
+                               "\ncount " + outcome.number.Text() + "\n" +
                                EndedLeasesText(drivers[n]->TakeEndedLeases()) +
                                NewsText(drivers[n]->TakeJobNews());
       if (n == 0) {

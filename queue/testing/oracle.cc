@@ -571,13 +571,13 @@ Outcome Oracle::Do(const KickCommand& command) {
   }
   Outcome outcome;
   for (const Job& job : Range(queue->id, from)) {
-    if (outcome.count >= std::min(command.bound, kKickMax)) break;
+    if (outcome.number.jobs() >= std::min(command.bound, kKickMax)) break;
     if (IsSuspended(job)) {
       Use("bulk kick stops at a parent");
       break;
     }
     KickJob(Find(job.id));
-    ++outcome.count;
+    outcome.number.AddJobs(1);
   }
   return outcome;
 }
@@ -592,7 +592,7 @@ Outcome Oracle::Do(const KickJobsCommand& command) {
       outcome.items.push_back(Refused(id, OutcomeCode::kNotKickable));
     } else {
       KickJob(job);
-      ++outcome.count;
+      outcome.number.AddJobs(1);
       outcome.items.push_back(Done(*job));
     }
   }
@@ -652,11 +652,11 @@ Outcome Oracle::Do(const CloseSessionCommand& command) {
 Outcome Oracle::Do(const PutClusterRecordCommand& command) {
   const bool changes = command.record != cluster_record_.record;
   Outcome outcome;
-  outcome.count = cluster_record_.version;
+  outcome.number = OutcomeNumber::OfVersion(cluster_record_.version);
   if (command.version != cluster_record_.version) {
     outcome.code = OutcomeCode::kRecordChanged;
   } else if (changes) {
-    outcome.count = ++cluster_record_.version;
+    outcome.number = OutcomeNumber::OfVersion(++cluster_record_.version);
     cluster_record_.record = std::string(command.record);
   }
   return outcome;
@@ -666,7 +666,7 @@ Outcome Oracle::Do(const RaiseLevelCommand& command) {
   if (level_ == kFirstLevel && command.level > level_) default_retry_ = command.default_retry;
   level_ = std::max(level_, command.level);
   Outcome outcome;
-  outcome.count = level_.value();
+  outcome.number = OutcomeNumber::OfLevel(level_);
   return outcome;
 }
 

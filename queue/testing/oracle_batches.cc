@@ -44,16 +44,16 @@ ItemOutcome Oracle::JoinBatch(BatchId id, const ItemOutcome& item) {
   BatchRow& batch = *FindBatch(id);
   Job* const job = Find(item.job);
   if (item.deduplicated) {
-    if (!batch.is_strict || job->batch == id) return item;
+    if (!batch.is_strict || job->part_of.batch() == id) return item;
     EndBatches();
-    const BatchRow* const other = FindBatch(job->batch);
+    const BatchRow* const other = FindBatch(job->part_of.batch());
     if (other != nullptr && IsRunning(*other) && job->tie != BatchTie::kNamed) {
       Use("duplicate is in another batch");
       return Refused(JobId(), OutcomeCode::kInOtherBatch);
     }
     Use("duplicate is adopted");
   }
-  job->batch = id;
+  job->part_of = BatchOrParent::OfBatch(id);
   job->tie = job->is_cancelled ? BatchTie::kStopping : BatchTie::kPending;
   ++batch.counts.total;
   if (job->state == JobState::kBuried) FailInBatch(job);
@@ -62,7 +62,7 @@ ItemOutcome Oracle::JoinBatch(BatchId id, const ItemOutcome& item) {
 
 void Oracle::LeaveBatch(Job* job, MemberEnd end) {
   if (job->kin.depth != 0) return;
-  BatchRow* const batch = FindBatch(std::exchange(job->batch, BatchId()));
+  BatchRow* const batch = FindBatch(std::exchange(job->part_of, BatchOrParent()).batch());
   const bool is_awaited = job->tie == BatchTie::kPending || job->tie == BatchTie::kStopping;
   job->tie = BatchTie::kPending;
   if (batch == nullptr || !is_awaited) return;
@@ -76,7 +76,7 @@ void Oracle::FailInBatch(Job* job) {
     return LeaveBatch(job, MemberEnd::kFailed);
   }
   EndBatches();
-  BatchRow* const batch = FindBatch(job->batch);
+  BatchRow* const batch = FindBatch(job->part_of.batch());
   if (batch == nullptr) return;
   if (job->tie == BatchTie::kPending) ++batch->counts.failed;
   // A job that was kicked after the cancel stays out.
@@ -89,7 +89,7 @@ void Oracle::Unbury(Job* job) {
   job->awaits_outbox = false;
   if (!IsInBatch(*job)) return;
   EndBatches();
-  BatchRow* const batch = FindBatch(job->batch);
+  BatchRow* const batch = FindBatch(job->part_of.batch());
   if (batch == nullptr) return;
   if (!IsRunning(*batch) || batch->cancel_requested) {
     job->tie = BatchTie::kNamed;
@@ -106,7 +106,8 @@ void Oracle::Unbury(Job* job) {
 void Oracle::CountTies() {
   for (auto& [id, batch] : travel_.batches) batch.failed_members = batch.stopping = 0;
   const auto count = [this](const Job& job) {
-    BatchRow* const batch = job.tie == BatchTie::kPending ? nullptr : FindBatch(job.batch);
+    BatchRow* const batch =
+        job.tie == BatchTie::kPending ? nullptr : FindBatch(job.part_of.batch());
     if (batch == nullptr) return;
     batch->failed_members += job.tie == BatchTie::kFailed;
     batch->stopping += job.tie == BatchTie::kStopping;
@@ -118,7 +119,7 @@ void Oracle::CountTies() {
 void Oracle::NotePurgedMember(Job* job) {
   if (!IsInBatch(*job) && !HasRelatives(*job)) return;
   PurgedMember& member = purged_members_.emplace_back(PurgedMember{.job = *job});
-  job->batch = BatchId();
+  job->part_of = {};
   job->tie = BatchTie::kPending;
   for (const auto& [key, dedup] : dedups_) {
     if (dedup.job == job->id) member.key = dedup;
@@ -194,7 +195,7 @@ Outcome Oracle::EnqueueInBatch(const EnqueueCommand& command, const BatchChange&
       batch != nullptr && batch->state != BatchState::kOpen) {
     const bool adds = command.jobs.size() + change.on_success.size() + change.on_end.size() > 0;
     if (!change.close || adds) return Just(OutcomeCode::kBatchClosed);
-    outcome.count = static_cast<uint64_t>(batch->state);
+    outcome.number = OutcomeNumber::OfBatchState(batch->state);
     return outcome;
   }
   QueueRecord* const queue = QueueOrNew(command.queue);
@@ -214,7 +215,7 @@ Outcome Oracle::EnqueueInBatch(const EnqueueCommand& command, const BatchChange&
   outcome = Summed(std::move(outcome));
   if (change.close && outcome.code == OutcomeCode::kOk) batch.state = BatchState::kClosed;
   EndBatches();
-  outcome.count = static_cast<uint64_t>(batch.state);
+  outcome.number = OutcomeNumber::OfBatchState(batch.state);
   return outcome;
 }
 

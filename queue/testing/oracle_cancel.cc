@@ -18,7 +18,8 @@ bool Oracle::Cancel(Job* job) {
   if (job->kin.depth == 0 && !IsNamedByKey(*job)) FreeKey(job);
   EndLease(*job, Machine::EndedLease::Why::kCancelling);
   if (!IsInBatch(*job)) return false;
-  const bool is_awaited = job->tie == BatchTie::kPending && FindBatch(job->batch) != nullptr;
+  const bool is_awaited =
+      job->tie == BatchTie::kPending && FindBatch(job->part_of.batch()) != nullptr;
   job->tie = is_awaited ? BatchTie::kStopping : BatchTie::kNamed;
   if (is_awaited) Use("batch waits for cancelled job");
   return false;

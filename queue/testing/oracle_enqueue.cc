@@ -66,7 +66,8 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
   const bool replaces = replaced != nullptr;
   const Job earlier = replaces ? *replaced : Job();
   if (replaces) Finish(earlier.id, Ending::kReplaced, {.successor = job.id});
-  if (IsStrict(entry.batch) && earlier.batch == entry.batch && earlier.tie == BatchTie::kPending) {
+  if (IsStrict(entry.batch) && earlier.part_of.batch() == entry.batch &&
+      earlier.tie == BatchTie::kPending) {
     Use("replaced member leaves the total");
     --FindBatch(entry.batch)->counts.total;
     --FindBatch(entry.batch)->counts.cancelled;
@@ -75,7 +76,7 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
   item.replaced = replaces;
   if (!entry.kin.empty()) {
     Find(job.id)->kin = entry.kin;
-    Find(job.id)->batch = BatchId(ParentInKey(spec.dedup_key).value());
+    Find(job.id)->part_of = BatchOrParent::OfParent(ParentInKey(spec.dedup_key));
   }
   if (const Arrival* const arrival = entry.arrival) {
     Find(job.id)->is_letter = arrival->is_letter;

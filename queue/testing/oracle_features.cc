@@ -14,10 +14,10 @@ namespace {
 
 using Wide = __int128;
 
-Outcome WithCode(OutcomeCode code, uint64_t count = 0) {
+Outcome WithCode(OutcomeCode code, uint64_t version = 0) {
   Outcome outcome;
   outcome.code = code;
-  outcome.count = count;
+  outcome.number = OutcomeNumber::OfVersion(version);
   return outcome;
 }
 

@@ -90,7 +90,7 @@ ItemOutcome Oracle::AddNewOutboxEntry(const AddressedJob& job, const LaneEnds& e
   outbox_entry.expires = LogTime::Never();
   outbox_entry.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
   outbox_entry.payload_digest = job.digest;
-  outbox_entry.batch = entry.batch;
+  outbox_entry.part_of = BatchOrParent::OfBatch(entry.batch);
   outbox_entry.kin = entry.kin;
   AddOutboxEntry(outbox_entry, ends);
   ItemOutcome item;

@@ -225,7 +225,7 @@ void Oracle::DiscardOutboxEntry(JobId id) {
   lane.refusal = OutcomeCode::kOk;
   travel_.entries.erase(id);
   Forget(id);
-  if (BatchRow* const batch = FindBatch(outbox_entry.batch)) {
+  if (BatchRow* const batch = FindBatch(outbox_entry.part_of.batch())) {
     ++batch->counts.total;
     ++batch->counts.cancelled;
   }
@@ -284,10 +284,10 @@ Outcome Oracle::Do(const DeliverCommand& command) {
   }
   if (now_ < travel_.outbox.paused_until) return Just(OutcomeCode::kOutboxPaused);
   Outcome& latest = travel_.channels[command.from].received;
-  if (command.transfer <= latest.count) return latest;
+  if (command.transfer <= latest.number.transfer()) return latest;
   ++travel_.outbox.traffic;
   latest = Outcome();
-  latest.count = command.transfer;
+  latest.number = OutcomeNumber::OfTransfer(command.transfer);
   std::set<std::pair<std::string_view, bool>> refusing;
   for (const Arrival& arrival : command.arrivals) {
     const auto lane = std::pair(arrival.job.queue, arrival.job.role == JobRole::kPlain);

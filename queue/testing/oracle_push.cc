@@ -60,7 +60,7 @@ Outcome Oracle::Do(const ConfigureQueueCommand& command) {
   if (!settings.empty()) {
     row = std::make_shared<PushRow>(PushRow{++last_version_, std::string(settings)});
   }
-  outcome.count = row == nullptr ? 0 : row->version;
+  outcome.number = OutcomeNumber::OfVersion(row == nullptr ? 0 : row->version);
   return outcome;
 }
 

@@ -50,11 +50,11 @@ Outcome Oracle::Do(const PurgeQueueCommand& command) {
       if (job.state == JobState::kReserved) EndLease(job, Machine::EndedLease::Why::kPurged);
       NotePurgedMember(Find(job.id));
       Finish(job.id, Ending::kPurged);
-      ++outcome.count;
+      outcome.number.AddJobs(1);
     }
   }
   if (command.forgets_keys) queue->keys_from = JobId(next_sequence_ * shards_ + shard_.value());
-  if (with_records) outcome.count += PurgeRecords(queue->name);
+  if (with_records) outcome.number.AddJobs(PurgeRecords(queue->name));
   return outcome;
 }
 

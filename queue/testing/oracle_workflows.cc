@@ -196,7 +196,7 @@ Outcome Oracle::Do(const CancelChildrenCommand& command) {
 
 std::string Oracle::TargetOfRelatives(const Job& job) const {
   if (job.kin.open_children != 0 || job.kin.has_strays != 0) return "!";
-  return "#" + std::to_string(job.batch.value() % shards_);
+  return "#" + std::to_string(job.part_of.parent().value() % shards_);
 }
 
 void Oracle::TellRelatives(Job job, const std::string& source) {

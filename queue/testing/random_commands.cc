@@ -152,7 +152,7 @@ class Generator {
     }
     if (outcome.session != SessionId()) last_session_ = outcome.session.value();
     if (std::holds_alternative<PutClusterRecordCommand>(command.body)) {
-      record_version_ = outcome.count;
+      record_version_ = outcome.number.version();
     }
   }
 

@@ -102,7 +102,7 @@ const Job* RandomTravel::JobToWorkOn() {
   for (const auto& [id, job] : oracle_.jobs()) {
     const bool is_held = job.state == JobState::kReserved;
     if (is_held && job.due <= oracle_.now()) continue;
-    const auto batch = oracle_.travel().batches.find(job.batch);
+    const auto batch = oracle_.travel().batches.find(job.part_of.batch());
     uint64_t rank = 1 + prng_.Below(1000) + (is_held ? 1000 : 0);
     if (batch != oracle_.travel().batches.end() && batch->second.state == BatchState::kClosed) {
       rank += 300 / std::max<uint64_t>(batch->second.counts.pending(), 1);
@@ -144,7 +144,7 @@ CommandBody RandomTravel::DisturbMember() {
     return IsInBatch(any) && (any.state == JobState::kBuried || any.state == JobState::kReserved);
   });
   if (job == nullptr) return EnqueueInBatch();
-  const auto batch = oracle_.travel().batches.find(job->batch);
+  const auto batch = oracle_.travel().batches.find(job->part_of.batch());
   if (batch != oracle_.travel().batches.end() && prng_.Chance(1, 6)) {
     return CancelBatchCommand{Intern(batch->second.queue), Intern(batch->second.name)};
   }
@@ -266,8 +266,8 @@ CommandBody RandomTravel::Ship() {
     if (prng_.Chance(1, 4)) acknowledge.receipts.push_back({{draws_.id(), oracle_.now()}});
     return acknowledge;
   }
-  if (channel.received.count > channel.acknowledged && prng_.Chance(5, 6)) {
-    acknowledge.answered = channel.received.count;
+  if (channel.received.number.transfer() > channel.acknowledged && prng_.Chance(5, 6)) {
+    acknowledge.answered = channel.received.number.transfer();
     for (const ItemOutcome& item : channel.received.items) {
       acknowledge.receipts.push_back({{item.job, item.due}, item.code});
     }
@@ -282,7 +282,7 @@ CommandBody RandomTravel::Ship() {
     }
     deliver.arrivals.push_back({.entry = {entry.id, entry.due},
                                 .job = Addressed(Intern(target)),
-                                .batch = entry.batch,
+                                .batch = entry.part_of.batch(),
                                 .is_letter = entry.travel == Travel::kLetter,
                                 .failures = oracle_.Failures(entry.id)});
     deliver.arrivals.back().is_retry = level7_ && prng_.Chance(1, 4);
@@ -293,7 +293,7 @@ CommandBody RandomTravel::Ship() {
 
 CommandBody RandomTravel::DeliverForeign() {
   DeliverCommand deliver = {.from = Peer(), .to = prng_.Chance(1, 20) ? Peer() : oracle_.shard()};
-  deliver.transfer = oracle_.Channel(deliver.from).received.count + prng_.Below(3);
+  deliver.transfer = oracle_.Channel(deliver.from).received.number.transfer() + prng_.Below(3);
   for (uint64_t n = prng_.Below(6); n > 0; --n) {
     Arrival& arrival = deliver.arrivals.emplace_back();
     arrival.entry = {draws_.id(), oracle_.now()};

@@ -206,7 +206,8 @@ CommandBody RandomWorkflows::CancelChildren() {
 CommandBody RandomWorkflows::DeliverForeign() {
   const ShardId from((oracle_.shard().value() + 1) % oracle_.shards());
   DeliverCommand deliver = {.from = from, .to = oracle_.shard()};
-  deliver.transfer = oracle_.Channel(from).received.count + (prng_.Chance(1, 10) ? 0 : 1);
+  deliver.transfer =
+      oracle_.Channel(from).received.number.transfer() + (prng_.Chance(1, 10) ? 0 : 1);
   for (uint64_t n = prng_.Between(1, 3); n > 0; --n) {
     Arrival& arrival = deliver.arrivals.emplace_back();
     const uint64_t dice = prng_.Below(10);

@@ -237,7 +237,7 @@ std::string JobText(const Job& job, Detail detail) {
   if (job.awaits_outbox) out << " awaits_outbox";
   if (job.is_oversized) out << " oversized";
   if (job.is_cancelled) out << " cancelled";
-  if (BatchOf(job) != BatchId()) out << " batch=" << job.batch.value();
+  if (BatchOf(job) != BatchId()) out << " batch=" << job.part_of.batch().value();
   AppendKinship(out, job);
   if (job.tie != BatchTie::kPending) out << " tie=" << kTieTexts[static_cast<int>(job.tie)];
   if (job.last_try) out << (job.holder.none() ? " awaits_ack" : " last_try");
@@ -360,12 +360,15 @@ std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail 
   out << CodeText(outcome.code);
   if (outcome.replayed) out << " replayed";
   const bool moved_jobs = ShowsCount(body) && outcome.items.empty() && outcome.grants.empty();
-  if (moved_jobs && outcome.code == OutcomeCode::kOk) out << " count=" << outcome.count;
-  if (std::holds_alternative<DeliverCommand>(body)) out << " transfer=" << outcome.count;
+  if (moved_jobs && outcome.code == OutcomeCode::kOk) out << " count=" << outcome.number.Text();
+  if (std::holds_alternative<DeliverCommand>(body))
+    out << " transfer=" << outcome.number.transfer();
   const auto* enqueue = std::get_if<EnqueueCommand>(&body);
   if (enqueue != nullptr && enqueue->batch.has_value() &&
       (outcome.code == OutcomeCode::kOk || !outcome.items.empty())) {
-    out << " " << kBatchStateTexts[outcome.count % std::size(kBatchStateTexts)];
+    out << " "
+        << kBatchStateTexts[static_cast<size_t>(outcome.number.batch_state()) %
+                            std::size(kBatchStateTexts)];
   }
   if (outcome.more) out << " more";
   if (outcome.session != SessionId()) out << " session=" << outcome.session.value();

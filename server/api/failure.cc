@@ -37,12 +37,12 @@ Failure ReusedRequestId(const std::string& use) {
 
 std::string Items(size_t count) { return absl::StrCat(count, count == 1 ? " item" : " items"); }
 
-// A forwarded command that was repeated has lost its warnings, but its count names the cause.
+// A forwarded command that was repeated has lost its warnings, but its number names the cause.
 Failure FailureOfRejected(const Outcome& outcome) {
-  if (outcome.warnings.empty() && outcome.count >= kWarningCauses) return FailureOf(outcome.code);
-  const CommandWarning first = outcome.warnings.empty()
-                                   ? CommandWarning{static_cast<WarningCause>(outcome.count)}
-                                   : outcome.warnings.front();
+  const std::optional<WarningCause> cause = outcome.number.cause();
+  if (outcome.warnings.empty() && !cause.has_value()) return FailureOf(outcome.code);
+  const CommandWarning first =
+      outcome.warnings.empty() ? CommandWarning{cause.value()} : outcome.warnings.front();
   const WarningKind& kind = WarningKindOf(first.cause);
   return RejectionFailure(kind, first.queue, kind.Message(""));
 }

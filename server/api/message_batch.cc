@@ -86,7 +86,7 @@ Violation EncodeBatch(const v1::BatchSpec& batch, size_t body_bytes_max, Enqueue
 }
 
 v1::BatchState BatchStateAfter(const Outcome& enqueue) {
-  return BatchStateAsMessage(static_cast<BatchState>(enqueue.count));
+  return BatchStateAsMessage(enqueue.number.batch_state());
 }
 
 Violation ToCommand(const v1::CancelBatchRequest& request, Command* out) {

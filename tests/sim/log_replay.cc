@@ -48,7 +48,7 @@ std::string Describe(const AppliedCommand& command) {
   std::string text =
       absl::StrCat("shard ", command.shard.value(), " commits entry ", command.index.value(),
                    ": command of kind ", command.decoded.command.body.index() + 1, ", code ",
-                   static_cast<int>(outcome.code), ", count ", outcome.count,
+                   static_cast<int>(outcome.code), ", count ", outcome.number.Text(),
                    outcome.replayed ? ", replayed" : "");
   for (const AppliedCommand::JobChange& job : command.jobs) {
     absl::StrAppend(&text, "; job ", job.id.value());

@@ -71,7 +71,7 @@ Outcome GoldenOutcome() {
   Outcome outcome;
   outcome.code = OutcomeCode::kPartial;
   outcome.more = true;
-  outcome.count = 2;
+  outcome.number = OutcomeNumber::OfJobs(2);
   outcome.session = SessionId(5);
   outcome.items = {{OutcomeCode::kOk, JobState::kDelayed, true, JobId(35), kNow},
                    {OutcomeCode::kLeaseInvalid, JobState::kReady, false, JobId(51), LogTime()}};
@@ -452,7 +452,7 @@ Lines OutboxRows() {
   const auto at = [](uint64_t micros) { return LogTime::FromMicros(micros); };
   const BatchId id(19);
   Job member = GoldenJob();
-  member.batch = id;
+  member.part_of = BatchOrParent::OfBatch(id);
   member.is_letter = true;
   Job entry = GoldenJob();
   entry.travel = Travel::kMove;

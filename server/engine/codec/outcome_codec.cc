@@ -82,14 +82,16 @@ bool ReadWarnings(ByteReader* in, std::vector<CommandWarning>* warnings) {
 bool ReadOutcome(ByteReader* in, Outcome* outcome) {
   uint8_t version = 0;
   uint8_t flags = 0;
+  uint64_t number = 0;
   uint64_t items = 0;
   uint64_t grants = 0;
   if (!in->Fixed8(&version) || version != kOutcomeVersion ||
       !ReadEnum(in, kLastOutcomeCode, &outcome->code) ||
-      !ReadFlags(in, kMore | kReplayed | kHasWarnings, &flags) || !Read(in, &outcome->count) ||
+      !ReadFlags(in, kMore | kReplayed | kHasWarnings, &flags) || !Read(in, &number) ||
       !Read(in, &outcome->session) || !ReadCount(in, kOutcomeItemsMax, kItemBytesMin, &items)) {
     return false;
   }
+  outcome->number = OutcomeNumber::FromStored(number);
   outcome->more = (flags & kMore) != 0;
   outcome->replayed = (flags & kReplayed) != 0;
   outcome->items.resize(items);
@@ -114,7 +116,7 @@ void AppendOutcome(std::string* out, const Outcome& outcome) {
   PutFixed8(out,
             static_cast<uint8_t>((outcome.more ? kMore : 0) | (outcome.replayed ? kReplayed : 0) |
                                  (outcome.warnings.empty() ? 0 : kHasWarnings)));
-  Put(out, outcome.count);
+  Put(out, outcome.number.stored());
   Put(out, outcome.session);
   Put(out, outcome.items.size());
   for (const ItemOutcome& item : outcome.items) {

@@ -123,7 +123,9 @@ bool ReadTally(ByteReader* in, FailureTally* tally) {
 
 bool ReadTravel(ByteReader* in, Job* job) {
   uint8_t flags = 0;
-  if (!Read(in, &job->batch) || !in->Fixed8(&flags)) return false;
+  uint64_t part_of = 0;
+  if (!Read(in, &part_of) || !in->Fixed8(&flags)) return false;
+  job->part_of = BatchOrParent::FromStored(part_of);
   job->travel = static_cast<Travel>(flags % (1 << kTravelBits));
   SetMarks(flags >> kTravelBits, job);
   return true;
@@ -154,7 +156,7 @@ char* WriteHistoryFields(char* out, const Job& job) {
 uint8_t RowVersionOf(const Job& job) {
   if (!job.kin.empty()) return kJobRowVersion9;
   if (HasHistoryFields(job)) return kJobRowVersion8;
-  if (job.batch != BatchId() || IsOutboxEntry(job) || MarksOf(job) != 0) return kJobRowVersion7;
+  if (!job.part_of.none() || IsOutboxEntry(job) || MarksOf(job) != 0) return kJobRowVersion7;
   if (HasGroup(job)) return kJobRowVersion6;
   if (job.charged != LogTime()) return kJobRowVersion5;
   if (HoldsKey(job)) return kJobRowVersion4;
@@ -542,7 +544,7 @@ absl::StatusOr<SmallRow> DecodeAs(const char* what, std::string_view value) {
   if (version >= kJobRowVersion5) p = WriteVarint(p, job.charged.micros());
   if (version >= kJobRowVersion6) p = WriteVarint(p, job.group.value());
   if (version >= kJobRowVersion7) {
-    p = WriteVarint(p, job.batch.value());
+    p = WriteVarint(p, job.part_of.stored());
     const auto travel = static_cast<uint8_t>(job.travel);
     *p++ = static_cast<char>(travel % (1 << kTravelBits) | MarksOf(job) << kTravelBits);
     if (version >= kJobRowVersion8) p = WriteHistoryFields(p, job);

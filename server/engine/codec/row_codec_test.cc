@@ -51,7 +51,7 @@ TEST(JobRow, LongestRowIsWithinTheBound) {
   job.payload_digest = UINT64_MAX;
   job.holder = {NodeId(UINT64_MAX), UINT64_MAX, UINT64_MAX};
   job.group = GroupId(UINT64_MAX);
-  job.batch = BatchId(UINT64_MAX);
+  job.part_of = BatchOrParent::OfBatch(BatchId(UINT64_MAX));
   job.losses = UINT32_MAX;
   job.last_try = true;
   job.keep_seconds = 0xffffff;

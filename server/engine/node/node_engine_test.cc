@@ -162,7 +162,7 @@ TEST_F(NodeEngineTest, FullDiskRefusesEnqueuesAloneUntilThereIsRoom) {
   router().Execute({.request = {}, .body = PurgeQueueCommand{.queue = "queue-0"}}, purge.Done(),
                    kNoClient);
   EXPECT_TRUE(purge.Get().status.ok());
-  EXPECT_EQ(purge.Get().outcome.count, enqueued);
+  EXPECT_EQ(purge.Get().outcome.number.jobs(), enqueued);
   full = false;
   has_room_.WaitForNotification();
   EXPECT_TRUE(Enqueue(Queue(0)).ok());

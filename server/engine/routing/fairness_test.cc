@@ -71,7 +71,7 @@ TEST(BulkWork, SmallCommandsPassLargeOnesOfOtherQueuesOnly) {
   CommitAll(&node);
   for (size_t i = 1; i < own.size(); ++i)
     EXPECT_LT(node.Enqueued(own[i - 1]), node.Enqueued(own[i]));
-  EXPECT_EQ(purge->outcome.count, 4u);
+  EXPECT_EQ(purge->outcome.number.jobs(), 4u);
 }
 
 TEST(BulkWork, KeepsItsOrderWhenLeadershipReturns) {

@@ -203,7 +203,8 @@ TEST_F(Features, TickedJobKeepsItsBodyThroughARestart) {
   RaiseTo(kNewestLevel);
   std::string payload;
   AppendPayload(&payload, {.attributes = {}, .dedup_key = {}, .body = "report"});
-  const uint64_t version = Do(PutScheduleCommand{"q", "s", "spec", kLongAgo}).outcome.count;
+  const uint64_t version =
+      Do(PutScheduleCommand{"q", "s", "spec", kLongAgo}).outcome.number.version();
   const TickCommand tick = {.queue = "q",
                             .name = "s",
                             .version = version,

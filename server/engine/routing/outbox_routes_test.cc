@@ -228,8 +228,8 @@ TEST_F(OutboxRoutes, FullDiskRefusesOnlyWhatAddsJobs) {
   const BatchChange with_follow_up = {.name = "c", .on_end = JobFor(In(1), "x").bytes};
   EXPECT_TRUE(absl::IsResourceExhausted(AddToBatch(In(2), with_follow_up, 0).status));
   EXPECT_EQ(Do(CompleteCommand{.held = held}).outcome.items.size(), 1U);
-  EXPECT_EQ(AddToBatch(In(2), {.name = "b", .close = true}, 0).outcome.count,
-            static_cast<uint64_t>(BatchState::kClosed));
+  EXPECT_EQ(AddToBatch(In(2), {.name = "b", .close = true}, 0).outcome.number.batch_state(),
+            BatchState::kClosed);
 }
 
 TEST_F(OutboxRoutes, LanesAreListedLongestWaitFirst) {

@@ -223,7 +223,7 @@ void Router::Split(const Command& whole, const std::vector<uint32_t>& shard_of_i
           absl::UnavailableError("a shard could not check for warnings; nothing was done");
     }
     outcome.code = is_rejected ? OutcomeCode::kWarningRejected : OutcomeCode::kOk;
-    outcome.count = kWarningCauses;  // a sum names no cause
+    outcome.number = OutcomeNumber::OfUnknownCause();  // a sum names no cause
     outcome.items.clear();
     std::move(done)(std::move(checked));
   };

@@ -29,7 +29,7 @@ void Gathering::Add(const std::vector<size_t>& places, const ExecuteResult& part
     absl::MutexLock lock(&mutex_);
     AddStatus(part);
     Outcome& all = result_.outcome;
-    all.count += part.outcome.count;
+    all.number.AddJobs(part.outcome.number.jobs());
     all.replayed |= part.outcome.replayed;
     if (part.outcome.code != OutcomeCode::kOk) all.code = part.outcome.code;
     for (const CommandWarning& warning : part.outcome.warnings) {

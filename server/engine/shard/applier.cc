@@ -193,7 +193,7 @@ void Applier::ApplyOne() {
     current.marks_state = true;
   } else if (std::holds_alternative<ExpireCommand>(body) ||
              BulkScheduler::TakesAsKick(body, parts_.bulk_bytes)) {
-    current.work.bulk_jobs += outcome.count;
+    current.work.bulk_jobs += outcome.number.jobs();
   } else {
     current.work.client_jobs += std::max<size_t>(outcome.items.size() + outcome.grants.size(), 1);
   }

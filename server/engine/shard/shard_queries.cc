@@ -58,7 +58,7 @@ bool ShowAsFinished(const Machine& machine, LogTime now, JobView* view) {
   if (!IsOutboxEntry(job)) return now < AsFinished(job).record_expiry();
   const LogTime end = std::max(now, AsOutboxEntry(job).departure());
   job.travel = Travel::kNone;
-  if (!IsChild(job)) job.batch = {};
+  if (!IsChild(job)) job.part_of = {};
   AsFinished(job).set_record_expiry(EndOfRecord(end, KeepOf(job, queue->options)));
   view->queue = queue->name;
   view->keeps_record = true;

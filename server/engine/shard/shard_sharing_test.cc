@@ -97,7 +97,7 @@ TEST_F(MassEventTest, SmallKicksDoNotHoldUpALargeJob) {
   StartWithJobsDueInASecond(kNewestLevel);
   for (int64_t kicked = 0; kicked < kMassJobs; kicked += 500) {
     node_.Enqueue("neighbour", "x");
-    ASSERT_EQ(node_.Await(node_.Execute(KickCommand{"mass", 500})).outcome.count, 500u);
+    ASSERT_EQ(node_.Await(node_.Execute(KickCommand{"mass", 500})).outcome.number.jobs(), 500u);
   }
   const auto large = node_.Enqueue("large", std::string(1 << 20, 'x'));
   node_.events().RunUntilIdle();

@@ -150,7 +150,7 @@ GoldenLines WorkflowCommands() {
 }
 
 GoldenLines WorkflowRows(Job job) {
-  job.batch = BatchId(19);
+  job.part_of = BatchOrParent::OfParent(JobId(19));
   job.kin = {.steps = 300, .open_children = 2, .depth = 3, .has_strays = 1, .step_bytes = 9000};
   const std::string parent = EncodeJobRow(job);
   job.kin = {.depth = 1, .stays_buried = 1};

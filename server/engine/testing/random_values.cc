@@ -75,7 +75,7 @@ Job RandomValues::AnyJob(JobId id) {
   job.key_scope = static_cast<DedupScope>(prng_.Below(4));
   if (prng_.Chance(1, 4)) job.charged = LogTime::FromMicros(Number());
   if (prng_.Chance(1, 4)) job.group = GroupId(Number());
-  if (prng_.Chance(1, 4)) job.batch = BatchId(Number());
+  if (prng_.Chance(1, 4)) job.part_of = BatchOrParent::OfBatch(BatchId(Number()));
   if (prng_.Chance(1, 4)) job.travel = static_cast<Travel>(prng_.Below(4));
   job.is_letter = prng_.Chance(1, 8);
   job.awaits_outbox = prng_.Chance(1, 16);
@@ -281,7 +281,7 @@ Outcome RandomValues::AnyOutcome() {
   outcome.code = Code();
   outcome.more = prng_.Chance(1, 2);
   outcome.replayed = prng_.Chance(1, 2);
-  outcome.count = Number();
+  outcome.number = OutcomeNumber::OfJobs(Number());
   outcome.session = SessionId(Number());
   for (uint64_t i = prng_.Below(4); i > 0; --i) {
     outcome.items.push_back({Code(), static_cast<JobState>(prng_.Below(kJobStates)),

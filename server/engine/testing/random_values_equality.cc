@@ -34,7 +34,7 @@ auto Fields(const Job& v) {
                   v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
                   v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
                   v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope,
-                  v.charged, v.group, v.travel, v.batch, v.note_bytes, v.first_started, v.started,
+                  v.charged, v.group, v.travel, v.part_of, v.note_bytes, v.first_started, v.started,
                   v.kin);
 }
 auto Fields(const ItemOutcome& v) {
@@ -306,7 +306,7 @@ bool Same(const QueueRecord& a, const QueueRecord& b) {
 }
 
 bool Same(const Outcome& a, const Outcome& b) {
-  if (a.code != b.code || a.more != b.more || a.replayed != b.replayed || a.count != b.count ||
+  if (a.code != b.code || a.more != b.more || a.replayed != b.replayed || a.number != b.number ||
       a.session != b.session || !SameLists(a.items, b.items) ||
       a.grants.size() != b.grants.size()) {
     return false;

@@ -147,7 +147,7 @@ void Session::Kick(Place place, KickFrom from, uint64_t left, uint64_t kicked) {
   Execute(KickCommand{.queue = tubes_.used(), .bound = bound, .from = from},
           [=](Session* self, ExecuteResult result) {
             if (!result.status.ok()) return self->AnswerFailure(place, result.status);
-            const uint64_t count = result.outcome.count;
+            const uint64_t count = result.outcome.number.jobs();
             if (count == bound && left > bound) {
               return self->Kick(place, from, left - count, kicked + count);
             }

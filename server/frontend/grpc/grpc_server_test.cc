@@ -568,7 +568,7 @@ TEST_F(GrpcServerTest, QueueCommandsReachTheEngine) {
     ExecuteResult result;
     if (const auto* purge = std::get_if<PurgeQueueCommand>(&decoded.command.body)) {
       EXPECT_EQ(purge->states, 1u << static_cast<int>(JobState::kBuried));
-      result.outcome.count = 5;
+      result.outcome.number = OutcomeNumber::OfJobs(5);
     }
     if (std::holds_alternative<DeleteQueueCommand>(decoded.command.body)) {
       result.outcome.code = OutcomeCode::kQueueNotFound;
@@ -642,7 +642,8 @@ TEST_F(GrpcServerTest, KickGoesOnInStepsUntilNothingIsLeft) {
   engine_.on_command = [](const DecodedCommand& decoded) {
     ExecuteResult result;
     const auto& kick = std::get<KickCommand>(decoded.command.body);
-    result.outcome.count = kick.bound == kKickMax ? kKickMax : kick.bound - 1;
+    result.outcome.number =
+        OutcomeNumber::OfJobs(kick.bound == kKickMax ? kKickMax : kick.bound - 1);
     return result;
   };
   v1::KickRequest request;

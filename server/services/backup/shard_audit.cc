@@ -195,7 +195,7 @@ void ShardAudit::AddIndexRow(SetKind kind, std::string_view key, std::string_vie
 // A purged job leaves its batch when it is collected. A buried job can outlast its batch, and the
 // batches of a deleted queue are gone.
 void ShardAudit::CountTie(const Job& job) {
-  const auto batch = unseen_members_.find(job.batch);
+  const auto batch = unseen_members_.find(job.part_of.batch());
   if (batch == unseen_members_.end()) return;
   if (job.tie == BatchTie::kPending) --batch->second.pending;
   if (job.tie == BatchTie::kFailed) --batch->second.failed;

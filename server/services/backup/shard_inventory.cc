@@ -25,7 +25,7 @@ absl::Status ShardInventory::Add(ShardId shard, const StateSnapshot& rows) {
         if (channel == nullptr) return;
         const ShardId peer = std::get<ChannelKey>(key).peer;
         acknowledged_[{shard, peer}] = channel->acknowledged;
-        received[peer] = channel->received.count;
+        received[peer] = channel->received.number.transfer();
       });
 }
 

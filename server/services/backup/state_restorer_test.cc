@@ -315,7 +315,7 @@ class RestoreOutbox : public Restore {
     AcknowledgeCommand command = {.to = kShard};
     command.transfer = OutboxOf(source).channel(kShard).acknowledged + 1;
     const Outcome delivered = Deliver(target, command.transfer, entry);
-    command.answered = delivered.count;
+    command.answered = delivered.number.transfer();
     for (const ItemOutcome& item : delivered.items) {
       command.receipts.push_back({.entry = {item.job, item.due}, .code = item.code});
     }

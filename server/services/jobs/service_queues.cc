@@ -24,7 +24,7 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
       call->Finish(failure->ToGrpc());
       return;
     }
-    response->set_kicked_jobs(response->kicked_jobs() + result.outcome.count);
+    response->set_kicked_jobs(response->kicked_jobs() + result.outcome.number.jobs());
     response->set_replayed(result.outcome.replayed);
     FillWarnings(result.outcome.warnings, response->mutable_warnings());
     if (response->kicked_jobs() == 0 && request->from() != v1::KICK_FROM_DELAYED) {
@@ -35,7 +35,7 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
       return ReviewEmptyKick(request->queue(), {engine, call, finish});
     }
     const uint64_t left = request->max_jobs() - response->kicked_jobs();
-    if (left == 0 || result.outcome.count < kKickMax) {
+    if (left == 0 || result.outcome.number.jobs() < kKickMax) {
       call->Finish(grpc::Status::OK);
       return;
     }
@@ -90,7 +90,7 @@ void HoldfastService::PurgeQueue(rpc::Call* call, const v1::PurgeQueueRequest* r
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
   ExecuteUnary(EngineOf(call), call, command, 0, [response](const Outcome& outcome) {
-    response->set_deleted_jobs(outcome.count);
+    response->set_deleted_jobs(outcome.number.jobs());
     response->set_replayed(outcome.replayed);
   });
 }
@@ -102,7 +102,7 @@ void HoldfastService::DeleteQueue(rpc::Call* call, const v1::DeleteQueueRequest*
   Engine* const engine = EngineOf(call);
   const auto write = [engine, call, command, response](const CallWarnings& warnings) {
     ExecuteUnary(engine, call, command, 0, [response, warnings](const Outcome& outcome) {
-      response->set_deleted_jobs(outcome.count);
+      response->set_deleted_jobs(outcome.number.jobs());
       response->set_replayed(outcome.replayed);
       if (!outcome.replayed) warnings.Report(response->mutable_warnings());
     });

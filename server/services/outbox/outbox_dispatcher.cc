@@ -150,7 +150,7 @@ struct OutboxDispatcher::Transfer {
                      EncodeArrivingJob(outbox_entry, lane, view->payload.bytes, now,
                                        PushesOf(lane, *view), machine->level()));
     ASSIGN_OR_RETURN(arrival->job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
-    arrival->batch = outbox_entry.batch;
+    arrival->batch = outbox_entry.part_of.batch();
     arrival->depth = outbox_entry.kin.depth;
     arrival->is_letter = outbox_entry.travel == Travel::kLetter;
     if (outbox_entry.needs_target) arrival->existence = Existence::kRequire;
@@ -175,7 +175,7 @@ struct OutboxDispatcher::Transfer {
   // The mutants take this for the answer.
   Outcome AllArrived() const {
     Outcome outcome;
-    outcome.count = command.transfer;
+    outcome.number = OutcomeNumber::OfTransfer(command.transfer);
     for (const Arrival& arrival : command.arrivals) {
       outcome.items.push_back({.job = arrival.entry.job, .due = arrival.entry.departure});
     }
@@ -483,8 +483,9 @@ void OutboxDispatcher::AfterStandbys(const TransferPtr& transfer, ShardId shard,
 }
 
 void OutboxDispatcher::Acknowledge(const TransferPtr& transfer, const Outcome& delivered) {
-  AcknowledgeCommand command = {
-      .to = transfer->command.to, .transfer = transfer->number, .answered = delivered.count};
+  AcknowledgeCommand command = {.to = transfer->command.to,
+                                .transfer = transfer->number,
+                                .answered = delivered.number.transfer()};
   command.receipts.reserve(delivered.items.size());
   for (const ItemOutcome& item : delivered.items) {
     command.receipts.push_back({{.job = item.job, .departure = item.due}, item.code});

@@ -92,7 +92,7 @@ class BackupRows {
   bool HasArrived(ShardId source, const Job& entry, std::string_view target) const {
     const ShardId to = ShardOfQueue(target, judges_.shards);
     const Outcome received = Channel(to, {source}).received;
-    if (received.count != Channel(source, {to}).acknowledged + 1) return false;
+    if (received.number.transfer() != Channel(source, {to}).acknowledged + 1) return false;
     return std::any_of(received.items.begin(), received.items.end(), [&](const ItemOutcome& item) {
       return item.code == OutcomeCode::kOk && item.job == entry.id && item.due == entry.due;
     });

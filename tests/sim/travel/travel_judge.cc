@@ -499,7 +499,8 @@ void TravelJudge::On(const PurgeQueueCommand& command) {
     End(&place);
     ++ended;
   }
-  Expect(ended == applied_->outcome.count, "a purge ends the jobs of its queue", command.queue);
+  Expect(ended == applied_->outcome.number.jobs(), "a purge ends the jobs of its queue",
+         command.queue);
 }
 
 void TravelJudge::On(const DeleteQueueCommand& command) {

@@ -166,12 +166,18 @@ void Fields(auto& io, Is<FailureTally> auto& value) {
   io(count, text_bytes);
 }
 
+void Fields(auto& io, Is<BatchOrParent> auto& value) {
+  uint64_t stored = value.stored();
+  io(stored);
+  if constexpr (kIsRead<decltype(value)>) value = BatchOrParent::FromStored(stored);
+}
+
 void Fields(auto& io, Is<Job> auto& value) {
   auto& [id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due,
          created, expires, lease, delay, token, attempts, failures, reserves, timeouts, releases,
          buries, kicks, payload_size_bytes, payload_digest, holder, current_lease, failure_records,
          travel, is_letter, awaits_outbox, is_oversized, is_cancelled, tie, has_own_ttl, charged,
-         group, batch, keep_seconds, ending, undelivered, needs_target, note_bytes, first_started,
+         group, part_of, keep_seconds, ending, undelivered, needs_target, note_bytes, first_started,
          started, kin] = value;
   // No reference can bind to the bit-fields.
   uint32_t keep = keep_seconds;
@@ -184,7 +190,7 @@ void Fields(auto& io, Is<Job> auto& value) {
   io(id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due, created,
      expires, lease, delay, token, attempts, failures, reserves, timeouts, releases, buries, kicks,
      payload_size_bytes, payload_digest, holder, current_lease, failure_records, travel, marks,
-     charged, group, batch, keep, end, note_bytes, first_started, started);
+     charged, group, part_of, keep, end, note_bytes, first_started, started);
   constexpr uint32_t kKeepBits = (1 << 24) - 1;
   if (marks >= kHasKinship) io(packed_kin);
   io.Require(keep <= kKeepBits && (end & 0xf) <= static_cast<int>(Ending::kFailed) &&

@@ -21,7 +21,7 @@ QueryResult ResultOfLevel6() {
   view.job.id = JobId(35);
   view.job.travel = Travel::kLetter;
   view.job.is_letter = true;
-  view.job.batch = BatchId(19);
+  view.job.part_of = BatchOrParent::OfBatch(BatchId(19));
   view.note = JobNote{.millionths = 5, .result = ResultKind::kLost, .statuses = "s"};
   view.keeps_record = true;
   QueueRecord& queue = result.queues.emplace_back();

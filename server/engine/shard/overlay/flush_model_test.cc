@@ -136,7 +136,7 @@ class FlushModelTest : public ::testing::Test {
     job.attempts = static_cast<uint32_t>(prng_.Next());
     job.reserves = static_cast<uint32_t>(prng_.Below(2));
     job.group = GroupId(prng_.Below(3));
-    job.batch = BatchId(prng_.Below(3));
+    job.part_of = BatchOrParent::OfBatch(BatchId(prng_.Below(3)));
     job.travel = prng_.Chance(1, 4) ? Travel::kMove : Travel::kNone;
     job.ending = prng_.Chance(1, 4) ? Ending::kDone : Ending::kNone;
     return job;

@@ -86,7 +86,7 @@ class StrandedWatchTest : public testing::Test {
                (place == ChildPlace::kResult && lane == ">#0 children")) {
       Job& child = result->jobs.emplace_back().job;
       child.kin.depth = 1;
-      child.batch = BatchId(16);
+      child.part_of = BatchOrParent::OfParent(JobId(16));
     }
   }
 

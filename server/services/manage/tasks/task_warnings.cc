@@ -50,7 +50,7 @@ void WarnOfFailedBatches(BlockingEngine* engine, const manage::v1::TaskSpec& spe
   std::set<BatchId> batches;
   KickJobsCommand kick;
   VisitSelectedJobs(engine, spec, JobState::kBuried, [&](JobView& view) {
-    if (IsInBatch(view.job) && batches.insert(view.job.batch).second) {
+    if (IsInBatch(view.job) && batches.insert(view.job.part_of.batch()).second) {
       kick.jobs.push_back(view.job.id);
     }
     return batches.size() < kItemsPerCommandMax;

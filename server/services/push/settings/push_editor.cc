@@ -231,7 +231,7 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
     if (code != OutcomeCode::kRecordChanged && code != OutcomeCode::kQueueNotFound &&
         code != OutcomeCode::kQueueChanged) {
       draft_.exists = true;
-      draft_.push_version = result.outcome.count;
+      draft_.push_version = result.outcome.number.version();
       return End(WholeFailure(result, 0));
     }
     if (has_own_condition()) {

@@ -27,7 +27,7 @@ class PushEditorTest : public testing::Test {
     };
     engine_.on_command = [this](const DecodedCommand&) {
       ExecuteResult result;
-      result.outcome.count = 100;
+      result.outcome.number = OutcomeNumber::OfVersion(100);
       if (reads_ <= conflicts_) result.outcome.code = OutcomeCode::kRecordChanged;
       return result;
     };
