@@ -61,7 +61,15 @@ holdfast_library(
         "//conditions:default": [],
     }),
     optimize = True,
+    textual_hdrs = ["mutant_names.inc"],
     unit = "log",
+)
+
+genrule(
+    name = "mutant_names",
+    srcs = ["mutant.h"],
+    outs = ["mutant_names.inc"],
+    cmd = r"""sed -En '/^  kCount,/q; s/^  k([A-Z][A-Za-z0-9]*).*/"\1",/p' $< >$@""",
 )
 
 # Linked whole: it also makes the timed waits of Abseil and gRPC monotonic.

@@ -7,6 +7,9 @@
 // is in tests/sim/mutants.txt. Mutants with the same letter are one kind of defect that Raft
 // libraries have shipped.
 //
+// Write a new switch as a separate `if` statement, never inside a real condition or expression.
+// Cryptographic code has no switches.
+//
 // Pure. Thread-safety: SetMutant before any thread starts; MutantIs from any thread.
 
 #ifndef HOLDFAST_BASE_MUTANT_H_
@@ -316,17 +319,6 @@ enum class Mutant : uint16_t {
   kStartIgnoresStandbys,       // a starting node campaigns at once
   kRecoveryKeepsIds,           // a recovery does not advance ids and tokens
   kChannelsComparedBackwards,  // a recovery reports repeats as losses
-  // --- encrypted backups
-  kTrailerLeftPlain,        // the trailer is not sealed
-  kDeflatedNotSealed,       // chunks are only compressed
-  kNonceResetForShard,      // the counter starts again with each shard
-  kSaltFromBackupId,        // a backup that starts over keeps its salt
-  kTagIgnored,              // a frame with a wrong tag is accepted
-  kHeaderNotAuthenticated,  // the header is not in the associated data
-  kMissingTrailerAccepted,  // a backup may end without its trailer
-  kPlainAcceptedWithKey,    // a plain backup is read although a key was given
-  kInflateUnbounded,        // a frame may inflate to any size
-  kOtherKeyLabel,           // the key is derived with another label
   // --- keys without a scope, and warnings
   kNameEndsWithWindow,   // a replace misses a waiting job whose window has ended
   kNameStopsDuplicates,  // a key without a scope drops duplicates beyond its window

@@ -1,4 +1,4 @@
-"""The promises of an encrypted backup's bytes. tests/sim/mutants.txt names a test for each mutant.
+"""The promises of an encrypted backup's bytes.
 
     encrypted_checks_test.py HOLDFAST
 """

@@ -109,17 +109,6 @@ def _run_test(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
     return bool(failed), f"{module}: {failed.group(1) if failed else 'no test fails'}"
 
 
-def _run_backup(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
-    """(caught, how) of a row whose mutant must fail a check of encrypted backups."""
-    run = subprocess.run(
-        [sys.executable, "-m", "tests.backup.encrypted_checks_test",
-         binaries.absolute() / "server/holdfast", "-k", row.what],
-        cwd=_HERE.parent.parent, env={**os.environ, "HOLDFAST_MUTANT": row.mutant},
-        capture_output=True, text=True, check=False)
-    failed = re.search(r"^FAIL: (test\w+)", run.stderr, re.MULTILINE)
-    return bool(failed), f"backup: {failed.group(1) if failed else 'no test fails'}"
-
-
 def _run_unit(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
     """(caught, how) of a row whose mutant must fail a unit test that reads HOLDFAST_MUTANT."""
     run = subprocess.run(
@@ -131,7 +120,7 @@ def _run_unit(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
 
 
 RUNNERS = {"sim": _run_sim, "script": _run_script, "chaos": _run_chaos, "test": _run_test,
-           "backup": _run_backup, "unit": _run_unit}
+           "unit": _run_unit}
 
 
 def run_row(row, binaries):

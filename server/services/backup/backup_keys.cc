@@ -21,7 +21,6 @@
 #include "absl/strings/str_split.h"
 #include "base/check.h"
 #include "base/input_file.h"
-#include "base/mutant.h"
 #include "base/status_macros.h"
 #include "base/text_lines.h"
 #include "server/services/backup/backup_format.h"
@@ -106,7 +105,6 @@ std::string BackupKey::Id() const {
 }
 
 BackupKey BackupKey::Derive(std::string_view salt) const {
-  const std::string_view label = MutantIs(Mutant::kOtherKeyLabel) ? "other" : kBackupKeyLabel;
   const std::unique_ptr<EVP_KDF, decltype(&EVP_KDF_free)> hkdf(
       EVP_KDF_fetch(nullptr, OSSL_KDF_NAME_HKDF, nullptr), EVP_KDF_free);
   const std::unique_ptr<EVP_KDF_CTX, decltype(&EVP_KDF_CTX_free)> context(
@@ -117,7 +115,8 @@ BackupKey BackupKey::Derive(std::string_view salt) const {
       OSSL_PARAM_construct_utf8_string(OSSL_KDF_PARAM_DIGEST, digest.data(), 0),
       HkdfParameter(OSSL_KDF_PARAM_KEY, data(), kBytes),
       HkdfParameter(OSSL_KDF_PARAM_SALT, salt.data(), salt.size()),
-      HkdfParameter(OSSL_KDF_PARAM_INFO, label.data(), label.size()), OSSL_PARAM_construct_end()};
+      HkdfParameter(OSSL_KDF_PARAM_INFO, kBackupKeyLabel.data(), kBackupKeyLabel.size()),
+      OSSL_PARAM_construct_end()};
   BackupKey derived;
   CHECK_EQ(EVP_KDF_derive(context.get(), derived.bytes_.data(), kBytes, parameters.data()), 1);
   return derived;

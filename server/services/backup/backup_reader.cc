@@ -13,7 +13,6 @@
 #include "absl/strings/str_join.h"
 #include "base/check.h"
 #include "base/errno_status.h"
-#include "base/mutant.h"
 #include "base/status_macros.h"
 #include "server/services/backup/backup_folder.h"
 #include "server/services/backup/shard_decoder.h"
@@ -82,8 +81,7 @@ absl::StatusOr<BackupReader> BackupReader::OpenLockedStream(BackupFrames frames)
 absl::Status BackupReader::Unlock(const BackupAccess& access) {
   const std::string& name = directory_.empty() ? frames_.name() : directory_;
   if (!is_encrypted()) {
-    is_unlocked_ =
-        access.keys.empty() || access.allow_plain || MutantIs(Mutant::kPlainAcceptedWithKey);
+    is_unlocked_ = access.keys.empty() || access.allow_plain;
     if (is_unlocked_) return absl::OkStatus();
     return absl::FailedPreconditionError(
         absl::StrCat(name,
@@ -155,9 +153,6 @@ absl::StatusOr<backup::v1::Trailer> BackupReader::Read(BackupVisitor* visitor,
       progress(bytes);
     }
     chains.push_back(decoder.summary().chain());
-  }
-  if (MutantIs(Mutant::kMissingTrailerAccepted)) {
-    return ReadTrailer().value_or(backup::v1::Trailer());
   }
   ASSIGN_OR_RETURN(backup::v1::Trailer trailer, ReadTrailer());
   for (int shard = 0; shard < trailer.shards_size(); ++shard) {

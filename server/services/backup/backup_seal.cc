@@ -14,7 +14,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/mutant.h"
 #include "server/services/backup/frame_compression.h"
 
 namespace holdfast {
@@ -67,10 +66,6 @@ bool RunSealCipher(SealDirection direction, const BackupKey& key, std::string as
 backup::v1::Header SealedBackupHeader(backup::v1::Header header, const BackupKey& key) {
   std::string salt(kBackupSaltBytes, '\0');
   CHECK_EQ(RAND_bytes(SealBytesOf(&salt), kBackupSaltBytes), 1);
-  if (MutantIs(Mutant::kSaltFromBackupId)) {
-    salt = absl::StrCat(header.backup_id());
-    salt.resize(kBackupSaltBytes);
-  }
   header.set_format(kSealedBackupFormat);
   header.set_key_id(key.Id());
   header.set_salt(std::move(salt));
@@ -86,7 +81,7 @@ BackupSeal::BackupSeal(const BackupKey& backup_key, std::string_view header_body
 
 std::string BackupSeal::AssociatedData(BackupFrameKind kind) const {
   std::string data(1, static_cast<char>(kind));
-  if (!MutantIs(Mutant::kHeaderNotAuthenticated)) data += header_hash_;
+  data += header_hash_;
   return data;
 }
 
@@ -95,7 +90,6 @@ std::string_view BackupSeal::Seal(BackupFrameKind kind, std::string_view body) {
   PutFixed64(&frame_, counter_++);
   DeflateFrame(body, &frame_);
   frame_.append(kSealTagBytes, '\0');
-  if (MutantIs(Mutant::kDeflatedNotSealed) && kind == BackupFrameKind::kChunk) return frame_;
   CHECK(RunSealCipher(SealDirection::kEncrypt, key_, AssociatedData(kind), &frame_));
   return frame_;
 }
@@ -105,8 +99,7 @@ absl::StatusOr<std::string_view> BackupSeal::Open(BackupFrameKind kind, std::str
     return absl::DataLossError("this part is too short to be encrypted");
   }
   frame_.assign(sealed);
-  if (!RunSealCipher(SealDirection::kDecrypt, key_, AssociatedData(kind), &frame_) &&
-      !MutantIs(Mutant::kTagIgnored)) {
+  if (!RunSealCipher(SealDirection::kDecrypt, key_, AssociatedData(kind), &frame_)) {
     return absl::DataLossError(
         "authentication failed: this part or the header was changed, or they are from different "
         "backups");

@@ -35,9 +35,6 @@ class BackupSeal {
   // reader can skip all chunks.
   absl::StatusOr<std::string_view> Open(BackupFrameKind kind, std::string_view sealed);
 
-  // Only for the mutant kNonceResetForShard.
-  void ResetCounter() { counter_ = 0; }
-
  private:
   std::string AssociatedData(BackupFrameKind kind) const;
 

@@ -13,7 +13,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/errno_status.h"
-#include "base/mutant.h"
 #include "base/private_files.h"
 #include "base/status_macros.h"
 #include "storage/posix_file_system.h"
@@ -141,7 +140,6 @@ absl::Status BackupWriter::WriteHeader(const backup::v1::Header& header) {
 
 absl::Status BackupWriter::BeginShard(ShardId shard) {
   RETURN_IF_ERROR(WriteSealedChunk());
-  if (MutantIs(Mutant::kNonceResetForShard) && seal_ != nullptr) seal_->ResetCounter();
   return TurnTo(BackupShardFile(shard));
 }
 
@@ -161,9 +159,7 @@ absl::Status BackupWriter::WriteTrailer(const backup::v1::Trailer& trailer) {
   RETURN_IF_ERROR(WriteSealedChunk());
   RETURN_IF_ERROR(TurnTo(kUnfinishedTrailerFile));
   std::string body = trailer.SerializeAsString();
-  if (seal_ != nullptr && !MutantIs(Mutant::kTrailerLeftPlain)) {
-    body = seal_->Seal(BackupFrameKind::kTrailer, body);
-  }
+  if (seal_ != nullptr) body = seal_->Seal(BackupFrameKind::kTrailer, body);
   RETURN_IF_ERROR(Write(BackupFrameKind::kTrailer, body));
   RETURN_IF_ERROR(Sync());
   if (directory_.empty()) return absl::OkStatus();

@@ -7,7 +7,6 @@
 
 #include "absl/status/status.h"
 #include "base/check.h"
-#include "base/mutant.h"
 #include "server/services/backup/backup_format.h"
 
 namespace holdfast {
@@ -46,14 +45,13 @@ void DeflateFrame(std::string_view body, std::string* out) {
 }
 
 absl::StatusOr<std::string_view> InflateFrame(std::string_view deflated, std::string* buffer) {
-  const size_t limit = kBackupFrameBytesMax * (MutantIs(Mutant::kInflateUnbounded) ? 256 : 1);
   z_stream zlib = ZlibStreamOver(deflated);
   CHECK_EQ(inflateInit2(&zlib, kRawDeflateWindowBits), Z_OK);
   int code = Z_OK;
-  while (code == Z_OK && zlib.total_out <= limit) {
+  while (code == Z_OK && zlib.total_out <= kBackupFrameBytesMax) {
     // One byte beyond the limit tells a body that is too large from one that just fits.
     if (zlib.total_out == buffer->size()) {
-      buffer->resize(std::clamp(2 * buffer->size(), kFirstInflateBytes, limit + 1));
+      buffer->resize(std::clamp(2 * buffer->size(), kFirstInflateBytes, kBackupFrameBytesMax + 1));
     }
     PointZlibAt(buffer, zlib.total_out, &zlib);
     code = inflate(&zlib, Z_NO_FLUSH);
@@ -61,7 +59,8 @@ absl::StatusOr<std::string_view> InflateFrame(std::string_view deflated, std::st
   const size_t size = zlib.total_out;
   const bool is_whole = code == Z_STREAM_END && zlib.avail_in == 0;
   inflateEnd(&zlib);
-  if (size > limit) return absl::DataLossError("this part inflates to more than 4 MiB");
+  if (size > kBackupFrameBytesMax)
+    return absl::DataLossError("this part inflates to more than 4 MiB");
   if (!is_whole) return absl::DataLossError("the compressed data is malformed");
   return std::string_view(buffer->data(), size);
 }
