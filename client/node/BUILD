@@ -10,8 +10,9 @@ filegroup(
             "*.mjs",
             ".prettier*",
             "examples/*",
-            "src/*",
-            "test/*",
+            "src/**",
+            "test/**",
         ],
+        exclude = ["src/generated/**"],
     ),
 )

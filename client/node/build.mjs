@@ -76,10 +76,10 @@ function generateMessages() {
 }
 
 /** A thread or a child process starts from text, so that a bundler need not know its file. */
-function embed(name) {
+function embed(folder, name) {
   const { outputFiles } = load('esbuild').buildSync({
     absWorkingDir: ROOT,
-    entryPoints: [`src/${name}.ts`],
+    entryPoints: [`src/${folder}/${name}.ts`],
     bundle: true,
     platform: 'node',
     target: 'node18',
@@ -170,8 +170,8 @@ rmSync(DIST, { recursive: true, force: true });
 rmSync(GENERATED, { recursive: true, force: true });
 mkdirSync(GENERATED, { recursive: true });
 generateMessages();
-embed('renewal_thread');
-embed('child_main');
+embed('job/renewal', 'renewal_thread');
+embed('worker/child', 'child_main');
 embedVersion();
 compile();
 prune();

@@ -42,7 +42,7 @@ export default ts.config(
   },
   {
     // The comments of Client and Job are the library's reference, so they do not count.
-    files: ['src/client.ts', 'src/job.ts'],
+    files: ['src/client/client.ts', 'src/job/job.ts'],
     rules: { 'max-lines': ['error', { max: 300, skipComments: true }] },
   },
 );

@@ -109,7 +109,7 @@ class QueueInfo:
 NODE_MODULE = """\
 // {notice}
 
-import type {{ Span }} from './duration';
+import type {{ Span }} from '../model/duration';
 import type {{ OptionKind, RateLimit }} from './option_kinds';
 import type {{ RetryPolicy }} from './retry_policy';
 
@@ -288,7 +288,7 @@ def main() -> int:
             DOCS: docs_page(options),
             pathlib.Path("client/python/holdfast_queue/_model/_option_table.py"):
                 python_module(options),
-            pathlib.Path("client/node/src/option_table.ts"): node_module(options),
+            pathlib.Path("client/node/src/client/option_table.ts"): node_module(options),
             pathlib.Path("console/web/lib/option_table.js"): console_module(options),
             **job_fields_cpp.outputs(fields),
             **job_options.outputs(fields),

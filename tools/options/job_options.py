@@ -88,7 +88,7 @@ RANGES: dict[str, tuple[str, Any, Any]] = {{
 NODE_MODULE = """\
 import {{ type Span, optionalDuration }} from './duration';
 import {{ between, span }} from './field_checks';
-import {{ {enums}type JobSpec }} from './generated/holdfast/v1/job';
+import {{ {enums}type JobSpec }} from '../generated/holdfast/v1/job';
 import type {{ TypedAttribute }} from './typed_attributes';
 import * as values from './values';
 
@@ -237,7 +237,7 @@ def node(fields: list[JobField]) -> dict[pathlib.Path, str]:
             parts["ranges"] += NODE_RANGES[field.kind].format(field.name, name, *limits)
         if field.kind == "text":
             parts["lengths"] += f"  length += job.{name}?.length ?? 0;\n"
-    path = NODE / "job_fields.ts"
+    path = NODE / "model/job_fields.ts"
     return {path: notice(path, TABLE) + NODE_MODULE.format(**parts)}
 
 

@@ -40,7 +40,7 @@ SPANS = {"DELAY": "kTenYears", "HOLD": "kHoldMax", "KEEP": "kKeepFinishedMax",
 # By file: its head, the line of a size, the line of a span in seconds, and its end.
 LIMIT_FILES = {
     PYTHON / "_model/_limits.py": ("", "{name}_MAX = {n:_}\n", "{name}_MAX_S = {n:_}\n", ""),
-    NODE / "limits.ts": ("", "export const {name}_MAX = {n:_};\n",
+    NODE / "model/limits.ts": ("", "export const {name}_MAX = {n:_};\n",
                          "export const {name}_MS_MAX = {n:_}_000;\n", ""),
     GO / "internal/limits/limits.go": (
         '// Package limits has the limits of the server.\npackage limits\n\nimport "time"\n\n',
@@ -54,7 +54,7 @@ LIMIT_FILES = {
 # By file: its head, a class, a reason, and its end.
 REASON_FILES = {
     PYTHON / "_model/_reasons.py": ("", "# {doc}\n{name} = {{\n{rows}}}\n", '    "{}",\n', ""),
-    NODE / "reasons.ts": ("", "/** {doc} */\nexport const {name} = [\n{rows}];\n", "  '{}',\n", ""),
+    NODE / "model/reasons.ts": ("", "/** {doc} */\nexport const {name} = [\n{rows}];\n", "  '{}',\n", ""),
     GO / "reasons.go": ("package holdfast\n\n", "// {doc}\nvar {go} = []string{{\n{rows}}}\n",
                         '\t"{}",\n', ""),
     JAVA / "Reasons.java": (

@@ -93,7 +93,7 @@ LANGUAGES = (
                 "duration": 'm.HasField("{f}") and m.{f}.ByteSize()',
                 "path": '"{path}" in m.{f}.paths'}),
     Language(
-        NODE / "new_fields.ts", camel,
+        NODE / "transport/new_fields.ts", camel,
         module="{imports}\n/** `field`: where it is in the request. */\n"
                "export interface NewField {{\n  name: string;\n  level: number;\n  field: string;\n"
                "}}\n\ntype Found = NewField | undefined;\n\n"
@@ -226,7 +226,7 @@ class Search:
     def _import(self, message: str) -> str:
         folder, stem = self._files[message]
         go, java = PACKAGES[folder]
-        source = f"./generated/holdfast/{folder}/{stem}"
+        source = f"../generated/holdfast/{folder}/{stem}"
         return {".ts": f"import type {{ {message} }} from '{source}';\n",
                 ".go": f'\t"{go_module()}/api/{go}"\n',
                 ".java": f"import {java}.{message};\n"}.get(self._language.path.suffix, "")

@@ -61,7 +61,7 @@ FORMS = {
              "WARNING_KINDS = {{\n{rows}}}\n",
         row='    "{code}": WarningKind(\n        {server}, {rejectable},\n        {text}),\n',
         joint="\n        "),
-    NODE / "warning_table.ts": Form(
+    NODE / "model/warning_table.ts": Form(
         file="// prettier-ignore\nexport const WARNING_KINDS = {{\n{rows}}};\n\n"
              "export type WarningCode = keyof typeof WARNING_KINDS;\n",
         row="  {code}: {{\n    fromServer: {server},\n    rejectable: {rejectable},\n"

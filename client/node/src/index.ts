@@ -1,15 +1,15 @@
 // What programs import.
 
-export type { Batch } from './batch';
-export type { BatchOptions } from './batch_commands';
-export type { CallOptions } from './calls';
-export { ChildFailed } from './child_failed';
-export { Client } from './client';
-export type { ClientOptions } from './client_options';
-export { type Codec, TypedJson } from './codec';
-export type { TlsOptions, Token } from './credentials';
-export type { Span } from './duration';
-export type { EnvironmentOptions } from './environment';
+export type { Batch } from './client/batch';
+export type { BatchOptions } from './client/calls/batches';
+export type { CallOptions } from './job/calls';
+export { ChildFailed } from './job/child_failed';
+export { Client } from './client/client';
+export type { ClientOptions } from './client/client_options';
+export { type Codec, TypedJson } from './model/codec';
+export type { TlsOptions, Token } from './transport/credentials';
+export type { Span } from './model/duration';
+export type { EnvironmentOptions } from './client/environment';
 export {
   HoldfastError,
   type HoldfastErrorOptions,
@@ -17,28 +17,28 @@ export {
   QueueFull,
   TooLarge,
   Unavailable,
-} from './errors';
-export type { HoldfastEvent } from './events';
-export type { FailureRecord } from './failures';
-export { FakeHoldfast, type DrainOptions } from './fake_holdfast';
-export type { FollowUp, FollowUpOptions } from './follow_ups';
-export type { GroupInfo, ListGroupsOptions, UpdateGroupOptions } from './group_commands';
-export type { Handle } from './handle';
-export type { Handler } from './handler';
-export type { ListJobsOptions } from './history_commands';
-export { Item } from './item';
-export type { Job } from './job';
-export type { CompleteOptions, ReleaseOptions, ReserveOptions } from './job_commands';
-export type { JobInfo, JobOutcome, Progress } from './job_info';
-export type { ChildKey, JobKey } from './job_key';
-export type { EnqueueOptions } from './job_spec';
-export type { JobsHandler, JobsWorkerOptions } from './jobs_handler';
-export type { Lease } from './lease_argument';
-export type { RequestOf, ResponseOf, UnaryMethod } from './methods';
-export type { Middleware } from './middleware';
-export { Outbox, type OutboxJobOptions, type OutboxOptions, type PgClient } from './outbox';
-export type { EnqueueResult } from './producer';
-export type { PushOptions, RotatePushSecretOptions } from './push_commands';
+} from './model/errors';
+export type { HoldfastEvent } from './job/events';
+export type { FailureRecord } from './job/failures';
+export { FakeHoldfast, type DrainOptions } from './testing/fake_holdfast';
+export type { FollowUp, FollowUpOptions } from './model/follow_ups';
+export type { GroupInfo, ListGroupsOptions, UpdateGroupOptions } from './client/calls/groups';
+export type { Handle } from './job/handle';
+export type { Handler } from './job/handler';
+export type { ListJobsOptions } from './client/calls/history';
+export { Item } from './model/item';
+export type { Job } from './job/job';
+export type { CompleteOptions, ReleaseOptions, ReserveOptions } from './client/calls/jobs';
+export type { JobInfo, JobOutcome, Progress } from './job/job_info';
+export type { ChildKey, JobKey } from './model/job_key';
+export type { EnqueueOptions } from './model/job_spec';
+export type { JobsHandler, JobsWorkerOptions } from './worker/jobs_handler';
+export type { Lease } from './job/lease_argument';
+export type { RequestOf, ResponseOf, UnaryMethod } from './transport/methods';
+export type { Middleware } from './job/middleware';
+export { Outbox, type OutboxJobOptions, type OutboxOptions, type PgClient } from './client/outbox';
+export type { EnqueueResult } from './client/producer';
+export type { PushOptions, RotatePushSecretOptions } from './client/calls/push';
 export type {
   IronMqQueue,
   PushInfo,
@@ -48,7 +48,7 @@ export type {
   SubscriberActivity,
   SubscriberBacklog,
   Subscription,
-} from './push_info';
+} from './model/push_info';
 export type {
   JobState,
   PurgeOptions,
@@ -57,21 +57,21 @@ export type {
   QueueOptions,
   RateLimit,
   UpdateQueueOptions,
-} from './queue_commands';
-export type { RetryPolicy } from './retry_policy';
-export type { ScheduleInfo, ScheduleOptions, Timing } from './schedule_commands';
-export type { StepInfo } from './step_commands';
-export type { Match, MatchValue, Subscriber, SubscriberInfo } from './subscribers';
-export { type Task, TaskFailed } from './task_info';
-export type { TaskJobState, TaskOptions } from './task_spec';
+} from './client/calls/queues';
+export type { RetryPolicy } from './client/retry_policy';
+export type { ScheduleInfo, ScheduleOptions, Timing } from './client/calls/schedules';
+export type { StepInfo } from './client/calls/steps';
+export type { Match, MatchValue, Subscriber, SubscriberInfo } from './model/subscribers';
+export { type Task, TaskFailed } from './model/task_info';
+export type { TaskJobState, TaskOptions } from './client/task_spec';
 export {
   type TemporaryNode,
   type TemporaryNodeOptions,
   startTemporaryNode,
-} from './temporary_node';
-export { DrainError, type DrainResult, type NodeDrainOptions } from './test_clock';
-export type { OpenTelemetryApi } from './tracing';
-export type { JobEnvelope, TypedAttribute } from './typed_attributes';
+} from './testing/temporary_node';
+export { DrainError, type DrainResult, type NodeDrainOptions } from './testing/test_clock';
+export type { OpenTelemetryApi } from './job/tracing';
+export type { JobEnvelope, TypedAttribute } from './model/typed_attributes';
 export {
   Bury,
   Retry,
@@ -80,10 +80,10 @@ export {
   Skip,
   Snooze,
   type SnoozeOptions,
-} from './verdicts';
-export { JobFailed, ResultLost, WaitTimeout } from './wait_errors';
-export type { EnqueueAndWaitOptions, WaitForProgressOptions, WaitOptions } from './waits';
-export { Worker, type WorkerStatus } from './worker';
-export type { WorkerOptions } from './worker_options';
-export type { BatchInfo, JobOrigin } from './workflow_info';
-export type { Backoff } from './backoff';
+} from './model/verdicts';
+export { JobFailed, ResultLost, WaitTimeout } from './client/wait_errors';
+export type { EnqueueAndWaitOptions, WaitForProgressOptions, WaitOptions } from './client/waits';
+export { Worker, type WorkerStatus } from './worker/worker';
+export type { WorkerOptions } from './worker/worker_options';
+export type { BatchInfo, JobOrigin } from './model/workflow_info';
+export type { Backoff } from './worker/backoff';

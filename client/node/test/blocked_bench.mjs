@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Client, Worker } from '../dist/index.mjs';
-import { startCluster, until } from './cluster.mjs';
+import { startCluster, until } from './support/cluster.mjs';
 
 const QUEUE = 'blocked';
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Client, FakeHoldfast, HoldfastError } from '../dist/index.mjs';
-import { all, startCluster, until } from './cluster.mjs';
+import { all, startCluster, until } from './support/cluster.mjs';
 
 let cluster;
 let hf;

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '../dist/index.mjs';
-import { all, startCluster, until } from './cluster.mjs';
+import { all, startCluster, until } from './support/cluster.mjs';
 
 const PACKAGE = join(dirname(fileURLToPath(import.meta.url)), '..');
 const EXAMPLES = join(PACKAGE, 'examples');

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { inspect } from 'node:util';
 import { Client, FakeHoldfast, Worker, startTemporaryNode } from '../dist/index.mjs';
-import { until } from './cluster.mjs';
+import { until } from './support/cluster.mjs';
 
 const binary = process.env.HOLDFAST_BIN;
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-environment-'));

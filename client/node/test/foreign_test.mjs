@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { after, before, test } from 'node:test';
 import { Client, TooLarge, Worker, startTemporaryNode } from '../dist/index.mjs';
-import { until } from './cluster.mjs';
-import { bare, page, startProxy } from './proxy.mjs';
+import { until } from './support/cluster.mjs';
+import { bare, page, startProxy } from './support/proxy.mjs';
 
 let node;
 let direct;

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import { Bury, Client, FakeHoldfast, Item, Retry, Return, Worker } from '../dist/index.mjs';
-import { all, startCluster, until } from './cluster.mjs';
+import { all, startCluster, until } from './support/cluster.mjs';
 
 const load = createRequire(import.meta.url);
-const { Arrivals } = load('../dist/arrivals.js');
-const { Runs } = load('../dist/runs.js');
+const { Arrivals } = load('../dist/worker/arrivals.js');
+const { Runs } = load('../dist/worker/runs.js');
 
 let cluster;
 let client;
@@ -245,7 +245,7 @@ test('after a block, the next message of a run stays behind the check', async ()
 
 test('each group gets its own hold, also from a child process', async () => {
   await client.enqueueMany('holds', inGroups(['10m', '30m', '50m']));
-  const module = new URL('hold_handler.mjs', import.meta.url);
+  const module = new URL('support/hold_handler.mjs', import.meta.url);
   await work('holds', module, ({ returned }) => returned === 3, { processes: true });
   const tens = (await all(client.listGroups('holds'))).map((group) =>
     Math.round((group.waitEndsAt - group.oldestJobCreatedAt) / 600_000),

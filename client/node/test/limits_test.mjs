@@ -6,8 +6,8 @@ import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { Client, FakeHoldfast, Worker, startTemporaryNode } from '../dist/index.mjs';
-import { all, until } from './cluster.mjs';
-import { startProgram } from './program.mjs';
+import { all, until } from './support/cluster.mjs';
+import { startProgram } from './support/program.mjs';
 
 const text = (length) => 'x'.repeat(length);
 const pairs = (count) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, '']));

@@ -7,10 +7,10 @@ import { test } from 'node:test';
 import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { FakeHoldfast, Item, Outbox, Skip, TypedJson, Worker } from '../dist/index.mjs';
-import { collectWarnings, rejection } from './logged_warnings.mjs';
+import { collectWarnings, rejection } from './support/logged_warnings.mjs';
 
-const { Warnings } = createRequire(import.meta.url)('../dist/warnings.js');
-const CHILD = new URL('mistaken_handler.mjs', import.meta.url);
+const { Warnings } = createRequire(import.meta.url)('../dist/model/warnings.js');
+const CHILD = new URL('support/mistaken_handler.mjs', import.meta.url);
 const IDS = '{"to":"anna","id":9007199254740995,"more":[9007199254740997,-9007199254740995,1]}';
 const noop = () => {};
 const fail = () => Promise.reject(new Error('down'));

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { inspect } from 'node:util';
 import { Client, FakeHoldfast, Retry, Return, Worker } from '../dist/index.mjs';
-import { all, startCluster } from './cluster.mjs';
+import { all, startCluster } from './support/cluster.mjs';
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
 const VALUES_PER_OPTION = 12;

@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { startCluster } from './cluster.mjs';
+import { startCluster } from './support/cluster.mjs';
 
 const PACKAGE = join(dirname(fileURLToPath(import.meta.url)), '..');
 const TOOLS = join(PACKAGE, 'node_modules');
@@ -93,8 +93,8 @@ function works(name, text) {
 test('the package has nothing but the library', () => {
   const installed = join(folder, 'node_modules/holdfast');
   assert.deepEqual(readdirSync(installed).sort(), ['README.md', 'dist', 'package.json']);
-  const kinds = readdirSync(join(installed, 'dist')).filter(
-    (name) => !/^(generated|[a-z_]+(\.js|\.d\.ts)|[a-z_]+\.mjs|index\.d\.mts)$/.test(name),
+  const kinds = readdirSync(join(installed, 'dist'), { recursive: true }).filter(
+    (name) => !/^([a-z_1/]+(\.js|\.d\.ts)?|[a-z_]+\.mjs|index\.d\.mts)$/.test(name),
   );
   assert.deepEqual(kinds, []);
 });

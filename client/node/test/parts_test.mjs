@@ -6,14 +6,14 @@ import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const load = createRequire(import.meta.url);
-const { describe, fromDuration, toDuration, toMs } = load('../dist/duration.js');
-const { parseEndpoints, toText } = load('../dist/endpoints.js');
-const { waitMs } = load('../dist/backoff.js');
-const { Producer } = load('../dist/producer.js');
-const { HoldfastError, fromServiceError } = load('../dist/errors.js');
-const { Credentials } = load('../dist/credentials.js');
-const { Nodes } = load('../dist/nodes.js');
-const { Warnings } = load('../dist/warnings.js');
+const { describe, fromDuration, toDuration, toMs } = load('../dist/model/duration.js');
+const { parseEndpoints, toText } = load('../dist/transport/endpoints.js');
+const { waitMs } = load('../dist/worker/backoff.js');
+const { Producer } = load('../dist/client/producer.js');
+const { HoldfastError, fromServiceError } = load('../dist/model/errors.js');
+const { Credentials } = load('../dist/transport/credentials.js');
+const { Nodes } = load('../dist/transport/nodes.js');
+const { Warnings } = load('../dist/model/warnings.js');
 
 test('a failed leader is also left as an endpoint', () => {
   const endpoints = parseEndpoints('127.0.0.1:1,127.0.0.1:2');

@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import { after, before, test } from 'node:test';
 import { inspect, promisify } from 'node:util';
 import { Client, FakeHoldfast, HoldfastError } from '../dist/index.mjs';
-import { startCluster, until } from './cluster.mjs';
+import { startCluster, until } from './support/cluster.mjs';
 
 const SECRET = `whsec_${'A'.repeat(32)}`;
 

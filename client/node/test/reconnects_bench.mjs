@@ -4,7 +4,7 @@
 
 import { connect, createServer } from 'node:net';
 import { Client, Worker } from '../dist/index.mjs';
-import { startCluster } from './cluster.mjs';
+import { startCluster } from './support/cluster.mjs';
 
 const RECONNECTS = Number(process.argv[2] ?? 10_000);
 

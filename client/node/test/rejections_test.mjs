@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Client, FakeHoldfast, Item, Outbox, TooLarge } from '../dist/index.mjs';
-import { startCluster, until } from './cluster.mjs';
+import { startCluster, until } from './support/cluster.mjs';
 
 const pairs = (length) => Object.fromEntries(Array.from({ length }, (_, i) => [`k${i}`, '']));
 const inDays = (days) => new Date(Date.now() + days * 86_400_000);

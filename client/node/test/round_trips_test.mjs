@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FakeHoldfast, Outbox, TypedJson, Worker } from '../dist/index.mjs';
-import { dice, randomContainer } from './random_values.mjs';
+import { dice, randomContainer } from './support/random_values.mjs';
 
 const silenceWarnings = ['result_lost'];
 const SEED = Number(process.env.SEED ?? 1);

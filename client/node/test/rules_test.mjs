@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Client, FakeHoldfast, Item, Outbox, Return, Worker } from '../dist/index.mjs';
-import { all, startCluster, until } from './cluster.mjs';
+import { all, startCluster, until } from './support/cluster.mjs';
 
 /** `connect` returns the client to try. */
 function rules(connect) {

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, Worker, startTemporaryNode } from '../dist/index.mjs';
-import { until } from './cluster.mjs';
+import { until } from './support/cluster.mjs';
 
 const LEASE_MS = 6_000;
 const hf = Client.fromEnvironment();

@@ -11,7 +11,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
-const TESTS = ['rules', 'worker', 'moves', 'secure'].map((name) => `test/${name}_test.mjs`);
+const TESTS = ['rules', 'worker/worker', 'transport/moves', 'transport/secure'].map(
+  (name) => `test/${name}_test.mjs`,
+);
 const { dependencies } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
 const oldest = Object.entries(dependencies).map(([name, range]) => [name, range.replace('^', '')]);
 const files = process.argv.length > 2 ? process.argv.slice(2) : TESTS;

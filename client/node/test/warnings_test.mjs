@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, Item, Snooze, Worker } from '../dist/index.mjs';
-import { all, startCluster, until } from './cluster.mjs';
-import { collectWarnings, rejection } from './logged_warnings.mjs';
-import { startProgram } from './program.mjs';
+import { all, startCluster, until } from './support/cluster.mjs';
+import { collectWarnings, rejection } from './support/logged_warnings.mjs';
+import { startProgram } from './support/program.mjs';
 
 const DOOMED = { delay: '2h', ttl: '1h' };
 const noop = () => {};

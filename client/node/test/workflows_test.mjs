@@ -13,10 +13,10 @@ import {
   Unavailable,
   Worker,
 } from '../dist/index.mjs';
-import { all, startCluster, until } from './cluster.mjs';
-import handle, { ENDINGS } from './follow_up_handler.mjs';
+import { all, startCluster, until } from './support/cluster.mjs';
+import handle, { ENDINGS } from './support/follow_up_handler.mjs';
 
-const { sendComplete } = createRequire(import.meta.url)('../dist/completion.js');
+const { sendComplete } = createRequire(import.meta.url)('../dist/worker/completion.js');
 const OPTIONS = { codec: TypedJson, inject: (to) => (to.trace = 't'), onEvent: () => {} };
 
 let cluster;
@@ -200,7 +200,7 @@ test('only a handler that succeeds adds its follow-ups', async () => {
     const hf = queue === 'fake' ? new FakeHoldfast(OPTIONS) : client;
     const ids = await hf.enqueueMany(queue, ENDINGS);
     const processes = queue === 'processes';
-    const handler = processes ? new URL('follow_up_handler.mjs', import.meta.url) : handle;
+    const handler = processes ? new URL('support/follow_up_handler.mjs', import.meta.url) : handle;
     const options = { processes, concurrency: 1, backoff: '1h', middleware: [forgive, again] };
     const worker = new Worker(hf, queue, handler, options);
     if (queue === 'fake') await hf.drain(worker, { retry: true });
@@ -241,7 +241,7 @@ test('a failure leaves out the noted follow-ups', async () => {
 
 test('the data of a follow-up never loses its class in a child process', async (t) => {
   const own = { encode: (value) => TypedJson.encode(value), decode: TypedJson.decode };
-  const handler = new URL('instance_handler.mjs', import.meta.url);
+  const handler = new URL('support/instance_handler.mjs', import.meta.url);
   for (const [queue, codec] of Object.entries({ TypedJson, typed: new TypedJson(), own })) {
     const hf = new Client(cluster.endpoints, { ...OPTIONS, codec });
     t.after(() => hf.close());

@@ -1,0 +1,206 @@
+// The calls that look at jobs and at the records of finished ones, and that wait for them.
+
+import type { Codec } from '../../model/codec';
+import { type HoldfastError, fromStatus, tooOld, withHistoryHint } from '../../model/errors';
+import { toDuration } from '../../model/duration';
+import { type JobFilter, JobView } from '../../generated/holdfast/v1/job';
+import { GroupCommands } from './groups';
+import {
+  type JobInfo,
+  type JobOutcome,
+  OUTCOMES,
+  type Progress,
+  toJobInfo,
+} from '../../job/job_info';
+import { type ChildKey, type JobKey, asKey, ifKeyIgnored } from '../../model/job_key';
+import { toAttributes } from '../../model/job_spec';
+import { OptionNames } from '../../model/options';
+import { type JobState, toState } from './queues';
+import {
+  oneOf,
+  optional,
+  toFlag,
+  toGroup,
+  toText,
+  toUint64,
+  wholeNumber,
+} from '../../model/values';
+import { type WaitForProgressOptions, type WaitOptions, type Waits, resultOf } from '../waits';
+
+/** A job must match all that is set. */
+export interface ListJobsOptions {
+  /** Only the jobs that were enqueued with this group. */
+  group?: string | number | bigint;
+  /** With the state `finished`. */
+  outcome?: Exclude<JobOutcome, 'purged' | 'unknown'>;
+  /** Attributes that the job has, with exactly these values. */
+  attributes?: Record<string, string>;
+  bodyContains?: string;
+  /** In the type or the message of its last failure. */
+  errorContains?: string;
+  /** Only the jobs that belong to the batch of this name. */
+  batch?: string;
+  /** With the state `delayed`: only the jobs that wait for their children. */
+  suspended?: boolean;
+}
+
+/**
+ * A wait or a cancel keeps the job's record for at least this long.
+ * @internal
+ */
+export const KEEP_MS = 300_000;
+const GET_OPTIONS = new OptionNames<{ withFinished?: boolean }>('getJob', ['withFinished']);
+/**
+ * The filters that bulk tasks also take.
+ * @internal
+ */
+export const FILTER_NAMES = [
+  'group',
+  'attributes',
+  'bodyContains',
+  'errorContains',
+  'batch',
+  'suspended',
+] as const;
+const LIST_OPTIONS = new OptionNames<ListJobsOptions>('listJobs', [...FILTER_NAMES, 'outcome']);
+const WAIT_OPTIONS = new OptionNames<WaitOptions>('waitForJob', [
+  'timeout',
+  'signal',
+  'onProgress',
+]);
+const PROGRESS_OPTIONS = new OptionNames<WaitForProgressOptions>('waitForProgress', [
+  'timeout',
+  'signal',
+  'after',
+]);
+
+function toId(id: unknown): number {
+  return wholeNumber(id, 'id', 1, Number.MAX_SAFE_INTEGER);
+}
+
+/** The server would take an empty name for no filter. */
+function toBatchName(value: unknown, name: string): string {
+  const text = toText(value, name);
+  if (text === '') throw new TypeError(`${name}: the name is empty; leave it out for all jobs`);
+  return text;
+}
+
+/** @internal */
+export function toFilter(options: ListJobsOptions): JobFilter | undefined {
+  const { group, outcome, attributes, bodyContains, errorContains, batch } = options;
+  if (Object.keys(options).length === 0) return undefined;
+  return {
+    group: optional(toGroup, group, 'group'),
+    outcome: outcome && oneOf(outcome, 'outcome', OUTCOMES),
+    attributes: toAttributes(attributes),
+    bodyContains: Buffer.from(optional(toText, bodyContains, 'bodyContains') ?? ''),
+    errorContains: optional(toText, errorContains, 'errorContains'),
+    batch: optional(toBatchName, batch, 'batch'),
+    suspended: optional(toFlag, options.suspended, 'suspended'),
+  };
+}
+
+export abstract class HistoryCommands extends GroupCommands {
+  /** @internal */
+  abstract readonly codec: Codec;
+  /** @internal */
+  protected abstract readonly waits: Waits;
+
+  /**
+   * Finds a job by its id, by `{ queue, dedupKey }`, or by `{ queue, parentId, step }`. A finished
+   * job is not found, unless you ask for its record with `withFinished`.
+   */
+  async getJob(
+    id: number | JobKey | ChildKey,
+    options?: { withFinished?: boolean },
+  ): Promise<JobInfo> {
+    // As a callback of `map`, it gets an index.
+    const { withFinished } = GET_OPTIONS.read(typeof options === 'object' ? options : undefined);
+    const key = asKey(id);
+    const request = {
+      ...(key ? { key } : { jobId: toUint64(id, 'id') }),
+      view: JobView.FULL,
+      withFinished: optional(toFlag, withFinished, 'withFinished'),
+    };
+    const { job = {} } = await this.service.call('peek', request).catch((error: unknown) => {
+      throw withHistoryHint(ifKeyIgnored(error, key), request.withFinished ?? false);
+    });
+    return toJobInfo(job, this.codec);
+  }
+
+  /** The jobs of one state, the next one first. Finished jobs come in the order of their ends. */
+  async *listJobs(
+    queue: string,
+    state: JobState | 'finished',
+    options: ListJobsOptions = {},
+  ): AsyncGenerator<JobInfo, void, undefined> {
+    const filter = toFilter(LIST_OPTIONS.read(options));
+    const request = { queue: toText(queue, 'queue'), state: toState(state), view: JobView.FULL };
+    let pageToken = '';
+    do {
+      const page = await this.service.call('listJobs', { ...request, filter, pageToken });
+      for (const job of page.jobs ?? []) yield toJobInfo(job, this.codec);
+      pageToken = page.nextPageToken ?? '';
+    } while (pageToken !== '');
+  }
+
+  /**
+   * Resolves with the result of a job when it is done. Follows a job that is replaced. Rejects with
+   * JobFailed, ResultLost or WaitTimeout. The job needs a record: see `keepFinished`. If it
+   * finished without one before the wait began, the reason is `JOB_NOT_FOUND`. Closing the client
+   * ends the wait, but not the job.
+   *
+   * With `{ queue, dedupKey }`, it waits for the job that has the key now, even if that job frees
+   * the key meanwhile.
+   *
+   * If no node answers, the wait ends up to 2 s after its timeout, or after 5 minutes if it has
+   * none. A client can have 100,000 waits, which use separate connections.
+   */
+  async waitForJob<R = unknown>(id: number | JobKey | ChildKey, options?: WaitOptions): Promise<R> {
+    const set = WAIT_OPTIONS.read(options);
+    return resultOf(await this.waits.run({ ...set, job: asKey(id) ?? toId(id) })) as R;
+  }
+
+  /** Resolves with the job's progress when it is new. Undefined: the job is finished or buried. */
+  async waitForProgress(
+    id: number | JobKey | ChildKey,
+    options?: WaitForProgressOptions,
+  ): Promise<Progress | undefined> {
+    const { after, ...set } = PROGRESS_OPTIONS.read(options);
+    const untilProgress =
+      after === undefined ? 0 : Number(toUint64(after.version, 'after.version'));
+    const job = await this.waits.run({ ...set, job: asKey(id) ?? toId(id), untilProgress });
+    return job.state === 'buried' ? undefined : job.progress;
+  }
+
+  /**
+   * Removes a job in any state, and keeps its record for at least 5 minutes. A handler that runs it
+   * gets its signal. False: there is no such job, or it has finished.
+   *
+   * With `{ queue, dedupKey }`, the permission `enqueue` is enough. A retry of the call never
+   * removes a later job with that key.
+   */
+  async cancelJob(id: number | JobKey | ChildKey): Promise<boolean> {
+    const key = asKey(id);
+    const jobIds = key ? [] : [BigInt(toId(id))];
+    const request = { jobIds, key, cancelReserved: true, keepFinished: toDuration(KEEP_MS) };
+    const { results } = await this.service.call('deleteJobs', request).catch((error: unknown) => {
+      throw ifKeyIgnored(error, key);
+    });
+    const status = results?.[0]?.error;
+    const error = status && fromStatus(status);
+    if (error !== undefined && error.reason !== 'JOB_NOT_FOUND') throw error;
+    return error === undefined;
+  }
+
+  /** Enqueues a copy of a finished job from its record, and resolves with the copy's id. */
+  async rerunJob(id: number): Promise<number> {
+    const request = { jobId: BigInt(toId(id)) };
+    const answer = await this.service.call('rerunJob', request).catch((error: unknown) => {
+      throw (error as HoldfastError).code === 'UNIMPLEMENTED'
+        ? tooOld('history')
+        : withHistoryHint(error);
+    });
+    return Number(answer.jobId);
+  }
+}

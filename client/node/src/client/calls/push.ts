@@ -1,0 +1,299 @@
+// The calls for queues that push their jobs to URLs and to other queues.
+
+import { randomBytes } from 'node:crypto';
+import { type Span, optionalDuration } from '../../model/duration';
+import { HoldfastError, tooOld, withHistoryHint } from '../../model/errors';
+import { PushMode, PushPace } from '../../generated/holdfast/push/v1/push';
+import type { RequestOf, ResponseOf, UnaryMethod } from '../../transport/node';
+import { OptionNames } from '../../model/options';
+import {
+  type IronMqQueue,
+  type PushInfo,
+  type PushStatus,
+  type Subscription,
+  toInfo,
+  toStatus,
+  toSubscription,
+} from '../../model/push_info';
+import { ScheduleCommands } from './schedules';
+import { type Subscriber, toSubscriber } from '../../model/subscribers';
+import {
+  oneOf,
+  optional,
+  toFlag,
+  toList,
+  toObject,
+  toText,
+  toUint32,
+  wholeNumber,
+} from '../../model/values';
+
+/** 0 means the default. On version 0.2, the options after `expectedVersion` are `SERVER_TOO_OLD`. */
+export interface PushOptions {
+  /** Replaces all of them. A string is a URL. */
+  subscribers?: readonly (Subscriber | string | URL)[];
+  /** Whether each subscriber gets a job (the default), or one of them. */
+  mode?: 'multicast' | 'unicast';
+  /** The status 202 means that the receiver calls `ackPush` later. */
+  ackLater?: boolean;
+  /** How long it has for that. By default the job's lease length. */
+  ackTime?: Span;
+  /** How long one request may take. By default 10 s. */
+  timeout?: Span;
+  /** The most requests in flight to one subscriber. By default 32. */
+  concurrency?: number;
+  /** Replaces all secrets: `whsec_` and 24 to 64 bytes in base64. */
+  secret?: string;
+  /** The call fails with the code `ABORTED` unless the settings have this version. */
+  expectedVersion?: bigint;
+  /** Requests have a header `Holdfast-Attribute-NAME` for each attribute of the job. */
+  sendAttributes?: boolean;
+  /** HTTP statuses that end a subscriber's attempts at once, such as `[410]`. */
+  noRetryStatuses?: readonly number[];
+  /** Each subscriber with a URL has its own secrets. */
+  secretPerSubscriber?: boolean;
+  /** By name, replaces a subscriber's secrets. Pass `secretPerSubscriber: true` too. */
+  subscriberSecrets?: Record<string, string>;
+  /** Gets a report of each push that has failed for good. Empty: none. */
+  errorQueue?: string;
+  /** The queue pushes as IronMQ does. `false` turns that off. */
+  ironmq?: IronMqQueue | false;
+  /** `fixed` uses the whole concurrency at once. By default `adaptive`. Needs version 0.4. */
+  pace?: 'adaptive' | 'fixed';
+}
+
+export interface RotatePushSecretOptions {
+  /** By default a random one. */
+  secret?: string;
+  /** How long the earlier secrets still sign. By default 24 hours. */
+  keepOld?: Span;
+}
+
+const SECRET_BYTES = 32;
+const MODES = { multicast: PushMode.MULTICAST, unicast: PushMode.UNICAST };
+const PACES = { adaptive: PushPace.ADAPTIVE, fixed: PushPace.FIXED };
+
+// Version 0.2 rejects a mask that names one of these.
+const NEWER_SETTINGS = [
+  'sendAttributes',
+  'noRetryStatuses',
+  'secretPerSubscriber',
+  'errorQueue',
+  'ironmq',
+  'pace',
+] as const;
+const SETTINGS = [
+  'subscribers',
+  'mode',
+  'ackLater',
+  'ackTime',
+  'timeout',
+  'concurrency',
+  ...NEWER_SETTINGS,
+] as const;
+const UPDATE_OPTIONS = new OptionNames<PushOptions>(
+  'updatePush',
+  [...SETTINGS, 'secret', 'subscriberSecrets', 'expectedVersion'],
+  { 'url urls queue headers match': "use 'subscribers'" },
+);
+const GET_OPTIONS = new OptionNames<{ showSecrets?: boolean; showActivity?: boolean }>('getPush', [
+  'showSecrets',
+  'showActivity',
+]);
+const IRONMQ_OPTIONS = new OptionNames<IronMqQueue>('ironmq', ['project', 'name']);
+const ROTATE_SUBSCRIBER_OPTIONS = new OptionNames<RotatePushSecretOptions>(
+  'rotateSubscriberSecret',
+  ['secret', 'keepOld'],
+);
+const ROTATE_OPTIONS = new OptionNames<RotatePushSecretOptions>('rotatePushSecret', [
+  'secret',
+  'keepOld',
+]);
+/** What a server lacks that does not know a call. By default push. */
+const FEATURES: Partial<Record<UnaryMethod, string>> = {
+  rotateSubscriberSecret: "a subscriber's secret",
+  putSubscriber: 'subscribe',
+  deleteSubscriber: 'unsubscribe',
+};
+
+/** An empty one, as from an unset variable, would silently stand for a random one. */
+function toSecret(secret: string, name: string): string {
+  if (secret !== '') return toText(secret, name);
+  throw new TypeError(`${name} is empty; pass a secret, or leave it out`);
+}
+
+function toSubscriberSecrets(set: PushOptions): Record<string, string> {
+  const given = Object.entries(toObject(set.subscriberSecrets ?? {}, 'subscriberSecrets'));
+  // An old server rejects that setting, but it would ignore the secrets.
+  if (given.length > 0 && !set.secretPerSubscriber) {
+    throw new TypeError('subscriberSecrets needs secretPerSubscriber: true in the same call');
+  }
+  return Object.fromEntries(
+    given.map(([name, secret]) => [name, toSecret(secret, 'a value of subscriberSecrets')]),
+  );
+}
+
+function toIronMq(given: IronMqQueue | false, name: string): IronMqQueue | undefined {
+  if (given === false) return undefined;
+  const set = IRONMQ_OPTIONS.read(toObject(given, name));
+  return {
+    project: toText(set.project, `${name}.project`),
+    name: toText(set.name, `${name}.name`),
+  };
+}
+
+function toRotation(
+  queue: string,
+  set: RotatePushSecretOptions,
+): RequestOf<'rotatePushSecret'> & { secret: string } {
+  // If the server chose it, each retry of the call would add another.
+  const { secret = `whsec_${randomBytes(SECRET_BYTES).toString('base64')}`, keepOld } = set;
+  return {
+    queue: toText(queue, 'queue'),
+    secret: toSecret(secret, 'secret'),
+    keepOld: optionalDuration(keepOld, 'keepOld'),
+  };
+}
+
+function toVersion(version: bigint, name: string): bigint {
+  if (typeof version === 'bigint' && BigInt.asUintN(64, version) === version) return version;
+  return BigInt(wholeNumber(version, name, 0, Number.MAX_SAFE_INTEGER));
+}
+
+export abstract class PushCommands extends ScheduleCommands {
+  /**
+   * Turns pushing on, or sets the given settings and leaves the others. A repeat changes nothing,
+   * so call it at every start. The result has the secrets.
+   *
+   * To edit the subscribers, read them with `showSecrets: true`: redacted ones are rejected.
+   */
+  async updatePush(queue: string, options: PushOptions): Promise<PushInfo> {
+    const set = UPDATE_OPTIONS.read(options);
+    const update = this.callPush('updatePush', {
+      queue: toText(queue, 'queue'),
+      settings: {
+        subscribers: toList(set.subscribers ?? [], 'subscribers', toSubscriber),
+        mode: optional(oneOf<PushMode>, set.mode, 'mode', MODES),
+        ackLater: optional(toFlag, set.ackLater, 'ackLater'),
+        ackTime: optionalDuration(set.ackTime, 'ackTime'),
+        timeout: optionalDuration(set.timeout, 'timeout'),
+        concurrency: optional(toUint32, set.concurrency, 'concurrency'),
+        sendAttributes: optional(toFlag, set.sendAttributes, 'sendAttributes'),
+        noRetryStatuses: toList(set.noRetryStatuses ?? [], 'noRetryStatuses', toUint32),
+        secretPerSubscriber: optional(toFlag, set.secretPerSubscriber, 'secretPerSubscriber'),
+        errorQueue: optional(toText, set.errorQueue, 'errorQueue'),
+        ironmq: optional(toIronMq, set.ironmq, 'ironmq'),
+        pace: optional(oneOf<PushPace>, set.pace, 'pace', PACES),
+      },
+      updateMask: SETTINGS.filter((name) => name in set).map((name) =>
+        name.replace(/[A-Z]/g, '_$&').toLowerCase(),
+      ),
+      secret: optional(toSecret, set.secret, 'secret'),
+      subscriberSecrets: toSubscriberSecrets(set),
+      expectedVersion: optional(toVersion, set.expectedVersion, 'expectedVersion'),
+    });
+    try {
+      return toInfo(await update, false);
+    } catch (error) {
+      throw error instanceof HoldfastError && error.field?.startsWith('update_mask.paths[')
+        ? tooOld(NEWER_SETTINGS.filter((name) => name in set).join(', '))
+        : error;
+    }
+  }
+
+  /**
+   * Adds one subscriber, or replaces the one with the same name, and leaves the others. Turns
+   * pushing on if necessary. A repeat changes nothing, so call it at every start.
+   */
+  async subscribe(topic: string, subscriber: Subscriber | string | URL): Promise<Subscription> {
+    const queue = toText(topic, 'topic');
+    const request = { queue, subscriber: toSubscriber(subscriber, 'subscriber') };
+    return toSubscription(await this.callPush('putSubscriber', request));
+  }
+
+  /** Removes one subscriber. False: there is none, perhaps because an earlier try has succeeded. */
+  async unsubscribe(topic: string, name: string): Promise<boolean> {
+    const request = { queue: toText(topic, 'topic'), name: toText(name, 'name') };
+    return (await this.callPush('deleteSubscriber', request)).deleted ?? false;
+  }
+
+  /**
+   * Undefined: the queue does not push. `showSecrets` needs the permission `manage`.
+   * `showActivity` adds each subscriber's pace and hold, which can take a second.
+   */
+  async getPush(
+    queue: string,
+    options?: { showSecrets?: boolean; showActivity?: boolean },
+  ): Promise<PushInfo | undefined> {
+    const set = GET_OPTIONS.read(options);
+    const showSecrets = optional(toFlag, set.showSecrets, 'showSecrets');
+    const answer = await this.callPush('getPush', {
+      queue: toText(queue, 'queue'),
+      showSecrets,
+      showActivity: optional(toFlag, set.showActivity, 'showActivity'),
+    });
+    return answer.settings && toInfo(answer, !showSecrets);
+  }
+
+  /** Turns pushing off, and forgets the settings and secrets. The jobs stay. */
+  async deletePush(queue: string): Promise<void> {
+    await this.callPush('deletePush', { queue: toText(queue, 'queue') });
+  }
+
+  /** Adds a secret, and returns it. */
+  async rotatePushSecret(queue: string, options?: RotatePushSecretOptions): Promise<string> {
+    const request = toRotation(queue, ROTATE_OPTIONS.read(options));
+    const { secrets } = await this.callPush('rotatePushSecret', request);
+    return secrets?.[0]?.secret ?? request.secret;
+  }
+
+  /** Like `rotatePushSecret`, for one subscriber of a queue with `secretPerSubscriber`. */
+  async rotateSubscriberSecret(
+    queue: string,
+    subscriber: string,
+    options?: RotatePushSecretOptions,
+  ): Promise<string> {
+    const request = {
+      ...toRotation(queue, ROTATE_SUBSCRIBER_OPTIONS.read(options)),
+      subscriber: toText(subscriber, 'subscriber'),
+    };
+    const { secrets } = await this.callPush('rotateSubscriberSecret', request);
+    return secrets?.[0]?.secret ?? request.secret;
+  }
+
+  /** One status for each subscriber of a job or its record. Empty: it is not pushed. */
+  async getPushStatus(id: number): Promise<PushStatus[]> {
+    const jobId = BigInt(wholeNumber(id, 'id', 1, Number.MAX_SAFE_INTEGER));
+    try {
+      return ((await this.callPush('getPushStatus', { jobId })).statuses ?? []).map(toStatus);
+    } catch (error) {
+      throw withHistoryHint(error);
+    }
+  }
+
+  /**
+   * Finishes a push that was answered with 202. The arguments are the values of the request's
+   * headers `Holdfast-Ack` and `Holdfast-Subscriber`. `LeaseLost`: its time is over.
+   *
+   * `JOB_NOT_FOUND` can mean that an earlier try of this call has succeeded.
+   */
+  async ackPush(ack: string, subscriber?: string): Promise<void> {
+    await this.callPush('ackPush', {
+      ack: toText(ack, 'ack'),
+      subscriber: optional(toText, subscriber, 'subscriber'),
+    });
+  }
+
+  private async callPush<M extends UnaryMethod>(
+    method: M,
+    request: RequestOf<M>,
+  ): Promise<ResponseOf<M>> {
+    try {
+      return await this.service.call(method, request);
+    } catch (error) {
+      throw error instanceof HoldfastError && error.code === 'UNIMPLEMENTED'
+        ? tooOld(FEATURES[method] ?? 'push')
+        : error;
+    }
+  }
+}

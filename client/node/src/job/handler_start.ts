@@ -1,0 +1,63 @@
+// Watches what a handler does before its first await. To follow it further would take async hooks,
+// which slow down every promise of the process.
+
+import type { Job } from './job';
+import type { Warn } from '../model/warning_log';
+
+/** Listing the resources takes time, so only a queue's first jobs pay for it. */
+const SAMPLES = 10;
+/** Not pipes or plain file writes, which loggers leave behind. */
+const WORK = /^(Timeout|FSReqPromise|ProcessWrap|TCPSocketWrap|GetAddrInfoReqWrap)$/;
+
+type AnyHandler = (jobs: Job | Job[], context: unknown) => unknown;
+
+/** The job whose handler is on the stack, and the queues that share its slots. */
+let starting: Job | undefined;
+let sharing: readonly string[] = [];
+
+function countWork(): number {
+  const runtime = process as { getActiveResourcesInfo?: () => string[] };
+  return runtime.getActiveResourcesInfo?.().filter((type) => WORK.test(type)).length ?? 0;
+}
+
+/** Work cannot have ended if the handler ends without a turn of the event loop. */
+function sample(job: Job, start: () => unknown): unknown {
+  const before = countWork();
+  const returned = start();
+  if (countWork() > before) {
+    job.hasWorkLeft = () => countWork() > before;
+    queueMicrotask(() => process.nextTick(() => (job.hasWorkLeft = undefined)));
+  }
+  return returned;
+}
+
+/**
+ * Takes a handler of one job or of many, and the queues that share its slots.
+ * @internal
+ */
+export function watchStart<H>(handler: H, queues: readonly string[]): H {
+  const samples = new Map<string, number>();
+  const watched = (...given: Parameters<AnyHandler>): unknown => {
+    const job = Array.isArray(given[0]) ? (given[0][0] as Job) : given[0];
+    const taken = samples.get(job.queue) ?? 0;
+    starting = job;
+    sharing = queues;
+    try {
+      if (taken === SAMPLES) return (handler as AnyHandler)(...given);
+      samples.set(job.queue, taken + 1);
+      return sample(job, () => (handler as AnyHandler)(...given));
+    } finally {
+      starting = undefined;
+    }
+  };
+  return watched as H;
+}
+
+/**
+ * For a wait for a job of `queue`. `log` tells its client from those of other clusters.
+ * @internal
+ */
+export function checkWait(queue: string, log: Warn): void {
+  if (starting?.encoder.giveWarning !== log || !sharing.includes(queue)) return;
+  log('wait_for_own_worker', queue, `The handler of ${starting.describe()} uses enqueueAndWait.`);
+}

@@ -1,0 +1,45 @@
+// What the main thread and the renewal thread say to each other.
+
+import type { HeldLease } from './lease_table';
+import type { Relayed } from '../progress';
+
+/** A worker that has a timeout. */
+export interface Owner {
+  name: string;
+  /** The timeout and its grace period together. */
+  limitMs: number;
+  /** The message of the failure record. */
+  timedOut: string;
+  /** How much longer the event loop may stay blocked before the process is killed. */
+  killAfterMs: number;
+  /** An encoded WorkRequest that subscribes without credits. */
+  subscription: Uint8Array;
+}
+
+/** From the main thread. */
+export type ThreadUpdate =
+  | { authorization: string }
+  | { id: number; owner: Owner | undefined }
+  | { lease: HeldLease; relayed: Relayed };
+
+export interface ThreadData {
+  memory: SharedArrayBuffer;
+  owners: Map<number, Owner>;
+  /** Origins, such as http://10.0.0.1:7400. */
+  origins: string[];
+  tls: { ca?: Uint8Array; cert?: Uint8Array; key?: Uint8Array; serverName?: string } | undefined;
+  authorization: string | undefined;
+}
+
+/**
+ * `ended`: a node said so. `overdue`: no node has answered until the lease's end. `cancelled`: the
+ * job is, but its lease continues.
+ */
+export type LeaseNews = 'ended' | 'overdue' | 'cancelled';
+
+/** To the main thread: the handler should stop. */
+export interface LeaseNotice {
+  slot: number;
+  stamp: bigint;
+  news: LeaseNews;
+}

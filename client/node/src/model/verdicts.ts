@@ -1,0 +1,246 @@
+// What a handler can throw, or return, to say what becomes of its job.
+//
+//   returns          the job is done, and the value is its result
+//   throws an Error  a failure: the retry policy applies
+//   Retry            a failure, with a delay of the handler's choice
+//   Snooze           given back without a failure
+//   Bury             set aside for people to look at; no more attempts
+//   Skip             done, without the work
+
+import { type Span, toMs, toWaitMs } from './duration';
+import { isError, toMessage } from './error_text';
+import type { WorkResult } from '../generated/holdfast/v1/job';
+import type { CompleteRequest } from '../generated/holdfast/v1/settle';
+import { HOLD_MS_MAX } from './limits';
+import { OptionNames } from './options';
+import { optional, tagOf } from './values';
+
+/** @internal */
+export interface Holds {
+  holdMs?: number | undefined;
+  groupHoldMs?: number | undefined;
+}
+
+/** @internal */
+export interface Suspension extends Pick<CompleteRequest, 'children' | 'steps' | 'delay'> {
+  kind: 'suspend';
+}
+
+/** @internal */
+export type Verdict =
+  // With a result, even with none, the server also needs the worker's name.
+  | { kind: 'done'; result?: WorkResult | undefined }
+  | ({ kind: 'fail'; error: unknown; delayMs?: number | undefined } & Holds)
+  | ({ kind: 'return'; delayMs?: number | undefined } & Holds)
+  // `resets`: the steps that are to run again after a kick.
+  | { kind: 'bury'; error: unknown; resets?: string[] | undefined }
+  | Suspension;
+
+/** Found on the objects of every copy of this package. */
+const VERDICT = Symbol.for('holdfast.verdict');
+/** Found on their classes. */
+const VERDICT_CLASS = Symbol.for('holdfast.verdictClass');
+
+abstract class Fate extends Error {
+  /** @internal */
+  static readonly [VERDICT_CLASS] = true;
+  /** @internal */
+  abstract readonly [VERDICT]: Verdict;
+}
+
+export interface RetryOptions {
+  /** Until the next attempt. By default as for any failure. */
+  delay?: Span;
+  /** Why this attempt failed. */
+  cause?: unknown;
+  /** The queue hands out no jobs for this long, at most an hour. For an HTTP 429, for example. */
+  holdQueue?: Span;
+  /** The same for the job's group, while the other groups go on. */
+  holdGroup?: Span;
+}
+
+const RETRY_OPTIONS = new OptionNames<RetryOptions>('Retry', [
+  'delay',
+  'cause',
+  'holdQueue',
+  'holdGroup',
+]);
+const RETURN_OPTIONS = new OptionNames<RetryOptions>('Return', ['delay', 'holdQueue', 'holdGroup']);
+const SNOOZE_OPTIONS = new OptionNames<RetryOptions>('Snooze', RETURN_OPTIONS.known);
+const BURY_OPTIONS = new OptionNames<RetryOptions>('Bury', ['cause']);
+
+/** A longer hold is cut, because the server would refuse the whole verdict. */
+function toHolds({ holdQueue, holdGroup }: RetryOptions): Holds {
+  const cut = (span: Span, name: string): number => Math.min(toMs(span, name), HOLD_MS_MAX);
+  return {
+    holdMs: optional(cut, holdQueue, 'holdQueue'),
+    groupHoldMs: optional(cut, holdGroup, 'holdGroup'),
+  };
+}
+
+/** An error in place of the options is the cause, as in `new Bury('no such user', error)`. */
+function orCause(options: RetryOptions | undefined): RetryOptions | undefined {
+  return isError(options) ? { cause: options } : options;
+}
+
+/** The arguments for Error. An error as the reason gives its message and becomes the cause. */
+function explained(reason: unknown, cause: unknown): [string, { cause: unknown }] {
+  if (isError(reason)) return [toMessage(reason.message), { cause: cause ?? reason }];
+  return [toMessage(reason ?? ''), { cause }];
+}
+
+/** The job failed; the next attempt comes after `delay`. Counts as a failure. */
+export class Retry extends Fate {
+  override name = 'Retry';
+  /** @internal */
+  readonly [VERDICT]: Verdict;
+
+  /** `new Retry('the printer is busy', { delay: '30s' })`; both arguments are optional. */
+  constructor(reason: string | Error | RetryOptions = {}, options?: RetryOptions) {
+    const isReason = typeof reason === 'string' || isError(reason) || options !== undefined;
+    const { delay, cause, ...holds } = RETRY_OPTIONS.read(isReason ? orCause(options) : reason);
+    super(...(isReason ? explained(reason, cause) : explained('the job should be retried', cause)));
+    const delayMs = optional(toWaitMs, delay, 'delay');
+    this[VERDICT] = { kind: 'fail', error: this, delayMs, ...toHolds(holds) };
+  }
+}
+
+/** The earlier name of Snooze, which takes its delay only as an option. */
+export class Return extends Fate {
+  override name = 'Return';
+  /** @internal */
+  readonly [VERDICT]: Verdict;
+
+  constructor(options: Omit<RetryOptions, 'cause'> = {}) {
+    super('the job is given back');
+    const { delay = 0, ...holds } = RETURN_OPTIONS.read(options);
+    this[VERDICT] = { kind: 'return', delayMs: toWaitMs(delay, 'delay'), ...toHolds(holds) };
+  }
+}
+
+export type SnoozeOptions = Omit<RetryOptions, 'cause'>;
+
+/** The job goes back to its queue, and this does not count as a failure. */
+export class Snooze extends Return {
+  override name = 'Snooze';
+
+  /** `new Snooze('10m')` or `new Snooze({ holdGroup: '30s' })`. By default there is no delay. */
+  constructor(delay?: Span | SnoozeOptions, options?: Omit<SnoozeOptions, 'delay'>) {
+    const first = tagOf(delay) === 'Object' ? (delay as SnoozeOptions) : { delay: delay as Span };
+    super({ ...SNOOZE_OPTIONS.read(options), ...SNOOZE_OPTIONS.read(first) });
+  }
+}
+
+/** The job is buried: it stays, without further attempts, until someone kicks or deletes it. */
+export class Bury extends Fate {
+  override name = 'Bury';
+  /** @internal */
+  readonly [VERDICT]: Verdict;
+
+  constructor(reason: string | Error, options: { cause?: unknown } = {}) {
+    super(...explained(reason, BURY_OPTIONS.read(orCause(options)).cause));
+    this[VERDICT] = { kind: 'bury', error: this };
+  }
+}
+
+/**
+ * The job is deleted, because it needs no work. For middleware that does not call `next`.
+ *
+ * It applies to the whole job. Thrown in one branch of `Promise.all`, it marks the job as done
+ * while the others still run. To leave out one item, return from its branch.
+ */
+export class Skip extends Fate {
+  override name = 'Skip';
+  /** @internal */
+  readonly [VERDICT]: Verdict = { kind: 'done' };
+
+  constructor() {
+    super('the job needs no work');
+  }
+}
+
+/**
+ * The handler did not run to its end. The job fails even if middleware catches this error.
+ * @internal
+ */
+export class Unfinished extends Error {
+  override name = 'Unfinished';
+}
+
+/**
+ * Makes the error bury its job, with these `resets`.
+ * @internal
+ */
+export function asBurial(error: Error, resets: string[] | undefined): Error {
+  const value: Verdict = { kind: 'bury', error, resets };
+  return Object.defineProperty(error, VERDICT, { value, enumerable: false, configurable: true });
+}
+
+/** Among several verdicts, the one that comes first here counts. */
+const STRONGEST_FIRST = ['bury', 'fail', 'return', 'done'] as const;
+const ERRORS_MAX = 1_000_000;
+
+/** The errors inside a group. Other errors may have a field `errors` too, but fail on their own. */
+function membersOf(error: unknown): unknown[] {
+  if (!isError(error)) return [];
+  if ('suppressed' in error && 'error' in error) return [error.error, error.suppressed];
+  const isGroup = error instanceof AggregateError || error.name === 'AggregateError';
+  return isGroup && 'errors' in error && Array.isArray(error.errors) ? error.errors : [];
+}
+
+/**
+ * The value itself, or the members of its nested groups.
+ * @internal
+ */
+export function singleErrors(value: unknown): unknown[] {
+  const all = new Set([value]);
+  const singles = [];
+  for (const one of all) {
+    const members = all.size < ERRORS_MAX ? membersOf(one) : [];
+    if (members.length === 0) singles.push(one);
+    for (const member of members) all.add(member);
+  }
+  return singles;
+}
+
+function ownVerdict(value: unknown): Verdict | undefined {
+  // As in `return Retry`.
+  if (typeof value === 'function' && VERDICT_CLASS in value) {
+    return (Reflect.construct(value, []) as Fate)[VERDICT];
+  }
+  const isFate = typeof value === 'object' && value !== null && VERDICT in value;
+  return isFate ? (value as Fate)[VERDICT] : undefined;
+}
+
+/**
+ * Of what a handler threw or returned. Undefined: it is none of the above, or it is a group with a
+ * real error in it.
+ * @internal
+ */
+export function verdictIn(value: unknown): Verdict | undefined {
+  if (typeof value !== 'object' && typeof value !== 'function') return undefined;
+  try {
+    // A proxy, such as a mock, may answer anything or throw.
+    if (!isError(value)) return ownVerdict(value);
+    const verdicts = singleErrors(value).map(ownVerdict);
+    if (verdicts.includes(undefined)) return undefined;
+    const kind = STRONGEST_FIRST.find((one) => verdicts.some((verdict) => verdict?.kind === one));
+    return verdicts.find((verdict) => verdict?.kind === kind);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Whether the error, or one inside it, says that work is left. Middleware cannot forgive that.
+ * @internal
+ */
+export function leavesWork(error: unknown): boolean {
+  try {
+    return singleErrors(error).some(
+      (one) => one instanceof Unfinished || (ownVerdict(one)?.kind ?? 'done') !== 'done',
+    );
+  } catch {
+    return false;
+  }
+}

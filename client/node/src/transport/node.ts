@@ -1,0 +1,300 @@
+// One node of the cluster: its channel, its calls and its streams.
+
+import type { Client as Channel, ClientDuplexStream, Metadata } from '@grpc/grpc-js';
+import { holdChannel, openChannel, releaseChannel } from './channel';
+import { Deadlines } from './deadlines';
+import { Duplex } from './duplex';
+import { type Endpoint, toText } from './endpoints';
+import { DEADLINE_MS, Demand, EnqueueStream, SILENCE_MS_MAX, unanswered } from './enqueue_stream';
+import { HoldfastError, isForeign, noAnswer } from '../model/errors';
+import type { EnqueueRequest, EnqueueResponse } from '../generated/holdfast/v1/enqueue';
+import { HoldfastDefinition } from '../generated/holdfast/v1/holdfast';
+import type { WorkRequest, WorkResponse } from '../generated/holdfast/v1/work';
+import type { Credentials } from './credentials';
+import { keyOf } from './hints';
+import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod, pathOf } from './methods';
+import { NODE_INFO, NodeHints } from './node_hints';
+import { VERSION_OF_NODE_INFO, checkUnknownMethod, newFieldIn, requireLevel } from './old_servers';
+import type { Routes } from './routes';
+import {
+  type Caller,
+  type Codec,
+  type Ending,
+  fromEnding,
+  startRpc,
+  toBytes,
+  toMetadata,
+} from './rpc';
+
+export type { RequestOf, ResponseOf, UnaryMethod };
+export type WorkCall = ClientDuplexStream<WorkRequest, WorkResponse>;
+
+/** After so many failures in a row the host's name is looked up again. */
+const FAILURES_MAX = 3;
+/** A foreign response replaces a channel of this age, because the next may reach another proxy. */
+const REPLACE_MS = 1_000;
+
+interface NodeOptions {
+  /** A poll connection has none, because its thousands of calls fail together. */
+  failuresMax?: number;
+  /** Gets the hints in its responses. */
+  routes?: Routes | undefined;
+  /** Another node has named it as a leader. */
+  isHinted?: boolean;
+  /** The codes of the warnings that fail a call. */
+  rejected?: string;
+}
+
+export class Node {
+  readonly name: string;
+  readonly isHinted: boolean;
+  readonly hints: NodeHints;
+  private readonly failuresMax: number;
+  private readonly rejected: string;
+  private channel: Channel | undefined;
+  private openedAt = 0;
+  private failures = 0;
+  private readonly pollConnections: Node[] = [];
+  /** For each open attempt, what gives it up. */
+  private readonly attempts = new Deadlines<() => void>((giveUp) => giveUp());
+  private enqueues: EnqueueStream | undefined;
+  private readonly demand = new Demand();
+  /** A feature level that it is known to have. */
+  private level = 0;
+
+  constructor(
+    readonly endpoint: Endpoint,
+    private readonly credentials: Credentials,
+    { failuresMax = FAILURES_MAX, routes, isHinted = false, rejected = '' }: NodeOptions,
+  ) {
+    this.failuresMax = failuresMax;
+    this.hints = new NodeHints(routes, credentials, () => this.open().getChannel());
+    this.isHinted = isHinted;
+    this.rejected = rejected;
+    this.name = toText(endpoint);
+  }
+
+  /** The same node over another connection, for long polls. */
+  pollConnection(number: number): Node {
+    return (this.pollConnections[number] ??= new Node(this.endpoint, this.credentials, {
+      failuresMax: Infinity,
+    }));
+  }
+
+  /** One attempt. `timeoutMs`: until it is given up. Rejects with a HoldfastError. */
+  async call<M extends UnaryMethod>(
+    method: M,
+    request: RequestOf<M>,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<ResponseOf<M>> {
+    const deadline = performance.now() + timeoutMs;
+    const leftMs = (): number => Math.max(1, deadline - performance.now());
+    for (let field; (field = newFieldIn(method, request, this.level));) {
+      await requireLevel(field, {
+        emptyWait: () => this.call('waitForJob', {}, timeoutMs, signal),
+        version: () => this.version(timeoutMs, signal),
+      });
+      this.level = Math.max(this.level, field.level);
+      timeoutMs = leftMs();
+    }
+    const { credentials } = this;
+    const authorization = credentials.changes
+      ? await credentials.authorization()
+      : credentials.fixed;
+    // A silent stream must leave time for a call. An attempt at a named leader is never the last.
+    const mayStream = method === 'enqueue' && (timeoutMs > SILENCE_MS_MAX || this.isHinted);
+    const start = (caller: Caller<ResponseOf<M>>): (() => void) =>
+      mayStream
+        ? this.startEnqueue(request as EnqueueRequest, authorization, caller as Caller<unknown>)
+        : this.start(method, request, authorization, caller);
+    try {
+      return await this.attempt(timeoutMs, signal, start);
+    } catch (error) {
+      const repeat = (): Promise<ResponseOf<M>> => this.attempt(leftMs(), signal, start);
+      return checkUnknownMethod(method, error, () => this.responds(leftMs(), signal), repeat);
+    }
+  }
+
+  /** Whether Holdfast responds at this address, even with an error. Never rejects. */
+  responds(timeoutMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+    return this.version(timeoutMs, signal).then(
+      () => true,
+      (error: unknown) => error instanceof HoldfastError && error.outcomeKnown,
+    );
+  }
+
+  private async version(timeoutMs: number, signal: AbortSignal | undefined): Promise<string> {
+    const metadata = toMetadata(await this.credentials.authorization());
+    return await this.attempt<string>(timeoutMs, signal, (caller) => {
+      const rpc = startRpc(this.open().getChannel(), NODE_INFO, metadata, VERSION_OF_NODE_INFO, {
+        message: (version) => caller.answered(version),
+        ended: (end) => caller.failed(fromEnding(end, this.name)),
+      });
+      rpc.send(Buffer.alloc(0));
+      rpc.halfClose();
+      return () => rpc.cancel();
+    });
+  }
+
+  /** `start` sends the request, and returns what cancels it. */
+  private attempt<T>(
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    start: (caller: Caller<T>) => () => void,
+  ): Promise<T> {
+    signal?.throwIfAborted();
+    return new Promise((resolve, reject) => {
+      let open = true;
+      const end = (): void => {
+        open = false;
+        this.attempts.delete(expire);
+        signal?.removeEventListener('abort', abort);
+      };
+      const giveUp = (error: Error): void => {
+        end();
+        reject(error);
+        cancel();
+      };
+      const abort = (): void => giveUp(signal?.reason as Error);
+      const expire = (): void => giveUp(this.failed(noAnswer(this.name, timeoutMs)));
+      const cancel = start({
+        answered: (response) => {
+          end();
+          this.failures = 0;
+          resolve(response);
+        },
+        failed: (error) => {
+          if (open) reject(this.failed(error));
+          end();
+        },
+      });
+      signal?.addEventListener('abort', abort);
+      // No deadline of gRPC's: it would pass while a handler blocks the event loop.
+      this.attempts.add(expire, performance.now() + timeoutMs);
+    });
+  }
+
+  /** Opens a Work stream, without a deadline. `queue`: whose leader it follows. */
+  async work(queue?: string, rejected?: string): Promise<WorkCall> {
+    const { requestType, responseType } = HoldfastDefinition.methods.work;
+    const metadata = toMetadata(await this.credentials.authorization(), queue, rejected);
+    const call = this.open().makeBidiStreamRequest(
+      pathOf('work'),
+      (request: WorkRequest) => toBytes(requestType, request),
+      (bytes: Buffer) => responseType.decode(bytes),
+      metadata,
+      {},
+    );
+    holdChannel(this.open(), call);
+    return call.on('metadata', (headers: Metadata) => this.hints.heard(headers, () => queue));
+  }
+
+  /** Counts a failure: of a stream by its owner, of a call by itself. */
+  failed(error: HoldfastError): HoldfastError {
+    if (error.reason !== 'OUTCOME_UNKNOWN') return error;
+    const isMisrouted = isForeign(error) && performance.now() > this.openedAt + REPLACE_MS;
+    if (++this.failures >= this.failuresMax || isMisrouted) this.reset();
+    return error;
+  }
+
+  succeeded(): void {
+    this.failures = 0;
+  }
+
+  close(): void {
+    this.hints.close();
+    for (const node of [this, ...Object.values(this.pollConnections)]) node.reset();
+  }
+
+  /**
+   * Uses the stream if it can. If that is silent, the same attempt goes on as a call, because the
+   * node may be healthy. Returns what cancels the attempt.
+   */
+  private startEnqueue(
+    request: EnqueueRequest,
+    authorization: string | undefined,
+    caller: Caller<EnqueueResponse>,
+  ): () => void {
+    const { channel, enqueues } = this;
+    this.demand.count();
+    if (!enqueues?.takes(request) || this.hints.isDue(request.queue ?? '')) {
+      return this.start('enqueue', request, authorization, caller);
+    }
+    let cancel = enqueues.send(request, caller, () => {
+      // A closed client must not open a channel again.
+      if (channel !== this.channel) return caller.failed(unanswered('it was silent'));
+      cancel = this.start('enqueue', request, authorization, {
+        answered: (response) => caller.answered(response),
+        // Even if the call was rejected, the stream's message may have been executed.
+        failed: ({ message }) => caller.failed(unanswered(`it was silent, and then: ${message}`)),
+      });
+    });
+    return () => cancel();
+  }
+
+  /** Sends the request as a call. Returns what cancels it. */
+  private start<M extends UnaryMethod>(
+    method: M,
+    request: RequestOf<M>,
+    authorization: string | undefined,
+    caller: Caller<ResponseOf<M>>,
+  ): () => void {
+    const { requestType, responseType } = METHODS[method];
+    const bytes = toBytes(requestType as unknown as Codec<RequestOf<M>>, request);
+    const channel = this.open();
+    let answered = false;
+    const listener = {
+      headers: (headers: Metadata) =>
+        this.hints.heard(headers, (shards) => keyOf(method, request, shards)),
+      message: (response: ResponseOf<M>) => {
+        answered = true;
+        caller.answered(response);
+        if (method === 'enqueue' && channel === this.channel) this.enqueued();
+      },
+      ended: (end: Ending) => {
+        if (!answered) caller.failed(fromEnding(end, this.name));
+      },
+    };
+    const codec = responseType as unknown as Codec<ResponseOf<M>>;
+    const metadata = toMetadata(authorization, '', this.rejected);
+    const rpc = startRpc(channel.getChannel(), pathOf(method), metadata, codec, listener);
+    rpc.send(bytes);
+    rpc.halfClose();
+    return () => rpc.cancel();
+  }
+
+  /** Opens a stream if more enqueues are likely. A token that changes needs a call each time. */
+  private enqueued(): void {
+    const { endpoint, credentials } = this;
+    if (credentials.changes || this.enqueues?.over === false || !this.demand.opens()) return;
+    // Only the node watches the deadline: here it could pass while a handler blocks the event loop.
+    const target = {
+      endpoint,
+      credentials,
+      path: pathOf('enqueueStream'),
+      deadlineMs: DEADLINE_MS,
+      rejected: this.rejected,
+    };
+    try {
+      this.enqueues = new EnqueueStream((stream) => new Duplex(target, stream));
+    } catch {
+      // The enqueues stay calls. An exception in a callback of grpc-js would end the process.
+    }
+  }
+
+  /** The next call opens a new channel. Work streams go on in the old one. */
+  private reset(): void {
+    this.failures = 0;
+    this.enqueues?.close();
+    this.enqueues = undefined;
+    if (this.channel) releaseChannel(this.channel);
+    this.channel = undefined;
+    this.attempts.tidy();
+  }
+
+  private open(): Channel {
+    if (this.channel === undefined) this.openedAt = performance.now();
+    return (this.channel ??= openChannel(this.endpoint, this.credentials));
+  }
+}

@@ -1,0 +1,170 @@
+// When a failed job is tried again, where its queue has no retry policy: the server would try it
+// again at once, without end.
+
+import { setTimeout as pause } from 'node:timers/promises';
+import { type Span, describe, fromDuration, toMs, toWaitMs } from '../model/duration';
+import type { HoldfastError } from '../model/errors';
+import { GroupFailure, type Queue, type RetryPolicy } from '../generated/holdfast/v1/queue';
+import type { Job } from '../job/job';
+import type { Service } from '../transport/nodes';
+import type { Verdict } from '../model/verdicts';
+
+/** The wait after the first failure, or a function of how often the job has failed. */
+export type Backoff = Span | ((failures: number) => Span);
+
+/**
+ * Only what the program has set.
+ * @internal
+ */
+export interface BackoffOptions {
+  maxAttempts: number | undefined;
+  backoff: Backoff | undefined;
+}
+
+/** @internal */
+export interface Policy {
+  serverDecides: boolean;
+  /** The lowest limit in force that the worker knows of. Infinity: none. */
+  attemptsMax: number;
+  /** The worker may not read the queue's options. */
+  isHidden: boolean;
+  retryPolicy: RetryPolicy;
+  deadLetterQueue: string | undefined;
+  /** The queue has runs, and a group does not wait for the retry of a failed job. */
+  runsGoOn: boolean;
+  readAt: number;
+}
+
+const DEFAULT_BACKOFF = '2s';
+const DEFAULT_MAX_ATTEMPTS = 25;
+const WAIT_MS_MAX = 86_400_000;
+const JITTER = 0.25;
+const POLICY_KNOWN_MS = 60_000;
+const READ_AGAIN_MS = 250;
+/**
+ * Each read lasts for the client's timeout. Then work goes on without the policy.
+ * @internal
+ */
+export const READS_MAX = 4;
+
+/**
+ * 2 s, 4 s, 8 s and so on up to a day, each up to a quarter more or less.
+ * @internal
+ */
+export function waitMs(backoff: Backoff, failures: number, random: () => number): number {
+  if (typeof backoff === 'function') return toWaitMs(backoff(failures), 'backoff');
+  const exact = Math.min(WAIT_MS_MAX, toMs(backoff, 'backoff') * 2 ** Math.min(failures - 1, 60));
+  return exact * (1 - JITTER + 2 * JITTER * random());
+}
+
+/** @internal */
+export class RetryRules {
+  /** By queue, like `reads`, which has those in flight. */
+  private readonly policies = new Map<string, Policy>();
+  private readonly reads = new Map<string, Promise<Policy | undefined>>();
+
+  constructor(
+    private readonly service: Service,
+    private readonly options: BackoffOptions,
+    private readonly random: () => number = Math.random,
+  ) {}
+
+  /** For a subscription: the limit that the program has set, by queue. */
+  limitsOf(queues: readonly string[]): Record<string, number> {
+    const { maxAttempts } = this.options;
+    return maxAttempts ? Object.fromEntries(queues.map((queue) => [queue, maxAttempts])) : {};
+  }
+
+  /**
+   * Completes a failure: with the wait, or as a burial after the last attempt. In an outage, it
+   * waits for the queue's policy while it `mayWait`. Without the policy, it buries nothing.
+   */
+  async apply(job: Job, verdict: Verdict, mayWait = (): boolean => false): Promise<Verdict> {
+    if (verdict.kind !== 'fail') return verdict;
+    let policy = await this.policyOf(job.queue);
+    for (let reads = 1; !policy && reads < READS_MAX && mayWait(); ++reads) {
+      await pause(READ_AGAIN_MS);
+      policy = await this.policyOf(job.queue);
+    }
+    if (policy?.serverDecides) {
+      if (!policy.isHidden) this.warnIfIgnored(job, policy.retryPolicy);
+      return verdict;
+    }
+    const { maxAttempts = DEFAULT_MAX_ATTEMPTS } = this.options;
+    if (policy !== undefined && maxAttempts > 0 && job.failures + 1 >= maxAttempts) {
+      const detail = `The worker's maxAttempts is ${maxAttempts}.`;
+      if (policy.deadLetterQueue) job.logWarning('worker_skips_dead_letters', detail);
+      return { kind: 'bury', error: verdict.error };
+    }
+    return verdict.delayMs === undefined ? { ...verdict, ...this.ownWait(job) } : verdict;
+  }
+
+  /** About how long the job would wait if it failed now. */
+  backoffMs(job: Job, { serverDecides, retryPolicy }: Policy): number {
+    if (!serverDecides) return this.ownWait(job).delayMs;
+    const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
+    const growth = ((multiplierPercent || 200) / 100) ** Math.min(job.failures, 60);
+    return Math.min(fromDuration(backoffMin) * growth, fromDuration(backoffMax) || Infinity);
+  }
+
+  /** The queue's policy as it is now. Undefined: a later read may find it. Never rejects. */
+  read(queue: string): Promise<Policy | undefined> {
+    const read = this.reads.get(queue) ?? this.fetch(queue).finally(() => this.reads.delete(queue));
+    this.reads.set(queue, read);
+    return read;
+  }
+
+  private async policyOf(queue: string): Promise<Policy | undefined> {
+    const known = this.policies.get(queue);
+    if (known !== undefined && performance.now() - known.readAt < POLICY_KNOWN_MS) return known;
+    return (await this.read(queue)) ?? known;
+  }
+
+  private async fetch(name: string): Promise<Policy | undefined> {
+    try {
+      this.policies.set(name, this.toPolicy(await this.service.call('getQueue', { name })));
+    } catch (error) {
+      if ((error as HoldfastError).reason !== 'NOT_PERMITTED') return undefined;
+      this.policies.set(name, this.toPolicy(undefined));
+    }
+    return this.policies.get(name);
+  }
+
+  private toPolicy(queue: Queue | undefined): Policy {
+    const { retryPolicy = {}, retryPolicyIsDefault, deadLetterQueue } = queue ?? {};
+    const { maxAttempts, backoff } = this.options;
+    // The worker's defaults give way to the cluster's default policy, and to one that it cannot see.
+    const chosen = maxAttempts !== undefined || backoff !== undefined;
+    const isHidden = queue === undefined;
+    // A policy of defaults is none: retry at once, without end.
+    const waits = fromDuration(retryPolicy.backoffMin) + fromDuration(retryPolicy.backoffMax);
+    const isEmpty = !retryPolicy.maxAttempts && waits === 0;
+    const serverDecides = isHidden ? !chosen : !isEmpty && (!retryPolicyIsDefault || !chosen);
+    const own = serverDecides ? 0 : (maxAttempts ?? DEFAULT_MAX_ATTEMPTS);
+    const attemptsMax = Math.min(retryPolicy.maxAttempts || Infinity, own || Infinity);
+    const runsGoOn = queue?.groupRuns === true && queue.groupFailure === GroupFailure.NEXT;
+    const readAt = performance.now();
+    return { serverDecides, attemptsMax, isHidden, retryPolicy, deadLetterQueue, runsGoOn, readAt };
+  }
+
+  private ownWait({ failures }: Job): { delayMs: number; error?: unknown } {
+    const { backoff = DEFAULT_BACKOFF } = this.options;
+    try {
+      return { delayMs: waitMs(backoff, failures + 1, this.random) };
+    } catch (error) {
+      // A function of the program's own threw, or returned no length of time.
+      return { error, delayMs: waitMs(DEFAULT_BACKOFF, failures + 1, this.random) };
+    }
+  }
+
+  private warnIfIgnored(job: Job, { maxAttempts: limit = 0, backoffMin }: RetryPolicy): void {
+    const firstMs = fromDuration(backoffMin);
+    const { maxAttempts = limit, backoff = firstMs } = this.options;
+    if (maxAttempts !== limit) {
+      const detail = `The queue's maxAttempts is ${limit || 'unlimited'}`;
+      job.logWarning('worker_retries_ignored', `${detail}, not ${maxAttempts || 'unlimited'}.`);
+    } else if (typeof backoff === 'function' || toMs(backoff, 'backoff') !== firstMs) {
+      job.logWarning('worker_retries_ignored', `The queue's backoffMin is ${describe(firstMs)}.`);
+    }
+  }
+}

@@ -1,0 +1,175 @@
+// Ends a job that has follow-ups, suspends a job, or stores its steps.
+//
+//   done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
+//              ▲   │ OUTBOX_FULL: a pause, then a new request id
+//              └───┤ no answer, or another limit: the same request id
+//                  └ refused: the job fails
+//
+// This is a call of its own, so a refusal cannot affect the Work stream or another job. Only a small
+// suspension tries the stream first, because a call costs several times as much CPU.
+
+import { setTimeout as pause } from 'node:timers/promises';
+import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from '../model/errors';
+import { resultBeside } from '../model/follow_ups';
+import { toReport } from '../job/failures';
+import { type Step, StepKind } from '../generated/holdfast/v1/job';
+import { CompleteMode, type CompleteRequest } from '../generated/holdfast/v1/settle';
+import type { Job } from '../job/job';
+import type { Service } from '../transport/nodes';
+import { RequestSlot } from '../transport/request_slot';
+import type { Tried } from './settlements';
+import type { Suspension, Verdict } from '../model/verdicts';
+
+const PAUSE_MS_MIN = 100;
+const PAUSE_MS_MAX = 2_000;
+const LEASE_ENDED = ['JOB_NOT_FOUND', 'LEASE_INVALID'];
+/** Fifty of these still fit beside a message's results. */
+const SMALL_SUSPENSION_BYTES = 2 << 10;
+const BURIED = ['TOO_MANY_STEPS', 'CHILD_WOULD_DEADLOCK'];
+
+/** `subject` names the request's contents in errors. */
+interface Sending {
+  method: 'complete' | 'addSteps';
+  subject: 'follow-ups' | 'suspension' | 'steps';
+  request: CompleteRequest;
+}
+
+/** `bury`: the server has buried the job. Any other verdict is still to be sent. */
+export type End = 'done' | 'lost' | Exclude<Verdict, Suspension | { kind: 'done' }>;
+/** Gets each error that a retry may cure. */
+export type GoOn = (error: HoldfastError) => boolean;
+/** undefined: there is no stream. */
+export type TryOnStream = (request: CompleteRequest) => Promise<Tried> | undefined;
+
+async function attempt(
+  service: Service,
+  { method, request }: Sending,
+  requestId: string,
+): Promise<unknown> {
+  try {
+    const options = { requestId, inSlot: true, waitForRoom: false };
+    const { results } = await service.call(method, request, options);
+    const error = results?.[0]?.error;
+    return error && fromStatus(error);
+  } catch (error) {
+    return error;
+  }
+}
+
+/** The failure of a job whose handler has succeeded. */
+function afterRefusal(error: unknown, { subject }: Sending): End {
+  if (!(error instanceof HoldfastError)) return { kind: 'fail', error };
+  if (BURIED.includes(error.reason)) return { kind: 'bury', error };
+  if (error.code === 'UNIMPLEMENTED') {
+    return { kind: 'fail', error: tooOld(subject === 'follow-ups' ? subject : 'workflows') };
+  }
+  const { reason, code, outcomeKnown, field } = error;
+  const message = `the server refused the job's ${subject}: ${error.message} (${reason})`;
+  const Kind = error instanceof TooLarge ? TooLarge : HoldfastError;
+  return { kind: 'fail', error: new Kind(message, { reason, code, outcomeKnown, field }) };
+}
+
+/** Whether the verdict needs a Complete, because a settlement cannot carry it. */
+export function needsComplete(job: Job, verdict: Verdict): boolean {
+  if (verdict.kind === 'bury') return Boolean(verdict.resets?.length);
+  return verdict.kind === 'done' ? job.followUps.length > 0 : verdict.kind === 'suspend';
+}
+
+function toSending(job: Job, verdict: Verdict, worker: string): Sending {
+  const lease = { jobId: BigInt(job.id), token: job.token };
+  if (verdict.kind === 'suspend') {
+    const { children, steps, delay } = verdict;
+    const seenSteps = job.keeper?.storedSteps().length;
+    const request = { lease, mode: CompleteMode.SUSPEND, children, steps, delay, seenSteps };
+    return { method: 'complete', subject: 'suspension', request };
+  }
+  if (verdict.kind === 'bury') {
+    const steps = verdict.resets?.map((name) => ({ kind: StepKind.RESET, name }));
+    const failure = toReport(verdict.error, job.notes, worker);
+    const request = { lease, mode: CompleteMode.BURY, steps, failure };
+    return { method: 'complete', subject: 'steps', request };
+  }
+  const result = verdict.kind === 'done' ? verdict.result : undefined;
+  const request = {
+    lease,
+    followUps: job.followUps,
+    ...(result && { result: resultBeside(job.followUps, result), worker }),
+  };
+  return { method: 'complete', subject: 'follow-ups', request };
+}
+
+/**
+ * Tries for as long as `goOn` says so, while the caller renews the lease. Never rejects.
+ * REQUIRES: `needsComplete(job, verdict)`.
+ */
+export async function sendComplete(
+  service: Service,
+  job: Job,
+  verdict: Verdict,
+  worker: string,
+  goOn: GoOn,
+  tryOnStream?: TryOnStream,
+): Promise<End> {
+  const sending = toSending(job, verdict, worker);
+  const trying = isSmallSuspension(verdict) ? tryOnStream?.(sending.request) : undefined;
+  if (trying === undefined) return send(service, sending, goOn);
+  const tried = await trying;
+  if (tried === undefined) return 'done';
+  if (tried !== 'unanswered' && BURIED.includes(tried.reason)) return afterRefusal(tried, sending);
+  // The call meets any other error again. It finds no lease if the first try was executed.
+  const end = await send(service, sending, goOn);
+  const perhapsDone = tried === 'unanswered' || !tried.outcomeKnown;
+  return end === 'lost' && perhapsDone ? 'done' : end;
+}
+
+function isSmallSuspension(verdict: Verdict): boolean {
+  if (verdict.kind !== 'suspend') return false;
+  let bytes = 0;
+  for (const { job } of verdict.children ?? []) {
+    if (job?.typedAttributes?.length) return false;
+    bytes += 200 + (job?.body?.length ?? 0) + JSON.stringify(job?.attributes ?? {}).length;
+    if (bytes > SMALL_SUSPENSION_BYTES) return false;
+  }
+  return true;
+}
+
+/** Tries as `sendComplete` does. */
+export function sendStep(service: Service, job: Job, step: Step, goOn: GoOn): Promise<End> {
+  const request = { lease: { jobId: BigInt(job.id), token: job.token }, steps: [step] };
+  return send(service, { method: 'addSteps', subject: 'steps', request }, goOn);
+}
+
+async function send(service: Service, sending: Sending, goOn: GoOn): Promise<End> {
+  const slot = RequestSlot.take();
+  try {
+    return await repeat(service, sending, slot, goOn);
+  } finally {
+    slot.free();
+  }
+}
+
+async function repeat(
+  service: Service,
+  sending: Sending,
+  slot: RequestSlot,
+  goOn: GoOn,
+): Promise<End> {
+  let requestId = slot.nextId();
+  let perhapsDone = false;
+  for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+    const error = await attempt(service, sending, requestId);
+    if (error === undefined) return 'done';
+    if (!(error instanceof HoldfastError)) return afterRefusal(error, sending);
+    // A repeat finds no job if the cluster has forgotten the request id.
+    const deletes = sending.subject === 'follow-ups';
+    if (perhapsDone && deletes && error.reason === 'JOB_NOT_FOUND') return 'done';
+    if (LEASE_ENDED.includes(error.reason) || error.reason === 'CLIENT_CLOSED') return 'lost';
+    if (!error.retryable) return afterRefusal(error, sending);
+    perhapsDone ||= !error.outcomeKnown;
+    // The cluster remembers this answer for the request id.
+    if (error instanceof QueueFull) requestId = slot.nextId();
+    if (!goOn(error)) return lacksRoom(error) ? { kind: 'return' } : 'lost';
+    const waitMs = Math.min(Math.max(pauseMs, error.retryAfterMs), PAUSE_MS_MAX);
+    await pause(waitMs * (1 + Math.random() / 4));
+  }
+}
