@@ -5,7 +5,7 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = [
         "//tests/api/contract:one_node_test",
-        "//tests/api/memory:builtin_server_test",
+        "//tests/api/memory:grpc_test",
     ],
     optimize = True,
     test_deps = ["//base/testing"],

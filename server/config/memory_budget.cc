@@ -30,9 +30,7 @@ constexpr uint64_t kMemoryPerTlsConnection = 96 << 10;
 uint64_t MemoryPerConnection(const ServeConfig& config) {
   bool has_tls = !config.tls.directory.empty() || !config.tls.shared.cert.empty();
   for (const auto& listener : config.tls.listeners) has_tls = has_tls || !listener.cert.empty();
-  if (has_tls) return kMemoryPerTlsConnection;
-  // The library's connections cannot be counted separately.
-  return config.grpc_server == "library" ? kMemoryPerGrpcConnection : kMemoryPerConnection;
+  return has_tls ? kMemoryPerTlsConnection : kMemoryPerConnection;
 }
 
 std::vector<MemoryShare> MemorySharesOf(const ServeConfig& config) {

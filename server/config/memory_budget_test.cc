@@ -92,7 +92,6 @@ TEST(PlanMemory, AnExplicitFlagWinsEvenAtItsDefault) {
 TEST(PlanMemory, ConnectionsCountByTheirSize) {
   EXPECT_EQ(BudgetOfFlags({}, 384).connections, 32'768u);
   EXPECT_EQ(BudgetOfFlags({}, 384).grpc_connections, 12'288u);
-  EXPECT_EQ(BudgetOfFlags({"--grpc-server=library"}, 384).connections, 12'288u);
   EXPECT_EQ(BudgetOfFlags({"--tls-dir=certs"}, 384).connections, 4096u);
   EXPECT_EQ(BudgetOfFlags({"--max-connections=50000"}, 384).grpc_connections, 50'000u);
 }

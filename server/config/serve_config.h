@@ -64,7 +64,7 @@ struct ServeConfig {
   absl::Duration alert_age;                       // zero: no warnings of late queues
   uint32_t metrics_queues_max = 200;              // listed by name; [0, 10000]
   uint32_t removed_exit_code = 1;                 // [0, 125]
-  std::string grpc_server = "builtin";            // builtin, library
+  std::string grpc_server = "builtin";            // "library" only causes a warning
   // Unset: the cgroup's limit. 0: none. It lowers the limits that are not explicit.
   std::optional<uint64_t> memory_bytes;
   bool in_flight_bytes_is_explicit = false;

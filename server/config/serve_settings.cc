@@ -329,8 +329,7 @@ std::vector<ServeSetting> Addresses() {
           std::move(http),
           std::move(http_hosts),
           OneWordOf("grpc-server", "builtin|library", &ServeConfig::grpc_server,
-                    "The implementation of the gRPC port. library is the server of the gRPC "
-                    "project, without TLS")};
+                    "Has no effect. library logs a warning")};
 }
 
 ServeSetting ReplicasSetting() {

@@ -93,8 +93,6 @@ absl::StatusOr<TlsPlan> PlanTls(const ServeConfig& config) {
         "--tls-mode, --tls-client-ca and --tls-client-auth need a certificate: set --tls-dir, or "
         "--tls-cert and --tls-key");
   }
-  if (config.grpc_server == "library")
-    return WrongTls("--grpc-server library does not support TLS");
   const std::string& peer_mode = tls.listeners[kPeerTls].mode;
   TlsMode& peers = plan.listeners[kPeerTls].mode;
   peers = TlsModeOf(peer_mode.empty() ? tls.shared.mode : peer_mode);

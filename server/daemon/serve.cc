@@ -512,6 +512,11 @@ void LogStarted(const ServeConfig& config, const ServedNode& node) {
   }
   for (const std::string& warning : PlaintextWarnings(node))
     LogEvent(Severity::kWarning, "plaintext_listener", warning);
+  if (config.grpc_server == "library") {
+    spdlog::warn(
+        "--grpc-server library has no effect, because only the built-in server exists. Remove the "
+        "setting");
+  }
   const std::vector<NodeId> standbys = StandbysOf(*node.membership->Get());
   if (!standbys.empty() && std::ranges::count(standbys, identity.node) == 0) {
     spdlog::info("this node starts no election until its standbys respond, or for {} s",

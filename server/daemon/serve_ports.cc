@@ -126,7 +126,6 @@ absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* 
   for (rpc::Service* const service : node->support->services()) grpc.services.push_back(service);
   for (size_t i = 0; i < node->engine->loop_count(); ++i)
     grpc.loops.push_back(node->engine->loop(i));
-  grpc.use_library = config.grpc_server == "library";
   grpc.tls = node->tls->acceptor(kGrpcTls);
   grpc.guard = node->auth->guard();
   grpc.workers = &node->workers;

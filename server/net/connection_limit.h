@@ -1,22 +1,18 @@
 // Limits how many connections all listeners of this process have open together.
 //
 // A connection takes a place when it is accepted. Its owner returns the place once the socket is
-// closed. A socket that is handed to a library, which closes it without a word, is lent a place:
-// the limit itself finds out that the socket is gone, when places are needed.
+// closed.
 //
-// Bounds: `max` places, and 24 bytes for each that is lent.
+// Bounds: `max` places.
 // Thread-safety: thread-safe.
 
 #ifndef HOLDFAST_SERVER_NET_CONNECTION_LIMIT_H_
 #define HOLDFAST_SERVER_NET_CONNECTION_LIMIT_H_
 
-#include <sys/types.h>
-
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -31,42 +27,26 @@ class ConnectionLimit {
   ConnectionLimit& operator=(const ConnectionLimit&) = delete;
 
   // Returns a lower limit for one listener, whose connections also count here. It lives as long as
-  // this one, and cannot lend. `name` continues "N of them". REQUIRES: called at most once.
+  // this one. `name` continues "N of them". REQUIRES: called at most once.
   ConnectionLimit* MakePart(uint32_t max, std::string name);
 
   // False: all places are taken.
   bool Take() ABSL_LOCKS_EXCLUDED(mutex_);
   // Gives a place back. REQUIRES: the connection had taken one, and is closed.
   void Return() ABSL_LOCKS_EXCLUDED(mutex_);
-  // Take() for an open socket that somebody else will close: there is no Return().
-  bool Lend(int socket) ABSL_LOCKS_EXCLUDED(mutex_);
-  // The places in use. Costs a system call for each that is lent.
+  // The places in use.
   uint32_t CountOpen() ABSL_LOCKS_EXCLUDED(mutex_);
 
   // "at most 100 connections (--max-connections)"
   std::string Text() const;
 
  private:
-  // A socket, also when its number is that of another file by now.
-  struct Lent {
-    int fd;
-    dev_t device;
-    ino_t inode;
-  };
-  // How many are looked at to find a place for one connection.
-  static constexpr size_t kLooksPerTake = 256;
-
-  static Lent Identify(int socket);
-  void TakeBackSome() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-
   const uint32_t max_;
   const std::string set_by_;
   ConnectionLimit* whole_ = nullptr;  // if this is a part
   std::unique_ptr<ConnectionLimit> part_;
   mutable absl::Mutex mutex_;
-  uint32_t taken_ ABSL_GUARDED_BY(mutex_) = 0;  // those lent among them
-  std::vector<Lent> lent_ ABSL_GUARDED_BY(mutex_);
-  size_t next_look_ ABSL_GUARDED_BY(mutex_) = 0;  // into lent_
+  uint32_t taken_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace holdfast

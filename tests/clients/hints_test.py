@@ -20,11 +20,11 @@ DELETE = b"\x0a\x04\x08\x63\x10\x01"  # leases: {job_id: 99, token: 1}
 
 
 class MixedNode(Node):
-    """Node 2 serves with gRPC's library, and node 3 advertises no address."""
+    """Node 3 advertises no address."""
 
     def __init__(self, binary, *flags, **settings):
         number = settings["node_id"]
-        super().__init__(binary, *flags, grpc_server="library" if number == 2 else None,
+        super().__init__(binary, *flags,
                          advertise_client=None if number == 3 else settings["listen"], **settings)
 
 

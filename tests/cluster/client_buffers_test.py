@@ -107,16 +107,14 @@ class ClientBuffers(unittest.TestCase):
         self.node.wait_until(lambda: "does not read its replies" in self.node.log.read_text())
         self.assertEqual({len(client.read(BODY)) == BODY for client in clients}, {True, False})
 
-    def test_the_builtin_grpc_server_ends_calls_beyond_its_quota(self) -> None:
-        self.serve("--grpc-server=builtin")
-        self.check_grpc_quota()
-
-    def test_the_library_grpc_server_ends_calls_beyond_its_quota(self) -> None:
+    def test_the_flag_of_the_removed_grpc_server_only_warns(self) -> None:
         self.serve("--grpc-server=library")
-        self.check_grpc_quota()
+        self.node.wait_until(lambda: "library has no effect" in self.node.log.read_text())
+        self.node.cli("enqueue", "mail", "x")
 
-    def check_grpc_quota(self) -> None:
+    def test_grpc_ends_calls_beyond_its_quota(self) -> None:
         """Each message has a legal size and stays incomplete, so only the quota can end a call."""
+        self.serve()
         calls = [EndlessCall(self.connect(self.node.address)) for _ in range(40)]
         piece = bytes(16384)
         sent = 0

@@ -15,6 +15,7 @@ holdfast_package(
         "//rpc",
         "//server/net",
         "//server/net/dial",
+        "//server/net/http2",
         "@absl",
         "@grpc//:grpc++",
     ],

@@ -1,16 +1,15 @@
 #include "replication/transport/testing/test_node.h"
 
 #include <grpc/grpc.h>
-#include <grpcpp/server.h>
-#include <grpcpp/server_builder.h>
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "replication/transport/record.h"
-#include "rpc/library_service.h"
 #include "rpc/method_table.h"
 #include "server/net/dial/http2_dialer.h"
 #include "server/net/event_loop.h"
+#include "server/net/http2/grpc_listener.h"
+#include "server/net/http2/http2_server.h"
 
 namespace holdfast {
 namespace {
@@ -103,10 +102,10 @@ class TestNode::Handler final : public PeerHandler {
 
 // Its loop is separate, because tests pause the other two.
 struct TestNode::Port {
-  ThreadExecutor loop;
-  rpc::MethodTable table{rpc::MethodTable::Options()};
-  rpc::LibraryService service{&table, {&loop}, {.may_be_node = true}};
-  std::unique_ptr<grpc::Server> server;
+  rpc::MethodTable table{rpc::MethodTable::Options{.message_bytes_max = kFrameBytesMax}};
+  EventLoop loop{"port"};
+  std::unique_ptr<GrpcListener> listener = GrpcListener::Open("127.0.0.1:0", nullptr).value();
+  Http2Server server{Http2Server::Options{.table = &table, .loops = {&loop}}};
 };
 
 TestNode::TestNode(TransportOptions options, PeerHandler* instead) : options_(std::move(options)) {
@@ -123,18 +122,10 @@ TestNode::TestNode(TransportOptions options, PeerHandler* instead) : options_(st
   dialing_ = std::make_unique<EventLoop>("dialing");
   options_.dialer = NewHttp2Dialer({dialing_.get()});
   transport_ = std::make_unique<PeerTransport>(options_);
-  int port = 0;
-  grpc::ServerBuilder builder;
-  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
   port_ = std::make_unique<Port>();
   port_->table.Add(transport_->service());
-  builder.RegisterCallbackGenericService(&port_->service);
-  builder.SetMaxReceiveMessageSize(static_cast<int>(kFrameBytesMax));
-  builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
-  builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 5000);
-  port_->server = builder.BuildAndStart();
-  CHECK(port_->server != nullptr);
-  address_ = absl::StrCat("127.0.0.1:", port);
+  port_->listener->Start(&port_->server);
+  address_ = absl::StrCat("127.0.0.1:", port_->listener->port());
   transport_->Start(address_);
 }
 
@@ -153,8 +144,7 @@ TestNode::~TestNode() {
 void TestNode::Crash() {
   if (port_ == nullptr) return;
   transport_->Stop();
-  port_->server->Shutdown();
-  port_->server->Wait();
+  port_->listener->Stop();
   port_.reset();
 }
 

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "rpc/health_service.h"
 #include "rpc/method_table.h"
+#include "server/net/http2/grpc_listener.h"
 #include "server/net/http2/http2_server.h"
 
 namespace holdfast {

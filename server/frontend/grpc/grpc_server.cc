@@ -8,8 +8,6 @@
 #include "base/status_macros.h"
 #include "base/version.h"
 #include "server/engine/codec/payload_codec.h"
-#include "server/frontend/grpc/library_server.h"
-#include "server/net/http2/http2_server.h"
 
 namespace holdfast {
 namespace {
@@ -83,9 +81,6 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(const GrpcServerOp
     return absl::InvalidArgumentError(
         absl::StrCat("the body limit ", options.body_bytes_max, " is more than ", kBodyBytesMax));
   }
-  if (options.use_library && options.tls != nullptr) {
-    return absl::InvalidArgumentError("TLS requires --grpc-server=builtin");
-  }
   std::unique_ptr<GrpcServer> server(new GrpcServer(options, engine));
   RETURN_IF_ERROR(server->Listen());
   return server;
@@ -98,17 +93,12 @@ absl::Status GrpcServer::Listen() {
     own_loop_ = std::make_unique<EventLoop>("grpc");
     loops.push_back(own_loop_.get());
   }
-  if (options_.use_library) {
-    transport_ =
-        StartLibraryServer(&table_, {loops.begin(), loops.end()}, options_.transport_bytes_max);
-  } else {
-    transport_ = std::make_unique<Http2Server>(
-        Http2Server::Options{.table = &table_,
-                             .loops = loops,
-                             .tls = options_.tls,
-                             .pool_bytes = options_.transport_bytes_max,
-                             .calls_max = options_.calls_max});
-  }
+  transport_ =
+      std::make_unique<Http2Server>(Http2Server::Options{.table = &table_,
+                                                         .loops = loops,
+                                                         .tls = options_.tls,
+                                                         .pool_bytes = options_.transport_bytes_max,
+                                                         .calls_max = options_.calls_max});
   listener_->Start(transport_.get());
   return absl::OkStatus();
 }

@@ -29,6 +29,7 @@
 #include "server/api/request_gate.h"
 #include "server/engine/engine.h"
 #include "server/net/http2/grpc_listener.h"
+#include "server/net/http2/http2_server.h"
 #include "server/net/tls.h"
 #include "server/services/jobs/admin_service.h"
 #include "server/services/jobs/call_registry.h"
@@ -45,9 +46,9 @@ struct GrpcServerOptions {
   // refused with INVALID_ARGUMENT.
   size_t message_bytes_max = 0;
   // Memory for the requests of all connections together. Responses, and the traffic of other nodes,
-  // each get as much again. With gRPC's library, all three share it.
+  // each get as much again.
   size_t transport_bytes_max = 256 << 20;
-  size_t calls_max = SIZE_MAX;  // open at once; gRPC's library ignores it
+  size_t calls_max = SIZE_MAX;  // open at once
   std::string sync = "always";
   // Served on the same port; they outlive the server.
   std::vector<rpc::Service*> services = {};
@@ -55,8 +56,6 @@ struct GrpcServerOptions {
   ConnectionLimit* connections = nullptr;
   // Calls run on these loops, which must run until Stop returns. Empty: the server starts one.
   std::vector<EventLoop*> loops = {};
-  // Serve with gRPC's library instead of server/net/http2. It does not support TLS.
-  bool use_library = false;
   // Each of these may be nullptr, and outlives the server.
   TlsAcceptor* tls = nullptr;
   rpc::Guard* guard = nullptr;
@@ -121,7 +120,7 @@ class GrpcServer {
   rpc::ReflectionService old_reflection_{&table_, "v1alpha"};
   std::unique_ptr<EventLoop> own_loop_;
   std::unique_ptr<GrpcListener> listener_;
-  std::unique_ptr<GrpcTransport> transport_;  // nullptr after Stop
+  std::unique_ptr<Http2Server> transport_;  // nullptr after Stop
 };
 
 }  // namespace holdfast

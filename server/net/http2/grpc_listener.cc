@@ -15,7 +15,7 @@
 namespace holdfast {
 namespace {
 
-// How long bytes may go without acknowledgement. gRPC sets it on sockets that it accepts itself.
+// How long bytes may go without acknowledgement.
 constexpr int kUnacknowledgedMs = 10'000;
 
 int PortOf(const std::string& address) {
@@ -48,8 +48,8 @@ GrpcListener::GrpcListener(std::vector<int> fds, ConnectionLimit* connections)
 
 GrpcListener::~GrpcListener() { Stop(); }
 
-void GrpcListener::Start(GrpcTransport* transport) {
-  transport_ = transport;
+void GrpcListener::Start(Http2Server* server) {
+  server_ = server;
   RunOn(&loop_, [this] {
     for (const int fd : std::exchange(fds_, {})) {
       listeners_.push_back(
@@ -67,19 +67,19 @@ void GrpcListener::Stop() {
 
 void GrpcListener::Accept(int fd) {
   const std::string peer = PeerOf(fd);
-  if (peer.empty()) {  // gone already; gRPC would write a line about it
+  if (peer.empty()) {  // gone already
     close(fd);
     return;
   }
   setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUnacknowledgedMs, sizeof(kUnacknowledgedMs));
-  if (transport_->Take(fd, connections_, GrpcTransport::Room::kWithinLimit)) return;
+  if (server_->Take(fd, connections_, Http2Server::Room::kWithinLimit)) return;
   if (const uint64_t events = overflows_.Count(); events > 0) {
     spdlog::warn(
         "refused the connection from {} to {}: this node serves {}. Only other nodes and operators "
         "can still connect. {} connections were refused since the last such message",
         peer, address_, connections_->Text(), events);
   }
-  if (!transport_->Take(fd, &beyond_limit_, GrpcTransport::Room::kBeyondLimit)) close(fd);
+  if (!server_->Take(fd, &beyond_limit_, Http2Server::Room::kBeyondLimit)) close(fd);
 }
 
 }  // namespace holdfast

@@ -1,45 +1,27 @@
-// Accepts the connections of the gRPC port, limits their number, and passes them to a transport.
-// gRPC's own listener is never used: it stops for good when the process runs out of descriptors
-// (CVE-2023-4785).
+// Accepts the connections of the gRPC port, limits their number, and passes them to a server.
 //
 // A few connections beyond the limit are served for a moment. Other nodes, operators and health
 // checks get in that way, and clients learn why they do not.
 //
 // Thread-safety: from one thread. Ownership: the ConnectionLimit outlives it. Stop the listener,
-// then the transport, and only then destroy the listener.
+// then the server, and only then destroy the listener.
 
 #ifndef HOLDFAST_SERVER_NET_HTTP2_GRPC_LISTENER_H_
 #define HOLDFAST_SERVER_NET_HTTP2_GRPC_LISTENER_H_
 
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/log_limit.h"
-#include "base/monotonic_time.h"
 #include "server/net/connection_limit.h"
 #include "server/net/descriptors.h"
 #include "server/net/event_loop.h"
+#include "server/net/http2/http2_server.h"
 #include "server/net/listener.h"
 
 namespace holdfast {
-
-class GrpcTransport {
- public:
-  enum class Room : uint8_t { kWithinLimit, kBeyondLimit };
-  // A connection beyond the limit gets a GOAWAY at this age. Its open streams may continue.
-  static constexpr int kBeyondLimitAgeMs = 1000;
-
-  virtual ~GrpcTransport() = default;
-
-  // Takes over a connected socket and counts it against `limit`, which may be nullptr.
-  // False: the limit is reached, and the caller keeps the socket.
-  virtual bool Take(int fd, ConnectionLimit* limit, Room room) = 0;
-  // Blocks until every handler has finished. At the deadline, it cancels the remaining calls.
-  virtual void Stop(MonotonicTime deadline) = 0;
-};
 
 class GrpcListener {
  public:
@@ -53,7 +35,7 @@ class GrpcListener {
   GrpcListener& operator=(const GrpcListener&) = delete;
 
   int port() const { return port_; }
-  void Start(GrpcTransport* transport);
+  void Start(Http2Server* server);
   // Listens no more: later connections are refused by the system.
   void Stop();
 
@@ -66,7 +48,7 @@ class GrpcListener {
   const int port_;
   ConnectionLimit* const connections_;
   ConnectionLimit beyond_limit_{kConnectionsBeyondLimitMax, ""};
-  GrpcTransport* transport_ = nullptr;
+  Http2Server* server_ = nullptr;
   LogLimit overflows_;
   std::vector<std::unique_ptr<Listener>> listeners_;  // on the loop
   EventLoop loop_{"grpc_accept"};

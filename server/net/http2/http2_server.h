@@ -7,21 +7,26 @@
 #define HOLDFAST_SERVER_NET_HTTP2_HTTP2_SERVER_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <vector>
 
 #include "base/monotonic_time.h"
 #include "rpc/method_table.h"
 #include "rpc/usage.h"
+#include "server/net/connection_limit.h"
 #include "server/net/event_loop.h"
 #include "server/net/http2/buffer_pool.h"
-#include "server/net/http2/grpc_listener.h"
 #include "server/net/tls.h"
 
 namespace holdfast {
 
-class Http2Server final : public GrpcTransport {
+class Http2Server {
  public:
+  enum class Room : uint8_t { kWithinLimit, kBeyondLimit };
+  // A connection beyond the limit gets a GOAWAY at this age. Its open streams may continue.
+  static constexpr int kBeyondLimitAgeMs = 1000;
+
   struct Options {
     const rpc::MethodTable* table = nullptr;
     std::vector<EventLoop*> loops;  // not empty
@@ -31,10 +36,13 @@ class Http2Server final : public GrpcTransport {
   };
 
   explicit Http2Server(Options options);
-  ~Http2Server() override;
+  ~Http2Server();
 
-  bool Take(int fd, ConnectionLimit* limit, Room room) override;
-  void Stop(MonotonicTime deadline) override;
+  // Takes over a connected socket and counts it against `limit`, which may be nullptr.
+  // False: the limit is reached, and the caller keeps the socket.
+  bool Take(int fd, ConnectionLimit* limit, Room room);
+  // Blocks until every handler has finished. At the deadline, it cancels the remaining calls.
+  void Stop(MonotonicTime deadline);
 
  private:
   class Connection;

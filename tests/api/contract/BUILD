@@ -66,11 +66,9 @@ holdfast_python_test(
         nodes,
     ],
     data = ["//server:holdfast"],
-    env = {"HOLDFAST_GRPC_SERVER": server},
     main = "run.py",
-) for name, nodes, server in [
-    ("one_node_test", "1", "builtin"),
-    ("three_nodes_test", "3", "builtin"),
-    ("placed_test", "placed", "builtin"),
-    ("library_server_test", "3", "library"),
+) for name, nodes in [
+    ("one_node_test", "1"),
+    ("three_nodes_test", "3"),
+    ("placed_test", "placed"),
 ]]

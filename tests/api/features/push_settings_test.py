@@ -175,7 +175,7 @@ class Service(unittest.TestCase):
 
 class CommandLine(unittest.TestCase):
     def test_queue_set_changes_only_what_it_names(self) -> None:
-        node = PushNode(self, grpc_server="library").wait_ready()
+        node = PushNode(self).wait_ready()
         text = node.text(f"queue set q --push '{PRIVATE_URL}' --push queue:copies --max-reserved 3 "
                          "--push-header 'X-Key: private' --push-header B=b --push-ack-later")
         secret = node.shown("q")["secrets"][0]["secret"]

@@ -24,9 +24,8 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     ],
     visibility = ["//visibility:public"],
 ) for name, tests in {
-    "builtin_server_test": "BuiltinServerTest",
+    "grpc_test": "GrpcTest",
     "json_test": "JsonTest",
-    "library_server_test": "LibraryServerTest",
 }.items()]
 
 [holdfast_python_test(

@@ -51,13 +51,11 @@ def chosen(method: worst.Method, requests: list[tuple[str, Request]]) -> list[tu
 class LimitedNodeTest(unittest.TestCase):
     """Gives each test a node with 2 GiB of address space."""
 
-    server = "builtin"
-
     def setUp(self) -> None:
         audit_log = pathlib.Path(self.enterContext(temporary_folder())) / "audit.log"
         self.node = self.enterContext(
-            Node(sys.argv[1], prefix=ULIMIT, shards=2, loops=LOOPS, grpc_server=self.server,
-                 listen_http=ANY_PORT, audit_log=audit_log))
+            Node(sys.argv[1], prefix=ULIMIT, shards=2, loops=LOOPS, listen_http=ANY_PORT,
+                 audit_log=audit_log))
         self.idle_mib = self.status_mib("VmRSS")
         self.peak = (0, "nothing")
 
@@ -76,9 +74,7 @@ class LimitedNodeTest(unittest.TestCase):
         self.assertLessEqual(grown, limit_mib, what)
 
 
-class BuiltinServerTest(LimitedNodeTest):
-    kinds = ""  # the start of the names of the requests that every method gets
-
+class GrpcTest(LimitedNodeTest):
     def connect(self, window: int = 64 * MIB) -> Wire:
         wire = Wire(split_address(self.node.address)[1], window)
         self.addCleanup(wire.socket.close)
@@ -89,8 +85,7 @@ class BuiltinServerTest(LimitedNodeTest):
         wire = self.connect()
         for method in worst.methods():
             size = PROBE_BYTES if method.service.startswith("grpc.") else MESSAGE_BYTES
-            requests = [one for one in worst.encoded_requests(method.request, size)
-                        if one[0].startswith(self.kinds)]
+            requests = list(worst.encoded_requests(method.request, size))
             for name, flood in chosen(method, requests):
                 stream = wire.open(method.path, framed(worst.gzipped(flood), 1), GZIP)
                 wire.send(frames.DataFrame(stream, flags=["END_STREAM"]))
@@ -170,11 +165,6 @@ class BuiltinServerTest(LimitedNodeTest):
             wire.open(API + "EnqueueStream", data, GZIP)
             self.assertEqual(wire.call("/no/method", b"").status, h2.UNIMPLEMENTED)
         self.check_peak("20 blocked streams")
-
-
-class LibraryServerTest(BuiltinServerTest):
-    server = "library"
-    kinds = "a flood of"  # the others reach the parser and the handlers, which the servers share
 
     def test_decompression_is_bounded(self) -> None:
         deflate = zlib.compressobj(1, wbits=31)

@@ -10,7 +10,7 @@ import grpc
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ed448, ed25519
 
-from tests.api.http.http_node import JSON, Node
+from tests.api.http.http_node import JSON
 from tests.api.security.provider import DISCOVERY, Provider, key_set, response, signed
 from tests.api.security.secured import SecuredNode, end_of
 from tests.api.tls.tls_node import InFolder, holdfast
@@ -145,8 +145,7 @@ class Signatures(InFolder):
         for _, text in (node.post(token, WHOAMI), login):
             messages.append(json.loads(text)["message"])
         Path("jwt").write_text(token)
-        for server in (node, Node(self, **settings, grpc_server="library").wait_ready()):
-            messages.append(server.cli("token", "whoami", "--token-file", "jwt", codes=[1]).stderr)
+        messages.append(node.cli("token", "whoami", "--token-file", "jwt", codes=[1]).stderr)
         for message in messages:
             self.assertIn(shown, message)
             self.assertIn(r"\xa9'... and 1 more]", message)

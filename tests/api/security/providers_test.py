@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-from tests.api.http.http_node import HOLDFAST, JSON, Node
+from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.security.provider import Provider, key_set, response, signed
 from tests.api.security.secured import SecuredNode, end_of
 from tests.api.tls.tls_node import InFolder, holdfast
@@ -216,12 +216,11 @@ class Keys(WithProvider):
         too_large = next(token for token in tokens if len(token) > 15_000)
         settings = {**self.settings, "jwt_claim": "app.may"}
         node = SecuredNode(self, **settings)
-        for server in (node, Node(self, **settings, grpc_server="library")):
-            server.wait_ready()
-            for token, code, text in ((largest, 0, "jwt:app"), (too_large, 1, "15000 bytes")):
-                Path("jwt").write_text(token)
-                done = server.cli("token", "whoami", "--token-file", "jwt", codes=[code])
-                self.assertIn(text, done.stdout + done.stderr)
+        node.wait_ready()
+        for token, code, text in ((largest, 0, "jwt:app"), (too_large, 1, "15000 bytes")):
+            Path("jwt").write_text(token)
+            done = node.cli("token", "whoami", "--token-file", "jwt", codes=[code])
+            self.assertIn(text, done.stdout + done.stderr)
         self.assertEqual(node.grpc(largest).code(WHOAMI), "OK")
         self.assertEqual(node.post(largest, WHOAMI)[0], 200)
         self.assertIn("15000 bytes", node.post(too_large, WHOAMI)[1])

@@ -117,9 +117,8 @@ class Stops(unittest.TestCase):
             self.assertEqual(handed_out(node, name), ids, name)
 
     def test_single_node(self):
-        for kind in ("builtin", "library"):
-            with self.subTest(kind), Node(sys.argv[1], *PORTS, grpc_server=kind) as node:
-                self.stop_under_load(node, kind)
+        with Node(sys.argv[1], *PORTS) as node:
+            self.stop_under_load(node, "single")
 
     def test_cluster(self):
         with Nodes(sys.argv[1], 3, *PORTS) as nodes:

@@ -96,7 +96,6 @@ class LoadTest(InFolder):
             "--tls-dir absent": "absent/node-1.pem.*No such file",
             "--tls-dir certs --peer-tls-mode off": "cannot be off",
             "--tls-dir certs --peer-tls-mode allow": "share the port",
-            "--tls-dir certs --grpc-server library": "does not support TLS",
             "--tls-cert plain.pem --tls-key weak.key": "does not belong",
             "--tls-cert plain.pem --tls-key locked.key": "passphrase",
             "--tls-cert der.pem --tls-key plain.key": "no certificate in PEM",

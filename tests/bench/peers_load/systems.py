@@ -12,7 +12,6 @@ import statistics
 import time
 from collections.abc import Callable
 from typing import Any
-from unittest import mock
 
 from tests.bench import rabbitmq
 from tests.bench.cluster_nodes import Cluster
@@ -80,10 +79,8 @@ def _peers_load(run: Run, protocol: str, port: int, load: Load) -> Result:
         environment={"LOAD_RATE": str(load.rate)})))
 
 
-def holdfast(server: str, run: Run, client: str = "grpc") -> Measure:
-    binary = run.program("old" if server == "old" else "//server:holdfast")
-    with mock.patch.dict(os.environ, {} if server == "old" else {"HOLDFAST_GRPC_SERVER": server}):
-        cluster = run.stack.enter_context(Cluster(binary, run.folder, run.nodes))
+def holdfast(program: str, run: Run, client: str = "grpc") -> Measure:
+    cluster = run.stack.enter_context(Cluster(run.program(program), run.folder, run.nodes))
 
     def measure(load: Load) -> Result | None:
         flags = ["--connections", load.connections, "--in-flight", load.in_flight]
@@ -262,13 +259,13 @@ def postgres(run: Run) -> Measure:
 _QUORUM = "fsync on a majority before each reply"
 # By column: how to start it, and its durability.
 SYSTEMS: dict[str, tuple[Callable[[Run], Measure], str]] = {
-    "library": (functools.partial(holdfast, "builtin", client="library"),
+    "library": (functools.partial(holdfast, "//server:holdfast", client="library"),
                 f"Holdfast, {_QUORUM}; its C++ library, always on one connection"),
     "light": (holdfast_light, "the same with a client as light as those of Redis and NATS"),
     "light-ids": (functools.partial(holdfast_light, request_ids=True),
                   "as light, with a request id in each call, as the libraries send"),
-    "stubs": (functools.partial(holdfast, "builtin"), "the same with gRPC's generated C++ stubs"),
-    "fallback": (functools.partial(holdfast, "library"), "as stubs, with --grpc-server=library"),
+    "stubs": (functools.partial(holdfast, "//server:holdfast"),
+              "the same with gRPC's generated C++ stubs"),
     "old": (functools.partial(holdfast, "old"), "as stubs, with the binary of --old"),
     "echo": (echo, "the limit for one thread: it only syncs each batch of requests, and answers"),
     "Redis": (redis, "a stream, fsync before each reply (appendfsync always)"),
