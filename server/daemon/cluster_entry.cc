@@ -56,7 +56,7 @@ std::vector<std::string> NodesToJoinThrough(const ServeConfig& config) {
   return addresses;
 }
 
-absl::Status JoinCluster(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
+absl::Status JoinCluster(const ServeConfig& config, StopReasons* reasons, ServedData* data) {
   const std::string address = JoinAddress(config);
   if (address.empty()) {
     return absl::FailedPreconditionError(
@@ -67,27 +67,27 @@ absl::Status JoinCluster(const ServeConfig& config, StopReasons* reasons, Served
     return absl::FailedPreconditionError(
         "this node must join its cluster again, but knows no other member: set --join");
   }
-  const Identity& identity = node->data->identity();
+  const Identity& identity = data->dir->identity();
   // The wait can be long, so probes and founders must get an answer.
   const BootstrapService service(identity, /*nodes=*/{});
   std::unique_ptr<EarlyServer> server;
   if (config.rejoin) {
     ASSIGN_OR_RETURN(server, EarlyServer::Start(ListenAddress(config, identity), &service,
                                                 "this node is waiting to join its cluster",
-                                                node->tls->acceptor(kGrpcTls)));
+                                                data->process.tls->acceptor(kGrpcTls)));
   }
   RETURN_IF_ERROR(
       Join({.members = NodesToJoinThrough(config),
-            .names = node->names.get(),
+            .names = data->process.names.get(),
             .address = address,
             .shards = config.shards,
             .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
             .on_waiting = ReportWaitToJoin,
-            .on_replicas = [node](uint32_t replicas) { node->replicas_at_join = replicas; },
+            .on_replicas = [data](uint32_t replicas) { data->replicas_at_join = replicas; },
             .waits_if_refused = config.rejoin},
-           node->data.get()));
-  node->is_new_alone = false;
-  node->founds_cluster = false;
+           data->dir.get()));
+  data->is_new_alone = false;
+  data->founds_cluster = false;
   spdlog::info("joined cluster {}", identity.cluster.cluster_id);
   return absl::OkStatus();
 }
@@ -98,14 +98,14 @@ std::string ReplicasWish(const ServeConfig& config) {
 }
 
 BootstrapOptions FounderOptions(const ServeConfig& config, StopReasons* reasons,
-                                const ServedNode& node) {
-  return {.listen = ListenAddress(config, node.data->identity()),
+                                const ServedData& data) {
+  return {.listen = ListenAddress(config, data.dir->identity()),
           .nodes = config.initial_cluster,
-          .names = node.names.get(),
+          .names = data.process.names.get(),
           .shards = config.shards,
           .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
           .on_waiting = ReportWaitForNewCluster,
-          .tls = node.tls->acceptor(kGrpcTls),
+          .tls = data.process.tls->acceptor(kGrpcTls),
           .origin = ReplicasWish(config),
           .later_nodes = config.join};
 }
@@ -113,14 +113,14 @@ BootstrapOptions FounderOptions(const ServeConfig& config, StopReasons* reasons,
 std::string JoiningMark(const ServeConfig& config) { return config.data_dir + "/joining"; }
 
 absl::Status JoinAsFounder(ServeConfig config, const std::string& inviter, StopReasons* reasons,
-                           ServedNode* node) {
+                           ServedData* data) {
   if (!inviter.empty()) {
     spdlog::warn("the cluster at {} expects this node, which joins it despite --initial-cluster",
                  inviter);
     config.join.push_back(inviter);
   }
   if (config.rejoin) RETURN_IF_ERROR(MarkAsJoining(config));
-  return JoinCluster(config, reasons, node);
+  return JoinCluster(config, reasons, data);
 }
 
 bool HasMetCluster(const ServeConfig& config) {
@@ -149,29 +149,29 @@ absl::Status MarkAsJoining(const ServeConfig& config) {
 }
 
 absl::Status EnterCluster(const ServeConfig& config, const std::optional<RestoredFounder>& restored,
-                          StopReasons* reasons, ServedNode* node) {
-  BootstrapOptions options = FounderOptions(config, reasons, *node);
+                          StopReasons* reasons, ServedData* data) {
+  BootstrapOptions options = FounderOptions(config, reasons, *data);
   if (restored.has_value()) {
     options.origin = "restored from " + restored->origin;
     options.level_max = restored->level;
   } else if (config.founder() == nullptr || HasMetCluster(config)) {
-    return JoinCluster(config, reasons, node);
+    return JoinCluster(config, reasons, data);
   } else {
     options.join = [&](const std::string& inviter) {
-      return JoinAsFounder(config, inviter, reasons, node);
+      return JoinAsFounder(config, inviter, reasons, data);
     };
   }
   // A lone node on an empty directory has listened already.
   if (config.names_other_founders()) options.listen_for = kFounderListensFor;
-  node->founds_cluster = true;
-  RETURN_IF_ERROR(Bootstrap(options, node->data.get()));
-  spdlog::info("this node belongs to cluster {}", node->data->identity().cluster.cluster_id);
+  data->founds_cluster = true;
+  RETURN_IF_ERROR(Bootstrap(options, data->dir.get()));
+  spdlog::info("this node belongs to cluster {}", data->dir->identity().cluster.cluster_id);
   return absl::OkStatus();
 }
 
 absl::Status CheckInitialCluster(const ServeConfig& config, const MembersView& members,
-                                 StopReasons* reasons, const ServedNode& node) {
-  const Identity& identity = node.data->identity();
+                                 StopReasons* reasons, const ServedData& data) {
+  const Identity& identity = data.dir->identity();
   std::vector<uint64_t> strangers;
   for (const InitialNode& founder : config.initial_cluster) {
     const bool was_first = identity.cluster.Find(NodeId(founder.node)) != nullptr;
@@ -192,7 +192,7 @@ absl::Status CheckInitialCluster(const ServeConfig& config, const MembersView& m
                      config.node_id, " to --initial-cluster on all nodes"));
   }
   if (config.rejoin) {
-    return AwaitEmptyFounders(FounderOptions(config, reasons, node), identity.node);
+    return AwaitEmptyFounders(FounderOptions(config, reasons, data), identity.node);
   }
   return absl::FailedPreconditionError(
       absl::StrCat(what,

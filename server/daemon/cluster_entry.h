@@ -20,7 +20,7 @@
 #include "server/cluster/data_dir/data_dir.h"
 #include "server/cluster/members/membership.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 #include "server/daemon/serve_signals.h"
 #include "server/services/backup/restored_founder.h"
 
@@ -36,12 +36,12 @@ absl::Status MarkAsJoining(const ServeConfig& config);
 // Blocks until the data directory has a cluster. Errors: those of Bootstrap and Join.
 // REQUIRES: it has none yet.
 absl::Status EnterCluster(const ServeConfig& config, const std::optional<RestoredFounder>& restored,
-                          StopReasons* reasons, ServedNode* node);
+                          StopReasons* reasons, ServedData* data);
 
 // Keeps a cluster of one node from serving beside the cluster that --initial-cluster describes.
 // May block. Errors: FAILED_PRECONDITION, with what to do; CANCELLED.
 absl::Status CheckInitialCluster(const ServeConfig& config, const MembersView& members,
-                                 StopReasons* reasons, const ServedNode& node);
+                                 StopReasons* reasons, const ServedData& data);
 
 }  // namespace holdfast
 

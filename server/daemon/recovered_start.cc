@@ -87,8 +87,8 @@ void RememberServingRival(const DataDir& data, const RecoverySurvey& survey) {
 }
 
 absl::Status LookForRivals(const Identity& former, const MembersView& members,
-                           const ServedNode& node, StopReasons* reasons) {
-  const SecureDialer* const dialer = node.tls->dialer();
+                           const ServedData& data, StopReasons* reasons) {
+  const SecureDialer* const dialer = data.process.tls->dialer();
   for (bool has_told = false;; has_told = true) {
     // They overlap, because each waits for the members that are lost.
     std::array<RecoverySurvey, 2> surveys;
@@ -101,7 +101,7 @@ absl::Status LookForRivals(const Identity& former, const MembersView& members,
     for (const RecoverySurvey& survey : surveys) {
       const RecoveryVerdict verdict = WeighRecoveredStart(former, survey);
       if (const RecoveryObjection* const refusal = verdict.refusal()) {
-        RememberServingRival(*node.data, survey);
+        RememberServingRival(*data.dir, survey);
         return RefuseRecoveredStart(refusal->fact, kJoinRivalAdvice);
       }
       if (!survey.starting.empty()) awaited = survey.starting.front();
@@ -131,18 +131,18 @@ absl::Status CancelStartCheck(const DataDir& data) {
 }
 
 absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons,
-                                 ServedNode* node) {
-  const DataDir& data = *node->data;
-  const Identity& identity = data.identity();
-  const std::string path = absl::StrCat(data.path(), "/", kFormerClusterFile);
+                                 ServedData* data) {
+  const DataDir& dir = *data->dir;
+  const Identity& identity = dir.identity();
+  const std::string path = absl::StrCat(dir.path(), "/", kFormerClusterFile);
   ASSIGN_OR_RETURN(const std::string text, ReadIfThere(path));
   if (text.empty()) return absl::OkStatus();
   const std::pair<std::string, std::string> parts = absl::StrSplit(text, absl::MaxSplits('\n', 1));
   const std::string& former_id = parts.first;
-  ASSIGN_OR_RETURN(const MembersView present, KnownMembers(data));
+  ASSIGN_OR_RETURN(const MembersView present, KnownMembers(dir));
   // The recovery never began, or the new cluster has grown.
   if (former_id == identity.cluster.cluster_id || present.members.size() > 1)
-    return CancelStartCheck(data);
+    return CancelStartCheck(dir);
   const absl::StatusOr<MembersView> members = DecodeMembers(parts.second);
   if (!members.ok()) {
     return RefuseRecoveredStart(path + " is damaged", "First make sure that no other node serves");
@@ -162,8 +162,7 @@ absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons
             CommandToAddFence(config));
   }
 
-  ASSIGN_OR_RETURN(const std::string rival,
-                   ReadIfThere(absl::StrCat(data.path(), "/", kRivalFile)));
+  ASSIGN_OR_RETURN(const std::string rival, ReadIfThere(absl::StrCat(dir.path(), "/", kRivalFile)));
   if (!rival.empty()) {
     return RefuseRecoveredStart(
         absl::StrCat("node ", rival,
@@ -173,11 +172,11 @@ absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons
 
   const auto port = std::make_shared<RecoveredStartPort>(identity);
   ASSIGN_OR_RETURN(port->server, EarlyServer::Start(listen, &port->reporter, kRecoveredStartState,
-                                                    node->tls->acceptor(kGrpcTls)));
+                                                    data->process.tls->acceptor(kGrpcTls)));
   Identity former = identity;
   former.cluster.cluster_id = former_id;
-  RETURN_IF_ERROR(LookForRivals(former, *members, *node, reasons));
-  node->early_port = port;
+  RETURN_IF_ERROR(LookForRivals(former, *members, *data, reasons));
+  data->early_port = port;
   return absl::OkStatus();
 }
 

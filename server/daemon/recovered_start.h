@@ -18,7 +18,7 @@
 #include "server/cluster/data_dir/data_dir.h"
 #include "server/cluster/members/membership.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 #include "server/daemon/serve_signals.h"
 
 namespace holdfast {
@@ -29,9 +29,9 @@ absl::Status RequestStartCheck(const DataDir& data, const MembersView& members);
 absl::Status CancelStartCheck(const DataDir& data);
 
 // Returns at once unless the check was requested. Otherwise it takes at least 1 s, and leaves
-// node->early_port open. Errors: FAILED_PRECONDITION if two clusters could serve the same jobs;
+// data->early_port open. Errors: FAILED_PRECONDITION if two clusters could serve the same jobs;
 // CANCELLED; UNAVAILABLE if it cannot listen.
-absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons, ServedNode* node);
+absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons, ServedData* data);
 
 }  // namespace holdfast
 

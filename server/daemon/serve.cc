@@ -174,22 +174,23 @@ void LogClockChange(NodeId node, const ClockOffset& clock, ClockWatch::Change ch
 
 // Keeps each later table of members, on a thread that may wait for the disk. A table that says that
 // this node is leaving sends its clients away; one without this node ends it.
-void KeepMembers(StopReasons* reasons, ServedNode* node) {
-  node->membership->Observe([reasons, node, leaves = false](const Membership::View& view) mutable {
-    node->engine->RaiseTo(view->level);
-    node->engine->SetLoneSyncs(view->members.size() > 1 ? LogWriter::LoneSyncs::kOnThread
-                                                        : LogWriter::LoneSyncs::kOnLoop);
+void KeepMembers(StopReasons* reasons, ServedPorts* ports) {
+  ports->member.membership->Observe([reasons, ports,
+                                     leaves = false](const Membership::View& view) mutable {
+    ports->member.engine->RaiseTo(view->level);
+    ports->member.engine->SetLoneSyncs(view->members.size() > 1 ? LogWriter::LoneSyncs::kOnThread
+                                                                : LogWriter::LoneSyncs::kOnLoop);
     if (view->version == 0) return;
-    SeekSafeguardAgreement(node);
-    const ClusterMember* const self = view->Find(node->data->identity().node);
+    SeekSafeguardAgreement(&ports->member);
+    const ClusterMember* const self = view->Find(ports->data.dir->identity().node);
     if (self != nullptr && self->state == MemberState::kLeaving && !std::exchange(leaves, true)) {
-      reasons->Post([node] { SendClientsAway(node); });
+      reasons->Post([ports] { SendClientsAway(ports); });
     }
-    node->engine->ReaderOf(ShardId(0))->Post([reasons, data = node->data.get(), view] {
-      const Identity& self = data->identity();
+    ports->member.engine->ReaderOf(ShardId(0))->Post([reasons, dir = ports->data.dir.get(), view] {
+      const Identity& self = dir->identity();
       // Before anything of the level is stored here.
-      absl::Status status = data->RaiseLevel(view->level);
-      status.Update(data->WriteMembers(EncodeMembers(*view)));
+      absl::Status status = dir->RaiseLevel(view->level);
+      status.Update(dir->WriteMembers(EncodeMembers(*view)));
       status.Update(CheckStillMember(*view, self.node, self.disk));
       if (!status.ok()) reasons->Fail(status);
     });
@@ -212,16 +213,17 @@ void TakeIn(ClusterAdmin* admin, NodeId node, DiskId disk, const std::string& ad
 
 // After each round of questions to the other nodes. A copy that differs from the majority's must
 // not be led from, nor be copied to others.
-void CompareStates(const ClusterMonitor::Reports& reports, StopReasons* reasons, ServedNode* node) {
+void CompareStates(const ClusterMonitor::Reports& reports, StopReasons* reasons,
+                   ServedMember* member) {
   std::vector<v1::NodeStatus> others;
   for (const auto& [other, heard] : reports) {
     if (heard.status.ok()) others.push_back(heard.report.status());
   }
   if (others.empty()) return;
-  const size_t members = node->membership->Get()->members.size();
-  node->reporter->Tell([=, others = std::move(others)](const peer::v1::NodeReport& own) {
-    const std::string difference =
-        DifferenceFromMajority(own.status(), others, members, *node->cluster->placement()->table());
+  const size_t members = member->membership->Get()->members.size();
+  member->reporter->Tell([=, others = std::move(others)](const peer::v1::NodeReport& own) {
+    const std::string difference = DifferenceFromMajority(own.status(), others, members,
+                                                          *member->cluster->placement()->table());
     if (difference.empty()) return;
     reasons->Fail(absl::DataLossError(
         absl::StrCat("this node's data differs from what the majority has: ", difference,
@@ -230,35 +232,39 @@ void CompareStates(const ClusterMonitor::Reports& reports, StopReasons* reasons,
 }
 
 // Looks at the disk and the clocks now and then, on a thread that may wait for the disk.
-void WatchDisk(ServedNode* node) {
-  node->clock->Keep();
-  node->disk_watch->Look();
-  Executor* const loop = node->engine->first_loop();
-  loop->Post([loop, node] {
-    loop->RunAt(loop->MonotonicMicros() + kLookAtDiskMicros,
-                [node] { node->engine->ReaderOf(ShardId(0))->Post([node] { WatchDisk(node); }); });
+void WatchDisk(ServedMember* member) {
+  member->data.clock->Keep();
+  member->disk_watch->Look();
+  Executor* const loop = member->engine->first_loop();
+  loop->Post([loop, member] {
+    loop->RunAt(loop->MonotonicMicros() + kLookAtDiskMicros, [member] {
+      member->engine->ReaderOf(ShardId(0))->Post([member] { WatchDisk(member); });
+    });
   });
 }
 
-std::vector<std::string> NodeWarnings(const ServedNode& node) {
-  std::vector<std::string> warnings = SecurityWarnings(node);
-  if (std::string rebuilt = RebuildWarning(node); !rebuilt.empty()) warnings.push_back(rebuilt);
-  if (std::string lent = node.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
-  if (std::string why = RefusalWarning(*node.data); !why.empty()) warnings.push_back(why);
-  for (std::string& text : node.inviter->Warnings()) warnings.push_back(std::move(text));
-  if (node.has_open_ports) {
-    if (std::string text = node.bootstrap->Warning(); !text.empty()) warnings.push_back(text);
+std::vector<std::string> NodeWarnings(const ServedPorts& ports) {
+  std::vector<std::string> warnings = SecurityWarnings(ports);
+  if (std::string rebuilt = RebuildWarning(*ports.data.dir); !rebuilt.empty())
+    warnings.push_back(rebuilt);
+  if (std::string lent = ports.data.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
+  if (std::string why = RefusalWarning(*ports.data.dir); !why.empty()) warnings.push_back(why);
+  for (std::string& text : ports.member.inviter->Warnings()) warnings.push_back(std::move(text));
+  if (ports.has_open_ports) {
+    if (std::string text = ports.member.bootstrap->Warning(); !text.empty())
+      warnings.push_back(text);
   }
-  const int64_t heard = node.former_cluster_heard_micros;
+  const int64_t heard = ports.member.former_cluster_heard_micros;
   if (heard != 0 &&
-      node.cluster->executor()->MonotonicMicros() - heard < kFormerClusterSilentMicros) {
+      ports.member.cluster->executor()->MonotonicMicros() - heard < kFormerClusterSilentMicros) {
     warnings.emplace_back(kFormerClusterRunsWarning);
   }
   return warnings;
 }
 
-std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedNode* node) {
-  const Identity& identity = node->data->identity();
+std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedPorts* ports,
+                                           ServedMember* member) {
+  const Identity& identity = member->data.dir->identity();
   return std::make_unique<NodeReporter>(
       NodeReporter::Options{
           .cluster_id = identity.cluster.cluster_id,
@@ -266,258 +272,290 @@ std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedNode
           .disk = identity.disk,
           .version = kVersion,
           .time_zone_release = std::string(TimeZoneDataVersion()),
-          .data_path = node->data->path(),
-          .disk_reserve_bytes = [node] { return node->disk_watch->FullBelowBytes(); },
-          .prepare = [data =
-                          node->data.get()](FeatureLevel level) { return data->RaiseLevel(level); },
-          .warnings = [node] { return NodeWarnings(*node); },
-          .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); },
-          .log_hangs = [node] { return node->log->Hangs(); },
+          .data_path = member->data.dir->path(),
+          .disk_reserve_bytes = [member] { return member->disk_watch->FullBelowBytes(); },
+          .prepare =
+              [dir = member->data.dir.get()](FeatureLevel level) { return dir->RaiseLevel(level); },
+          .warnings = [ports] { return NodeWarnings(*ports); },
+          .slow_sync_ms = [member] { return member->data.log->RecentSlowSyncMillis(); },
+          .log_hangs = [member] { return member->data.log->Hangs(); },
           .zone = config.zone,
-          .damage = [node] { return DamageReport(*node); },
-          .fill_findings = FindingsSource(config, node),
-          .security = [node] { return node->security->Report(); }},
-      node->cluster.get(), node->membership.get());
+          .damage = [member] { return DamageReport(member->data); },
+          .fill_findings = FindingsSource(config, ports),
+          .security = [member] { return member->data.security->Report(); }},
+      member->cluster.get(), member->membership.get());
 }
 
-absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
+// Only callbacks use `ports`, which are not open yet.
+absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedPorts* ports,
+                             ServedMember* member) {
   ClusterNode::Options options;
-  RETURN_IF_ERROR(PreparePlacement(config, node, &options));
-  PrepareAilments(node, &options);
+  RETURN_IF_ERROR(PreparePlacement(config, member, &options));
+  PrepareAilments(member, &options);
+  options.placement_parts.on_sick_disks = [ports](NodeId changed, const ClusterFacts& facts) {
+    OnSickDisks(changed, facts, ports->data.dir->identity().node, ports->grpc.get());
+  };
   options.snapshot_bytes_per_second = config.snapshot_bytes_per_second;
-  options.loop.send.pace = node->settings->pace();
-  options.transport.append_bytes_max = node->memory.peer_send_bytes;
-  options.transport.queued_bytes_max = node->memory.all_peers_send_bytes;
-  options.transport.receive_bytes_max = node->memory.peer_receive_bytes;
-  options.transport.names = node->names.get();
-  options.transport.self.fenced_cluster_id = node->data->identity().fenced_cluster_id;
-  if (node->tls->dialer() != nullptr) {
-    options.new_tls_session = [tls = node->tls.get()](NodeId to) { return tls->NewSessionTo(to); };
-  }
-  if (node->is_new_alone) {
-    options.transport.on_other_cluster = [reasons, node](const peer::v1::Hello& hello) {
-      if (!node->has_others()) reasons->Fail(ExpectedElsewhere(hello, node->data->path()));
+  options.loop.send.pace = member->process.settings->pace();
+  options.transport.append_bytes_max = member->process.memory.peer_send_bytes;
+  options.transport.queued_bytes_max = member->process.memory.all_peers_send_bytes;
+  options.transport.receive_bytes_max = member->process.memory.peer_receive_bytes;
+  options.transport.names = member->process.names.get();
+  options.transport.self.fenced_cluster_id = member->data.dir->identity().fenced_cluster_id;
+  if (member->process.tls->dialer() != nullptr) {
+    options.new_tls_session = [tls = member->process.tls.get()](NodeId to) {
+      return tls->NewSessionTo(to);
     };
   }
-  if (node->data->identity().former_cluster_id != node->data->identity().fenced_cluster_id) {
-    options.transport.on_other_cluster = [node](const peer::v1::Hello& hello) {
-      if (hello.identity().cluster_id() != node->data->identity().former_cluster_id) return;
-      const int64_t now = node->cluster->executor()->MonotonicMicros();
-      const int64_t before = node->former_cluster_heard_micros.exchange(now);
+  if (member->data.is_new_alone) {
+    options.transport.on_other_cluster = [reasons, member](const peer::v1::Hello& hello) {
+      if (!member->has_others()) reasons->Fail(ExpectedElsewhere(hello, member->data.dir->path()));
+    };
+  }
+  if (member->data.dir->identity().former_cluster_id !=
+      member->data.dir->identity().fenced_cluster_id) {
+    options.transport.on_other_cluster = [member](const peer::v1::Hello& hello) {
+      if (hello.identity().cluster_id() != member->data.dir->identity().former_cluster_id) return;
+      const int64_t now = member->cluster->executor()->MonotonicMicros();
+      const int64_t before = member->former_cluster_heard_micros.exchange(now);
       if (before == 0 || now - before >= kFormerClusterSilentMicros) {
         spdlog::error("{}", kFormerClusterRunsWarning);
       }
     };
   }
-  options.hooks.on_peer_change = [node](size_t loop, const PeerChange& change) {
+  options.hooks.on_peer_change = [member](size_t loop, const PeerChange& change) {
     LogPeerChange(loop, change);
-    if (loop == 0 && change.kind == PeerChange::Kind::kUp) SeekSafeguardAgreement(node);
+    if (loop == 0 && change.kind == PeerChange::Kind::kUp) SeekSafeguardAgreement(member);
     // It may know of members what this node does not.
     if (loop == 0 && change.kind == PeerChange::Kind::kRefused) {
-      node->monitor->Ask([](const ClusterMonitor::Reports&) {});
+      member->monitor->Ask([](const ClusterMonitor::Reports&) {});
     }
   };
-  options.hooks.on_left = [node](const ClusterMember& member) {
-    spdlog::info("node {} has left the cluster", member.node.value());
-    node->admin->Change(
-        {.kind = MemberChange::Kind::kForget, .node = member.node, .disk = member.disk},
+  options.hooks.on_left = [member](const ClusterMember& left) {
+    spdlog::info("node {} has left the cluster", left.node.value());
+    member->admin->Change(
+        {.kind = MemberChange::Kind::kForget, .node = left.node, .disk = left.disk},
         [](const absl::StatusOr<MembersView>&) {});
   };
-  options.hooks.on_fenced = [reasons, node, is_known = false](NodeId standby) mutable {
+  options.hooks.on_fenced = [reasons, member, is_known = false](NodeId standby) mutable {
     if (std::exchange(is_known, true)) return;
-    node->engine->ReaderOf(ShardId(0))->Post([reasons, node, standby] {
-      reasons->Fail(MarkAsFenced(*node->data, standby));
+    member->engine->ReaderOf(ShardId(0))->Post([reasons, member, standby] {
+      reasons->Fail(MarkAsFenced(*member->data.dir, standby));
     });
   };
-  options.hooks.on_quorum = [node](const QuorumReport& report) {
-    LogQuorum(report, *node->cluster->placement()->table());
+  options.hooks.on_quorum = [member](const QuorumReport& report) {
+    LogQuorum(report, *member->cluster->placement()->table());
   };
   options.on_problem = [](const absl::Status& status) { spdlog::error("{}", status.ToString()); };
-  node->cluster =
-      std::make_unique<ClusterNode>(std::move(options), node->engine.get(), node->membership.get());
+  member->cluster = std::make_unique<ClusterNode>(std::move(options), member->engine.get(),
+                                                  member->membership.get());
   return absl::OkStatus();
 }
 
-void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
-  const Identity& identity = node->data->identity();
-  node->inviter = std::make_unique<Inviter>(identity, node->membership.get(), node->names.get());
-  node->reporter = MakeReporter(config, node);
-  node->monitor = std::make_unique<ClusterMonitor>(
+// Only callbacks use `ports`, which are not open yet.
+void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedPorts* ports,
+                 ServedMember* member) {
+  const Identity& identity = member->data.dir->identity();
+  member->inviter =
+      std::make_unique<Inviter>(identity, member->membership.get(), member->process.names.get());
+  member->reporter = MakeReporter(config, ports, member);
+  member->monitor = std::make_unique<ClusterMonitor>(
       ClusterMonitor::Options{.cluster_id = identity.cluster.cluster_id,
                               .self = identity.node,
-                              .names = node->names.get(),
+                              .names = member->process.names.get(),
                               .on_clock = LogClockChange,
                               .on_round =
-                                  [reasons, node](const ClusterMonitor::Reports& reports) {
-                                    FollowSafeguards(reports, reasons, node);
-                                    CompareStates(reports, reasons, node);
-                                    node->disk_watch->OnRound(reports);
-                                    MeasureMembers(reports, node);
+                                  [reasons, ports, member](const ClusterMonitor::Reports& reports) {
+                                    FollowSafeguards(reports, reasons, ports);
+                                    CompareStates(reports, reasons, member);
+                                    member->disk_watch->OnRound(reports);
+                                    MeasureMembers(reports, member);
                                   },
-                              .routine_nodes = [node] { return NodesToWatch(*node); },
-                              .ask_by_detour = std::bind_front(AskByDetour, std::cref(*node))},
-      node->cluster->executor(), node->membership.get());
-  node->disk_watch =
-      std::make_unique<DiskWatch>(DiskWatch::Parts{.data_path = node->data->path(),
+                              .routine_nodes = [member] { return NodesToWatch(*member); },
+                              .ask_by_detour = std::bind_front(AskByDetour, std::cref(*member))},
+      member->cluster->executor(), member->membership.get());
+  member->disk_watch =
+      std::make_unique<DiskWatch>(DiskWatch::Parts{.data_path = member->data.dir->path(),
                                                    .free_bytes_min = config.disk_free_bytes_min,
-                                                   .engine = node->engine.get(),
-                                                   .membership = node->membership.get(),
-                                                   .disks = node->cluster->full_disks(),
-                                                   .monitor = node->monitor.get(),
-                                                   .placement = node->cluster->placement(),
-                                                   .ballast = node->ballast.get()});
-  node->clients = std::make_unique<ClientCounts>(
+                                                   .engine = member->engine.get(),
+                                                   .membership = member->membership.get(),
+                                                   .disks = member->cluster->full_disks(),
+                                                   .monitor = member->monitor.get(),
+                                                   .placement = member->cluster->placement(),
+                                                   .ballast = member->data.ballast.get()});
+  member->clients = std::make_unique<ClientCounts>(
       ClientCounts::Options{
           .cluster_id = identity.cluster.cluster_id,
           .self = identity.node,
-          .nodes_up = [cluster = node->cluster.get()] { return cluster->NodesUp(); }},
-      node->membership.get(), node->names.get());
+          .nodes_up = [cluster = member->cluster.get()] { return cluster->NodesUp(); }},
+      member->membership.get(), member->process.names.get());
 }
 
 // What the cluster needs of the engine once that runs.
-void ServeCluster(const ServeConfig& config, ServedNode* node) {
-  node->admin = std::make_unique<ClusterAdmin>(
-      ClusterAdmin::Parts{.engine = node->engine->router(),
-                          .cluster = node->cluster.get(),
-                          .membership = node->membership.get(),
+void ServeCluster(const ServeConfig& config, ServedMember* member) {
+  member->admin = std::make_unique<ClusterAdmin>(
+      ClusterAdmin::Parts{.engine = member->engine->router(),
+                          .cluster = member->cluster.get(),
+                          .membership = member->membership.get(),
                           .alone_only = config.sync_interval != absl::ZeroDuration(),
                           .has_test_clock = config.test_clock});
-  node->bootstrap = std::make_unique<BootstrapService>(
-      node->data->identity(), config.initial_cluster,
-      [admin = node->admin.get()](NodeId id, DiskId disk, const std::string& where,
-                                  FeatureLevel level, BootstrapService::JoinDone done) {
+  member->bootstrap = std::make_unique<BootstrapService>(
+      member->data.dir->identity(), config.initial_cluster,
+      [admin = member->admin.get()](NodeId id, DiskId disk, const std::string& where,
+                                    FeatureLevel level, BootstrapService::JoinDone done) {
         TakeIn(admin, id, disk, where, level, std::move(done));
       },
-      /*origin=*/"", [node] { return node->cluster->placement()->table()->settings.replicas; });
-  node->bootstrap->ServeReplacements(
-      std::bind_front(&ClusterAdmin::ReplaceDamaged, node->admin.get()));
-  node->bootstrap->ServeSecurity([node] { return node->security->Report(); });
-  node->upgrade = std::make_unique<FeatureUpgrade>(
-      FeatureUpgrade::Parts{.admin = node->admin.get(),
-                            .monitor = node->monitor.get(),
-                            .self = node->data->identity().node,
-                            .blocking = node->engine->ReaderOf(ShardId(0)),
-                            .prepare = [data = node->data.get()](FeatureLevel level) {
-                              return data->RaiseLevel(level);
+      /*origin=*/"", [member] { return member->cluster->placement()->table()->settings.replicas; });
+  member->bootstrap->ServeReplacements(
+      std::bind_front(&ClusterAdmin::ReplaceDamaged, member->admin.get()));
+  member->bootstrap->ServeSecurity([member] { return member->data.security->Report(); });
+  member->upgrade = std::make_unique<FeatureUpgrade>(
+      FeatureUpgrade::Parts{.admin = member->admin.get(),
+                            .monitor = member->monitor.get(),
+                            .self = member->data.dir->identity().node,
+                            .blocking = member->engine->ReaderOf(ShardId(0)),
+                            .prepare = [dir = member->data.dir.get()](FeatureLevel level) {
+                              return dir->RaiseLevel(level);
                             }});
-  node->service = std::make_unique<ClusterService>(
-      ClusterService::Parts{.admin = node->admin.get(),
-                            .engine = node->engine.get(),
-                            .reporter = node->reporter.get(),
-                            .monitor = node->monitor.get(),
-                            .upgrade = node->upgrade.get(),
-                            .placement = node->cluster->placement()});
-  node->backups = std::make_unique<BackupService>(
-      BackupService::Parts{.engine = node->engine.get(),
-                           .store = node->state.get(),
-                           .membership = node->membership.get(),
-                           .data_path = node->data->path(),
-                           .disk_free_bytes_min = config.disk_free_bytes_min,
-                           .names = node->names.get(),
-                           .table = [node] { return node->cluster->placement()->table(); },
-                           .nodes_up = [node] { return SoundNodes(*node); },
-                           .safeguards = [node] { return node->security->record().needed(); }});
+  member->service = std::make_unique<ClusterService>(
+      ClusterService::Parts{.admin = member->admin.get(),
+                            .engine = member->engine.get(),
+                            .reporter = member->reporter.get(),
+                            .monitor = member->monitor.get(),
+                            .upgrade = member->upgrade.get(),
+                            .placement = member->cluster->placement()});
 }
 
-absl::Status OpenNodeStores(StopReasons* reasons, ServedNode* node) {
+std::unique_ptr<BackupService> MakeBackupService(const ServeConfig& config, ServedMember* member) {
+  return std::make_unique<BackupService>(BackupService::Parts{
+      .engine = member->engine.get(),
+      .store = member->data.state.get(),
+      .membership = member->membership.get(),
+      .data_path = member->data.dir->path(),
+      .disk_free_bytes_min = config.disk_free_bytes_min,
+      .names = member->process.names.get(),
+      .table = [member] { return member->cluster->placement()->table(); },
+      .nodes_up = [member] { return SoundNodes(member->cluster.get()); },
+      .safeguards = [member] { return member->data.security->record().needed(); }});
+}
+
+absl::Status OpenNodeStores(StopReasons* reasons, ServedData* data) {
   ASSIGN_OR_RETURN(std::unique_ptr<SegmentLogStore> log,
-                   SegmentLogStore::Open(&PosixFileSystem(), node->data->log_path(), {}));
-  node->ballast = std::make_unique<Ballast>(log.get());
-  node->ballast->LendIfFull(DiskSpaceOf(node->data->path()));
+                   SegmentLogStore::Open(&PosixFileSystem(), data->dir->log_path(), {}));
+  data->ballast = std::make_unique<Ballast>(log.get());
+  data->ballast->LendIfFull(DiskSpaceOf(data->dir->path()));
   const StoredFiles* const log_files = log.get();
-  node->log = std::make_unique<TimedLogStore>(std::move(log));
+  data->log = std::make_unique<TimedLogStore>(std::move(log));
   RocksDbStateStoreOptions state;
-  state.directory = node->data->state_path();
-  state.block_cache_bytes = node->memory.block_cache_bytes;
-  state.compactions_max = static_cast<int>(node->memory.compactions);
-  state.open_files_max = node->descriptors.store_files_max;
+  state.directory = data->dir->state_path();
+  state.block_cache_bytes = data->process.memory.block_cache_bytes;
+  state.compactions_max = static_cast<int>(data->process.memory.compactions);
+  state.open_files_max = data->process.descriptors.store_files_max;
   state.on_warning = [](const char* message) { LogEvent(Severity::kWarning, "rocksdb", message); };
   state.on_damage = [reasons](const absl::Status& status) { reasons->Fail(status); };
-  ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
-  RETURN_IF_ERROR(MirrorSecurityRecord(node->data->path()));
-  node->scrubber = StartScrubber(log_files, node->state->files());
+  ASSIGN_OR_RETURN(data->state, OpenRocksDbStateStore(state));
+  RETURN_IF_ERROR(MirrorSecurityRecord(data->dir->path()));
+  data->scrubber = StartScrubber(log_files, data->state->files());
   return absl::OkStatus();
+}
+
+void MakeNodeEngine(const ServeConfig& config, StopReasons* reasons, ServedMember* member) {
+  member->data.clock = std::make_unique<ClockKeeper>(
+      member->data.dir.get(), config.test_clock ? SkippingClocks() : nullptr);
+  NodeEngine::Options engine =
+      EngineOptions(config, member->data.dir->identity(), member->process.memory);
+  engine.clock = member->data.clock->clock();
+  engine.on_disk_full = [member](const absl::Status& status) {
+    member->disk_watch->OnFlush(status);
+  };
+  member->engine = std::make_unique<NodeEngine>(
+      engine, member->data.log.get(), member->data.state.get(),
+      [reasons](const absl::Status& status) { reasons->Fail(status); });
+  for (size_t i = 0; i < member->engine->loop_count(); ++i) ReuseBlocksOn(member->engine->loop(i));
+}
+
+// Also starts the work that needs the address of a port.
+absl::Status OpenNodePorts(const ServeConfig& config, StopReasons* reasons, ServedPorts* ports) {
+  // Before gRPC's port, so that a client that has waited for that one finds both open.
+  const absl::StatusOr<int> beanstalk_fd =
+      config.listen_beanstalk.empty() ? absl::StatusOr<int>() : ListenOn(config.listen_beanstalk);
+  ASSIGN_OR_RETURN(const std::string address, OpenGrpcPort(config, ports));
+  KeepMembers(reasons, ports);
+  ports->member.cluster->Start(address);
+  ports->member.admin->Start(address);
+  ports->member.monitor->Start();
+  nlohmann::json addresses = {{"grpc", ports->grpc->address()}};
+  if (!config.listen_beanstalk.empty()) {
+    RETURN_IF_ERROR(OpenBeanstalkPort(config, beanstalk_fd, address, ports));
+    addresses["beanstalk"] = ports->beanstalk->address();
+  }
+  RETURN_IF_ERROR(OpenHttpPort(config, ports));
+  RETURN_IF_ERROR(OpenSqsPort(config, ports));
+  ports->has_open_ports = true;
+  StartPushers(config, address, ports->http.get(), &ports->services);
+  if (ports->http != nullptr) addresses["http"] = ports->http->address();
+  if (ports->sqs != nullptr) addresses["sqs"] = ports->sqs->address();
+  return ports->data.dir->WritePorts(addresses.dump() + "\n");
+}
+
+PortCallbacks CallbacksInto(const ServedPorts* ports) {
+  return {.write_metrics = [ports](MetricsText* text) { WriteNodeMetrics(*ports, text); },
+          .is_draining = [ports] { return ports->grpc->is_draining(); },
+          .methods = [ports] { return ports->has_open_ports ? ports->grpc->methods() : nullptr; }};
 }
 
 absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   RETURN_IF_ERROR(CheckPushFiles(config));  // before a data directory is made
   RETURN_IF_ERROR(CheckAuthFiles(config));
-  RETURN_IF_ERROR(OpenTls(config, node));
-  node->tls->Watch();
+  RETURN_IF_ERROR(OpenTls(config, &node->process));
+  node->process.tls->Watch();
   reasons->OnReload([&config, node] {
-    node->tls->Reload();
-    return ReloadSettings(config, node) || node->tls->has_files();
+    node->process.tls->Reload();
+    return ReloadSettings(config, node->process.settings.get()) || node->process.tls->has_files();
   });
   RETURN_IF_ERROR(OpenWithBallast(config.data_dir, [&] {
-    node->early_port.reset();
-    node->data.reset();
-    return OpenDataDir(config, reasons, node);
+    node->data.early_port.reset();
+    node->data.dir.reset();
+    return OpenDataDir(config, reasons, &node->data, &node->member.membership);
   }));
-  const Identity& identity = node->data->identity();
   // Until it serves, nothing has to be answered or handed over.
   const StopWhileStarting stop_while_starting;
-  RETURN_IF_ERROR(OpenNodeStores(reasons, node));
-  node->clock = std::make_unique<ClockKeeper>(node->data.get(),
-                                              config.test_clock ? SkippingClocks() : nullptr);
-  NodeEngine::Options engine = EngineOptions(config, identity, node->memory);
-  engine.clock = node->clock->clock();
-  engine.on_disk_full = [node](const absl::Status& status) { node->disk_watch->OnFlush(status); };
-  node->engine = std::make_unique<NodeEngine>(
-      engine, node->log.get(), node->state.get(),
-      [reasons](const absl::Status& status) { reasons->Fail(status); });
-  for (size_t i = 0; i < node->engine->loop_count(); ++i) ReuseBlocksOn(node->engine->loop(i));
-  RETURN_IF_ERROR(ConnectToOthers(config, reasons, node));
-  WatchOthers(config, reasons, node);
-  RETURN_IF_ERROR(node->engine->Start(node->cluster->peers()));
-  node->disk_watch->Look();  // before the first job or report
-  ServeCluster(config, node);
-  RETURN_IF_ERROR(StartServices(config, node));
-  // Before gRPC's port, so that a client that has waited for that one finds both open.
-  const absl::StatusOr<int> beanstalk_fd =
-      config.listen_beanstalk.empty() ? absl::StatusOr<int>() : ListenOn(config.listen_beanstalk);
-  ASSIGN_OR_RETURN(const std::string address, OpenGrpcPort(config, node));
-  KeepMembers(reasons, node);
-  node->cluster->Start(address);
-  node->admin->Start(address);
-  node->monitor->Start();
-  nlohmann::json ports = {{"grpc", node->grpc->address()}};
-  if (!config.listen_beanstalk.empty()) {
-    RETURN_IF_ERROR(OpenBeanstalkPort(config, beanstalk_fd, address, node));
-    ports["beanstalk"] = node->beanstalk->address();
-  }
-  RETURN_IF_ERROR(OpenHttpPort(config, node));
-  RETURN_IF_ERROR(OpenSqsPort(config, node));
-  node->has_open_ports = true;
-  StartPushers(config, address, node);
-  if (node->http != nullptr) ports["http"] = node->http->address();
-  if (node->sqs != nullptr) ports["sqs"] = node->sqs->address();
-  return node->data->WritePorts(ports.dump() + "\n");
+  RETURN_IF_ERROR(OpenNodeStores(reasons, &node->data));
+  MakeNodeEngine(config, reasons, &node->member);
+  RETURN_IF_ERROR(ConnectToOthers(config, reasons, &node->ports, &node->member));
+  WatchOthers(config, reasons, &node->ports, &node->member);
+  RETURN_IF_ERROR(node->member.engine->Start(node->member.cluster->peers()));
+  node->member.disk_watch->Look();  // before the first job or report
+  ServeCluster(config, &node->member);
+  node->services.backups = MakeBackupService(config, &node->member);
+  RETURN_IF_ERROR(StartServices(config, CallbacksInto(&node->ports), &node->services));
+  return OpenNodePorts(config, reasons, &node->ports);
 }
 
-void LogStarted(const ServeConfig& config, const ServedNode& node) {
-  const Identity& identity = node.data->identity();
+void LogStarted(const ServeConfig& config, const ServedPorts& ports) {
+  const Identity& identity = ports.data.dir->identity();
   spdlog::info("holdfast {} serves gRPC on {}: node {}, {} shards, data in {}, incarnation {}",
-               kVersion, node.grpc->address(), identity.node.value(), identity.cluster.shards,
+               kVersion, ports.grpc->address(), identity.node.value(), identity.cluster.shards,
                config.data_dir, identity.incarnation);
-  if (node.beanstalk != nullptr) {
-    spdlog::info("serving the beanstalkd protocol on {}", node.beanstalk->address());
+  if (ports.beanstalk != nullptr) {
+    spdlog::info("serving the beanstalkd protocol on {}", ports.beanstalk->address());
   }
-  if (node.http != nullptr) spdlog::info("serving HTTP on {}", node.http->address());
-  if (node.sqs != nullptr) spdlog::info("serving SQS on {}", node.sqs->address());
+  if (ports.http != nullptr) spdlog::info("serving HTTP on {}", ports.http->address());
+  if (ports.sqs != nullptr) spdlog::info("serving SQS on {}", ports.sqs->address());
   for (const TlsListener listener : kTlsListeners) {
-    const TlsMode mode = node.tls->mode(listener);
+    const TlsMode mode = ports.process.tls->mode(listener);
     if (mode == TlsMode::kOff) continue;
     spdlog::info("TLS is {} for {} connections",
                  mode == TlsMode::kRequire ? "required" : "optional", kTlsListenerNames[listener]);
   }
-  for (const std::string& warning : PlaintextWarnings(node))
+  for (const std::string& warning : PlaintextWarnings(ports))
     LogEvent(Severity::kWarning, "plaintext_listener", warning);
   if (config.grpc_server == "library") {
     spdlog::warn(
         "--grpc-server library has no effect, because only the built-in server exists. Remove the "
         "setting");
   }
-  const std::vector<NodeId> standbys = StandbysOf(*node.membership->Get());
+  const std::vector<NodeId> standbys = StandbysOf(*ports.member.membership->Get());
   if (!standbys.empty() && std::ranges::count(standbys, identity.node) == 0) {
     spdlog::info("this node starts no election until its standbys respond, or for {} s",
                  kAwaitStandbysMicros / 1'000'000);
@@ -528,25 +566,25 @@ void LogStarted(const ServeConfig& config, const ServedNode& node) {
   }
 }
 
-void DrainBeanstalk(ServedNode* node) {
-  if (node->beanstalk == nullptr) return;
+void DrainBeanstalk(BeanstalkServer* beanstalk) {
+  if (beanstalk == nullptr) return;
   spdlog::info("got SIGUSR1: beanstalkd clients get DRAINING for every put");
-  node->beanstalk->Drain();
+  beanstalk->Drain();
 }
 
 // First of all, since each file and socket counts.
-void LimitConnections(const ServeConfig& config, ServedNode* node) {
+void LimitConnections(const ServeConfig& config, ServedProcess* process) {
   const uint64_t limit = RaiseDescriptorLimit();
-  const EngineThreads threads = {.event_loops = node->memory.loops + 2 * node->memory.readers,
-                                 .compactions = node->memory.compactions};
-  node->descriptors = ShareDescriptors(limit, config.connections_max, threads);
-  if (node->memory.connections < node->descriptors.connections_max) {
-    node->descriptors.connections_max = static_cast<uint32_t>(node->memory.connections);
-    node->descriptors.connections_set_by = "--memory, unless --max-connections is set";
+  const EngineThreads threads = {.event_loops = process->memory.loops + 2 * process->memory.readers,
+                                 .compactions = process->memory.compactions};
+  process->descriptors = ShareDescriptors(limit, config.connections_max, threads);
+  if (process->memory.connections < process->descriptors.connections_max) {
+    process->descriptors.connections_max = static_cast<uint32_t>(process->memory.connections);
+    process->descriptors.connections_set_by = "--memory, unless --max-connections is set";
   }
-  const uint32_t connections_max = node->descriptors.connections_max;
-  node->connections =
-      std::make_unique<ConnectionLimit>(connections_max, node->descriptors.connections_set_by);
+  const uint32_t connections_max = process->descriptors.connections_max;
+  process->connections =
+      std::make_unique<ConnectionLimit>(connections_max, process->descriptors.connections_set_by);
   if (config.connections_max > connections_max) {
     spdlog::warn("--max-connections is {}, but the limit on open files, {}, has room for {}",
                  config.connections_max, limit, connections_max);
@@ -562,8 +600,8 @@ int ExitCodeAfter(const absl::Status& failure, const ServeConfig& config) {
 absl::Status CheckServeFiles(const ServeConfig& config) {
   RETURN_IF_ERROR(CheckPushFiles(config));
   RETURN_IF_ERROR(CheckAuthFiles(config));
-  ServedNode node;
-  return OpenTls(config, &node);
+  ServedProcess process;
+  return OpenTls(config, &process);
 }
 
 int Serve(const ServeConfig& config) {
@@ -576,9 +614,9 @@ int Serve(const ServeConfig& config) {
   const SparePoller spare_poller;
   MemoryTrimmer trimmer(memory.total_bytes);
   auto node = std::make_unique<ServedNode>();
-  node->memory = memory;
-  node->settings = std::make_shared<RuntimeSettings>(config);
-  LimitConnections(config, node.get());
+  node->process.memory = memory;
+  node->process.settings = std::make_shared<RuntimeSettings>(config);
+  LimitConnections(config, &node->process);
   if (absl::Status status = StartServing(config, &reasons, node.get()); !status.ok()) {
     if (absl::IsCancelled(status)) {
       spdlog::info("stopped: {}", std::string(status.message()));
@@ -586,22 +624,27 @@ int Serve(const ServeConfig& config) {
       _exit(0);
     }
     // A lone node has nothing to be rebuilt from, and finds the same damage at its next start.
-    if (node->membership != nullptr && node->has_others()) RememberDamage(config.data_dir, status);
+    if (node->member.membership != nullptr && node->member.has_others())
+      RememberDamage(config.data_dir, status);
     status = WithRoomToStart(status, config.data_dir);
     spdlog::critical("holdfast cannot start: {}",
                      status.ToString(absl::StatusToStringMode::kWithNoExtraData));
     // What was begun is left as it is: a crash is always safe, a half-made node's stop is not.
     _exit(ExitCodeAfter(status, config));
   }
-  LogStarted(config, *node);
-  FollowSafeguards({}, &reasons, node.get());
+  LogStarted(config, node->ports);
+  FollowSafeguards({}, &reasons, &node->ports);
   // Even without a quorum: the other nodes may be started only after this one.
-  NotifyServiceManager("READY=1\nSTATUS=listening on " + node->grpc->address());
-  WatchReadiness(node.get());
-  WatchForHungLog(node.get());
-  node->engine->ReaderOf(ShardId(0))->Post([node = node.get()] { WatchDisk(node); });
-  auto test_clock = config.test_clock ? std::make_unique<TestClockInput>(node.get()) : nullptr;
-  const absl::Status reason = reasons.Wait([&node] { DrainBeanstalk(node.get()); });
+  NotifyServiceManager("READY=1\nSTATUS=listening on " + node->ports.grpc->address());
+  WatchReadiness(&node->member, node->ports.grpc.get());
+  WatchForHungLog(&node->member, node->ports.grpc.get());
+  node->member.engine->ReaderOf(ShardId(0))->Post([member = &node->member] { WatchDisk(member); });
+  auto test_clock = config.test_clock
+                        ? std::make_unique<TestClockInput>(node->member.engine.get(),
+                                                           node->services.schedules.get())
+                        : nullptr;
+  const absl::Status reason =
+      reasons.Wait([&node] { DrainBeanstalk(node->ports.beanstalk.get()); });
   NotifyServiceManager("STOPPING=1\nSTATUS=stopping");
   if (!reason.ok()) EndFailed(node.get(), reason, ExitCodeAfter(reason, config));
   spdlog::info("stopping");

@@ -30,23 +30,6 @@ void LogBrokenLink(NodeId other, NodeId via) {
            {{"member", other.value()}, {"via", via.value()}});
 }
 
-void OnSickDisks(ServedNode* node, NodeId changed, const ClusterFacts& facts) {
-  const auto is_sick = [&facts](NodeId member) {
-    const auto heard = facts.find(member);
-    return heard != facts.end() && heard->second.ailments.has_sick_disk;
-  };
-  LogEvent(is_sick(changed) ? Severity::kError : Severity::kInfo,
-           is_sick(changed) ? "disk_sick" : "disk_well",
-           absl::StrCat("the disk of node ", changed.value(),
-                        is_sick(changed) ? " hangs or crawls, so that node hands over its shards"
-                                         : " is no longer reported as sick"),
-           {{"member", changed.value()}});
-  // A load balancer must never lose most nodes this way.
-  const auto sick = static_cast<size_t>(
-      std::ranges::count_if(facts, [&](const auto& heard) { return is_sick(heard.first); }));
-  node->grpc->SetUnfit(is_sick(node->data->identity().node) && 2 * sick < facts.size());
-}
-
 void LogHungLog(NodeId self) {
   LogEvent(Severity::kError, "disk_sick",
            absl::StrCat("the disk of node ", self.value(), " hangs, so that node is not ready"),
@@ -61,62 +44,79 @@ void LogRecoveredLog(NodeId self) {
 
 // Runs on the loop of OnSickDisks, which never waits for the disk for long.
 struct HungLogWatch {
-  ServedNode* node = nullptr;
+  ServedMember* member = nullptr;
+  GrpcServer* grpc = nullptr;
   bool hung = false;  // at the last look
   MonotonicTime planned = MonotonicTime::InfiniteFuture();
 
   void operator()() const {
     const MonotonicTime now = MonotonicTime::Now();
-    if (now - kLookLateAfterPause > planned) node->log->NoteResumed();
-    const bool hangs = node->membership->Get()->members.size() < 3 && node->log->Hangs();
+    if (now - kLookLateAfterPause > planned) member->data.log->NoteResumed();
+    const bool hangs = member->membership->Get()->members.size() < 3 && member->data.log->Hangs();
     // At each look, because OnSickDisks may clear it when the cluster shrinks.
-    if (hangs || hung) node->grpc->SetUnfit(hangs);
-    if (hangs && !hung) LogHungLog(node->data->identity().node);
-    if (hung && !hangs) LogRecoveredLog(node->data->identity().node);
-    Executor* const loop = node->cluster->executor();
+    if (hangs || hung) grpc->SetUnfit(hangs);
+    if (hangs && !hung) LogHungLog(member->data.dir->identity().node);
+    if (hung && !hangs) LogRecoveredLog(member->data.dir->identity().node);
+    Executor* const loop = member->cluster->executor();
     const MonotonicTime next = now + absl::Microseconds(kLookForHungLogMicros);
     loop->RunAt(loop->MonotonicMicros() + kLookForHungLogMicros,
-                HungLogWatch{.node = node, .hung = hangs, .planned = next});
+                HungLogWatch{.member = member, .grpc = grpc, .hung = hangs, .planned = next});
   }
 };
 
 }  // namespace
 
-void PrepareAilments(ServedNode* node, ClusterNode::Options* options) {
-  node->probe = std::make_unique<DiskProbe>(node->data->path());
+void PrepareAilments(ServedMember* member, ClusterNode::Options* options) {
+  member->data.probe = std::make_unique<DiskProbe>(member->data.dir->path());
   options->placement_parts.checked_disk = {
-      .sync = [node](Task done) { node->probe->Sync(std::move(done)); },
-      .log_sync_micros = [node] { return absl::ToInt64Microseconds(node->log->LatestSync()); }};
-  options->placement_parts.on_sick_disks = [node](NodeId changed, const ClusterFacts& facts) {
-    OnSickDisks(node, changed, facts);
-  };
+      .sync = [member](Task done) { member->data.probe->Sync(std::move(done)); },
+      .log_sync_micros =
+          [member] { return absl::ToInt64Microseconds(member->data.log->LatestSync()); }};
   options->hooks.on_broken_link = LogBrokenLink;
-  options->hooks.on_report_request = [node](const std::string& request,
-                                            ForwardServer::Reply reply) {
-    node->reporter->GetReportByDetour(request, std::move(reply));
+  options->hooks.on_report_request = [member](const std::string& request,
+                                              ForwardServer::Reply reply) {
+    member->reporter->GetReportByDetour(request, std::move(reply));
   };
 }
 
-void WatchForHungLog(ServedNode* node) {
-  node->cluster->executor()->Post(HungLogWatch{.node = node});
+void OnSickDisks(NodeId changed, const ClusterFacts& facts, NodeId self, GrpcServer* grpc) {
+  const auto is_sick = [&facts](NodeId member) {
+    const auto heard = facts.find(member);
+    return heard != facts.end() && heard->second.ailments.has_sick_disk;
+  };
+  LogEvent(is_sick(changed) ? Severity::kError : Severity::kInfo,
+           is_sick(changed) ? "disk_sick" : "disk_well",
+           absl::StrCat("the disk of node ", changed.value(),
+                        is_sick(changed) ? " hangs or crawls, so that node hands over its shards"
+                                         : " is no longer reported as sick"),
+           {{"member", changed.value()}});
+  // A load balancer must never lose most nodes this way.
+  const auto sick = static_cast<size_t>(
+      std::ranges::count_if(facts, [&](const auto& heard) { return is_sick(heard.first); }));
+  grpc->SetUnfit(is_sick(self) && 2 * sick < facts.size());
 }
 
-std::set<NodeId> SoundNodes(const ServedNode& node) {
-  std::set<NodeId> nodes = node.cluster->NodesUp();
-  const std::shared_ptr<const ClusterFacts> facts = node.cluster->placement()->facts();
-  for (const auto& [member, heard] : *facts) {
-    if (heard.ailments.has_sick_disk) nodes.erase(member);
+void WatchForHungLog(ServedMember* member, GrpcServer* grpc) {
+  member->cluster->executor()->Post(HungLogWatch{.member = member, .grpc = grpc});
+}
+
+std::set<NodeId> SoundNodes(ClusterNode* cluster) {
+  std::set<NodeId> nodes = cluster->NodesUp();
+  const std::shared_ptr<const ClusterFacts> facts = cluster->placement()->facts();
+  for (const auto& [id, heard] : *facts) {
+    if (heard.ailments.has_sick_disk) nodes.erase(id);
   }
-  const Ailments own = node.cluster->OwnAilments();
+  const Ailments own = cluster->OwnAilments();
   for (const NodeId cut_off : own.broken_links) nodes.erase(cut_off);
   return nodes;
 }
 
-bool AskByDetour(const ServedNode& node, NodeId other, const peer::v1::GetReportRequest& request,
+bool AskByDetour(const ServedMember& member, NodeId other,
+                 const peer::v1::GetReportRequest& request,
                  ClusterMonitor::Options::Replied replied) {
-  if (!std::ranges::binary_search(node.cluster->OwnAilments().broken_links, other)) return false;
-  node.cluster->peers()->Forward(
-      node.membership->Get()->ReplicaOf(other), ShardId(0),
+  if (!std::ranges::binary_search(member.cluster->OwnAilments().broken_links, other)) return false;
+  member.cluster->peers()->Forward(
+      member.membership->Get()->ReplicaOf(other), ShardId(0),
       std::make_shared<const std::string>(NodeReporter::EncodeDetourRequest(request)),
       [replied = std::move(replied)](Forwarder::Result,
                                      std::shared_ptr<const std::string> reply) mutable {

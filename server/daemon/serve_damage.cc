@@ -78,30 +78,30 @@ void RememberDamage(const std::string& data_dir, const absl::Status& failure) {
 }
 
 absl::StatusOr<bool> HandleDamage(const ServeConfig& config, const MembersView& members,
-                                  StopReasons* reasons, ServedNode* node) {
-  const DataDir& data = *node->data;
-  ASSIGN_OR_RETURN(const std::string found, ReadDamage(data.path()));
+                                  StopReasons* reasons, ServedData* data) {
+  const DataDir& dir = *data->dir;
+  ASSIGN_OR_RETURN(const std::string found, ReadDamage(dir.path()));
   if (found.empty()) return false;
   const std::string damage = Printable(found);
-  const RebuildAddresses addresses = AddressesAround(data.identity().node, members);
+  const RebuildAddresses addresses = AddressesAround(dir.identity().node, members);
   if (addresses.own.empty() || addresses.others.empty() ||
-      !HasOtherVoter(data.identity().node, members)) {
-    node->damage = absl::StrCat(damage, ". Restore a backup, or delete ", DamageMarkOf(data.path()),
+      !HasOtherVoter(dir.identity().node, members)) {
+    data->damage = absl::StrCat(damage, ". Restore a backup, or delete ", DamageMarkOf(dir.path()),
                                 " if the damage is repaired");
-    LogEvent(Severity::kError, "data_damaged", absl::StrCat(kNodeIsDamaged, ": ", node->damage));
+    LogEvent(Severity::kError, "data_damaged", absl::StrCat(kNodeIsDamaged, ": ", data->damage));
     return false;
   }
-  const std::string obstacle = RebuildObstacle(config, data);
+  const std::string obstacle = RebuildObstacle(config, dir);
   const std::string outlook = obstacle.empty() ? "It is rebuilt once all its shards work without it"
                                                : "To rebuild it from the other nodes, " + obstacle;
   const std::string state = absl::StrCat(kNodeIsDamaged, ": ", damage, ". ", outlook);
   LogEvent(Severity::kError, "data_damaged",
-           absl::StrCat(state, ". To use the data anyway, delete ", DamageMarkOf(data.path()),
+           absl::StrCat(state, ". To use the data anyway, delete ", DamageMarkOf(dir.path()),
                         " and start the node again"));
-  const BootstrapService service(data.identity(), /*nodes=*/{});
+  const BootstrapService service(dir.identity(), /*nodes=*/{});
   ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
-                   EarlyServer::Start(ListenAddress(config, data.identity()), &service, state,
-                                      node->tls->acceptor(kGrpcTls)));
+                   EarlyServer::Start(ListenAddress(config, dir.identity()), &service, state,
+                                      data->process.tls->acceptor(kGrpcTls)));
   if (!obstacle.empty()) {
     ReportWaitWithDamage(outlook);
     reasons->Wait([] {}).IgnoreError();
@@ -109,15 +109,15 @@ absl::StatusOr<bool> HandleDamage(const ServeConfig& config, const MembersView& 
   }
   RETURN_IF_ERROR(AwaitReplacement(
       {.members = addresses.others,
-       .names = node->names.get(),
+       .names = data->process.names.get(),
        .address = addresses.own,
        .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
        .on_waiting = ReportWaitWithDamage},
-      data.identity()));
-  RETURN_IF_ERROR(SetDamageAside(data.path(), addresses));
+      dir.identity()));
+  RETURN_IF_ERROR(SetDamageAside(dir.path(), addresses));
   LogEvent(Severity::kWarning, "data_rebuilding",
            absl::StrCat("the other nodes rebuild this node's data. The damaged data is now in ",
-                        DamagedDataOf(data.path())));
+                        DamagedDataOf(dir.path())));
   return true;
 }
 
@@ -131,13 +131,13 @@ ServeConfig ConfigToRebuild(ServeConfig config, const RebuildAddresses& addresse
   return config;
 }
 
-std::string DamageReport(const ServedNode& node) {
-  if (node.damage.empty() || access(DamageMarkOf(node.data->path()).c_str(), F_OK) != 0) return "";
-  return node.damage;
+std::string DamageReport(const ServedData& data) {
+  if (data.damage.empty() || access(DamageMarkOf(data.dir->path()).c_str(), F_OK) != 0) return "";
+  return data.damage;
 }
 
-std::string RebuildWarning(const ServedNode& node) {
-  const std::string aside = DamagedDataOf(node.data->path());
+std::string RebuildWarning(const DataDir& dir) {
+  const std::string aside = DamagedDataOf(dir.path());
   if (access(aside.c_str(), F_OK) != 0) return "";
   return absl::StrCat("its data was rebuilt after damage: check the disk, and then delete ", aside);
 }

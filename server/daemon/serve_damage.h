@@ -17,7 +17,7 @@
 #include "server/cluster/data_dir/damage_files.h"
 #include "server/cluster/members/membership.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 #include "server/daemon/serve_signals.h"
 
 namespace holdfast {
@@ -28,14 +28,14 @@ void RememberDamage(const std::string& data_dir, const absl::Status& failure);
 // Acts on a mark. True: the data has been set aside. May block until the node is asked to stop.
 // Errors: CANCELLED; those of the files and of listening.
 absl::StatusOr<bool> HandleDamage(const ServeConfig& config, const MembersView& members,
-                                  StopReasons* reasons, ServedNode* node);
+                                  StopReasons* reasons, ServedData* data);
 
 // The settings with which the node joins its cluster again. It never founds one.
 ServeConfig ConfigToRebuild(ServeConfig config, const RebuildAddresses& addresses);
 
 // For NodeStatus. Each is "" once the operator has deleted the file that it names. Any thread.
-std::string DamageReport(const ServedNode& node);
-std::string RebuildWarning(const ServedNode& node);
+std::string DamageReport(const ServedData& data);
+std::string RebuildWarning(const DataDir& dir);
 
 }  // namespace holdfast
 

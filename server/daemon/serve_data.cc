@@ -93,35 +93,35 @@ absl::Status CheckIsNoCopy(const Identity& identity, const MembersView& members,
 
 // Opens the directory, gives it a cluster if it has none, and returns the last known members.
 absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReasons* reasons,
-                                            ServedNode* node) {
+                                            ServedData* data) {
   using Cluster = DataDir::Wanted::Cluster;
   const bool is_alone = config.initial_cluster.empty() && config.join.empty();
   bool is_expected = false;  // by the members of a cluster
   if (!HoldsNode(config.data_dir)) {
-    const absl::Status meant = CheckEmptyIsMeant(config, *node->tls, reasons);
+    const absl::Status meant = CheckEmptyIsMeant(config, *data->process.tls, reasons);
     is_expected =
         config.rejoin && !is_alone && !config.existing && absl::IsFailedPrecondition(meant);
     if (!is_expected) RETURN_IF_ERROR(meant);
-    node->is_new_alone = BeginsAlone(config);
-    node->founds_cluster = node->is_new_alone;
+    data->is_new_alone = BeginsAlone(config);
+    data->founds_cluster = data->is_new_alone;
   }
   ASSIGN_OR_RETURN(const std::optional<RestoredFounder> restored, ReadRestoredFounder(config));
   ASSIGN_OR_RETURN(
-      node->data,
+      data->dir,
       DataDir::Open(config.data_dir, {.node = NodeId(config.node_id),
                                       .shards = config.shards,
                                       .cluster = is_alone ? Cluster::kAlone : Cluster::kSetLater}));
   // Without its certificates, the node would wait for the others forever.
-  if (absl::Status guarded = CheckSafeguards(config, *node->data); !guarded.ok()) {
-    PostponeRecoveries(*node->data);
+  if (absl::Status guarded = CheckSafeguards(config, *data->dir); !guarded.ok()) {
+    PostponeRecoveries(*data->dir);
     return guarded;
   }
   if (is_expected) RETURN_IF_ERROR(MarkAsJoining(config));
-  if (!node->data->identity().has_cluster()) {
-    RETURN_IF_ERROR(EnterCluster(config, restored, reasons, node));
+  if (!data->dir->identity().has_cluster()) {
+    RETURN_IF_ERROR(EnterCluster(config, restored, reasons, data));
   }
-  if (restored.has_value()) RETURN_IF_ERROR(FinishRestoredFounder(*node->data));
-  return KnownMembers(*node->data);
+  if (restored.has_value()) RETURN_IF_ERROR(FinishRestoredFounder(*data->dir));
+  return KnownMembers(*data->dir);
 }
 
 absl::Status CheckIsAmong(const MembersView& members, const DataDir& data) {
@@ -131,51 +131,52 @@ absl::Status CheckIsAmong(const MembersView& members, const DataDir& data) {
 
 // The same, for a directory that may be damaged or in the middle of a rebuild.
 absl::StatusOr<MembersView> OpenUndamaged(const ServeConfig& config, StopReasons* reasons,
-                                          ServedNode* node) {
+                                          ServedData* data) {
   ASSIGN_OR_RETURN(std::optional<RebuildAddresses> rebuild, ResumeRebuild(config.data_dir));
   if (!rebuild.has_value()) {
-    ASSIGN_OR_RETURN(MembersView members, OpenWithCluster(config, reasons, node));
-    if (!CheckIsAmong(members, *node->data).ok()) return members;
-    RETURN_IF_ERROR(SettleRecoveries(config, reasons, *node));
-    ASSIGN_OR_RETURN(const bool is_aside, HandleDamage(config, members, reasons, node));
+    ASSIGN_OR_RETURN(MembersView members, OpenWithCluster(config, reasons, data));
+    if (!CheckIsAmong(members, *data->dir).ok()) return members;
+    RETURN_IF_ERROR(SettleRecoveries(config, reasons, *data));
+    ASSIGN_OR_RETURN(const bool is_aside, HandleDamage(config, members, reasons, data));
     if (!is_aside) return members;
-    node->data.reset();
+    data->dir.reset();
     ASSIGN_OR_RETURN(rebuild, ResumeRebuild(config.data_dir));
   }
   ASSIGN_OR_RETURN(MembersView members,
-                   OpenWithCluster(ConfigToRebuild(config, rebuild.value()), reasons, node));
+                   OpenWithCluster(ConfigToRebuild(config, rebuild.value()), reasons, data));
   RETURN_IF_ERROR(EndRebuild(config.data_dir));
   return members;
 }
 
 }  // namespace
 
-absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
+absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedData* data,
+                         std::unique_ptr<Membership>* membership) {
   RETURN_IF_ERROR(CheckTestClockUse(config));
-  node->names = std::make_unique<AddressBook>(std::make_unique<DnsResolver>(),
-                                              AddressBook::Options{.dialer = node->tls->dialer()});
-  ASSIGN_OR_RETURN(MembersView members, OpenUndamaged(config, reasons, node));
+  data->process.names = std::make_unique<AddressBook>(
+      std::make_unique<DnsResolver>(), AddressBook::Options{.dialer = data->process.tls->dialer()});
+  ASSIGN_OR_RETURN(MembersView members, OpenUndamaged(config, reasons, data));
   if (config.test_clock) {
     RETURN_IF_ERROR(ReplaceFile(config.data_dir, kTestClockMark, "", Durability::kSynced));
   }
   // --existing forbids the empty directory that would follow.
-  if (config.rejoin && !config.existing && IsNoLongerMember(CheckIsAmong(members, *node->data))) {
+  if (config.rejoin && !config.existing && IsNoLongerMember(CheckIsAmong(members, *data->dir))) {
     RETURN_IF_ERROR(SetDirectoryAside(config.data_dir));
     spdlog::warn("the cluster no longer uses this node's data, which is now in {}",
                  RemovedDirectoryOf(config.data_dir));
-    ASSIGN_OR_RETURN(members, OpenWithCluster(config, reasons, node));
+    ASSIGN_OR_RETURN(members, OpenWithCluster(config, reasons, data));
   }
-  const Identity& identity = node->data->identity();
-  RETURN_IF_ERROR(CheckInitialCluster(config, members, reasons, *node));
-  RETURN_IF_ERROR(CheckIsAmong(members, *node->data));
-  RETURN_IF_ERROR(CheckIsNoCopy(identity, members, config.data_dir, *node->tls));
-  node->membership = std::make_unique<Membership>(members);
+  const Identity& identity = data->dir->identity();
+  RETURN_IF_ERROR(CheckInitialCluster(config, members, reasons, *data));
+  RETURN_IF_ERROR(CheckIsAmong(members, *data->dir));
+  RETURN_IF_ERROR(CheckIsNoCopy(identity, members, config.data_dir, *data->process.tls));
+  *membership = std::make_unique<Membership>(members);
   if (members.members.size() > 1 && config.sync_interval != absl::ZeroDuration()) {
     return absl::FailedPreconditionError(absl::StrCat("--sync interval is for a single node, but ",
                                                       config.data_dir, " belongs to a cluster"));
   }
-  RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, node));
-  return AdoptSafeguards(config, node);
+  RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, data));
+  return AdoptSafeguards(config, *(*membership)->Get(), data);
 }
 
 }  // namespace holdfast

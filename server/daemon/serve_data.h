@@ -5,18 +5,21 @@
 #ifndef HOLDFAST_SERVER_DAEMON_SERVE_DATA_H_
 #define HOLDFAST_SERVER_DAEMON_SERVE_DATA_H_
 
+#include <memory>
+
 #include "absl/status/status.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 #include "server/daemon/serve_signals.h"
 
 namespace holdfast {
 
-// Fills in `names`, `data`, `membership` and `is_new_alone`. Blocks until the node is part of a
+// Fills in `names`, `dir`, `membership` and `is_new_alone`. Blocks until the node is part of a
 // cluster. Errors, with what to do: CANCELLED: `reasons` has one to stop; FAILED_PRECONDITION: the
 // directory is not meant for this node or its cluster, or a disk seems to be missing; those of
 // DataDir::Open and of the calls to other nodes.
-absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedNode* node);
+absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedData* data,
+                         std::unique_ptr<Membership>* membership);
 
 }  // namespace holdfast
 

@@ -40,51 +40,55 @@ std::string OwnFailoverCommand(const ServeConfig& config, const std::string& dat
   return IsUtf8(command) ? command : "";
 }
 
-void FillFailoverFacts(const ServedNode& node, const std::string& command, v1::NodeStatus* status) {
-  const Identity& identity = node.data->identity();
-  const Membership::View members = node.membership->Get();
+void FillFailoverFacts(const ServedMember& member, const std::string& command,
+                       v1::NodeStatus* status) {
+  const Identity& identity = member.data.dir->identity();
+  const Membership::View members = member.membership->Get();
   const ClusterMember* const self = members->Find(identity.node);
   if (self == nullptr || !self->is_standby) return;
   status->set_failover_command(command);
-  AddFinding(ProblemKind::kStandbyUnprotected, MissingCredentialsFinding(node), status);
+  AddFinding(ProblemKind::kStandbyUnprotected, MissingCredentialsFinding(*member.data.security),
+             status);
   // The estimate may read the disk.
   if (members->level >= kLevelOfTokenFloors || status->disk_sick()) return;
-  status->set_failover_bytes(RecoveryRoomBytes(identity.cluster.shards, *node.state).value_or(0));
+  status->set_failover_bytes(
+      RecoveryRoomBytes(identity.cluster.shards, *member.data.state).value_or(0));
 }
 
-void FillLayoutFindings(ServedNode* node, v1::NodeStatus* status) {
-  const Identity& identity = node->data->identity();
-  const Membership::View members = node->membership->Get();
-  node->layout.NoteZone(identity.node, status->zone());
-  node->layout.Report({.members = *members,
-                       .initial = identity.cluster,
-                       .replicas = node->cluster->placement()->table()->settings.replicas},
-                      MonotonicTime::Now(), status);
+void FillLayoutFindings(ServedMember* member, v1::NodeStatus* status) {
+  const Identity& identity = member->data.dir->identity();
+  const Membership::View members = member->membership->Get();
+  member->layout.NoteZone(identity.node, status->zone());
+  member->layout.Report({.members = *members,
+                         .initial = identity.cluster,
+                         .replicas = member->cluster->placement()->table()->settings.replicas},
+                        MonotonicTime::Now(), status);
 }
 
-void FillServiceFindings(const ServedNode& node, v1::NodeStatus* status) {
-  status->set_requires_tokens(RequiresTokens(node));
-  status->set_requires_tls(RequiresTls(node));
-  for (const std::string& door : OpenDoors(node)) AddFinding(ProblemKind::kNodeOpen, door, status);
-  AddFinding(ProblemKind::kFileDamaged, DamagedFileFinding(*node.scrubber), status);
+void FillServiceFindings(const ServedPorts& ports, v1::NodeStatus* status) {
+  status->set_requires_tokens(RequiresTokens(*ports.data.security));
+  status->set_requires_tls(RequiresTls(ports));
+  for (const std::string& door : OpenDoors(ports)) AddFinding(ProblemKind::kNodeOpen, door, status);
+  AddFinding(ProblemKind::kFileDamaged, DamagedFileFinding(*ports.data.scrubber), status);
   AddFinding(ProblemKind::kLogLinesDropped, DroppedLinesFinding(), status);
-  for (const std::string& each : node.auth->ExpiryFindings()) {
+  for (const std::string& each : ports.process.auth->ExpiryFindings()) {
     AddFinding(ProblemKind::kTokenExpiring, each, status);
   }
-  if (const uint64_t seconds = node.backups->LastBackupSeconds(); seconds != 0) {
+  if (const uint64_t seconds = ports.services.backups->LastBackupSeconds(); seconds != 0) {
     status->mutable_last_backup_time()->set_seconds(static_cast<int64_t>(seconds));
   }
 }
 
 }  // namespace
 
-std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, ServedNode* node) {
-  return [node, command = OwnFailoverCommand(config, node->data->path())](v1::NodeStatus* status) {
+std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, ServedPorts* ports) {
+  return [ports,
+          command = OwnFailoverCommand(config, ports->data.dir->path())](v1::NodeStatus* status) {
     // Some parts of the node do not exist before that.
-    if (!node->has_open_ports) return;
-    FillServiceFindings(*node, status);
-    FillLayoutFindings(node, status);
-    FillFailoverFacts(*node, command, status);
+    if (!ports->has_open_ports) return;
+    FillServiceFindings(*ports, status);
+    FillLayoutFindings(&ports->member, status);
+    FillFailoverFacts(ports->member, command, status);
   };
 }
 

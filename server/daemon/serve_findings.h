@@ -8,13 +8,13 @@
 
 #include "server/cluster/node_report.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 
 namespace holdfast {
 
 // The result adds the findings, and the facts about security, backups and a failover. It runs on
 // the reporter's thread for every status request, so it must be quick.
-std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, ServedNode* node);
+std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, ServedPorts* ports);
 
 }  // namespace holdfast
 

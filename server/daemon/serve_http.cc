@@ -49,54 +49,15 @@ void WriteWarningMetrics(MetricsText* text) {
   }
 }
 
-void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
-  const Identity& identity = node.data->identity();
-  text->Gauge("holdfast_build_info", "Always 1. The labels identify the node.")
-      .Value(1, absl::StrCat(MetricLabel("version", kVersion), ",",
-                             MetricLabel("cluster_id", identity.cluster.cluster_id), ",",
-                             MetricLabel("node_id", absl::StrCat(identity.node.value()))));
-  text->Gauge("holdfast_feature_level", "The cluster's feature level.")
-      .Value(node.membership->Get()->level.value());
-  text->Gauge("holdfast_feature_level_max", "The highest feature level that this node supports.")
-      .Value(kNewestLevel.value());
-  text->Gauge("process_start_time_seconds", "When the node opened its ports, as Unix time.")
-      .Value(static_cast<uint64_t>(node.grpc->Info().start_time().seconds()));
-  text->Gauge("holdfast_ready", "1 if /readyz answers 200.")
-      .Value(WhyNotReady(node).empty() ? 1 : 0);
-  text->Gauge("holdfast_connections", "Connections on all ports, and to push receivers.")
-      .Value(node.connections->CountOpen());
-  text->Gauge("holdfast_connections_max", "Limit on connections.")
-      .Value(node.descriptors.connections_max);
-  text->Gauge("holdfast_memory_limit_bytes", "From --memory or the cgroup. 0: no limit.")
-      .Value(node.memory.total_bytes);
-  uint64_t forwarded = 0;
-  for (uint32_t shard = 0; shard < identity.cluster.shards; ++shard) {
-    forwarded += node.engine->leader_client(ShardId(shard))->forwarded();
-  }
-  text->Counter("holdfast_forwarded_commands_total", "Commands sent to a leader on another node.")
-      .Value(forwarded);
-  WriteWarningMetrics(text);
-  text->Counter("holdfast_log_lines_dropped_total",
-                "Log lines that were dropped because their reader did not keep up.")
-      .Value(DroppedLogLines().lines);
-  text->Gauge("holdfast_last_backup_timestamp_seconds",
-              "When the last complete backup began, as Unix time. 0 if there is none.")
-      .Value(node.backups->LastBackupSeconds());
-  node.member_metrics.WriteMetrics(text);
-  node.placement_metrics.WriteMetrics(*node.cluster->placement()->table(), *node.membership->Get(),
-                                      identity.node, identity.cluster.shards, text);
-  node.tls->WriteMetrics(text);
-  node.auth->WriteMetrics(text);
-}
-
-void WriteDiskMetrics(const ServedNode& node, uint64_t free_bytes_min, MetricsText* text) {
-  const StateStats state = node.state->Stats();
-  text->Gauge("holdfast_log_bytes", "Size of the log's files.").Value(node.log->Usage().file_bytes);
+void WriteDiskMetrics(const ServedMember& member, uint64_t free_bytes_min, MetricsText* text) {
+  const StateStats state = member.data.state->Stats();
+  text->Gauge("holdfast_log_bytes", "Size of the log's files.")
+      .Value(member.data.log->Usage().file_bytes);
   text->Gauge("holdfast_state_bytes", "Size of the state store's files.").Value(state.disk_bytes);
   text->Counter("holdfast_flushes_total", "Flushes to the state store.").Value(state.flushes);
   text->Gauge("holdfast_compaction_debt_bytes", "Data that waits for compaction.")
       .Value(state.compaction_debt_bytes);
-  const std::optional<DiskSpace> disk = DiskSpaceOf(node.data->path());
+  const std::optional<DiskSpace> disk = DiskSpaceOf(member.data.dir->path());
   if (!disk.has_value()) return;
   text->Gauge("holdfast_disk_size_bytes", "Size of the data directory's file system.")
       .Value(disk->total_bytes);
@@ -104,19 +65,21 @@ void WriteDiskMetrics(const ServedNode& node, uint64_t free_bytes_min, MetricsTe
       .Value(disk->free_bytes);
   text->Gauge("holdfast_disk_reserve_bytes", "With less free space, the disk is nearly full.")
       .Value(DiskReserve::BytesFor(free_bytes_min, disk->total_bytes) +
-             node.disk_watch->OwedBytes());
+             member.disk_watch->OwedBytes());
 }
 
-void MeasurePlacement(ServedNode* node) {
-  PlacementAgent* const agent = node->cluster->placement();
+void MeasurePlacement(ServedMember* member) {
+  PlacementAgent* const agent = member->cluster->placement();
   const auto facts = agent->facts();
-  node->redundancy_metrics.Observe(JudgeRedundancy(
-      {*agent->table(), *node->membership->Get(), *facts, node->data->identity().cluster.shards}));
-  const bool plans = node->engine->leaders()->NodeOf(ShardId(0)) == node->data->identity().node;
-  if (!plans || !agent->table()->is_placed()) return node->placement_metrics.Forget();
-  agent->Ask([node](const absl::StatusOr<PlacementAgent::Survey>& survey) {
-    if (!survey.ok()) return node->placement_metrics.Forget();
-    node->placement_metrics.Observe(survey->AsCase());
+  member->redundancy_metrics.Observe(
+      JudgeRedundancy({*agent->table(), *member->membership->Get(), *facts,
+                       member->data.dir->identity().cluster.shards}));
+  const bool plans =
+      member->engine->leaders()->NodeOf(ShardId(0)) == member->data.dir->identity().node;
+  if (!plans || !agent->table()->is_placed()) return member->placement_metrics.Forget();
+  agent->Ask([member](const absl::StatusOr<PlacementAgent::Survey>& survey) {
+    if (!survey.ok()) return member->placement_metrics.Forget();
+    member->placement_metrics.Observe(survey->AsCase());
   });
 }
 
@@ -133,9 +96,9 @@ HttpHandler HostGuarded(HostCheck is_served, HttpHandler handler) {
   };
 }
 
-std::vector<HttpRoute> RoutesOf(ServedNode* node,
+std::vector<HttpRoute> RoutesOf(ServedPorts* ports,
                                 const std::shared_ptr<const auth::HostGuard>& hosts) {
-  auth::Gatekeeper* const gatekeeper = node->auth->gatekeeper();
+  auth::Gatekeeper* const gatekeeper = ports->process.auth->gatekeeper();
   // With TLS, the certificate already keeps out a page that rebinds its name to this machine.
   const HostCheck is_own = [hosts](const HttpRequest& request) {
     return request.connection->tls || hosts->IsOwn(request.host);
@@ -147,15 +110,15 @@ std::vector<HttpRoute> RoutesOf(ServedNode* node,
   const HostCheck may_scrape = [is_private, gatekeeper](const HttpRequest& request) {
     return is_private(request) || gatekeeper->TakesAsSecret(auth::BearerOf(request.authorization));
   };
-  const auto metrics = [node](const HttpRequest&, const HttpRespond& respond) {
-    const bool waits = node->collector->Scrape([respond](const std::string& text) {
+  const auto metrics = [ports](const HttpRequest&, const HttpRespond& respond) {
+    const bool waits = ports->services.collector->Scrape([respond](const std::string& text) {
       respond({.content_type = kMetricsContentType, .body = text});
     });
     if (!waits) respond(HttpError(503, "Too many scrapes are in flight."));
     return HttpCancel();
   };
-  const auto api = [node](HttpRequest&& request, HttpRespond&& respond) {
-    return node->json_api->Handle(std::move(request), std::move(respond));
+  const auto api = [ports](HttpRequest&& request, HttpRespond&& respond) {
+    return ports->json_api->Handle(std::move(request), std::move(respond));
   };
   const auto console = [](const HttpRequest& request, const HttpRespond& respond) {
     respond(ServeConsole(request));
@@ -170,14 +133,15 @@ std::vector<HttpRoute> RoutesOf(ServedNode* node,
   using Kind = HttpRoute::Kind;
   std::vector<HttpRoute> routes = {
       HealthRoute(),
-      ReadinessRoute(hosts, [node] { return WhyNotReady(*node); }),
+      ReadinessRoute(hosts, [ports] { return WhyNotReady(ports->member, *ports->grpc); }),
       {Kind::kMonitoring, "/metrics", HostGuarded(may_scrape, GuardedHandler(gatekeeper, metrics))},
       {Kind::kPrefix, std::string(kOpenApiPath), openapi},
       {Kind::kPrefix, "/v1" + std::string(kOpenApiPath), openapi},
       {Kind::kPrefix, std::string(kApiPathPrefix), HostGuarded(is_own, api)},
       {Kind::kPrefix, std::string(kLoginPathPrefix),
        HostGuarded(is_own, LoginHandler(gatekeeper))}};
-  for (HttpRoute& route : IronRoutes(node, is_own)) routes.push_back(std::move(route));
+  for (HttpRoute& route : IronRoutes(&ports->member, ports->grpc.get(), is_own))
+    routes.push_back(std::move(route));
   routes.push_back({Kind::kPrefix, "/", console});
   return routes;
 }
@@ -236,78 +200,122 @@ HttpRoute ReadinessRoute(const std::shared_ptr<const auth::HostGuard>& hosts,
   return {HttpRoute::Kind::kMonitoring, "/readyz", readiness};
 }
 
-void StartMetrics(const ServeConfig& config, ServedNode* node) {
-  node->collector = std::make_unique<MetricsCollector>(MetricsCollector::Options{
-      .engine = node->engine.get(),
-      .requests = node->metered.get(),
-      .log = node->log.get(),
+void WriteNodeMetrics(const ServedPorts& ports, MetricsText* text) {
+  const Identity& identity = ports.data.dir->identity();
+  text->Gauge("holdfast_build_info", "Always 1. The labels identify the node.")
+      .Value(1, absl::StrCat(MetricLabel("version", kVersion), ",",
+                             MetricLabel("cluster_id", identity.cluster.cluster_id), ",",
+                             MetricLabel("node_id", absl::StrCat(identity.node.value()))));
+  text->Gauge("holdfast_feature_level", "The cluster's feature level.")
+      .Value(ports.member.membership->Get()->level.value());
+  text->Gauge("holdfast_feature_level_max", "The highest feature level that this node supports.")
+      .Value(kNewestLevel.value());
+  text->Gauge("process_start_time_seconds", "When the node opened its ports, as Unix time.")
+      .Value(static_cast<uint64_t>(ports.grpc->Info().start_time().seconds()));
+  text->Gauge("holdfast_ready", "1 if /readyz answers 200.")
+      .Value(WhyNotReady(ports.member, *ports.grpc).empty() ? 1 : 0);
+  text->Gauge("holdfast_connections", "Connections on all ports, and to push receivers.")
+      .Value(ports.process.connections->CountOpen());
+  text->Gauge("holdfast_connections_max", "Limit on connections.")
+      .Value(ports.process.descriptors.connections_max);
+  text->Gauge("holdfast_memory_limit_bytes", "From --memory or the cgroup. 0: no limit.")
+      .Value(ports.process.memory.total_bytes);
+  uint64_t forwarded = 0;
+  for (uint32_t shard = 0; shard < identity.cluster.shards; ++shard) {
+    forwarded += ports.member.engine->leader_client(ShardId(shard))->forwarded();
+  }
+  text->Counter("holdfast_forwarded_commands_total", "Commands sent to a leader on another node.")
+      .Value(forwarded);
+  WriteWarningMetrics(text);
+  text->Counter("holdfast_log_lines_dropped_total",
+                "Log lines that were dropped because their reader did not keep up.")
+      .Value(DroppedLogLines().lines);
+  text->Gauge("holdfast_last_backup_timestamp_seconds",
+              "When the last complete backup began, as Unix time. 0 if there is none.")
+      .Value(ports.services.backups->LastBackupSeconds());
+  ports.member.member_metrics.WriteMetrics(text);
+  ports.member.placement_metrics.WriteMetrics(*ports.member.cluster->placement()->table(),
+                                              *ports.member.membership->Get(), identity.node,
+                                              identity.cluster.shards, text);
+  ports.process.tls->WriteMetrics(text);
+  ports.process.auth->WriteMetrics(text);
+}
+
+void StartMetrics(const ServeConfig& config, const PortCallbacks& ports, ServedServices* services) {
+  services->collector = std::make_unique<MetricsCollector>(MetricsCollector::Options{
+      .engine = services->member.engine.get(),
+      .requests = services->member.metered.get(),
+      .log = services->data.log.get(),
       .queues_listed_max = config.metrics_queues_max,
       .alert_age = LogDuration::Micros(absl::ToInt64Microseconds(config.alert_age)),
       .write_more =
-          [node, free_bytes_min = config.disk_free_bytes_min](MetricsText* text) {
-            WriteNodeMetrics(*node, text);
-            WriteDiskMetrics(*node, free_bytes_min, text);
+          [services, ports, free_bytes_min = config.disk_free_bytes_min](MetricsText* text) {
+            ports.write_metrics(text);
+            WriteDiskMetrics(services->member, free_bytes_min, text);
           },
-      .members = &node->member_metrics,
-      .redundancy = &node->redundancy_metrics,
-      .standbys = &node->standby_metrics,
-      .before_scrape = [node] { RefreshStandbyMetrics(node); },
-      .pushers = [node] { return SnapshotsOfPushers(*node); }});
+      .members = &services->member.member_metrics,
+      .redundancy = &services->member.redundancy_metrics,
+      .standbys = &services->member.standby_metrics,
+      .before_scrape = [services,
+                        ports] { RefreshStandbyMetrics(ports.is_draining, &services->member); },
+      .pushers = [services] { return SnapshotsOfPushers(*services); }});
 }
 
-absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node) {
+absl::Status OpenHttpPort(const ServeConfig& config, ServedPorts* ports) {
   if (config.listen_http.empty()) return absl::OkStatus();
   const absl::StatusOr<int> fd = ListenForHttp(config);
   // A port that nobody asked for must not stop the node, even on a machine without loopback.
   if (!fd.ok()) return config.listen_http_is_explicit ? fd.status() : absl::OkStatus();
   const auto hosts = std::make_shared<const auth::HostGuard>(HostGuardOf(config, AddressOf(*fd)));
-  node->json_api = std::make_unique<JsonApi>(node->grpc->methods());
-  std::vector<EventLoop*> loops(node->engine->loop_count());
-  for (size_t i = 0; i < loops.size(); ++i) loops[i] = node->engine->loop(i);
-  node->http = std::make_unique<HttpServer>(
+  ports->json_api = std::make_unique<JsonApi>(ports->grpc->methods());
+  std::vector<EventLoop*> loops(ports->member.engine->loop_count());
+  for (size_t i = 0; i < loops.size(); ++i) loops[i] = ports->member.engine->loop(i);
+  ports->http = std::make_unique<HttpServer>(
       HttpServer::Options{
-          .routes = RoutesOf(node, hosts),
+          .routes = RoutesOf(ports, hosts),
           // Room for base64 and the names of fields.
-          .body_bytes_max = node->grpc->Info().message_bytes_max() * 3 / 2,
-          .connections = node->connections.get(),
-          .on_response = [node](int status) { node->collector->CountHttpResponse(status); },
-          .tls = node->tls->acceptor(kHttpTls),
+          .body_bytes_max = ports->grpc->Info().message_bytes_max() * 3 / 2,
+          .connections = ports->process.connections.get(),
+          .on_response =
+              [ports](int status) { ports->services.collector->CountHttpResponse(status); },
+          .tls = ports->process.tls->acceptor(kHttpTls),
           .loops = std::move(loops),
-          .buffered_bytes_max = node->memory.http_bytes},
+          .buffered_bytes_max = ports->process.memory.http_bytes},
       *fd);
   return absl::OkStatus();
 }
 
-void StopHttp(ServedNode* node, MonotonicTime deadline) {
-  if (node->http != nullptr) node->http->Stop(deadline);
-  if (node->sqs != nullptr) node->sqs->Stop(deadline);
-  node->json_api.reset();
+void StopHttp(ServedPorts* ports, MonotonicTime deadline) {
+  if (ports->http != nullptr) ports->http->Stop(deadline);
+  if (ports->sqs != nullptr) ports->sqs->Stop(deadline);
+  ports->json_api.reset();
 }
 
-void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node) {
-  MeasurePlacement(node);
+void MeasureMembers(const ClusterMonitor::Reports& reports, ServedMember* member) {
+  MeasurePlacement(member);
   MemberMetrics::Round round;
   for (const auto& [other, heard] : reports) {
     round[other] = {.answered = heard.status.ok(),
                     .status = heard.report.status(),
                     .clock_offset_micros = heard.clock.micros};
     if (!heard.status.ok()) *round[other].status.mutable_damage() = DamageOf(heard.status);
-    if (heard.status.ok()) node->layout.NoteZone(other, heard.report.status().zone());
+    if (heard.status.ok()) member->layout.NoteZone(other, heard.report.status().zone());
   }
-  node->reporter->Tell([node, round = std::move(round), standbys = StandbyRoundOf(reports, *node),
-                        asked = MonotonicTime::Now()](const peer::v1::NodeReport& own) mutable {
+  member->reporter->Tell([member, round = std::move(round),
+                          standbys = StandbyRoundOf(reports, *member),
+                          asked = MonotonicTime::Now()](const peer::v1::NodeReport& own) mutable {
     const NodeId self(own.node_id());
     round[self] = {.answered = true, .status = own.status()};
-    const Membership::View members = node->membership->Get();
+    const Membership::View members = member->membership->Get();
     std::erase_if(round, [&](const auto& one) { return members->Find(one.first) == nullptr; });
-    for (auto& [member, report] : round) {
-      report.shards = ShardsKeptBy(member, *node);
-      report.is_standby = members->Find(member)->is_standby;
-      report.is_leaving = members->Find(member)->state == MemberState::kLeaving;
+    for (auto& [id, report] : round) {
+      report.shards = ShardsKeptBy(id, *member);
+      report.is_standby = members->Find(id)->is_standby;
+      report.is_leaving = members->Find(id)->state == MemberState::kLeaving;
     }
-    node->member_metrics.Observe(round, MonotonicTime::Now());
+    member->member_metrics.Observe(round, MonotonicTime::Now());
     if (!standbys.standbys.empty()) standbys.reports[self] = {own.status(), asked};
-    node->standby_metrics.Observe(standbys, MonotonicTime::Now());
+    member->standby_metrics.Observe(standbys, MonotonicTime::Now());
   });
 }
 

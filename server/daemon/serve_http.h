@@ -13,7 +13,7 @@
 #include "base/monotonic_time.h"
 #include "server/auth/host_guard.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 
 namespace holdfast {
 
@@ -24,20 +24,23 @@ HttpRoute HealthRoute();
 HttpRoute ReadinessRoute(const std::shared_ptr<const auth::HostGuard>& hosts,
                          const std::function<std::string()>& why_not);
 
+// For PortCallbacks::write_metrics. Any thread.
+void WriteNodeMetrics(const ServedPorts& ports, MetricsText* text);
+
 // Starts the collector. REQUIRES: the engine runs.
-void StartMetrics(const ServeConfig& config, ServedNode* node);
+void StartMetrics(const ServeConfig& config, const PortCallbacks& ports, ServedServices* services);
 
 // Opens the HTTP port, unless it is turned off. If the default address is
 // taken, it takes a free port. Errors: as ListenOn, for an address that the user chose. REQUIRES:
 // the node's other ports are open, since one of them may use the default address.
-absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node);
+absl::Status OpenHttpPort(const ServeConfig& config, ServedPorts* ports);
 
 // Answers the requests in flight on the HTTP and SQS ports, until `deadline`.
 // REQUIRES: the gRPC server has not stopped.
-void StopHttp(ServedNode* node, MonotonicTime deadline);
+void StopHttp(ServedPorts* ports, MonotonicTime deadline);
 
 // Gives a round of status reports to the metrics. Any thread.
-void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node);
+void MeasureMembers(const ClusterMonitor::Reports& reports, ServedMember* member);
 
 }  // namespace holdfast
 

@@ -8,14 +8,14 @@
 #include <functional>
 #include <vector>
 
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 #include "server/net/http/http_message.h"
 #include "server/net/http/http_server.h"
 
 namespace holdfast {
 
-// `is_own_host`: whether a request's Host is a name of this node. REQUIRES: the gRPC port is open.
-std::vector<HttpRoute> IronRoutes(ServedNode* node,
+// `is_own_host`: whether a request's Host is a name of this node.
+std::vector<HttpRoute> IronRoutes(ServedMember* member, const GrpcServer* grpc,
                                   std::function<bool(const HttpRequest&)> is_own_host);
 
 }  // namespace holdfast

@@ -28,35 +28,35 @@ uint32_t ReplicasOfFlag(const ServeConfig& config) {
 }
 
 // A founder keeps its flag, in case it stops before the cluster has agreed on a table.
-absl::StatusOr<PlacementTable> StoredPlacement(const ServeConfig& config, const ServedNode& node) {
-  ASSIGN_OR_RETURN(const std::string bytes, node.data->ReadPlacement());
+absl::StatusOr<PlacementTable> StoredPlacement(const ServeConfig& config, const ServedData& data) {
+  ASSIGN_OR_RETURN(const std::string bytes, data.dir->ReadPlacement());
   if (!bytes.empty()) {
     absl::StatusOr<PlacementTable> table = DecodePlacement(bytes);
     if (table.ok() && table->is_placed() &&
-        table->rows.size() != node.data->identity().cluster.shards) {
+        table->rows.size() != data.dir->identity().cluster.shards) {
       table = absl::DataLossError("it has another number of shards");
     }
     if (table.ok()) return table;
     return absl::Status(table.status().code(),
-                        absl::StrCat(node.data->path(), "/placement: ", table.status().message()));
+                        absl::StrCat(data.dir->path(), "/placement: ", table.status().message()));
   }
   PlacementTable wish;
-  if (node.founds_cluster && ReplicasOfFlag(config) != kAllReplicas) {
+  if (data.founds_cluster && ReplicasOfFlag(config) != kAllReplicas) {
     wish.settings.replicas = ReplicasOfFlag(config);
-    RETURN_IF_ERROR(node.data->WritePlacement(EncodePlacement(wish)));
+    RETURN_IF_ERROR(data.dir->WritePlacement(EncodePlacement(wish)));
   }
   return wish;
 }
 
 }  // namespace
 
-absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
+absl::Status PreparePlacement(const ServeConfig& config, ServedMember* member,
                               ClusterNode::Options* options) {
   PlacementAgent::Options& agent = options->placement;
   agent.zone = config.zone;
   agent.client_address = config.advertise_client;
-  ASSIGN_OR_RETURN(agent.stored, StoredPlacement(config, *node));
-  const uint32_t replicas = node->replicas_at_join.value_or(agent.stored.settings.replicas);
+  ASSIGN_OR_RETURN(agent.stored, StoredPlacement(config, member->data));
+  const uint32_t replicas = member->data.replicas_at_join.value_or(agent.stored.settings.replicas);
   if (config.replicas_is_explicit && ReplicasOfFlag(config) != replicas) {
     spdlog::warn(
         "--replicas {0} is only for a new cluster, and this one has {1}. To change it: "
@@ -64,16 +64,16 @@ absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
         config.replicas, replicas == kAllReplicas ? "all" : absl::StrCat(replicas));
   }
   PlacementAgent::Parts& parts = options->placement_parts;
-  parts.save = [node](std::string bytes, PlacementAgent::Saved saved) {
-    node->engine->ReaderOf(ShardId(0))
-        ->Post([node, bytes = std::move(bytes), saved = std::move(saved)]() mutable {
+  parts.save = [member](std::string bytes, PlacementAgent::Saved saved) {
+    member->engine->ReaderOf(ShardId(0))
+        ->Post([member, bytes = std::move(bytes), saved = std::move(saved)]() mutable {
           // Older builds would take a vacant replica for a lost one.
-          absl::Status status = node->data->RaiseLevel(kLevelOfPlacement);
-          if (status.ok()) status = node->data->WritePlacement(bytes);
+          absl::Status status = member->data.dir->RaiseLevel(kLevelOfPlacement);
+          if (status.ok()) status = member->data.dir->WritePlacement(bytes);
           std::move(saved)(status);
         });
   };
-  parts.disk = [node] { return node->disk_watch->Facts(); };
+  parts.disk = [member] { return member->disk_watch->Facts(); };
   parts.on_drop = [](ShardId shard) {
     LogEvent(Severity::kInfo, "replica_dropped",
              absl::StrCat("this node no longer keeps shard ", shard.value()),
@@ -85,28 +85,28 @@ absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
   return absl::OkStatus();
 }
 
-std::optional<std::set<uint32_t>> ShardsKeptBy(NodeId member, const ServedNode& node) {
-  const std::shared_ptr<const PlacementTable> table = node.cluster->placement()->table();
-  const Membership::View members = node.membership->Get();
-  const ClusterMember* const found = members->Find(member);
+std::optional<std::set<uint32_t>> ShardsKeptBy(NodeId node_id, const ServedMember& member) {
+  const std::shared_ptr<const PlacementTable> table = member.cluster->placement()->table();
+  const Membership::View members = member.membership->Get();
+  const ClusterMember* const found = members->Find(node_id);
   if (!table->is_placed() || (found != nullptr && found->state == MemberState::kLearner)) {
     return std::nullopt;
   }
   std::set<uint32_t> shards;
   for (uint32_t shard = 0; shard < table->rows.size(); ++shard) {
     const PlacementRow& row = table->rows[shard];
-    if (row.HasVoter(member) && !std::ranges::binary_search(row.incoming, member)) {
+    if (row.HasVoter(node_id) && !std::ranges::binary_search(row.incoming, node_id)) {
       shards.insert(shard);
     }
   }
   return shards;
 }
 
-std::optional<std::set<NodeId>> NodesToWatch(const ServedNode& node) {
-  const std::shared_ptr<const PlacementTable> table = node.cluster->placement()->table();
-  const NodeId self = node.data->identity().node;
-  if (!table->is_placed() || node.membership->Get()->members.size() <= kAllWatchedMax ||
-      node.engine->leaders()->NodeOf(ShardId(0)) == self) {
+std::optional<std::set<NodeId>> NodesToWatch(const ServedMember& member) {
+  const std::shared_ptr<const PlacementTable> table = member.cluster->placement()->table();
+  const NodeId self = member.data.dir->identity().node;
+  if (!table->is_placed() || member.membership->Get()->members.size() <= kAllWatchedMax ||
+      member.engine->leaders()->NodeOf(ShardId(0)) == self) {
     return std::nullopt;
   }
   std::set<NodeId> nodes;

@@ -11,20 +11,20 @@
 #include "base/types.h"
 #include "server/cluster/cluster_node.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 
 namespace holdfast {
 
 // Fills in the options of the node's PlacementAgent. Errors: the stored table cannot be read.
 // REQUIRES: the node has its data directory and its engine.
-absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
+absl::Status PreparePlacement(const ServeConfig& config, ServedMember* member,
                               ClusterNode::Options* options);
 
 // The shards of which the member must have a complete replica. nullopt: all.
-std::optional<std::set<uint32_t>> ShardsKeptBy(NodeId member, const ServedNode& node);
+std::optional<std::set<uint32_t>> ShardsKeptBy(NodeId node_id, const ServedMember& member);
 
 // The nodes whose reports this one needs all the time. nullopt: all.
-std::optional<std::set<NodeId>> NodesToWatch(const ServedNode& node);
+std::optional<std::set<NodeId>> NodesToWatch(const ServedMember& member);
 
 }  // namespace holdfast
 

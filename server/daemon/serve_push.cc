@@ -87,16 +87,17 @@ PushClientCertificateSource FollowPushCertificate(const NodeTls* tls) {
 }
 
 // Empty if the node has no HTTP port that a receiver could reach.
-std::string OwnPushBaseUrl(const std::string& grpc_address, const ServedNode& node) {
-  if (node.http == nullptr) return "";
-  std::string address = node.http->address();
+std::string OwnPushBaseUrl(const std::string& grpc_address, const HttpServer* http,
+                           const NodeTls& tls) {
+  if (http == nullptr) return "";
+  std::string address = http->address();
   if (address.starts_with("unix:")) return "";
   if (IsForAnyInterface(address)) {
     const bool is_named = !IsForAnyInterface(grpc_address);
     address.replace(0, address.rfind(':'),
                     is_named ? grpc_address.substr(0, grpc_address.rfind(':')) : "127.0.0.1");
   }
-  const TlsMode mode = node.tls->mode(kHttpTls);
+  const TlsMode mode = tls.mode(kHttpTls);
   return (mode == TlsMode::kRequire || mode == TlsMode::kPrefer ? "https://" : "http://") + address;
 }
 
@@ -127,49 +128,52 @@ absl::Status CheckPushFiles(const ServeConfig& config) {
   return ReadPushRoots(config).status();
 }
 
-absl::Status MakePushers(const ServeConfig& config, ServedNode* node) {
+absl::Status MakePushers(const ServeConfig& config, ServedServices* services) {
   HttpPushSender::Options options = {
-      .cluster_id = node->data->identity().cluster.cluster_id,
-      .places = node->connections.get(),
+      .cluster_id = services->data.dir->identity().cluster.cluster_id,
+      .places = services->process.connections.get(),
       // The other half remains for clients.
-      .connections_max = std::clamp(node->descriptors.connections_max / 2, 1u,
-                                    static_cast<uint32_t>(node->memory.push_connections)),
+      .connections_max =
+          std::clamp(services->process.descriptors.connections_max / 2, 1u,
+                     static_cast<uint32_t>(services->process.memory.push_connections)),
       .make_names = [] { return std::make_unique<DnsResolver>(); }};
   ASSIGN_OR_RETURN(options.allowed, PushAllowList::Parse(config.push_allow));
   ASSIGN_OR_RETURN(options.more_roots, ReadPushRoots(config));
   ASSIGN_OR_RETURN(options.proxy, ProxyOf(config));
   WarnOfVisibleProxyPassword(config);
-  options.client_certificate = FollowPushCertificate(node->tls.get());
-  node->push_sender = std::make_unique<HttpPushSender>(std::move(options));
-  const uint32_t shards = node->engine->options().shards;
+  options.client_certificate = FollowPushCertificate(services->process.tls.get());
+  services->push_sender = std::make_unique<HttpPushSender>(std::move(options));
+  const uint32_t shards = services->member.engine->options().shards;
   const auto servers = std::make_shared<SharedServers>();
   for (uint32_t shard = 0; shard < shards; ++shard) {
-    node->pushers.push_back(std::make_unique<Pusher>(node->engine->shard(ShardId(shard))->works(),
-                                                     node->metered.get(), node->push_sender.get(),
-                                                     node->memory.push_bytes / shards, servers));
+    services->pushers.push_back(std::make_unique<Pusher>(
+        services->member.engine->shard(ShardId(shard))->works(), services->member.metered.get(),
+        services->push_sender.get(), services->process.memory.push_bytes / shards, servers));
   }
   return absl::OkStatus();
 }
 
-void StartPushers(const ServeConfig& config, const std::string& grpc_address, ServedNode* node) {
-  node->push_sender->SetBaseUrl(config.push_base_url.empty() ? OwnPushBaseUrl(grpc_address, *node)
-                                                             : config.push_base_url);
-  for (const std::unique_ptr<Pusher>& pusher : node->pushers) pusher->Start();
+void StartPushers(const ServeConfig& config, const std::string& grpc_address,
+                  const HttpServer* http, ServedServices* services) {
+  services->push_sender->SetBaseUrl(config.push_base_url.empty()
+                                        ? OwnPushBaseUrl(grpc_address, http, *services->process.tls)
+                                        : config.push_base_url);
+  for (const std::unique_ptr<Pusher>& pusher : services->pushers) pusher->Start();
 }
 
-std::vector<PushSnapshot> SnapshotsOfPushers(const ServedNode& node) {
+std::vector<PushSnapshot> SnapshotsOfPushers(const ServedServices& services) {
   std::vector<PushSnapshot> snapshots;
-  snapshots.reserve(node.pushers.size());
-  for (const std::unique_ptr<Pusher>& pusher : node.pushers)
+  snapshots.reserve(services.pushers.size());
+  for (const std::unique_ptr<Pusher>& pusher : services.pushers)
     snapshots.push_back(pusher->Snapshot());
   return snapshots;
 }
 
-void StopPushers(ServedNode* node) {
+void StopPushers(ServedServices* services) {
   // Shared, because a pusher may finish after the wait has ended.
-  const auto left = std::make_shared<std::atomic<size_t>>(node->pushers.size());
+  const auto left = std::make_shared<std::atomic<size_t>>(services->pushers.size());
   const auto drained = std::make_shared<absl::Notification>();
-  for (const std::unique_ptr<Pusher>& pusher : node->pushers) {
+  for (const std::unique_ptr<Pusher>& pusher : services->pushers) {
     pusher->Stop([left, drained] {
       if (--*left == 0) drained->Notify();
     });
@@ -177,7 +181,7 @@ void StopPushers(ServedNode* node) {
   if (!drained->WaitForNotificationWithTimeout(kPushAnswersWithin)) {
     spdlog::warn("some pushes have not ended in time, and will be repeated");
   }
-  node->push_sender->Stop();
+  services->push_sender->Stop();
   drained->WaitForNotificationWithTimeout(kPushReturnsWithin);
 }
 

@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 #include "server/net/http_client/push_proxy.h"
 #include "server/services/push/push_monitor.h"
 
@@ -25,14 +25,16 @@ absl::StatusOr<std::optional<PushProxy>> ProxyOf(const ServeConfig& config);
 absl::Status CheckPushFiles(const ServeConfig& config);
 
 // REQUIRES: the engine runs.
-absl::Status MakePushers(const ServeConfig& config, ServedNode* node);
+absl::Status MakePushers(const ServeConfig& config, ServedServices* services);
 // REQUIRES: the ports are open. `grpc_address`: where other nodes reach this one.
-void StartPushers(const ServeConfig& config, const std::string& grpc_address, ServedNode* node);
+// `http` may be nullptr.
+void StartPushers(const ServeConfig& config, const std::string& grpc_address,
+                  const HttpServer* http, ServedServices* services);
 // By shard. Any thread may call it once the pushers are made.
-std::vector<PushSnapshot> SnapshotsOfPushers(const ServedNode& node);
+std::vector<PushSnapshot> SnapshotsOfPushers(const ServedServices& services);
 // Waits up to 3 s for the answers to pushes in flight. It then cuts the others off, and gives
 // their jobs back. Returns at once if there are none.
-void StopPushers(ServedNode* node);
+void StopPushers(ServedServices* services);
 
 }  // namespace holdfast
 

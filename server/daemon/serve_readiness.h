@@ -7,15 +7,15 @@
 
 #include <string>
 
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 
 namespace holdfast {
 
 // Makes the node's gRPC health say SERVING once it has caught up. REQUIRES: its ports are open.
-void WatchReadiness(ServedNode* node);
+void WatchReadiness(ServedMember* member, GrpcServer* grpc);
 
 // What /readyz says. "": the node is ready.
-std::string WhyNotReady(const ServedNode& node);
+std::string WhyNotReady(const ServedMember& member, const GrpcServer& grpc);
 
 }  // namespace holdfast
 

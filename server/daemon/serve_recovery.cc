@@ -234,17 +234,17 @@ void RecoverySettler::ReportWait(Severity severity, const std::string& why) {
 }  // namespace
 
 absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
-                              const ServedNode& node) {
-  ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*node.data));
+                              const ServedData& data) {
+  ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*data.dir));
   if (prepared.empty()) return absl::OkStatus();
-  absl::StatusOr<StoppedNode> stopped = StoppedNode::Open(node.data.get());
+  absl::StatusOr<StoppedNode> stopped = StoppedNode::Open(data.dir.get());
   // The note of an installed recovery must not keep a damaged node from its rebuild.
   const bool any_waits =
       std::ranges::any_of(prepared, [](const auto& one) { return one.second.has_state; });
   if (!stopped.ok()) {
     return any_waits || !absl::IsDataLoss(stopped.status()) ? stopped.status() : absl::OkStatus();
   }
-  RecoverySettler settler(&*stopped, node.tls->dialer());
+  RecoverySettler settler(&*stopped, data.process.tls->dialer());
   for (const auto& [shard, recovery] : prepared) RETURN_IF_ERROR(settler.Take(shard, recovery));
   if (!settler.has_work()) return absl::OkStatus();
 
@@ -252,7 +252,7 @@ absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
   const WaitingReporter reporter(stopped->identity(), settler.OwnReplicas(), state);
   ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
                    EarlyServer::Start(ListenAddress(config, stopped->identity()), &reporter, state,
-                                      node.tls->acceptor(kGrpcTls)));
+                                      data.process.tls->acceptor(kGrpcTls)));
   do {
     ASSIGN_OR_RETURN(const bool may_serve, settler.Round());
     if (may_serve) return absl::OkStatus();

@@ -34,42 +34,44 @@ CredentialSources CredentialSourcesOf(const ServeConfig& config) {
 }
 
 // Empty: nothing suggests that this node should require tokens.
-std::string WhyTokensAreExpected(const ServedNode& node) {
-  const SecurityKeeper& keeper = *node.security;
+std::string WhyTokensAreExpected(const ServedPorts& ports) {
+  const SecurityKeeper& keeper = *ports.data.security;
   if ((keeper.record().required & kTokensGuard) != 0) return "its cluster requires tokens";
   if ((keeper.enforced_elsewhere() & kTokensGuard) != 0) return "other members require tokens";
-  if (node.auth->gatekeeper()->HasIdentities()) return "it has tokens or accepts JWTs";
+  if (ports.process.auth->gatekeeper()->HasIdentities()) return "it has tokens or accepts JWTs";
   const bool checks_certificates = (keeper.stance().enforced & kClientCertificatesGuard) != 0;
-  if (checks_certificates && PlaintextWarnings(node).empty()) return "";
-  return ServesOtherMachines(node) ? "other machines can reach it" : "";
+  if (checks_certificates && PlaintextWarnings(ports).empty()) return "";
+  return ServesOtherMachines(ports) ? "other machines can reach it" : "";
 }
 
-void LogNewOpenDoors(ServedNode* node) {
-  std::vector<std::string> doors = OpenDoors(*node);
+void LogNewOpenDoors(ServedPorts* ports) {
+  std::vector<std::string> doors = OpenDoors(*ports);
   for (const std::string& door : doors) {
-    if (std::ranges::count(node->logged_open_doors, door) > 0) continue;
+    if (std::ranges::count(ports->data.logged_open_doors, door) > 0) continue;
     LogEvent(Severity::kWarning, "node_open", door);
   }
-  node->logged_open_doors = std::move(doors);
+  ports->data.logged_open_doors = std::move(doors);
 }
 
 void TakeSecurityReports(const SecurityKeeper::Reports& reports, StopReasons* reasons,
-                         ServedNode* node) {
-  const absl::StatusOr<bool> changed = node->security->Observe(*node->membership->Get(), reports);
+                         ServedPorts* ports) {
+  const absl::StatusOr<bool> changed =
+      ports->data.security->Observe(*ports->member.membership->Get(), reports);
   if (!changed.ok()) {
     spdlog::error("could not store the security settings: {}", changed.status().ToString());
   } else if (*changed) {
-    SeekSafeguardAgreement(node);
+    SeekSafeguardAgreement(&ports->member);
   }
   // This happens only if both files of the record were deleted, or an older one was put back.
   Safeguards required = 0;
   for (const auto& [member, report] : reports) required |= report.required() & kAllGuards;
-  if (const Safeguards forgotten = node->security->stance().Forgotten(required); forgotten != 0) {
+  if (const Safeguards forgotten = ports->data.security->stance().Forgotten(required);
+      forgotten != 0) {
     return reasons->Fail(absl::FailedPreconditionError(absl::StrCat(
         "the cluster requires ", SafeguardsText(forgotten),
         ", but this node's settings do not. Start it again with", SafeguardFlags(forgotten, ""))));
   }
-  LogNewOpenDoors(node);
+  LogNewOpenDoors(ports);
 }
 
 }  // namespace
@@ -79,20 +81,22 @@ absl::Status CheckSafeguards(const ServeConfig& config, const DataDir& data) {
   return StanceOnData(config, data.identity(), record).status();
 }
 
-absl::Status AdoptSafeguards(const ServeConfig& config, ServedNode* node) {
-  const Identity& identity = node->data->identity();
-  ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(node->data->path()));
+absl::Status AdoptSafeguards(const ServeConfig& config, const MembersView& members,
+                             ServedData* data) {
+  const Identity& identity = data->dir->identity();
+  ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(data->dir->path()));
   ASSIGN_OR_RETURN(const SecurityStance stance, StanceOnData(config, identity, record));
-  node->security = std::make_unique<SecurityKeeper>(
-      SecurityKeeper::Options{.data_dir = node->data->path(),
+  data->security = std::make_unique<SecurityKeeper>(
+      SecurityKeeper::Options{.data_dir = data->dir->path(),
                               .cluster_id = identity.cluster.cluster_id,
                               .self = identity.node,
                               .stance = stance,
                               .sources = CredentialSourcesOf(config)},
       record);
-  if (node->has_others()) RETURN_IF_ERROR(CheckClusterSecurity(config, *node->tls));
-  if (RequiresTokens(*node) && config.auth != "required") {
-    if (node->has_others() && node->tls->dialer() == nullptr) {
+  const bool has_others = members.members.size() > 1;
+  if (has_others) RETURN_IF_ERROR(CheckClusterSecurity(config, *data->process.tls));
+  if (RequiresTokens(*data->security) && config.auth != "required") {
+    if (has_others && data->process.tls->dialer() == nullptr) {
       return absl::FailedPreconditionError(
           "the cluster requires tokens, so its nodes need TLS: set --tls-dir, with --tls-mode "
           "require or prefer. To open this node on purpose, add --auth optional");
@@ -102,27 +106,28 @@ absl::Status AdoptSafeguards(const ServeConfig& config, ServedNode* node) {
   if (const Safeguards waived = record.required & stance.waived; waived != 0) {
     spdlog::warn("explicit settings override the cluster's need for {}", SafeguardsText(waived));
   }
-  return node->security->Observe(*node->membership->Get(), {}).status();
+  return data->security->Observe(members, {}).status();
 }
 
 void FollowSafeguards(const ClusterMonitor::Reports& reports, StopReasons* reasons,
-                      ServedNode* node) {
+                      ServedPorts* ports) {
   SecurityKeeper::Reports fresh;
   for (const auto& [member, heard] : reports) {
     if (heard.status.ok()) fresh[member] = heard.report.security();
   }
-  node->reporter->Post(
-      [fresh = std::move(fresh), reasons, node] { TakeSecurityReports(fresh, reasons, node); });
+  ports->member.reporter->Post(
+      [fresh = std::move(fresh), reasons, ports] { TakeSecurityReports(fresh, reasons, ports); });
 }
 
-void SeekSafeguardAgreement(ServedNode* node) {
-  if (node->security->AwaitsAgreement()) node->monitor->Ask([](const ClusterMonitor::Reports&) {});
+void SeekSafeguardAgreement(ServedMember* member) {
+  if (member->data.security->AwaitsAgreement())
+    member->monitor->Ask([](const ClusterMonitor::Reports&) {});
 }
 
-std::vector<std::string> OpenDoors(const ServedNode& node) {
-  if (!node.has_open_ports) return {};
-  const SecurityStance& stance = node.security->stance();
-  const SecurityRecord record = node.security->record();
+std::vector<std::string> OpenDoors(const ServedPorts& ports) {
+  if (!ports.has_open_ports) return {};
+  const SecurityStance& stance = ports.data.security->stance();
+  const SecurityRecord record = ports.data.security->record();
   if (stance.is_drill) {
     const Safeguards lacking = record.needed() & ~(stance.enforced | stance.moot);
     return {absl::StrCat(
@@ -130,7 +135,8 @@ std::vector<std::string> OpenDoors(const ServedNode& node) {
         ", which is right only for a drill. Otherwise, add", SafeguardFlags(lacking, ""))};
   }
   std::vector<std::string> doors;
-  if (const std::string why = RequiresTokens(node) ? "" : WhyTokensAreExpected(node);
+  if (const std::string why =
+          RequiresTokens(*ports.data.security) ? "" : WhyTokensAreExpected(ports);
       !why.empty()) {
     doors.push_back(
         absl::StrCat("this node lets clients without a token read and delete all jobs, "
@@ -142,15 +148,15 @@ std::vector<std::string> OpenDoors(const ServedNode& node) {
   if (const Safeguards waived = record.required & stance.waived & kAlways; waived != 0) {
     doors.push_back(absl::StrCat("this node does not require ", SafeguardsText(waived),
                                  ", although its cluster does: correct its TLS settings"));
-  } else if (doors.empty() && !PlaintextWarnings(node).empty()) {
+  } else if (doors.empty() && !PlaintextWarnings(ports).empty()) {
     doors.emplace_back(
         "tokens and jobs may cross the network unencrypted: require TLS on all ports");
   }
   return doors;
 }
 
-std::string MissingCredentialsFinding(const ServedNode& node) {
-  const CredentialSources missing = node.security->missing_sources();
+std::string MissingCredentialsFinding(const SecurityKeeper& security) {
+  const CredentialSources missing = security.missing_sources();
   std::vector<std::string> flags;
   if ((missing & kTokenFilesSource) != 0) flags.emplace_back("--tokens-dir");
   if ((missing & kJwtSource) != 0) flags.emplace_back("--jwt-issuer");
@@ -161,12 +167,12 @@ std::string MissingCredentialsFinding(const ServedNode& node) {
                       "Restart it with the same settings and files");
 }
 
-bool RequiresTokens(const ServedNode& node) {
-  return (node.security->stance().enforced & kTokensGuard) != 0;
+bool RequiresTokens(const SecurityKeeper& security) {
+  return (security.stance().enforced & kTokensGuard) != 0;
 }
 
-bool RequiresTls(const ServedNode& node) {
-  return node.tls->mode(kGrpcTls) == TlsMode::kRequire && PlaintextWarnings(node).empty();
+bool RequiresTls(const ServedPorts& ports) {
+  return ports.process.tls->mode(kGrpcTls) == TlsMode::kRequire && PlaintextWarnings(ports).empty();
 }
 
 }  // namespace holdfast

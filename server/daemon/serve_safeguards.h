@@ -12,7 +12,7 @@
 #include "server/cluster/data_dir/data_dir.h"
 #include "server/cluster/status/cluster_monitor.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 #include "server/daemon/serve_signals.h"
 
 namespace holdfast {
@@ -20,27 +20,28 @@ namespace holdfast {
 // Errors: those of ReadSecurityRecord and StanceOf.
 absl::Status CheckSafeguards(const ServeConfig& config, const DataDir& data);
 
-// Sets node->security. Call it once the node has its members, and before a port serves clients.
+// Sets data->security. Call it once the node has its members, and before a port serves clients.
 // Errors: those of CheckSafeguards, CheckClusterSecurity and WriteSecurityRecord.
-absl::Status AdoptSafeguards(const ServeConfig& config, ServedNode* node);
+absl::Status AdoptSafeguards(const ServeConfig& config, const MembersView& members,
+                             ServedData* data);
 
 // Updates the record, and logs new open doors. Stops a node that learns of a safeguard that its
 // settings have forgotten. Any thread; never blocks.
 void FollowSafeguards(const ClusterMonitor::Reports& reports, StopReasons* reasons,
-                      ServedNode* node);
+                      ServedPorts* ports);
 
 // Asks the other members now if this node waits for their agreement. Any thread; never blocks.
-void SeekSafeguardAgreement(ServedNode* node);
+void SeekSafeguardAgreement(ServedMember* member);
 
 // One sentence for each way in which the node is open although it should not be. Any thread.
-std::vector<std::string> OpenDoors(const ServedNode& node);
+std::vector<std::string> OpenDoors(const ServedPorts& ports);
 
 // For a standby: which of the voters' credentials it would reject. Empty: none. Any thread.
-std::string MissingCredentialsFinding(const ServedNode& node);
+std::string MissingCredentialsFinding(const SecurityKeeper& security);
 
-bool RequiresTokens(const ServedNode& node);
+bool RequiresTokens(const SecurityKeeper& security);
 // On the gRPC port, and on each port that other machines can reach. Any thread.
-bool RequiresTls(const ServedNode& node);
+bool RequiresTls(const ServedPorts& ports);
 
 }  // namespace holdfast
 

@@ -75,25 +75,25 @@ absl::Status CheckKeyFetcher(const ServeConfig& config) {
 }
 
 // The address and protocol of each port that other machines can reach.
-std::map<TlsListener, std::string> ExposedPorts(const ServedNode& node) {
-  std::map<TlsListener, std::string> ports;
-  if (!node.has_open_ports) return ports;
+std::map<TlsListener, std::string> ExposedPorts(const ServedPorts& ports) {
+  std::map<TlsListener, std::string> exposed;
+  if (!ports.has_open_ports) return exposed;
   const auto judge = [&](TlsListener listener, const char* protocol, const std::string& address) {
-    if (!IsForThisMachine(address)) ports[listener] = absl::StrCat(address, " (", protocol, ")");
+    if (!IsForThisMachine(address)) exposed[listener] = absl::StrCat(address, " (", protocol, ")");
   };
-  judge(kGrpcTls, "gRPC", node.grpc->address());
-  if (node.beanstalk != nullptr) judge(kBeanstalkTls, "beanstalkd", node.beanstalk->address());
-  if (node.http != nullptr) judge(kHttpTls, "HTTP", node.http->address());
-  if (node.sqs != nullptr) judge(kSqsTls, "SQS", node.sqs->address());
-  return ports;
+  judge(kGrpcTls, "gRPC", ports.grpc->address());
+  if (ports.beanstalk != nullptr) judge(kBeanstalkTls, "beanstalkd", ports.beanstalk->address());
+  if (ports.http != nullptr) judge(kHttpTls, "HTTP", ports.http->address());
+  if (ports.sqs != nullptr) judge(kSqsTls, "SQS", ports.sqs->address());
+  return exposed;
 }
 
 }  // namespace
 
-absl::Status OpenTls(const ServeConfig& config, ServedNode* node) {
+absl::Status OpenTls(const ServeConfig& config, ServedProcess* process) {
   ASSIGN_OR_RETURN(const TlsPlan plan, PlanTls(config));
-  ASSIGN_OR_RETURN(node->tls, NodeTls::Open(plan));
-  return config.names_others() ? CheckClusterSecurity(config, *node->tls) : absl::OkStatus();
+  ASSIGN_OR_RETURN(process->tls, NodeTls::Open(plan));
+  return config.names_others() ? CheckClusterSecurity(config, *process->tls) : absl::OkStatus();
 }
 
 absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls) {
@@ -129,15 +129,16 @@ absl::Status CheckAuthFiles(const ServeConfig& config) {
   return auth::TokenFiles(config.tokens_dir).Load();
 }
 
-absl::Status StartAuth(const ServeConfig& config, ServedNode* node) {
+absl::Status StartAuth(const ServeConfig& config, ServedMember* member) {
   ASSIGN_OR_RETURN(auth::AuthOptions settings, ReadAuthOptions(config));
-  settings.mode = RequiresTokens(*node) ? auth::Mode::kRequired : auth::Mode::kOptional;
+  settings.mode =
+      RequiresTokens(*member->data.security) ? auth::Mode::kRequired : auth::Mode::kOptional;
   auth::Auth::Options options = {.settings = settings,
-                                 .data_dir = node->data->path(),
-                                 .engine = node->engine->router(),
-                                 .client_engine = node->metered.get(),
-                                 .has_other_nodes = [node] { return node->has_others(); }};
-  options.has_sqs_level = [node] { return HasSqsLevel(*node); };
+                                 .data_dir = member->data.dir->path(),
+                                 .engine = member->engine->router(),
+                                 .client_engine = member->metered.get(),
+                                 .has_other_nodes = [member] { return member->has_others(); }};
+  options.has_sqs_level = [member] { return HasSqsLevel(*member->membership); };
   ASSIGN_OR_RETURN(const DocumentFetcher::Options fetching, KeyFetcherOptions(config));
   if (settings.discovers_jwt_keys()) {
     ASSIGN_OR_RETURN(auto rules, auth::OpenIdDiscovery::Of(config.jwt_issuer));
@@ -153,29 +154,30 @@ absl::Status StartAuth(const ServeConfig& config, ServedNode* node) {
       });
     };
   }
-  ASSIGN_OR_RETURN(node->auth, auth::Auth::Create(std::move(options)));
-  node->auth->Start();
+  ASSIGN_OR_RETURN(member->process.auth, auth::Auth::Create(std::move(options)));
+  member->process.auth->Start();
   return absl::OkStatus();
 }
 
-bool ServesOtherMachines(const ServedNode& node) { return !ExposedPorts(node).empty(); }
+bool ServesOtherMachines(const ServedPorts& ports) { return !ExposedPorts(ports).empty(); }
 
-std::vector<std::string> PlaintextWarnings(const ServedNode& node) {
+std::vector<std::string> PlaintextWarnings(const ServedPorts& ports) {
   std::vector<std::string> warnings;
-  for (const auto& [listener, port] : ExposedPorts(node)) {
-    if (node.tls->mode(listener) == TlsMode::kRequire) continue;
+  for (const auto& [listener, port] : ExposedPorts(ports)) {
+    if (ports.process.tls->mode(listener) == TlsMode::kRequire) continue;
     warnings.push_back(port + " accepts plaintext from other machines: see docs/tls.md");
   }
   return warnings;
 }
 
-std::vector<std::string> SecurityWarnings(const ServedNode& node) {
-  std::vector<std::string> warnings = PlaintextWarnings(node);
-  for (std::string& warning : node.tls->Warnings()) warnings.push_back(std::move(warning));
-  if (!node.has_open_ports) return warnings;
-  for (std::string& warning : node.auth->Warnings()) warnings.push_back(std::move(warning));
-  if (node.sqs == nullptr) return warnings;
-  if (std::string warning = node.auth->gatekeeper()->SqsKeyWarning(); !warning.empty()) {
+std::vector<std::string> SecurityWarnings(const ServedPorts& ports) {
+  std::vector<std::string> warnings = PlaintextWarnings(ports);
+  for (std::string& warning : ports.process.tls->Warnings()) warnings.push_back(std::move(warning));
+  if (!ports.has_open_ports) return warnings;
+  for (std::string& warning : ports.process.auth->Warnings())
+    warnings.push_back(std::move(warning));
+  if (ports.sqs == nullptr) return warnings;
+  if (std::string warning = ports.process.auth->gatekeeper()->SqsKeyWarning(); !warning.empty()) {
     warnings.push_back(std::move(warning));
   }
   return warnings;

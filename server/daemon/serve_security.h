@@ -10,13 +10,13 @@
 
 #include "absl/status/status.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 
 namespace holdfast {
 
 // Loads the certificates. Call it before the node listens or dials. Errors: those of NodeTls::Open,
 // and of CheckClusterSecurity if the settings name other nodes.
-absl::Status OpenTls(const ServeConfig& config, ServedNode* node);
+absl::Status OpenTls(const ServeConfig& config, ServedProcess* process);
 
 // Errors: FAILED_PRECONDITION if these settings would keep the members from talking to each other.
 absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls);
@@ -26,14 +26,14 @@ absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls)
 absl::Status CheckAuthFiles(const ServeConfig& config);
 
 // Errors: those of Auth::Create. REQUIRES: the engine runs.
-absl::Status StartAuth(const ServeConfig& config, ServedNode* node);
+absl::Status StartAuth(const ServeConfig& config, ServedMember* member);
 
 // Whether any port listens beyond loopback. Any thread.
-bool ServesOtherMachines(const ServedNode& node);
+bool ServesOtherMachines(const ServedPorts& ports);
 // One sentence for each port that accepts plaintext from other machines. Any thread.
-std::vector<std::string> PlaintextWarnings(const ServedNode& node);
+std::vector<std::string> PlaintextWarnings(const ServedPorts& ports);
 // Those, and the warnings about certificates, token files and JWT keys. Any thread.
-std::vector<std::string> SecurityWarnings(const ServedNode& node);
+std::vector<std::string> SecurityWarnings(const ServedPorts& ports);
 
 }  // namespace holdfast
 

@@ -21,23 +21,24 @@
 namespace holdfast {
 namespace {
 
-std::string WhySqsIsNotReady(const ServedNode& node) {
-  if (std::string why = WhyNotReady(node); !why.empty()) return why;
-  if (!HasSqsLevel(node)) return "the SQS port needs feature level 6: run holdfast cluster upgrade";
-  return node.auth->gatekeeper()->HasWrongSqsKeys()
+std::string WhySqsIsNotReady(const ServedMember& member, const GrpcServer& grpc) {
+  if (std::string why = WhyNotReady(member, grpc); !why.empty()) return why;
+  if (!HasSqsLevel(*member.membership))
+    return "the SQS port needs feature level 6: run holdfast cluster upgrade";
+  return member.process.auth->gatekeeper()->HasWrongSqsKeys()
              ? "this node's --sqs-key-file fits none of the cluster's SQS tokens"
              : "";
 }
 
-HttpRoute SqsApiRoute(const ServeConfig& config, ServedNode* node,
+HttpRoute SqsApiRoute(const ServeConfig& config, ServedServices* services, const GrpcServer* grpc,
                       const std::shared_ptr<const auth::HostGuard>& hosts) {
   sqs::ApiOptions api;
-  api.engine = node->metered.get();
-  api.gatekeeper = node->auth->gatekeeper();
-  api.move_tasks = node->manager->move_tasks();
+  api.engine = services->member.metered.get();
+  api.gatekeeper = services->process.auth->gatekeeper();
+  api.move_tasks = services->manager->move_tasks();
   api.body_bytes_max = config.body_bytes_max;
-  api.pending_bytes_max = node->memory.http_bytes / 2;
-  api.cluster_id = node->data->identity().cluster.cluster_id;
+  api.pending_bytes_max = services->process.memory.http_bytes / 2;
+  api.cluster_id = services->data.dir->identity().cluster.cluster_id;
   api.public_url = config.sqs_public_url;
   api.region = config.sqs_region;
   api.account = config.sqs_account;
@@ -46,15 +47,15 @@ HttpRoute SqsApiRoute(const ServeConfig& config, ServedNode* node,
   api.is_own_host = [hosts](const HttpRequest& request) {
     return request.connection->tls || hosts->IsOwn(request.host);
   };
-  api.is_draining = [node] { return node->grpc->is_draining(); };
+  api.is_draining = [grpc] { return grpc->is_draining(); };
   // The level never falls, so requests need not keep taking the membership's lock.
-  api.has_level = [node, reached = std::make_shared<std::atomic<bool>>(false)] {
-    if (!reached->load() && HasSqsLevel(*node)) reached->store(true);
+  api.has_level = [services, reached = std::make_shared<std::atomic<bool>>(false)] {
+    if (!reached->load() && HasSqsLevel(*services->member.membership)) reached->store(true);
     return reached->load();
   };
-  api.level = [node, is_newest = std::make_shared<std::atomic<bool>>(false)] {
+  api.level = [services, is_newest = std::make_shared<std::atomic<bool>>(false)] {
     if (is_newest->load()) return kNewestLevel;
-    const FeatureLevel level = node->membership->Get()->level;
+    const FeatureLevel level = services->member.membership->Get()->level;
     if (level == kNewestLevel) is_newest->store(true);
     return level;
   };
@@ -66,9 +67,9 @@ HttpRoute SqsApiRoute(const ServeConfig& config, ServedNode* node,
 
 }  // namespace
 
-bool HasSqsLevel(const ServedNode& node) { return node.membership->Get()->level >= kLevelOfLabels; }
+bool HasSqsLevel(const Membership& membership) { return membership.Get()->level >= kLevelOfLabels; }
 
-absl::Status OpenSqsPort(const ServeConfig& config, ServedNode* node) {
+absl::Status OpenSqsPort(const ServeConfig& config, ServedPorts* ports) {
   if (!config.serves_sqs()) return absl::OkStatus();
   const absl::StatusOr<int> fd = ListenOn(config.listen_sqs);
   if (!fd.ok()) {
@@ -77,18 +78,22 @@ absl::Status OpenSqsPort(const ServeConfig& config, ServedNode* node) {
   }
   const auto hosts = std::make_shared<const auth::HostGuard>(HostGuardOf(config, AddressOf(*fd)));
   HttpServer::Options options;
-  options.routes = {HealthRoute(),
-                    ReadinessRoute(hosts, [node] { return WhySqsIsNotReady(*node); }),
-                    SqsApiRoute(config, node, hosts)};
+  options.routes = {
+      HealthRoute(),
+      ReadinessRoute(hosts, [ports] { return WhySqsIsNotReady(ports->member, *ports->grpc); }),
+      SqsApiRoute(config, &ports->services, ports->grpc.get(), hosts)};
   options.body_bytes_max = sqs::kRequestBytesMax;
-  options.connections = node->connections.get();
-  options.on_response = [node](int status) { node->collector->CountSqsResponse(status); };
-  options.tls = node->tls->acceptor(kSqsTls);
-  options.loops.resize(node->engine->loop_count());
-  for (size_t i = 0; i < options.loops.size(); ++i) options.loops[i] = node->engine->loop(i);
-  options.buffered_bytes_max = node->memory.http_bytes;
-  options.shares_buffers_with = node->http.get();
-  node->sqs = std::make_unique<HttpServer>(std::move(options), *fd);
+  options.connections = ports->process.connections.get();
+  options.on_response = [ports](int status) {
+    ports->services.collector->CountSqsResponse(status);
+  };
+  options.tls = ports->process.tls->acceptor(kSqsTls);
+  options.loops.resize(ports->member.engine->loop_count());
+  for (size_t i = 0; i < options.loops.size(); ++i)
+    options.loops[i] = ports->member.engine->loop(i);
+  options.buffered_bytes_max = ports->process.memory.http_bytes;
+  options.shares_buffers_with = ports->http.get();
+  ports->sqs = std::make_unique<HttpServer>(std::move(options), *fd);
   return absl::OkStatus();
 }
 

@@ -5,16 +5,16 @@
 
 #include "absl/status/status.h"
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 
 namespace holdfast {
 
 // Whether the cluster's feature level allows the port's requests and keys. Any thread.
-bool HasSqsLevel(const ServedNode& node);
+bool HasSqsLevel(const Membership& membership);
 
 // Opens the port if --listen-sqs asks for it. Errors: as ListenOn.
 // REQUIRES: on the main thread, after OpenHttpPort.
-absl::Status OpenSqsPort(const ServeConfig& config, ServedNode* node);
+absl::Status OpenSqsPort(const ServeConfig& config, ServedPorts* ports);
 
 }  // namespace holdfast
 

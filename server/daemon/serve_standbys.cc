@@ -15,9 +15,9 @@ namespace {
 constexpr absl::Duration kScrapeWaitsForRound = absl::Seconds(3);
 
 // Includes those that have not joined.
-std::map<NodeId, DiskId> DisksOfStandbys(const ServedNode& node) {
+std::map<NodeId, DiskId> DisksOfStandbys(const Membership& membership) {
   std::map<NodeId, DiskId> disks;
-  const Membership::View view = node.membership->Get();
+  const Membership::View view = membership.Get();
   for (const auto& [id, member] : view->members) {
     if (member.is_standby) disks[id] = member.disk;
   }
@@ -35,14 +35,14 @@ absl::Duration TimeSinceRequest(const ClusterMonitor::Heard& heard, int64_t wall
 }  // namespace
 
 StandbyMetrics::Round StandbyRoundOf(const ClusterMonitor::Reports& reports,
-                                     const ServedNode& node) {
-  const Identity& identity = node.data->identity();
-  StandbyMetrics::Round round = {.standbys = DisksOfStandbys(node),
+                                     const ServedMember& member) {
+  const Identity& identity = member.data.dir->identity();
+  StandbyMetrics::Round round = {.standbys = DisksOfStandbys(*member.membership),
                                  .shards = identity.cluster.shards};
   if (round.standbys.empty()) return round;
-  if (NodesToWatch(node).has_value()) round.watched = ShardsKeptBy(identity.node, node);
+  if (NodesToWatch(member).has_value()) round.watched = ShardsKeptBy(identity.node, member);
   const MonotonicTime now = MonotonicTime::Now();
-  const int64_t wall_micros = node.cluster->executor()->WallMicros();
+  const int64_t wall_micros = member.cluster->executor()->WallMicros();
   for (const auto& [other, heard] : reports) {
     if (heard.status.ok()) {
       round.reports[other] = {heard.report.status(), now - TimeSinceRequest(heard, wall_micros)};
@@ -54,14 +54,14 @@ StandbyMetrics::Round StandbyRoundOf(const ClusterMonitor::Reports& reports,
   return round;
 }
 
-void RefreshStandbyMetrics(ServedNode* node) {
+void RefreshStandbyMetrics(const std::function<bool()>& is_draining, ServedMember* member) {
   const MonotonicTime now = MonotonicTime::Now();
   // The series of the last standby end at once.
-  if (DisksOfStandbys(*node).empty()) return node->standby_metrics.Observe({}, now);
+  if (DisksOfStandbys(*member->membership).empty()) return member->standby_metrics.Observe({}, now);
   // A node that stops may have stopped its monitor.
-  if (NodesToWatch(*node).has_value() || node->grpc->Info().draining()) return;
-  node->monitor->Ask([](const ClusterMonitor::Reports&) {});
-  node->standby_metrics.AwaitRound(now, kScrapeWaitsForRound);
+  if (NodesToWatch(*member).has_value() || is_draining()) return;
+  member->monitor->Ask([](const ClusterMonitor::Reports&) {});
+  member->standby_metrics.AwaitRound(now, kScrapeWaitsForRound);
 }
 
 }  // namespace holdfast

@@ -37,76 +37,76 @@ constexpr absl::Duration kLastRepliesWithin = absl::Milliseconds(200);
 constexpr absl::Duration kRemovedWithin = absl::Seconds(3);
 
 // What this node leads goes to others, and what clients have in hand is settled.
-void HandOver(ServedNode* node, StopLimit* limit) {
+void HandOver(ClusterNode* cluster, StopLimit* limit) {
   limit->WaitFor("other nodes to lead its shards");
-  if (!node->cluster->LeaveLeadership(MonotonicTime::Now() + kHandOverWithin)) {
+  if (!cluster->LeaveLeadership(MonotonicTime::Now() + kHandOverWithin)) {
     spdlog::warn("some shards are left without a leader");
   }
 }
 
 // Ends every call and connection that can hold jobs, and waits until the log has what they gave
 // back. That needs the other nodes, so it comes before their streams end.
-void FinishHandOuts(ServedNode* node, MonotonicTime answered_by, MonotonicTime returned_by,
+void FinishHandOuts(ServedPorts* ports, MonotonicTime answered_by, MonotonicTime returned_by,
                     StopLimit* limit) {
   limit->WaitFor("its last answers");
-  if (node->beanstalk != nullptr) node->beanstalk->Dismiss();
-  node->grpc->Close(answered_by);
-  node->grpc->AwaitStreams(answered_by);
+  if (ports->beanstalk != nullptr) ports->beanstalk->Dismiss();
+  ports->grpc->Close(answered_by);
+  ports->grpc->AwaitStreams(answered_by);
   limit->WaitFor("connections of the beanstalkd protocol");
-  if (node->beanstalk != nullptr) {
-    node->beanstalk->Stop(std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
+  if (ports->beanstalk != nullptr) {
+    ports->beanstalk->Stop(std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
   }
   limit->WaitFor("undelivered jobs to go back");
-  for (HttpServer* const port : {node->http.get(), node->sqs.get()}) {
+  for (HttpServer* const port : {ports->http.get(), ports->sqs.get()}) {
     if (port == nullptr) continue;
     port->FinishHandOuts(std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
   }
-  node->grpc->AbortStreams(returned_by);
-  node->engine->AwaitAnswers(returned_by);
+  ports->grpc->AbortStreams(returned_by);
+  ports->member.engine->AwaitAnswers(returned_by);
 }
 
 }  // namespace
 
-void SendClientsAway(ServedNode* node) {
+void SendClientsAway(ServedPorts* ports) {
   spdlog::info("this node is being removed from the cluster, and sends its clients to the others");
-  node->grpc->Drain(MonotonicTime::Now() + kRemovedWithin);
-  if (node->beanstalk != nullptr) node->beanstalk->Dismiss();
+  ports->grpc->Drain(MonotonicTime::Now() + kRemovedWithin);
+  if (ports->beanstalk != nullptr) ports->beanstalk->Dismiss();
 }
 
 void StopInOrder(std::unique_ptr<ServedNode> node) {
   StopLimit limit(kStopAtMost);
   // The node serves as usual meanwhile, since a receiver may call it before it answers.
   limit.WaitFor("the answers to its pushes");
-  StopPushers(node.get());
+  StopPushers(&node->services);
   const MonotonicTime deadline = MonotonicTime::Now() + kStopWithin;
   const MonotonicTime answered_by = MonotonicTime::Now() + kLastAnswersWithin;
   const MonotonicTime returned_by = MonotonicTime::Now() + kReturnsWithin;
-  const bool has_others = node->has_others();
+  const bool has_others = node->member.has_others();
   // First, so that workers are at other nodes before anything here changes for them.
-  node->grpc->Drain(answered_by);
-  node->schedules->Stop();
-  for (const auto& outbox : node->outboxes) outbox->Stop();
-  if (has_others) HandOver(node.get(), &limit);
-  node->engine->Drain();
-  FinishHandOuts(node.get(), answered_by, returned_by, &limit);
+  node->ports.grpc->Drain(answered_by);
+  node->services.schedules->Stop();
+  for (const auto& outbox : node->services.outboxes) outbox->Stop();
+  if (has_others) HandOver(node->member.cluster.get(), &limit);
+  node->member.engine->Drain();
+  FinishHandOuts(&node->ports, answered_by, returned_by, &limit);
   limit.WaitFor("requests to other nodes");
-  node->support->Stop();
-  node->manager->Stop();
-  node->monitor->Stop();
-  node->clients->Stop();
+  node->services.support->Stop();
+  node->services.manager->Stop();
+  node->member.monitor->Stop();
+  node->member.clients->Stop();
   limit.WaitFor("streams to and from other nodes");
-  node->cluster->Stop();
-  if (has_others) node->engine->Abandon();
+  node->member.cluster->Stop();
+  if (has_others) node->member.engine->Abandon();
   limit.WaitFor("calls and streams of clients");
-  StopHttp(node.get(), std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
-  node->collector->Stop();
-  node->grpc->Stop(std::max(answered_by, MonotonicTime::Now()));
-  node->reporter->Stop();
+  StopHttp(&node->ports, std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
+  node->services.collector->Stop();
+  node->ports.grpc->Stop(std::max(answered_by, MonotonicTime::Now()));
+  node->member.reporter->Stop();
   limit.WaitFor("its threads and the last flush");
-  node->probe->Stop();
-  node->auth->Stop();
-  node->engine->Stop(MonotonicTime::Now() < deadline ? Flusher::LastFlush::kDo
-                                                     : Flusher::LastFlush::kSkip);
+  node->data.probe->Stop();
+  node->process.auth->Stop();
+  node->member.engine->Stop(MonotonicTime::Now() < deadline ? Flusher::LastFlush::kDo
+                                                            : Flusher::LastFlush::kSkip);
   limit.WaitFor("its stores to close");
   node.reset();
 }
@@ -115,18 +115,19 @@ void EndFailed(ServedNode* node, const absl::Status& failure, int exit_code) {
   const std::string why = failure.ToString(absl::StatusToStringMode::kWithNoExtraData);
   StopLimit limit(kFailAtMost, why);
   limit.WaitFor("connections of the beanstalkd protocol");
-  if (node->beanstalk != nullptr) node->beanstalk->Stop(MonotonicTime::Now() + kLastRepliesWithin);
-  node->grpc->Drain(MonotonicTime::Now() + kFailWithin);
+  if (node->ports.beanstalk != nullptr)
+    node->ports.beanstalk->Stop(MonotonicTime::Now() + kLastRepliesWithin);
+  node->ports.grpc->Drain(MonotonicTime::Now() + kFailWithin);
   limit.WaitFor("streams to and from other nodes");
   // Others take over at once from a node that hangs up.
-  node->cluster->Stop();
+  node->member.cluster->Stop();
   // Without this, calls would wait for a disk or for nodes that never answer.
-  node->engine->Abandon();
+  node->member.engine->Abandon();
   limit.WaitFor("the disk, to record the damage");
-  RememberDamage(node->data->path(), failure);
+  RememberDamage(node->data.dir->path(), failure);
   limit.WaitFor("calls and streams of clients");
-  StopHttp(node, MonotonicTime::Now() + kLastRepliesWithin);
-  node->grpc->Stop(MonotonicTime::Now() + kFailWithin);
+  StopHttp(&node->ports, MonotonicTime::Now() + kLastRepliesWithin);
+  node->ports.grpc->Stop(MonotonicTime::Now() + kFailWithin);
   spdlog::critical("holdfast exits: {}", why);
   // Nothing of a failed disk's state is worth an orderly end.
   _exit(exit_code);

@@ -14,7 +14,7 @@ namespace holdfast {
 
 // The node is being taken out of the cluster and will end when the others have forgotten it: sends
 // its clients to them while it can still pass on what they have to say.
-void SendClientsAway(ServedNode* node);
+void SendClientsAway(ServedPorts* ports);
 
 // Finishes the pushes in flight. Then it stops without a pause for clients that follow Drain: they
 // are told first, then other nodes take over what this one leads, and it answers until its clients

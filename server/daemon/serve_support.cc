@@ -31,24 +31,23 @@ void KeepRecentLog() {
   ObserveLog([log = RecentLogOfProcess()](const LoggedLine& record) { log->Add(record); });
 }
 
-void StartSupport(ServedNode* node) {
-  const Identity& identity = node->data->identity();
-  node->support = std::make_shared<Support>(Support::Parts{
-      .cluster_id = identity.cluster.cluster_id,
-      .self = identity.node,
-      .membership = node->membership.get(),
-      .names = node->names.get(),
-      .settings = node->settings.get(),
-      .log = RecentLogOfProcess(),
-      .methods = [node] { return node->has_open_ports ? node->grpc->methods() : nullptr; },
-      .loop = node->engine->first_loop(),
-      .scrape =
-          [node](MetricsCollector::Done done) {
-            return node->collector->Scrape(std::move(done));
-          }});
+void StartSupport(const PortCallbacks& ports, ServedServices* services) {
+  const Identity& identity = services->data.dir->identity();
+  services->support = std::make_shared<Support>(
+      Support::Parts{.cluster_id = identity.cluster.cluster_id,
+                     .self = identity.node,
+                     .membership = services->member.membership.get(),
+                     .names = services->process.names.get(),
+                     .settings = services->process.settings.get(),
+                     .log = RecentLogOfProcess(),
+                     .methods = ports.methods,
+                     .loop = services->member.engine->first_loop(),
+                     .scrape = [services](MetricsCollector::Done done) {
+                       return services->collector->Scrape(std::move(done));
+                     }});
 }
 
-bool ReloadSettings(const ServeConfig& config, ServedNode* node) {
+bool ReloadSettings(const ServeConfig& config, RuntimeSettings* settings) {
   // A pipe has nothing more to give, and reading it could block the handling of signals.
   std::error_code ignored;
   if (config.config_file.empty() || config.config_file == "-" ||
@@ -61,7 +60,7 @@ bool ReloadSettings(const ServeConfig& config, ServedNode* node) {
              absl::StrCat("the previous settings stay in use: ", again.status().message()));
     return true;
   }
-  const std::vector<std::string> need_restart = node->settings->Reconfigure(*again);
+  const std::vector<std::string> need_restart = settings->Reconfigure(*again);
   LogEvent(Severity::kInfo, "settings_reloaded", "read the configuration file again");
   if (!need_restart.empty()) {
     LogEvent(Severity::kWarning, "settings_need_restart",

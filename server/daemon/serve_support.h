@@ -4,7 +4,7 @@
 #define HOLDFAST_SERVER_DAEMON_SERVE_SUPPORT_H_
 
 #include "server/config/serve_config.h"
-#include "server/daemon/serve_node.h"
+#include "server/daemon/serve_parts.h"
 
 namespace holdfast {
 
@@ -13,11 +13,11 @@ namespace holdfast {
 void KeepRecentLog();
 
 // REQUIRES: the node has its settings, engine and metrics, and has not opened its gRPC port.
-void StartSupport(ServedNode* node);
+void StartSupport(const PortCallbacks& ports, ServedServices* services);
 
 // Reads the configuration file again, and logs the outcome. A wrong file changes nothing.
 // False: the node has no such file.
-bool ReloadSettings(const ServeConfig& config, ServedNode* node);
+bool ReloadSettings(const ServeConfig& config, RuntimeSettings* settings);
 
 }  // namespace holdfast
 

@@ -74,13 +74,13 @@ void TestClock::LookAtQueue(const QueueRecord& queue, LogTime now, Look* look) {
 }
 
 void TestClock::LookAtShard(ShardId shard, Look* look) {
-  Shard* const replica = node_->engine->shard(shard);
+  Shard* const replica = engine_->shard(shard);
   const Machine& machine = replica->machine();
   const LogTime now = replica->works()->Now();
   const TravelQueries travel(machine);
   look->applied += replica->applied().index.value();
   if (machine.NextDeadline() <= now || machine.HasGarbage()) look->has_due = true;
-  if (node_->schedules->HasDueTick(shard) || !travel.outbox().busy_lanes().empty() ||
+  if (schedules_->HasDueTick(shard) || !travel.outbox().busy_lanes().empty() ||
       !travel.outbox().ending_lanes().empty() || !travel.letter_queues().empty() ||
       !travel.batches().ended().empty()) {
     look->has_transfers = true;
@@ -100,14 +100,13 @@ void TestClock::LookAtShard(ShardId shard, Look* look) {
 }
 
 TestClock::Look TestClock::LookAtShards() {
-  NodeEngine* const engine = node_->engine.get();
   Look look;
   // One loop at a time, so that `look` needs no lock.
-  for (size_t loop = 0; loop < engine->loop_count(); ++loop) {
+  for (size_t loop = 0; loop < engine_->loop_count(); ++loop) {
     absl::Notification looked;
-    engine->loop(loop)->Post([&] {
-      for (uint32_t shard = 0; shard < engine->options().shards; ++shard) {
-        if (engine->LoopIndexOf(ShardId(shard)) == loop) LookAtShard(ShardId(shard), &look);
+    engine_->loop(loop)->Post([&] {
+      for (uint32_t shard = 0; shard < engine_->options().shards; ++shard) {
+        if (engine_->LoopIndexOf(ShardId(shard)) == loop) LookAtShard(ShardId(shard), &look);
       }
       looked.Notify();
     });
@@ -144,8 +143,8 @@ absl::StatusOr<TestClock::Look> TestClock::Jump(LogDuration span) {
   RETURN_IF_ERROR(CheckSkippable(span));
   skipped_micros += span.micros();
   // Their timers are monotonic. Asking for a level that it has makes a shard check its deadlines.
-  node_->engine->RaiseTo(kFirstLevel);
-  node_->schedules->ScanNow();
+  engine_->RaiseTo(kFirstLevel);
+  schedules_->ScanNow();
   return Settle();
 }
 

@@ -7,7 +7,7 @@
 //
 // Bounds: a call takes at most a minute, and the clock skips at most 100 years in all.
 // Thread-safety: Stop from any thread; the rest from one thread that is not a loop.
-// Ownership: the node outlives it, and its engine runs during every call.
+// Ownership: the engine and the schedules outlive it, and the engine runs during every call.
 
 #ifndef HOLDFAST_SERVER_DAEMON_TEST_CLOCK_H_
 #define HOLDFAST_SERVER_DAEMON_TEST_CLOCK_H_
@@ -22,7 +22,8 @@
 #include "base/monotonic_time.h"
 #include "base/types.h"
 #include "replication/node/cluster_clock.h"
-#include "server/daemon/serve_node.h"
+#include "server/engine/node/node_engine.h"
+#include "server/services/schedule/recurring_jobs.h"
 
 namespace holdfast {
 
@@ -38,7 +39,8 @@ class TestClock {
   };
   enum class Waits : uint8_t { kSkip, kKeep };
 
-  explicit TestClock(ServedNode* node) : node_(node) {}
+  TestClock(NodeEngine* engine, RecurringJobs* schedules)
+      : engine_(engine), schedules_(schedules) {}
 
   // Returns once all that became due is applied. The clock pauses at each of the first 1,000 ticks
   // of schedules, so that they do not count as missed.
@@ -65,7 +67,8 @@ class TestClock {
   absl::StatusOr<Look> Jump(LogDuration span);
   absl::Status Pause();
 
-  ServedNode* const node_;
+  NodeEngine* const engine_;
+  RecurringJobs* const schedules_;
   absl::Notification stopped_;
   MonotonicTime call_deadline_;
   bool awaits_transfers_ = true;     // false once they have seemed blocked during this call

@@ -40,8 +40,8 @@ bool AppendStandardInput(int stop, std::string* input) {
 
 }  // namespace
 
-TestClockInput::TestClockInput(ServedNode* node)
-    : clock_(node), stop_(eventfd(0, EFD_CLOEXEC)), thread_([this] { Run(); }) {
+TestClockInput::TestClockInput(NodeEngine* engine, RecurringJobs* schedules)
+    : clock_(engine, schedules), stop_(eventfd(0, EFD_CLOEXEC)), thread_([this] { Run(); }) {
   CHECK_GE(stop_, 0);
   pthread_setname_np(thread_.native_handle(), "test_clock");
 }

@@ -19,14 +19,13 @@
 #include <thread>
 
 #include "absl/status/statusor.h"
-#include "server/daemon/serve_node.h"
 #include "server/daemon/test_clock.h"
 
 namespace holdfast {
 
 class TestClockInput {
  public:
-  explicit TestClockInput(ServedNode* node);
+  TestClockInput(NodeEngine* engine, RecurringJobs* schedules);
   ~TestClockInput();
   TestClockInput(const TestClockInput&) = delete;
   TestClockInput& operator=(const TestClockInput&) = delete;
