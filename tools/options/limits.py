@@ -54,7 +54,8 @@ LIMIT_FILES = {
 # By file: its head, a class, a reason, and its end.
 REASON_FILES = {
     PYTHON / "_model/_reasons.py": ("", "# {doc}\n{name} = {{\n{rows}}}\n", '    "{}",\n', ""),
-    NODE / "model/reasons.ts": ("", "/** {doc} */\nexport const {name} = [\n{rows}];\n", "  '{}',\n", ""),
+    NODE / "model/reasons.ts": ("", "/** {doc} */\nexport const {name} = [\n{rows}];\n",
+                                "  '{}',\n", ""),
     GO / "reasons.go": ("package holdfast\n\n", "// {doc}\nvar {go} = []string{{\n{rows}}}\n",
                         '\t"{}",\n', ""),
     JAVA / "Reasons.java": (
