@@ -1,9 +1,10 @@
-"""Counts the test results of Bazel commands: `count_results.py FOLDER`.
+"""Counts the test results of Bazel commands: `count_results.py FOLDER [SUITES]`.
 
 For each command NAME the folder has NAME.json, Bazel's build events, and NAME.status, its exit
 status. It may also have NAME.seconds. Prints those times, the slowest tests, what failed, and then
 "N passed, N failed". The exit status is 1 if anything failed.
-A command that did not build all it should is one failure more.
+A command that did not build all it should is one failure more. If no Bazel test passed, SUITES,
+the number of suites that passed, takes their place.
 """
 
 import collections
@@ -40,7 +41,7 @@ def count(name, events, status):
         else:
             failures.append(f"{name}: {event['id']['testSummary']['label']}: {result}")
     if status not in _TOLD_BY_RESULTS:
-        failures.append(f"{name}: bazel ended with {status}")
+        failures.append(f"{name}: ended with {status}")
     return passed, failures
 
 
@@ -62,7 +63,7 @@ def print_times(folder):
         print(f"{millis / 1000:6.0f} s  {label}")
 
 
-def main(folder):
+def main(folder, suites_passed=0):
     print_times(folder)
     passed = 0
     failures = []
@@ -72,6 +73,7 @@ def main(folder):
         one_passed, one_failures = count(name, events, int(status_file.read_text()))
         passed += one_passed
         failures += one_failures
+    passed = passed or int(suites_passed)
     if passed == 0 and not failures:
         failures.append("no test was run")
     for failure in failures:
@@ -81,4 +83,4 @@ def main(folder):
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1]))
+    sys.exit(main(*sys.argv[1:]))

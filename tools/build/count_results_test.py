@@ -67,11 +67,11 @@ class CountResults(unittest.TestCase):
             "clang": ([], 1),
         })
         self.assertEqual((status, lines),
-                         (1, ["clang: bazel ended with 1", "1 passed, 1 failed"]))
+                         (1, ["clang: ended with 1", "1 passed, 1 failed"]))
 
     def test_a_failed_test_does_not_hide_that_something_was_not_built(self):
         _, lines = self.run_main({"usual": ([summary("//a", "FAILED")], 1)})
-        self.assertEqual(lines, ["usual: //a: FAILED", "usual: bazel ended with 1",
+        self.assertEqual(lines, ["usual: //a: FAILED", "usual: ended with 1",
                                  "0 passed, 2 failed"])
 
     def test_nothing_run_is_a_failure(self):
@@ -85,7 +85,7 @@ class CountResults(unittest.TestCase):
             out = io.StringIO()
             with contextlib.redirect_stdout(out):
                 self.assertEqual(count_results.main(folder), 1)
-            self.assertIn("bazel ended with 37", out.getvalue())
+            self.assertIn("ended with 37", out.getvalue())
 
 
 if __name__ == "__main__":

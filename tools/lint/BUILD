@@ -17,6 +17,7 @@ RULES = [
     "readmes",
     "returns",
     "sizes",
+    "suites",
     "versions",
     "words",
 ]
@@ -24,6 +25,7 @@ RULES = [
 _LIBRARY = [
     "cpp.py",
     "tree.py",
+    "//tools/suites:table",
 ] + [rule + ".py" for rule in RULES]
 
 holdfast_python_test(
@@ -45,6 +47,13 @@ holdfast_python_test(
     size = "small",
     srcs = _LIBRARY,
     main = "versions_test.py",
+)
+
+holdfast_python_test(
+    name = "suites_test",
+    size = "small",
+    srcs = _LIBRARY,
+    main = "suites_test.py",
 )
 
 # One test a rule over the whole repository. They read the real folder, of which Bazel knows

@@ -33,7 +33,7 @@ def _parser() -> argparse.ArgumentParser:
         description="Checks a release, and writes its packages, checksums and notes into the\n"
                     "folder release-VERSION. It publishes nothing. If you skip a check or give a\n"
                     "binary, the folder is unchecked-VERSION, and its notes say why.",
-        epilog="checks:\n" + "\n".join(f"  {item.name:14}{item.subject}" for item in checks.ALL))
+        epilog="checks:\n" + "\n".join(f"  {item.name:19}{item.subject}" for item in checks.ALL))
     parser.add_argument("--out", type=_path, default=ROOT / "dist", metavar="DIR",
                         help="where to create the folder. Default: dist")
     parser.add_argument("--skip", type=_check_names, action="extend", default=[],
@@ -59,7 +59,7 @@ def _fill(folder: pathlib.Path, checkout: Checkout, shortcuts: notes.Shortcuts,
     built = packages.checksums(folder)
     for check in checks.AFTER_PACKAGING:
         if check.name not in shortcuts.skipped:
-            check.run(checkout, paths)
+            checks.run(check, checkout, paths)
     checkout.require_unchanged()
     if packages.checksums(folder) != built:
         raise ReleaseError("the packages changed while they were checked")
@@ -87,7 +87,7 @@ def _release(options: argparse.Namespace) -> pathlib.Path:
     target: pathlib.Path = options.out / f"{kind}-{checkout.version}"
     _require_usable(target)
     if checks.MACHINE.name not in skipped:
-        checks.MACHINE.run(checkout, {})
+        checks.run(checks.MACHINE, checkout, {})
     options.out.mkdir(parents=True, exist_ok=True)
     # The folder gets its name last and in one step, so even SIGKILL leaves no false release.
     with tempfile.TemporaryDirectory(prefix="incomplete-", dir=options.out) as scratch:

@@ -12,12 +12,13 @@ import unittest
 REPOSITORY = pathlib.Path(os.path.realpath("WORKSPACE")).parent
 # Bazel's runfiles lack this module.
 _LINT = runpy.run_path(str(REPOSITORY / "tools/lint/versions.py"))
-COPIED = {".gitignore", "tools/release", "tools/lint/versions.py",
+COPIED = {".gitignore", "tools/release", "tools/lint/versions.py", "tests/suites.toml",
+          "tools/suites/needs.py", "tools/suites/table.py",
           _LINT["HOME"], *(path for path, _ in _LINT["COPIES"])}
 VERSION = re.findall(r'"(.+)"', (REPOSITORY / "base/version.h").read_text())[0]
 CHECKERS = """tools/releasing/machine tests/compat/static/run tests/clients/first_job
     tests/compat/package/lifecycle tools/test-arm64 tests/clients/python_versions tools/test
-    tools/upgrade-test tests/outbox/run tools/test-on""".split()
+    tools/upgrade-test tests/outbox/run""".split()
 
 # Records its call, with the contents of each file in place of its path. Then it runs ACTION if
 # the call is WHEN.
@@ -106,7 +107,7 @@ class ReleaseTest(unittest.TestCase):
         self.assertLessEqual({
             "tools/test", "tools/test --long", "tools/upgrade-test 1b7bee64",
             "tools/upgrade-test 6c0bdf0d", "tools/upgrade-test c56b3f28",
-            "tools/upgrade-test 93b7406d",
+            "tools/upgrade-test 93b7406d", "tools/test --only mutants",
             "tools/test-arm64 built-arm64 built-amd64", "tests/clients/first_job FOLDER",
             "npm --prefix client/node run test:git on built-amd64"}, set(calls))
         names = {file.name for file in folder.iterdir()} - {"SHA256SUMS"}
@@ -133,7 +134,7 @@ class ReleaseTest(unittest.TestCase):
         (self.scratch / "mine").write_text("given")
         for flags, reason, ran, left_out in [
             (["--skip", "gcc, long", "--skip=machine"], "skipped: machine, long, gcc.",
-             "tools/test --tuned", "--gcc"),
+             "tools/test --only tuned", "gcc"),
             (["--quick"], "skipped: machine, static, debian, ", "first_job", "tools/"),
             (["--arm64", "mine"], "arm64 binary was given", "arm64 given built", "built-arm64"),
         ]:

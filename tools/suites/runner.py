@@ -1,0 +1,136 @@
+"""Builds what suites need, runs them, and leaves their results for count_results.py."""
+
+import concurrent.futures
+import os
+import pathlib
+import shlex
+import shutil
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Mapping, Sequence
+from typing import IO
+
+from tools.releasing.checkout import RELEASED
+from tools.suites.table import Suite
+
+_BAZEL_FLAGS = ("--keep_going", "--color=no", "--curses=no", "--show_progress",
+                "--show_progress_rate_limit=30", "--progress_report_interval=30")
+# The commands that print an input.
+_PRINTERS = {
+    "arm64": ("tools/build/release_binary", "--arch", "arm64"),
+    "parsers": ("bazel", "query", "attr(generator_function, holdfast_fuzz_test, //...)"),
+    "tuned": ("tools/build/tuned_binary", "--dynamic-too"),
+}
+
+
+class Runner:
+    """One run of tools/test. Each suite gets a thread, and writes only its own result files."""
+
+    def __init__(self, results: pathlib.Path, test_flags: Sequence[str],
+                 binary: str | None) -> None:
+        self._results = results
+        self._test_flags = test_flags
+        self._inputs: dict[str, object] = {"jobs": 2 * len(os.sched_getaffinity(0)),
+                                           "scratch": results}
+        if binary:
+            self._inputs["holdfast"] = binary
+        self._stopped = threading.Event()
+        self._printing = threading.Lock()
+
+    def run(self, suites: Sequence[Suite]) -> int:
+        """Returns how many passed. If one of their inputs cannot be built, none of them runs."""
+        if not suites or not self._prepare({name for each in suites for name in each.inputs()}):
+            return 0
+        runs: dict[str, concurrent.futures.Future[bool]] = {}
+        with concurrent.futures.ThreadPoolExecutor(len(suites)) as pool:
+            try:
+                for suite in suites:
+                    earlier = [run for name, run in runs.items() if name not in suite.beside]
+                    # A suite that runs beside others keeps its output until it ends.
+                    action = self._suite if len(earlier) == len(runs) else self._quiet_suite
+                    runs[suite.name] = pool.submit(action, suite, earlier)
+                return sum(run.result() for run in runs.values())
+            except BaseException:
+                self._stopped.set()
+                raise
+
+    def _prepare(self, wanted: set[str]) -> bool:
+        wanted -= self._inputs.keys()
+        if wanted & {"holdfast", "static", "amd64"}:
+            build = "bazel build --config=opt //server:holdfast //server:holdfast_static".split()
+            info = "bazel info --config=opt bazel-bin".split()
+            if not (self._part("release", build, {}) and (lines := self._lines("release", info))):
+                return False
+            self._inputs.setdefault("holdfast", f"{lines[-1]}/server/holdfast")
+            self._inputs["static"] = self._inputs["amd64"] = f"{lines[-1]}/server/holdfast_static"
+        for name in sorted(wanted & _PRINTERS.keys()):
+            if not (lines := self._lines(name, _PRINTERS[name])):
+                return False
+            self._inputs[name] = lines if len(lines) > 1 else lines[0]
+        return True
+
+    def _lines(self, name: str, command: Sequence[str]) -> list[str]:
+        """What the command prints. If it fails or prints nothing, that counts as a failure."""
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
+                              check=False)
+        if done.returncode == 0 and done.stdout:
+            return done.stdout.splitlines()
+        (self._results / f"{name}.status").write_text("1")
+        return []
+
+    def _suite(self, suite: Suite, earlier: Sequence[concurrent.futures.Future[bool]],
+               log: IO[bytes] | None = None) -> bool:
+        concurrent.futures.wait(earlier)
+        binary = self._inputs.get("holdfast")
+        shared = {"HOLDFAST_BIN": str(binary)} if binary else {}
+        passed = True
+        for number, (words, variables) in enumerate(suite.calls(self._inputs, list(RELEASED)), 1):
+            # The main thread needs a moment to notice a Ctrl-C that ended the previous command.
+            if self._stopped.wait(0.02):
+                return False
+            name = suite.name if number == 1 else f"{suite.name}-{number}"
+            passed &= self._part(name, words, shared | variables, log)
+        return passed
+
+    def _quiet_suite(self, suite: Suite,
+                     earlier: Sequence[concurrent.futures.Future[bool]]) -> bool:
+        with (self._results / f"{suite.name}.log").open("a+b") as log:
+            passed = self._suite(suite, earlier, log)
+            if log.seek(0, os.SEEK_END) > 0:
+                log.seek(0)
+                with self._printing:
+                    print(f"=== {suite.name}: its output follows", flush=True)
+                    shutil.copyfileobj(log, sys.stdout.buffer)
+                    print(f"=== {suite.name}: end of its output", flush=True)
+        return passed
+
+    def _part(self, name: str, words: list[str], variables: Mapping[str, str],
+              log: IO[bytes] | None = None) -> bool:
+        """Runs one command, and records its exit status and its time."""
+        if words[:2] == ["bazel", "test"]:
+            words = [*words[:2], *self._test_flags, "--test_summary=terse",
+                     f"--build_event_json_file={self._results}/{name}.json", *words[2:]]
+        if words[0] == "bazel":
+            words = [*words[:2], *_BAZEL_FLAGS, *words[2:]]
+        self._say(name, shlex.join(words))
+        begin = time.monotonic()
+        try:
+            status = subprocess.call(words, env={**os.environ, **variables}, stdout=log,
+                                     stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT)
+        except OSError as error:
+            self._say(name, str(error))
+            status = 1
+        # Only Bazel's exit status tells a failed test from a failed build.
+        if words[0] != "bazel":
+            status = int(status != 0)
+        seconds = round(time.monotonic() - begin)
+        (self._results / f"{name}.status").write_text(str(status))
+        (self._results / f"{name}.seconds").write_text(str(seconds))
+        self._say(name, f"{seconds} s" + (", failed" if status else ""))
+        return status == 0
+
+    def _say(self, name: str, text: str) -> None:
+        with self._printing:
+            print(f"=== {name}: {text}", flush=True)
