@@ -15,8 +15,8 @@ from holdfast_queue import (
     ResultLost,
     Unavailable,
     WaitTimeout,
-    _polls,
 )
+from holdfast_queue._client import _polls
 
 
 class KeysTest(NodeTest):

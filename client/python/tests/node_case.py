@@ -53,7 +53,7 @@ def freeze_streams(test):
         "_enqueue_stream._OPEN_S",
         "_producer._STREAM_PATIENCE_S",
     ):
-        patch = mock.patch(f"holdfast_queue.{name}", 10 * PATIENCE_S)
+        patch = mock.patch(f"holdfast_queue._transport.{name}", 10 * PATIENCE_S)
         patch.start()
         test.addCleanup(patch.stop)
 
