@@ -4,6 +4,22 @@
 import js from '@eslint/js';
 import ts from 'typescript-eslint';
 
+/** The folders of src/, from the bottom. */
+const LAYERS = ['model', 'transport', 'job', 'client', 'worker', 'testing'];
+
+/** A layer imports nothing from those above it or from the entry point, not even a type. */
+function importsOnlyDownward(layer, index) {
+  const above = [...LAYERS.slice(index + 1), 'index'].join('|');
+  const pattern = {
+    regex: String.raw`^(\.\./)+(${above})\b|^[./]+$|^holdfast$`,
+    message: `${layer}/ may import only from: ${LAYERS.slice(0, index + 1).join(', ')}.`,
+  };
+  return {
+    files: [`src/${layer}/**/*.ts`],
+    rules: { 'no-restricted-imports': ['error', { patterns: [pattern] }] },
+  };
+}
+
 export default ts.config(
   { ignores: ['dist/', 'src/generated/', 'node_modules/'] },
   js.configs.recommended,
@@ -22,7 +38,7 @@ export default ts.config(
         'error',
         { ignoreArrowShorthand: true, ignoreVoidReturningFunctions: true },
       ],
-      'max-lines': ['error', 300],
+      'max-lines': ['error', 800],
     },
   },
   {
@@ -41,8 +57,19 @@ export default ts.config(
     },
   },
   {
-    // The comments of Client and Job are the library's reference, so they do not count.
-    files: ['src/client/client.ts', 'src/job/job.ts'],
-    rules: { 'max-lines': ['error', { max: 300, skipComments: true }] },
+    // Client lists every call with its documentation.
+    files: ['src/client/client.ts'],
+    rules: { 'max-lines': 'off' },
+  },
+  LAYERS.map(importsOnlyDownward),
+  {
+    files: ['src/**/*.ts'],
+    ignores: ['src/index.ts', ...LAYERS.map((layer) => `src/${layer}/**`)],
+    rules: {
+      'no-restricted-syntax': [
+        'error',
+        { selector: 'Program', message: `Move this file into a layer: ${LAYERS.join(', ')}.` },
+      ],
+    },
   },
 );

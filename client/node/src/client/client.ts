@@ -1,48 +1,62 @@
-// The connection of a program to a cluster.
+// The connection of a program to a cluster. The methods' comments are the library's reference, and
+// the modules in calls/ do the work.
 
-import { Batch } from './batch';
-import { type BatchOptions, toBatchSpec } from './calls/batches';
-import { CLIENT_OPTIONS, type ClientOptions, checkTlsNames } from './client_options';
-import { type Codec, PLAIN_JSON, toCodec } from '../model/codec';
-import { Credentials } from '../transport/credentials';
-import { fromDuration, toDuration, toMs } from '../model/duration';
-import { type Endpoint, parseEndpoints, toText as endpointText } from '../transport/endpoints';
-import { type EnvironmentOptions, readEnvironment } from './environment';
-import { type HoldfastError, closedError } from '../model/errors';
-import { type Report, guarded } from '../job/events';
 import type { Duration } from '../generated/google/protobuf/duration';
-import type { JobSpec } from '../generated/holdfast/v1/job';
-import { checkWait } from '../job/handler_start';
-import { KEEP_MS } from './calls/history';
-import { encodeItem, encodeItems } from '../model/item';
-import { ENQUEUE_OPTIONS, type EnqueueOptions, refuseJobName } from '../model/job_spec';
+import { type Report, guarded } from '../job/events';
+import type { Job } from '../job/job';
+import type { JobInfo, Progress } from '../job/job_info';
+import type { Lease } from '../job/lease_argument';
 import { Leases } from '../job/renewal/leases';
-import { KEEP_MS_MAX } from '../model/limits';
-import type { LoopSetup } from '../worker/loop_setup';
-import { type RequestOf, type ResponseOf, type UnaryMethod, checkCall } from '../transport/methods';
-import { Nodes, type Service } from '../transport/nodes';
-import { LATE_MS, Polls } from './polls';
-import { type BulkCall, type EnqueueResult, Producer, type ProducerLimits } from './producer';
-import { TaskCommands } from './calls/tasks';
 import { type Tracing, toTracing } from '../job/tracing';
-import { optional, tagOf, toFlag, toFunction, toText, wholeNumber } from '../model/values';
-import {
-  ENQUEUE_AND_WAIT_OPTIONS,
-  type EnqueueAndWaitOptions,
-  Waits,
-  type Watch,
-  resultOf,
-} from './waits';
+import { type Codec, PLAIN_JSON, toCodec } from '../model/codec';
+import { type Span, fromDuration, toMs } from '../model/duration';
+import { type HoldfastError, closedError } from '../model/errors';
+import type { FollowUp } from '../model/follow_ups';
+import type { ChildKey, JobKey } from '../model/job_key';
+import type { EnqueueOptions } from '../model/job_spec';
+import type { PushInfo, PushStatus, Subscription } from '../model/push_info';
+import type { Subscriber } from '../model/subscribers';
+import type { Task } from '../model/task_info';
+import { optional, toFlag, toFunction, toText, wholeNumber } from '../model/values';
 import type { Warn } from '../model/warning_log';
 import { Warnings } from '../model/warnings';
-import { WorkLoop } from '../worker/work_loop';
-import type { Worker } from '../worker/worker';
-
-/** A job that is checked and ready to be sent. */
-interface Prepared {
-  spec: JobSpec;
-  timeoutMs: number;
-}
+import type { BatchInfo } from '../model/workflow_info';
+import { Credentials } from '../transport/credentials';
+import { type Endpoint, parseEndpoints, toText as endpointText } from '../transport/endpoints';
+import { type RequestOf, type ResponseOf, type UnaryMethod, checkCall } from '../transport/methods';
+import { Nodes, type Service } from '../transport/nodes';
+import type { Backend, ClientWorker, WorkerLink } from './backend';
+import type { Batch } from './batch';
+import * as batchCalls from './calls/batches';
+import type { BatchOptions } from './calls/batches';
+import * as enqueueCalls from './calls/enqueue';
+import * as groupCalls from './calls/groups';
+import type { GroupInfo, GroupName, ListGroupsOptions, UpdateGroupOptions } from './calls/groups';
+import * as historyCalls from './calls/history';
+import type { ListJobsOptions } from './calls/history';
+import * as jobCalls from './calls/jobs';
+import type { CompleteOptions, ReleaseOptions, ReserveOptions } from './calls/jobs';
+import * as pushCalls from './calls/push';
+import type { PushOptions, RotatePushSecretOptions } from './calls/push';
+import * as queueCalls from './calls/queues';
+import type { JobState, PurgeOptions, QueueInfo, UpdateQueueOptions } from './calls/queues';
+import * as scheduleCalls from './calls/schedules';
+import type { ScheduleInfo, ScheduleOptions, Timing } from './calls/schedules';
+import * as stepCalls from './calls/steps';
+import type { StepInfo } from './calls/steps';
+import * as taskCalls from './calls/tasks';
+import { CLIENT_OPTIONS, type ClientOptions, checkTlsNames } from './client_options';
+import { ClusterBackend } from './cluster_backend';
+import { type EnvironmentOptions, readEnvironment } from './environment';
+import type { EnqueueResult } from './producer';
+import { Sender } from './sender';
+import type { TaskJobState, TaskOptions } from './task_spec';
+import {
+  type EnqueueAndWaitOptions,
+  type WaitForProgressOptions,
+  type WaitOptions,
+  Waits,
+} from './waits';
 
 /**
  * Create one per process. It connects when it is first used.
@@ -61,7 +75,7 @@ interface Prepared {
  * set `tls`. With a token, `tls: ''` is a TypeError too. `console.log` never shows the token of a
  * client or a worker.
  */
-export class Client extends TaskCommands {
+export class Client {
   /** @internal */
   readonly report: Report;
   /** @internal */
@@ -75,24 +89,20 @@ export class Client extends TaskCommands {
   /** @internal */
   readonly giveWarning: Warn;
   /** @internal */
-  protected readonly waits: Waits;
+  readonly waits: Waits;
+  /** @internal */
+  readonly sender: Sender;
+  /** @internal */
+  readonly timeoutMs: number;
   private readonly endpoints: Endpoint[];
   private readonly credentials: Credentials;
-  /** @internal */
-  protected readonly timeoutMs: number;
   private readonly followLeaders: boolean;
-  private readonly limits: ProducerLimits;
-  private readonly workers = new Set<Worker<never>>();
-  private cluster: Service | undefined;
-  private producer: Producer | undefined;
-  private polls: Polls | undefined;
-  private leases: Leases | undefined;
+  private readonly workers = new Set<ClientWorker>();
+  private opened: Backend | undefined;
   private ended: Promise<void> | undefined;
-  private over = false;
 
   /** `endpoints`: all nodes, such as `'node-1:7400, node-2:7400'`. */
   constructor(endpoints: string | string[] = '127.0.0.1:7400', given: ClientOptions = {}) {
-    super();
     this.endpoints = parseEndpoints(endpoints);
     checkTlsNames(given);
     const options = CLIENT_OPTIONS.read(given);
@@ -103,14 +113,15 @@ export class Client extends TaskCommands {
     this.timeoutMs = toMs(options.timeout ?? '15s', 'timeout');
     this.followLeaders = toFlag(options.followLeaders ?? true, 'followLeaders');
     const { maxBufferedJobs = 10_000, maxBufferedBytes = 64 << 20 } = options;
-    this.limits = {
+    const limits = {
       jobsMax: wholeNumber(maxBufferedJobs, 'maxBufferedJobs', 1, 1e7),
       bytesMax: wholeNumber(maxBufferedBytes, 'maxBufferedBytes', 1, 2 ** 40),
     };
+    this.sender = new Sender(() => this.service, limits);
     this.report = guarded(optional(toFunction, options.onEvent, 'onEvent'));
     this.warningLog = new Warnings(options);
     this.giveWarning = this.warningLog.check;
-    this.waits = new Waits(() => this.watch(), this.codec);
+    this.waits = new Waits(() => this.backend.watch(), this.codec);
   }
 
   /**
@@ -134,10 +145,16 @@ export class Client extends TaskCommands {
   }
 
   /** @internal */
-  override get service(): Service {
-    this.cluster ??= this.open();
-    return this.cluster;
+  get backend(): Backend {
+    return (this.opened ??= this.open());
   }
+
+  /** @internal */
+  get service(): Service {
+    return this.backend.service;
+  }
+
+  // Adding jobs
 
   /**
    * Adds a job and resolves with its id when the job is on disk on a majority of the nodes. Waits
@@ -175,15 +192,13 @@ export class Client extends TaskCommands {
   }
 
   /** Like `enqueue`, and also says whether the job was a duplicate. */
-  async enqueueWithResult(
+  enqueueWithResult(
     queue: string,
     data?: unknown,
     options?: EnqueueOptions,
     ...more: never[]
   ): Promise<EnqueueResult> {
-    refuseJobName(data, options, more);
-    const name = toText(queue, 'queue');
-    return this.send(name, this.prepare(name, data, ENQUEUE_OPTIONS.read(options)));
+    return enqueueCalls.enqueueWithResult(this, queue, data, options, more);
   }
 
   /**
@@ -192,22 +207,12 @@ export class Client extends TaskCommands {
    *
    * The job's record is kept for at least 5 minutes, or for `timeout` if that is longer.
    */
-  async enqueueAndWait<R = unknown>(
+  enqueueAndWait<R = unknown>(
     queue: string,
     data?: unknown,
     options?: EnqueueAndWaitOptions,
   ): Promise<R> {
-    const { signal, onProgress, ...set } = ENQUEUE_AND_WAIT_OPTIONS.read(options);
-    refuseJobName(data, options && { ...options, signal: undefined, onProgress: undefined }, []);
-    const name = toText(queue, 'queue');
-    const { spec, timeout } = encodeItem(name, data, set, this);
-    checkWait(name, this.warningLog.log);
-    const waitMs = optional(toMs, timeout, 'timeout');
-    const keepMs = Math.max(KEEP_MS, Math.min(waitMs ?? 0, KEEP_MS_MAX));
-    spec.keepFinished = toDuration(Math.max(keepMs, fromDuration(spec.keepFinished)));
-    const timeoutMs = Math.min(this.timeoutMs, (waitMs ?? Infinity) + LATE_MS);
-    const job = async (): Promise<number> => (await this.send(name, { spec, timeoutMs })).id;
-    return resultOf(await this.waits.run({ job, timeout, signal, onProgress })) as R;
+    return enqueueCalls.enqueueAndWait(this, queue, data, options);
   }
 
   /**
@@ -232,7 +237,7 @@ export class Client extends TaskCommands {
     items: Iterable<unknown>,
     options?: EnqueueOptions,
   ): Promise<EnqueueResult[]> {
-    return this.sendMany(toText(queue, 'queue'), items, options);
+    return enqueueCalls.sendMany(this, toText(queue, 'queue'), items, options);
   }
 
   /**
@@ -242,24 +247,411 @@ export class Client extends TaskCommands {
   batch(queue: string, options?: BatchOptions): Batch;
   batch(queue: string, name: string | undefined, options?: BatchOptions): Batch;
   batch(queue: string, second?: string | BatchOptions, third?: BatchOptions): Batch {
-    const target = toText(queue, 'queue');
-    // The id of a database is an object too, but has a text of its own.
-    const unnamed = tagOf(second) === 'Object' && !('toJSON' in (second as object));
-    const spec = unnamed
-      ? toBatchSpec(undefined, second as BatchOptions, this)
-      : toBatchSpec(second, third, this);
-    return new Batch(this.service, target, spec, (call) => {
-      const producer = new Producer(call, this.limits);
-      return {
-        one: async (data, options) => {
-          refuseJobName(data, options, []);
-          const job = this.prepare(target, data, ENQUEUE_OPTIONS.read(options));
-          return this.send(target, job, producer);
-        },
-        many: (items, options) => this.sendMany(target, items, options, producer),
-      };
-    });
+    return enqueueCalls.batch(this, queue, second, third);
   }
+
+  // Queues
+
+  getQueue(name: string): Promise<QueueInfo> {
+    return queueCalls.getQueue(this, name);
+  }
+
+  /** Sets the given options and leaves the others. Creates the queue if necessary. */
+  updateQueue(name: string, options: UpdateQueueOptions): Promise<QueueInfo> {
+    return queueCalls.updateQueue(this, name, options);
+  }
+
+  /** All queues by name, or those whose names begin with `prefix`. */
+  listQueues(prefix = ''): AsyncGenerator<QueueInfo, void, undefined> {
+    return queueCalls.listQueues(this, prefix);
+  }
+
+  /** Deletes the queue, its options and all its jobs. Returns how many jobs there were. */
+  deleteQueue(name: string): Promise<number> {
+    return queueCalls.deleteQueue(this, name);
+  }
+
+  /** Deletes all jobs, or those in `states`. Only `finished` deletes records. Returns how many. */
+  purgeQueue(
+    queue: string,
+    states: (JobState | 'finished')[] = [],
+    options?: PurgeOptions,
+  ): Promise<number> {
+    return queueCalls.purgeQueue(this, queue, states, options);
+  }
+
+  /** Stops handing out jobs of the queue, for a while or until `resumeQueue`. */
+  pauseQueue(queue: string, duration?: Span): Promise<void> {
+    return queueCalls.pauseQueue(this, queue, duration);
+  }
+
+  resumeQueue(queue: string): Promise<void> {
+    return queueCalls.resumeQueue(this, queue);
+  }
+
+  // Groups
+
+  /** The groups of a queue, by name. */
+  listGroups(
+    queue: string,
+    options: ListGroupsOptions = {},
+  ): AsyncGenerator<GroupInfo, void, undefined> {
+    return groupCalls.listGroups(this, queue, options);
+  }
+
+  /**
+   * Gives one group its own limits. Sets the given ones and leaves the others. The group need not
+   * have jobs, and the queue is created if necessary. Running jobs are not affected.
+   *
+   * Rejects with `TOO_MANY_OVERRIDES` if 100,000 other groups of the queue have limits or a pause.
+   */
+  updateGroup(queue: string, group: GroupName, options: UpdateGroupOptions): Promise<GroupInfo> {
+    return groupCalls.updateGroup(this, queue, group, options);
+  }
+
+  /** Stops handing out the group's jobs until `resumeGroup`. Producers can still enqueue. */
+  pauseGroup(queue: string, group: GroupName): Promise<GroupInfo> {
+    return groupCalls.pauseGroup(this, queue, group);
+  }
+
+  /** Ends the group's pause, and keeps its limits. `resumeQueue` does not end that pause. */
+  resumeGroup(queue: string, group: GroupName): Promise<GroupInfo> {
+    return groupCalls.resumeGroup(this, queue, group);
+  }
+
+  // Looking at jobs, and waiting for them
+
+  /**
+   * Finds a job by its id, by `{ queue, dedupKey }`, or by `{ queue, parentId, step }`. A finished
+   * job is not found, unless you ask for its record with `withFinished`.
+   */
+  getJob(id: number | JobKey | ChildKey, options?: { withFinished?: boolean }): Promise<JobInfo> {
+    return historyCalls.getJob(this, id, options);
+  }
+
+  /** The jobs of one state, the next one first. Finished jobs come in the order of their ends. */
+  listJobs(
+    queue: string,
+    state: JobState | 'finished',
+    options: ListJobsOptions = {},
+  ): AsyncGenerator<JobInfo, void, undefined> {
+    return historyCalls.listJobs(this, queue, state, options);
+  }
+
+  /**
+   * Resolves with the result of a job when it is done. Follows a job that is replaced. Rejects with
+   * JobFailed, ResultLost or WaitTimeout. The job needs a record: see `keepFinished`. If it
+   * finished without one before the wait began, the reason is `JOB_NOT_FOUND`. Closing the client
+   * ends the wait, but not the job.
+   *
+   * With `{ queue, dedupKey }`, it waits for the job that has the key now, even if that job frees
+   * the key meanwhile.
+   *
+   * If no node answers, the wait ends up to 2 s after its timeout, or after 5 minutes if it has
+   * none. A client can have 100,000 waits, which use separate connections.
+   */
+  waitForJob<R = unknown>(id: number | JobKey | ChildKey, options?: WaitOptions): Promise<R> {
+    return historyCalls.waitForJob(this, id, options);
+  }
+
+  /** Resolves with the job's progress when it is new. Undefined: the job is finished or buried. */
+  waitForProgress(
+    id: number | JobKey | ChildKey,
+    options?: WaitForProgressOptions,
+  ): Promise<Progress | undefined> {
+    return historyCalls.waitForProgress(this, id, options);
+  }
+
+  /**
+   * Removes a job in any state, and keeps its record for at least 5 minutes. A handler that runs it
+   * gets its signal. False: there is no such job, or it has finished.
+   *
+   * With `{ queue, dedupKey }`, the permission `enqueue` is enough. A retry of the call never
+   * removes a later job with that key.
+   */
+  cancelJob(id: number | JobKey | ChildKey): Promise<boolean> {
+    return historyCalls.cancelJob(this, id);
+  }
+
+  /** Enqueues a copy of a finished job from its record, and resolves with the copy's id. */
+  rerunJob(id: number): Promise<number> {
+    return historyCalls.rerunJob(this, id);
+  }
+
+  // Workflows
+
+  /** The rows of a job's steps, or of its record, oldest first. */
+  listSteps(id: number): Promise<StepInfo[]> {
+    return stepCalls.listSteps(this, id);
+  }
+
+  /**
+   * Finishes a job as done without a lease, for example to answer an approval. Resolves with its
+   * id. `result` goes to its parent and its record, as if a handler had returned it.
+   *
+   * Rejects with `JOB_RESERVED` while a worker has the job. Rejects with `JOB_NOT_FOUND` if it has
+   * ended, or is a child that has not arrived yet, so repeat an answer that may be early. A result
+   * that cannot be encoded or has more than 256 KiB is a TypeError.
+   */
+  finishJob(id: number | JobKey | ChildKey, options?: { result?: unknown }): Promise<number> {
+    return stepCalls.finishJob(this, id, options);
+  }
+
+  // Single jobs and their leases
+
+  /** Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. */
+  kick(queue: string, maxJobs: number): Promise<number> {
+    return jobCalls.kick(this, queue, maxJobs);
+  }
+
+  /** Makes buried or delayed jobs ready. For each: undefined, or why it was not done. */
+  kickJobs(ids: number[]): Promise<(HoldfastError | undefined)[]> {
+    return jobCalls.kickJobs(this, ids);
+  }
+
+  /** Deletes jobs without a lease. For each: undefined, or why it was not done. */
+  deleteJobs(
+    ids: number[],
+    options: { cancelReserved?: boolean } = {},
+  ): Promise<(HoldfastError | undefined)[]> {
+    return jobCalls.deleteJobs(this, ids, options);
+  }
+
+  /**
+   * Leases jobs without a Worker. The caller renews the leases with `touch`, and ends them with
+   * `delete`, `release` or `bury`.
+   */
+  reserve<T = unknown>(queues: string | string[], options: ReserveOptions = {}): Promise<Job<T>[]> {
+    return jobCalls.reserve(this, queues, options);
+  }
+
+  /**
+   * Deletes the job, because its work is done. The jobs that `job.followUp` has noted are added.
+   * `result` is what the job has produced, as a handler would return it.
+   */
+  delete(lease: Lease, options?: { result?: unknown }): Promise<void> {
+    return jobCalls.deleteLeased(this, lease, options);
+  }
+
+  /**
+   * Ends the lease and adds jobs, all or nothing: those of `job.followUp`, then `followUps`.
+   * Only the mode 'delete' adds those of `job.followUp`.
+   * Rejects with QueueFull if the outbox is full. The lease is then still valid.
+   */
+  complete(lease: Lease, followUps: FollowUp[] = [], options: CompleteOptions = {}): Promise<void> {
+    return jobCalls.complete(this, lease, followUps, options);
+  }
+
+  /** Gives the job back. */
+  release(lease: Lease, options: ReleaseOptions = {}): Promise<void> {
+    return jobCalls.release(this, lease, options);
+  }
+
+  /**
+   * Renews the lease, with the same length or another.
+   *
+   * Fires the job's signal if it was cancelled in a queue with `cancelMode: 'wait'`. Any other call
+   * on the lease then ends the job, and rejects with `JOB_NOT_FOUND`.
+   */
+  touch(lease: Lease, length?: Span): Promise<void> {
+    return jobCalls.touch(this, lease, length);
+  }
+
+  /** Sets the job aside until someone kicks or deletes it. `error` is kept with the job. */
+  bury(lease: Lease, options: { error?: unknown } = {}): Promise<void> {
+    return jobCalls.bury(this, lease, options);
+  }
+
+  // Schedules
+
+  /** Creates or changes a schedule. A repeat changes nothing, so call it at every start. */
+  putSchedule(
+    queue: string,
+    name: string,
+    data: unknown,
+    options: ScheduleOptions,
+  ): Promise<ScheduleInfo> {
+    return scheduleCalls.putSchedule(this, queue, name, data, options);
+  }
+
+  getSchedule(queue: string, name: string): Promise<ScheduleInfo> {
+    return scheduleCalls.getSchedule(this, queue, name);
+  }
+
+  /** The schedules of one queue, or of all queues. */
+  listSchedules(queue = ''): AsyncGenerator<ScheduleInfo, void, undefined> {
+    return scheduleCalls.listSchedules(this, queue);
+  }
+
+  /** The jobs that the schedule has enqueued stay. */
+  deleteSchedule(queue: string, name: string): Promise<void> {
+    return scheduleCalls.deleteSchedule(this, queue, name);
+  }
+
+  /** Ticks during the pause do not run later. */
+  pauseSchedule(queue: string, name: string): Promise<void> {
+    return scheduleCalls.pauseSchedule(this, queue, name);
+  }
+
+  resumeSchedule(queue: string, name: string): Promise<void> {
+    return scheduleCalls.resumeSchedule(this, queue, name);
+  }
+
+  /** Enqueues the job now and returns its id, or that of the unfinished job with `noOverlap`. */
+  runSchedule(queue: string, name: string): Promise<number> {
+    return scheduleCalls.runSchedule(this, queue, name);
+  }
+
+  /** Returns the next ticks of a timing, up to 100, without saving anything. */
+  previewSchedule(timing: Timing, count = 5): Promise<Date[]> {
+    return scheduleCalls.previewSchedule(this, timing, count);
+  }
+
+  // Push
+
+  /**
+   * Turns pushing on, or sets the given settings and leaves the others. A repeat changes nothing,
+   * so call it at every start. The result has the secrets.
+   *
+   * To edit the subscribers, read them with `showSecrets: true`: redacted ones are rejected.
+   */
+  updatePush(queue: string, options: PushOptions): Promise<PushInfo> {
+    return pushCalls.updatePush(this, queue, options);
+  }
+
+  /**
+   * Adds one subscriber, or replaces the one with the same name, and leaves the others. Turns
+   * pushing on if necessary. A repeat changes nothing, so call it at every start.
+   */
+  subscribe(topic: string, subscriber: Subscriber | string | URL): Promise<Subscription> {
+    return pushCalls.subscribe(this, topic, subscriber);
+  }
+
+  /** Removes one subscriber. False: there is none, perhaps because an earlier try has succeeded. */
+  unsubscribe(topic: string, name: string): Promise<boolean> {
+    return pushCalls.unsubscribe(this, topic, name);
+  }
+
+  /**
+   * Undefined: the queue does not push. `showSecrets` needs the permission `manage`.
+   * `showActivity` adds each subscriber's pace and hold, which can take a second.
+   */
+  getPush(
+    queue: string,
+    options?: { showSecrets?: boolean; showActivity?: boolean },
+  ): Promise<PushInfo | undefined> {
+    return pushCalls.getPush(this, queue, options);
+  }
+
+  /** Turns pushing off, and forgets the settings and secrets. The jobs stay. */
+  deletePush(queue: string): Promise<void> {
+    return pushCalls.deletePush(this, queue);
+  }
+
+  /** Adds a secret, and returns it. */
+  rotatePushSecret(queue: string, options?: RotatePushSecretOptions): Promise<string> {
+    return pushCalls.rotatePushSecret(this, queue, options);
+  }
+
+  /** Like `rotatePushSecret`, for one subscriber of a queue with `secretPerSubscriber`. */
+  rotateSubscriberSecret(
+    queue: string,
+    subscriber: string,
+    options?: RotatePushSecretOptions,
+  ): Promise<string> {
+    return pushCalls.rotateSubscriberSecret(this, queue, subscriber, options);
+  }
+
+  /** One status for each subscriber of a job or its record. Empty: it is not pushed. */
+  getPushStatus(id: number): Promise<PushStatus[]> {
+    return pushCalls.getPushStatus(this, id);
+  }
+
+  /**
+   * Finishes a push that was answered with 202. The arguments are the values of the request's
+   * headers `Holdfast-Ack` and `Holdfast-Subscriber`. `LeaseLost`: its time is over.
+   *
+   * `JOB_NOT_FOUND` can mean that an earlier try of this call has succeeded.
+   */
+  ackPush(ack: string, subscriber?: string): Promise<void> {
+    return pushCalls.ackPush(this, ack, subscriber);
+  }
+
+  // Batches
+
+  getBatch(queue: string, name: string): Promise<BatchInfo> {
+    return batchCalls.getBatch(this, queue, name);
+  }
+
+  /** The batches of one queue or of all, by queue and name. */
+  listBatches(
+    queue?: string,
+    options: { onlyRunning?: boolean } = {},
+  ): AsyncGenerator<BatchInfo, void, undefined> {
+    return batchCalls.listBatches(this, queue, options);
+  }
+
+  /** Closes a batch and deletes its pending jobs, running ones too. Then `onEnd` is added. */
+  cancelBatch(queue: string, name: string): Promise<BatchInfo> {
+    return batchCalls.cancelBatch(this, queue, name);
+  }
+
+  // Bulk tasks
+
+  /**
+   * Starts a task that moves jobs to another queue, by default the buried ones. There they have new
+   * ids and no failures. The task runs on the server, and the call resolves without waiting for it.
+   */
+  moveJobs(queue: string, target: string, options?: TaskOptions): Promise<Task> {
+    return taskCalls.moveJobs(this, queue, target, options);
+  }
+
+  /**
+   * Starts a task that sends dead letters back to the queues that they came from, and skips other
+   * jobs. `queue` is the dead-letter queue. The default state is `ready`, in which they arrive.
+   */
+  sendBackJobs(queue: string, options?: TaskOptions): Promise<Task> {
+    return taskCalls.sendBackJobs(this, queue, options);
+  }
+
+  /** Starts a task that makes buried jobs ready, or delayed ones with that `state`. */
+  retryJobs(queue: string, options?: TaskOptions): Promise<Task> {
+    return taskCalls.retryJobs(this, queue, options);
+  }
+
+  /** Starts a task that deletes the matching jobs of one state. */
+  deleteMatchingJobs(
+    queue: string,
+    state: TaskJobState,
+    options?: Omit<TaskOptions, 'state'>,
+  ): Promise<Task> {
+    return taskCalls.deleteMatchingJobs(this, queue, state, options);
+  }
+
+  /**
+   * Resolves with the task when it is done. Rejects with TaskFailed if it failed or was cancelled.
+   * After `timeout`, by default none, it rejects with WaitTimeout, and the task continues. If no
+   * node responds, it rejects with Unavailable, at most 2 s after `timeout`.
+   */
+  waitForTask(task: Task | string, options?: { timeout?: Span }): Promise<Task> {
+    return taskCalls.waitForTask(this, task, options);
+  }
+
+  getTask(task: Task | string): Promise<Task> {
+    return taskCalls.getTask(this, task);
+  }
+
+  /** The latest 100 tasks, newest first. */
+  listTasks(): AsyncGenerator<Task, void, undefined> {
+    return taskCalls.listTasks(this);
+  }
+
+  /** Stops a task after the batch in flight. Nothing is undone. */
+  cancelTask(task: Task | string): Promise<Task> {
+    return taskCalls.cancelTask(this, task);
+  }
+
+  // The connection
 
   /**
    * Makes any unary call of the services Holdfast, Schedules, Push and Manage, with failover and a
@@ -287,89 +679,40 @@ export class Client extends TaskCommands {
   }
 
   /**
-   * Starts one loop of a Worker. Undefined: it does not run by itself.
+   * Returns what one loop of a Worker needs. Undefined: the worker does not run by itself.
    * @internal
    */
-  work(worker: Worker<never>, setup: LoopSetup): WorkLoop | undefined {
+  work(worker: ClientWorker): WorkerLink | undefined {
+    const link = this.backend.admit(worker);
+    if (link === undefined) return undefined;
     if (this.ended !== undefined) throw closedError('the client');
-    this.leases ??= new Leases(this.endpoints, this.credentials);
     this.workers.add(worker);
-    const { service } = this;
-    return service instanceof Nodes ? new WorkLoop(service, this.leases, setup) : undefined;
+    return link;
   }
 
   /**
    * For a Worker that has ended.
    * @internal
    */
-  forget(worker: Worker<never>): void {
+  forget(worker: ClientWorker): void {
     this.workers.delete(worker);
   }
 
   /** @internal */
-  protected open(): Service {
-    const { followLeaders } = this;
-    return new Nodes(this.endpoints, this.credentials, this.timeoutMs, this.report, {
+  protected open(): Backend {
+    const { endpoints, credentials, timeoutMs, followLeaders, warningLog: warnings } = this;
+    const nodes = new Nodes(endpoints, credentials, timeoutMs, this.report, {
       followLeaders,
-      warnings: this.warningLog,
+      warnings,
     });
-  }
-
-  /** @internal */
-  protected watch(): Watch {
-    if (!(this.service instanceof Nodes)) throw new TypeError('a wait needs a cluster');
-    return (this.polls ??= new Polls(this.service, this.timeoutMs)).watch();
-  }
-
-  private prepare(queue: string, item: unknown, shared: EnqueueOptions): Prepared {
-    const { spec, timeout } = encodeItem(queue, item, shared, this);
-    return { spec, timeoutMs: optional(toMs, timeout, 'timeout') ?? this.timeoutMs };
-  }
-
-  private async sendMany(
-    name: string,
-    items: Iterable<unknown>,
-    options: EnqueueOptions | undefined,
-    producer?: Producer,
-  ): Promise<EnqueueResult[]> {
-    const shared = ENQUEUE_OPTIONS.read(options);
-    const jobs = encodeItems(items, shared, (item) => this.prepare(name, item, shared));
-    const bulk = this.warningLog.rejected === '' ? undefined : {};
-    const settled = await Promise.allSettled(
-      jobs.map((job) => this.send(name, job, producer, bulk)),
-    );
-    const added = settled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-    if (added.length === jobs.length) return added;
-    const results = settled.map((one) =>
-      one.status === 'fulfilled' ? one.value.id : (one.reason as HoldfastError),
-    );
-    const refused = results.find((result) => typeof result !== 'number') as HoldfastError;
-    refused.results = results;
-    throw refused;
-  }
-
-  /** `producer`: that of a batch. */
-  private send(
-    queue: string,
-    { spec, timeoutMs }: Prepared,
-    producer?: Producer,
-    bulk?: BulkCall,
-  ): Promise<EnqueueResult> {
-    // While workers close, their handlers may still add jobs.
-    if (this.over) return Promise.reject(closedError('the client'));
-    this.producer ??= new Producer(
-      (request, options) => this.service.call('enqueue', request, options),
-      this.limits,
-    );
-    return (producer ?? this.producer).add(queue, spec, timeoutMs, bulk);
+    return new ClusterBackend(nodes, timeoutMs, () => new Leases(endpoints, credentials));
   }
 
   private async end(): Promise<void> {
+    // While workers close, their handlers may still add jobs.
     await Promise.all([...this.workers].map((worker) => worker.close()));
-    this.over = true;
-    await this.producer?.close();
+    await this.sender.close();
     this.waits.close();
-    this.cluster?.close();
-    await this.leases?.close();
+    await this.opened?.close();
   }
 }

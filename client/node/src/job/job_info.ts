@@ -10,7 +10,6 @@ import {
   JobOutcome as OutcomeMessage,
   JobState as StateMessage,
 } from '../generated/holdfast/v1/job';
-import type { JobState } from '../client/calls/queues';
 import { decodeResult } from '../model/results';
 import {
   type JobEnvelope,
@@ -19,6 +18,8 @@ import {
   fromTypedMessages,
 } from '../model/typed_attributes';
 import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from '../model/workflow_info';
+
+export type JobState = 'ready' | 'delayed' | 'reserved' | 'buried';
 
 /**
  * How a job left its queue.

@@ -1,11 +1,15 @@
 // Decides whether a client logs a warning or rejects its call.
 
-import type { ClientOptions } from '../client/client_options';
 import { HoldfastError } from './errors';
 import type { CallWarning } from '../generated/holdfast/v1/job';
 import { oneOf, optional, toList, toText } from './values';
 import { type Warn, WarningLog, toLine, toWarning } from './warning_log';
 import { WARNING_KINDS } from './warning_table';
+
+interface WarningOptions {
+  warnings?: keyof typeof REJECTS | undefined;
+  silenceWarnings?: readonly string[] | undefined;
+}
 
 const REJECTS = { warn: false, error: true };
 /** Their responses are values, which programs compare or send back. */
@@ -21,7 +25,7 @@ export class Warnings extends WarningLog {
   readonly rejected: string;
   private readonly rejects: boolean;
 
-  constructor({ warnings, silenceWarnings }: Pick<ClientOptions, 'warnings' | 'silenceWarnings'>) {
+  constructor({ warnings, silenceWarnings }: WarningOptions) {
     super(optional(toCodes, silenceWarnings, 'silenceWarnings'));
     const mode = warnings ?? (process.env.HOLDFAST_WARNINGS?.trim().toLowerCase() || 'warn');
     this.rejects = oneOf(mode, warnings === undefined ? 'HOLDFAST_WARNINGS' : 'warnings', REJECTS);

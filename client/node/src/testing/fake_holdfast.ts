@@ -1,34 +1,30 @@
 // A Holdfast in memory, for the tests of programs that use this library.
 
-import { Cancellation } from '../job/cancellation';
+import { type JobState as StateName, toState } from '../client/calls/queues';
 import { Client } from '../client/client';
 import type { ClientOptions } from '../client/client_options';
-import { sendComplete } from '../worker/completion';
-import type { StepKeeper } from '../job/durable';
-import { type Span, toDuration, toMs } from '../model/duration';
-import { attributeFields } from './fake_attributes';
-import { LeaseLost } from '../model/errors';
-import { toJobMessage } from './fake_messages';
-import { checkModelled, notModelled } from './fake_modelled';
-import { checkRequest } from './fake_rules';
-import { FakeWatch } from './fake_watch';
 import { JobState } from '../generated/holdfast/v1/job';
+import { Cancellation } from '../job/cancellation';
+import type { StepKeeper } from '../job/durable';
+import { toReport } from '../job/failures';
 import { runHandler } from '../job/handler';
 import { Job } from '../job/job';
 import { type JobInfo, toJobInfo } from '../job/job_info';
+import { type Span, toDuration, toMs } from '../model/duration';
+import { LeaseLost } from '../model/errors';
 import type { ChildKey, JobKey } from '../model/job_key';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, toJobSpec } from '../model/job_spec';
-import type { Lane, OneJob } from '../worker/loop_setup';
-import type { Service } from '../transport/nodes';
 import { OptionNames } from '../model/options';
-import type { Reporter } from '../job/progress';
-import { type JobState as StateName, toState } from '../client/calls/queues';
-import { settleAlone } from '../worker/settlements';
 import { optional, toFlag, toText, wholeNumber } from '../model/values';
-import type { Watch } from '../client/waits';
-import type { Worker } from '../worker/worker';
 import type { BatchInfo } from '../model/workflow_info';
-import { toReport } from '../job/failures';
+import { sendComplete } from '../worker/completion';
+import { settleAlone } from '../worker/settlements';
+import type { Worker } from '../worker/worker';
+import { attributeFields } from './fake_attributes';
+import { FakeBackend, laneOf } from './fake_backend';
+import { toJobMessage } from './fake_messages';
+import { checkModelled, notModelled } from './fake_modelled';
+import { checkRequest } from './fake_rules';
 import { FakeService } from './fake_service';
 import { FakeState } from './fake_state';
 
@@ -58,14 +54,6 @@ function refuseWorkflows(): never {
   throw notModelled('workflows');
 }
 
-/** Throws for a worker that the fake cannot run. */
-function laneOf<T>({ lanes }: Worker<T>): Lane & { calls: OneJob } {
-  const [lane] = lanes;
-  if (lane.calls.maxJobs !== undefined) throw notModelled('Worker.jobs');
-  if (lanes.some((one) => one.hasOwnSlots)) throw notModelled('queueConcurrency');
-  return { ...lane, calls: lane.calls };
-}
-
 const NO_WORKFLOWS: StepKeeper = { storedSteps: refuseWorkflows, storeStep: refuseWorkflows };
 
 /**
@@ -79,8 +67,6 @@ export class FakeHoldfast extends Client {
   private readonly state = new FakeState();
   private readonly fake = new FakeService(this.state);
   private readonly running = new Map<number, Cancellation>();
-  /** The newest first. */
-  private readonly made: Worker<never>[] = [];
 
   /** Takes the options of a client, such as `codec` and `inject`. Endpoints are ignored. */
   constructor(options?: ClientOptions);
@@ -115,7 +101,7 @@ export class FakeHoldfast extends Client {
       if (ran === maxJobs) throw new Error(`more than ${maxJobs} jobs: do handlers add more?`);
       const cancellation = new Cancellation();
       const job = new Job(toJobMessage(this.state, stored), cancellation, host);
-      job.reporter = this.reporterOf(job);
+      job.reporter = this.backend.reporterOf(job);
       job.keeper = NO_WORKFLOWS;
       this.running.set(job.id, cancellation);
       let verdict = await runHandler(calls.handler, job);
@@ -236,45 +222,8 @@ export class FakeHoldfast extends Client {
   }
 
   /** @internal */
-  override work(worker: Worker<never>): undefined {
-    laneOf(worker);
-    this.made.unshift(worker);
-    return undefined;
-  }
-
-  /** @internal */
-  protected override open(): Service {
-    return this.fake;
-  }
-
-  /** @internal */
-  protected override watch(): Watch {
-    return new FakeWatch(this.state, this.fake, {
-      drain: (queue) => {
-        const open = this.made.filter((one) => !one.status().state.startsWith('clos'));
-        const worker = open.find(({ lanes }) => lanes[0].queues.includes(queue));
-        return worker && this.drain(worker, { retry: true });
-      },
-      advance: (ms) => this.advance(ms),
-    });
-  }
-
-  /**
-   * Keeps each progress at once.
-   * @internal
-   */
-  protected override reporterOf({ id, token }: Job): Reporter {
-    const { state } = this;
-    return {
-      report: (progress) => {
-        const job = state.jobs.get(id);
-        if (!this.fake.connected || job?.state !== JobState.RESERVED || job.token !== token) return;
-        job.until = Math.max(job.until, state.now + job.leaseMs);
-        state.history.report(job, progress, state.now);
-        state.deliver();
-      },
-      extend: () => undefined,
-    };
+  protected override open(): FakeBackend {
+    return new FakeBackend(this.state, this.fake, this);
   }
 
   private loseDeleted(): void {

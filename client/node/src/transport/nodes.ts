@@ -16,7 +16,6 @@ import {
   moreTelling,
   wasNotSent,
 } from '../model/errors';
-import type { Report } from '../job/events';
 import { keyOf } from './hints';
 import { takesRequestId, takesSlot } from './methods';
 import { Node, type RequestOf, type ResponseOf, type UnaryMethod } from './node';
@@ -46,6 +45,13 @@ export interface CallOptions {
   waitForRoom?: boolean;
   /** For the error of a call that gives up. By default the wait begins with the call. */
   delay?: Delay;
+}
+
+interface RetryEvent {
+  kind: 'retry';
+  message: string;
+  node: string;
+  error: unknown;
 }
 
 /** What a client needs of a server, so that a fake can take its place. */
@@ -125,7 +131,7 @@ export class Nodes implements Service {
     endpoints: readonly Endpoint[],
     credentials: Credentials,
     private readonly timeoutMs: number,
-    private readonly report: Report,
+    private readonly report: (event: RetryEvent) => void,
     { followLeaders, warnings }: { followLeaders: boolean; warnings: Warnings },
   ) {
     this.warnings = warnings;

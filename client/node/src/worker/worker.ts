@@ -11,7 +11,7 @@ import { type StopWatch, watchPrograms } from './program_watch';
 import { AFTER_RUN_MS, AFTER_START_MS, checkSignalsLater } from './signal_check';
 import { watchSignals } from './signals';
 import { tagOf, toFlag } from '../model/values';
-import type { WorkLoop } from './work_loop';
+import { WorkLoop } from './work_loop';
 import { NO_COUNTS } from './work_reports';
 import { type WorkerOptions, toLanes } from './worker_options';
 
@@ -185,8 +185,9 @@ export class Worker<T = unknown> {
     const onRefused = (error: HoldfastError): void => this.fail(error);
     try {
       for (const lane of this.lanes) {
-        const loop = client.work(this, { ...lane, onOver, onRefused });
-        if (loop !== undefined) this.loops.push(loop);
+        const link = client.work(this);
+        if (link === undefined) continue;
+        this.loops.push(new WorkLoop(link.nodes, link.leases, { ...lane, onOver, onRefused }));
       }
     } catch (error) {
       // The caller gets no worker to close, so the lanes that have started must not stay.

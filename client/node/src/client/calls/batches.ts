@@ -1,14 +1,14 @@
 // The calls that read and cancel batches, and the options of a new one.
 
 import { randomUUID } from 'node:crypto';
+import type { BatchSpec } from '../../generated/holdfast/v1/job';
 import { type Span, optionalDuration } from '../../model/duration';
 import { type FollowUp, toFollowUp } from '../../model/follow_ups';
-import type { BatchSpec } from '../../generated/holdfast/v1/job';
 import type { Encoder } from '../../model/item';
 import { OptionNames } from '../../model/options';
-import { PushCommands } from './push';
 import { optional, toFlag, toText } from '../../model/values';
 import { type BatchInfo, toBatchInfo } from '../../model/workflow_info';
+import type { Caller } from '../caller';
 
 export interface BatchOptions {
   /** Is added when the batch ends, if all its jobs were done. */
@@ -51,31 +51,31 @@ function toKey(queue: string, name: string): { queue: string; name: string } {
   return { queue: toText(queue, 'queue'), name: toText(name, 'name') };
 }
 
-export abstract class BatchCommands extends PushCommands {
-  async getBatch(queue: string, name: string): Promise<BatchInfo> {
-    return toBatchInfo(await this.service.call('getBatch', toKey(queue, name)));
-  }
+/** @internal */
+export async function getBatch(client: Caller, queue: string, name: string): Promise<BatchInfo> {
+  return toBatchInfo(await client.service.call('getBatch', toKey(queue, name)));
+}
 
-  /** The batches of one queue or of all, by queue and name. */
-  async *listBatches(
-    queue?: string,
-    options: { onlyRunning?: boolean } = {},
-  ): AsyncGenerator<BatchInfo, void, undefined> {
-    const request = {
-      queue: optional(toText, queue, 'queue'),
-      onlyRunning: optional(toFlag, LIST_OPTIONS.read(options).onlyRunning, 'onlyRunning'),
-      pageSize: 1_000,
-    };
-    let pageToken = '';
-    do {
-      const page = await this.service.call('listBatches', { ...request, pageToken });
-      for (const batch of page.batches ?? []) yield toBatchInfo(batch);
-      pageToken = page.nextPageToken ?? '';
-    } while (pageToken !== '');
-  }
+/** @internal */
+export async function* listBatches(
+  client: Caller,
+  queue: string | undefined,
+  options: { onlyRunning?: boolean },
+): AsyncGenerator<BatchInfo, void, undefined> {
+  const request = {
+    queue: optional(toText, queue, 'queue'),
+    onlyRunning: optional(toFlag, LIST_OPTIONS.read(options).onlyRunning, 'onlyRunning'),
+    pageSize: 1_000,
+  };
+  let pageToken = '';
+  do {
+    const page = await client.service.call('listBatches', { ...request, pageToken });
+    for (const batch of page.batches ?? []) yield toBatchInfo(batch);
+    pageToken = page.nextPageToken ?? '';
+  } while (pageToken !== '');
+}
 
-  /** Closes a batch and deletes its pending jobs, running ones too. Then `onEnd` is added. */
-  async cancelBatch(queue: string, name: string): Promise<BatchInfo> {
-    return toBatchInfo(await this.service.call('cancelBatch', toKey(queue, name)));
-  }
+/** @internal */
+export async function cancelBatch(client: Caller, queue: string, name: string): Promise<BatchInfo> {
+  return toBatchInfo(await client.service.call('cancelBatch', toKey(queue, name)));
 }

@@ -1,12 +1,12 @@
 // The calls for the groups of a queue: their list, their own limits and their pauses.
 
+import type { GroupOverrides, JobGroup } from '../../generated/holdfast/v1/queue';
 import { fromTimestamp } from '../../model/duration';
 import { type HoldfastError, tooOld } from '../../model/errors';
-import type { GroupOverrides, JobGroup } from '../../generated/holdfast/v1/queue';
-import { type RateLimit, fromRate, toRate } from '../option_kinds';
 import { OptionNames } from '../../model/options';
-import { QueueCommands } from './queues';
 import { optional, show, toFlag, toGroup, toText, toUint64 } from '../../model/values';
+import type { Caller } from '../caller';
+import { type RateLimit, fromRate, toRate } from '../option_kinds';
 
 /** The jobs of a queue that name the same group. */
 export interface GroupInfo {
@@ -41,7 +41,7 @@ export interface UpdateGroupOptions {
   maxRate?: RateLimit | 'unlimited' | 'inherit' | undefined;
 }
 
-type GroupName = string | number | bigint;
+export type GroupName = string | number | bigint;
 
 export interface ListGroupsOptions {
   /** Only this group. */
@@ -105,77 +105,81 @@ function toInfo(group: JobGroup): GroupInfo {
   };
 }
 
-export abstract class GroupCommands extends QueueCommands {
-  /** The groups of a queue, by name. */
-  async *listGroups(
-    queue: string,
-    options: ListGroupsOptions = {},
-  ): AsyncGenerator<GroupInfo, void, undefined> {
-    const { name, prefix, onlyWaiting, onlyOverridden } = OPTIONS.read(options);
-    const request = {
-      queue: toText(queue, 'queue'),
-      name: optional(toGroup, name, 'name'),
-      prefix: optional(toText, prefix, 'prefix'),
-      onlyWaiting: optional(toFlag, onlyWaiting, 'onlyWaiting'),
-      onlyOverridden: optional(toFlag, onlyOverridden, 'onlyOverridden'),
-      pageSize: 1_000,
-    };
-    let pageToken = '';
-    do {
-      const page = await this.service.call('listGroups', { ...request, pageToken });
-      for (const group of page.groups ?? []) yield toInfo(group);
-      pageToken = page.nextPageToken ?? '';
-    } while (pageToken !== '');
+async function overrideGroup(
+  client: Caller,
+  queue: string,
+  group: GroupName,
+  overrides: GroupOverrides,
+  updateMask: string[],
+): Promise<GroupInfo> {
+  const names = { queue: toText(queue, 'queue'), group: toText(group, 'group') };
+  try {
+    return toInfo(await client.service.call('updateGroup', { ...names, overrides, updateMask }));
+  } catch (error) {
+    throw (error as HoldfastError).code === 'UNIMPLEMENTED'
+      ? tooOld("a group's own limits or pause")
+      : error;
   }
+}
 
-  /**
-   * Gives one group its own limits. Sets the given ones and leaves the others. The group need not
-   * have jobs, and the queue is created if necessary. Running jobs are not affected.
-   *
-   * Rejects with `TOO_MANY_OVERRIDES` if 100,000 other groups of the queue have limits or a pause.
-   */
-  async updateGroup(
-    queue: string,
-    group: GroupName,
-    options: UpdateGroupOptions,
-  ): Promise<GroupInfo> {
-    const set = UPDATE_OPTIONS.readStrictly(options);
-    const overrides = {
-      maxReserved: toOverride(set.maxReserved, 'maxReserved', toUint64, 0n),
-      maxRate: toOverride(set.maxRate, 'maxRate', toRate, {}),
-    };
-    const isZero = overrides.maxReserved === 0n && Number(set.maxReserved) === 0;
-    if (isZero || overrides.maxRate?.jobs === 0) {
-      const detail = `The group ${show(group)} gets a ${isZero ? 'maxReserved' : 'maxRate'} of 0.`;
-      this.giveWarning('zero_is_unlimited', toText(queue, 'queue'), detail);
-    }
-    const mask = Object.keys(set).map((name) => (name === 'maxRate' ? 'max_rate' : 'max_reserved'));
-    return this.overrideGroup(queue, group, overrides, mask);
-  }
+/** @internal */
+export async function* listGroups(
+  client: Caller,
+  queue: string,
+  options: ListGroupsOptions,
+): AsyncGenerator<GroupInfo, void, undefined> {
+  const { name, prefix, onlyWaiting, onlyOverridden } = OPTIONS.read(options);
+  const request = {
+    queue: toText(queue, 'queue'),
+    name: optional(toGroup, name, 'name'),
+    prefix: optional(toText, prefix, 'prefix'),
+    onlyWaiting: optional(toFlag, onlyWaiting, 'onlyWaiting'),
+    onlyOverridden: optional(toFlag, onlyOverridden, 'onlyOverridden'),
+    pageSize: 1_000,
+  };
+  let pageToken = '';
+  do {
+    const page = await client.service.call('listGroups', { ...request, pageToken });
+    for (const group of page.groups ?? []) yield toInfo(group);
+    pageToken = page.nextPageToken ?? '';
+  } while (pageToken !== '');
+}
 
-  /** Stops handing out the group's jobs until `resumeGroup`. Producers can still enqueue. */
-  async pauseGroup(queue: string, group: GroupName): Promise<GroupInfo> {
-    return this.overrideGroup(queue, group, { paused: true }, ['paused']);
+/** @internal */
+export async function updateGroup(
+  client: Caller,
+  queue: string,
+  group: GroupName,
+  options: UpdateGroupOptions,
+): Promise<GroupInfo> {
+  const set = UPDATE_OPTIONS.readStrictly(options);
+  const overrides = {
+    maxReserved: toOverride(set.maxReserved, 'maxReserved', toUint64, 0n),
+    maxRate: toOverride(set.maxRate, 'maxRate', toRate, {}),
+  };
+  const isZero = overrides.maxReserved === 0n && Number(set.maxReserved) === 0;
+  if (isZero || overrides.maxRate?.jobs === 0) {
+    const detail = `The group ${show(group)} gets a ${isZero ? 'maxReserved' : 'maxRate'} of 0.`;
+    client.giveWarning('zero_is_unlimited', toText(queue, 'queue'), detail);
   }
+  const mask = Object.keys(set).map((name) => (name === 'maxRate' ? 'max_rate' : 'max_reserved'));
+  return overrideGroup(client, queue, group, overrides, mask);
+}
 
-  /** Ends the group's pause, and keeps its limits. `resumeQueue` does not end that pause. */
-  async resumeGroup(queue: string, group: GroupName): Promise<GroupInfo> {
-    return this.overrideGroup(queue, group, {}, ['paused']);
-  }
+/** @internal */
+export async function pauseGroup(
+  client: Caller,
+  queue: string,
+  group: GroupName,
+): Promise<GroupInfo> {
+  return overrideGroup(client, queue, group, { paused: true }, ['paused']);
+}
 
-  private async overrideGroup(
-    queue: string,
-    group: GroupName,
-    overrides: GroupOverrides,
-    updateMask: string[],
-  ): Promise<GroupInfo> {
-    const names = { queue: toText(queue, 'queue'), group: toText(group, 'group') };
-    try {
-      return toInfo(await this.service.call('updateGroup', { ...names, overrides, updateMask }));
-    } catch (error) {
-      throw (error as HoldfastError).code === 'UNIMPLEMENTED'
-        ? tooOld("a group's own limits or pause")
-        : error;
-    }
-  }
+/** @internal */
+export async function resumeGroup(
+  client: Caller,
+  queue: string,
+  group: GroupName,
+): Promise<GroupInfo> {
+  return overrideGroup(client, queue, group, {}, ['paused']);
 }

@@ -1,10 +1,6 @@
 // The calls that look at jobs and at the records of finished ones, and that wait for them.
 
-import type { Codec } from '../../model/codec';
-import { type HoldfastError, fromStatus, tooOld, withHistoryHint } from '../../model/errors';
-import { toDuration } from '../../model/duration';
 import { type JobFilter, JobView } from '../../generated/holdfast/v1/job';
-import { GroupCommands } from './groups';
 import {
   type JobInfo,
   type JobOutcome,
@@ -12,10 +8,11 @@ import {
   type Progress,
   toJobInfo,
 } from '../../job/job_info';
+import { toDuration } from '../../model/duration';
+import { type HoldfastError, fromStatus, tooOld, withHistoryHint } from '../../model/errors';
 import { type ChildKey, type JobKey, asKey, ifKeyIgnored } from '../../model/job_key';
 import { toAttributes } from '../../model/job_spec';
 import { OptionNames } from '../../model/options';
-import { type JobState, toState } from './queues';
 import {
   oneOf,
   optional,
@@ -25,7 +22,9 @@ import {
   toUint64,
   wholeNumber,
 } from '../../model/values';
-import { type WaitForProgressOptions, type WaitOptions, type Waits, resultOf } from '../waits';
+import type { Caller } from '../caller';
+import { type WaitForProgressOptions, type WaitOptions, resultOf } from '../waits';
+import { type JobState, toState } from './queues';
 
 /** A job must match all that is set. */
 export interface ListJobsOptions {
@@ -100,107 +99,86 @@ export function toFilter(options: ListJobsOptions): JobFilter | undefined {
   };
 }
 
-export abstract class HistoryCommands extends GroupCommands {
-  /** @internal */
-  abstract readonly codec: Codec;
-  /** @internal */
-  protected abstract readonly waits: Waits;
+/** @internal */
+export async function getJob(
+  client: Caller,
+  id: number | JobKey | ChildKey,
+  options?: { withFinished?: boolean },
+): Promise<JobInfo> {
+  // As a callback of `map`, it gets an index.
+  const { withFinished } = GET_OPTIONS.read(typeof options === 'object' ? options : undefined);
+  const key = asKey(id);
+  const request = {
+    ...(key ? { key } : { jobId: toUint64(id, 'id') }),
+    view: JobView.FULL,
+    withFinished: optional(toFlag, withFinished, 'withFinished'),
+  };
+  const { job = {} } = await client.service.call('peek', request).catch((error: unknown) => {
+    throw withHistoryHint(ifKeyIgnored(error, key), request.withFinished ?? false);
+  });
+  return toJobInfo(job, client.codec);
+}
 
-  /**
-   * Finds a job by its id, by `{ queue, dedupKey }`, or by `{ queue, parentId, step }`. A finished
-   * job is not found, unless you ask for its record with `withFinished`.
-   */
-  async getJob(
-    id: number | JobKey | ChildKey,
-    options?: { withFinished?: boolean },
-  ): Promise<JobInfo> {
-    // As a callback of `map`, it gets an index.
-    const { withFinished } = GET_OPTIONS.read(typeof options === 'object' ? options : undefined);
-    const key = asKey(id);
-    const request = {
-      ...(key ? { key } : { jobId: toUint64(id, 'id') }),
-      view: JobView.FULL,
-      withFinished: optional(toFlag, withFinished, 'withFinished'),
-    };
-    const { job = {} } = await this.service.call('peek', request).catch((error: unknown) => {
-      throw withHistoryHint(ifKeyIgnored(error, key), request.withFinished ?? false);
-    });
-    return toJobInfo(job, this.codec);
-  }
+/** @internal */
+export async function* listJobs(
+  client: Caller,
+  queue: string,
+  state: JobState | 'finished',
+  options: ListJobsOptions,
+): AsyncGenerator<JobInfo, void, undefined> {
+  const filter = toFilter(LIST_OPTIONS.read(options));
+  const request = { queue: toText(queue, 'queue'), state: toState(state), view: JobView.FULL };
+  let pageToken = '';
+  do {
+    const page = await client.service.call('listJobs', { ...request, filter, pageToken });
+    for (const job of page.jobs ?? []) yield toJobInfo(job, client.codec);
+    pageToken = page.nextPageToken ?? '';
+  } while (pageToken !== '');
+}
 
-  /** The jobs of one state, the next one first. Finished jobs come in the order of their ends. */
-  async *listJobs(
-    queue: string,
-    state: JobState | 'finished',
-    options: ListJobsOptions = {},
-  ): AsyncGenerator<JobInfo, void, undefined> {
-    const filter = toFilter(LIST_OPTIONS.read(options));
-    const request = { queue: toText(queue, 'queue'), state: toState(state), view: JobView.FULL };
-    let pageToken = '';
-    do {
-      const page = await this.service.call('listJobs', { ...request, filter, pageToken });
-      for (const job of page.jobs ?? []) yield toJobInfo(job, this.codec);
-      pageToken = page.nextPageToken ?? '';
-    } while (pageToken !== '');
-  }
+/** @internal */
+export async function waitForJob<R>(
+  client: Caller,
+  id: number | JobKey | ChildKey,
+  options?: WaitOptions,
+): Promise<R> {
+  const set = WAIT_OPTIONS.read(options);
+  return resultOf(await client.waits.run({ ...set, job: asKey(id) ?? toId(id) })) as R;
+}
 
-  /**
-   * Resolves with the result of a job when it is done. Follows a job that is replaced. Rejects with
-   * JobFailed, ResultLost or WaitTimeout. The job needs a record: see `keepFinished`. If it
-   * finished without one before the wait began, the reason is `JOB_NOT_FOUND`. Closing the client
-   * ends the wait, but not the job.
-   *
-   * With `{ queue, dedupKey }`, it waits for the job that has the key now, even if that job frees
-   * the key meanwhile.
-   *
-   * If no node answers, the wait ends up to 2 s after its timeout, or after 5 minutes if it has
-   * none. A client can have 100,000 waits, which use separate connections.
-   */
-  async waitForJob<R = unknown>(id: number | JobKey | ChildKey, options?: WaitOptions): Promise<R> {
-    const set = WAIT_OPTIONS.read(options);
-    return resultOf(await this.waits.run({ ...set, job: asKey(id) ?? toId(id) })) as R;
-  }
+/** @internal */
+export async function waitForProgress(
+  client: Caller,
+  id: number | JobKey | ChildKey,
+  options?: WaitForProgressOptions,
+): Promise<Progress | undefined> {
+  const { after, ...set } = PROGRESS_OPTIONS.read(options);
+  const untilProgress = after === undefined ? 0 : Number(toUint64(after.version, 'after.version'));
+  const job = await client.waits.run({ ...set, job: asKey(id) ?? toId(id), untilProgress });
+  return job.state === 'buried' ? undefined : job.progress;
+}
 
-  /** Resolves with the job's progress when it is new. Undefined: the job is finished or buried. */
-  async waitForProgress(
-    id: number | JobKey | ChildKey,
-    options?: WaitForProgressOptions,
-  ): Promise<Progress | undefined> {
-    const { after, ...set } = PROGRESS_OPTIONS.read(options);
-    const untilProgress =
-      after === undefined ? 0 : Number(toUint64(after.version, 'after.version'));
-    const job = await this.waits.run({ ...set, job: asKey(id) ?? toId(id), untilProgress });
-    return job.state === 'buried' ? undefined : job.progress;
-  }
+/** @internal */
+export async function cancelJob(client: Caller, id: number | JobKey | ChildKey): Promise<boolean> {
+  const key = asKey(id);
+  const jobIds = key ? [] : [BigInt(toId(id))];
+  const request = { jobIds, key, cancelReserved: true, keepFinished: toDuration(KEEP_MS) };
+  const { results } = await client.service.call('deleteJobs', request).catch((error: unknown) => {
+    throw ifKeyIgnored(error, key);
+  });
+  const status = results?.[0]?.error;
+  const error = status && fromStatus(status);
+  if (error !== undefined && error.reason !== 'JOB_NOT_FOUND') throw error;
+  return error === undefined;
+}
 
-  /**
-   * Removes a job in any state, and keeps its record for at least 5 minutes. A handler that runs it
-   * gets its signal. False: there is no such job, or it has finished.
-   *
-   * With `{ queue, dedupKey }`, the permission `enqueue` is enough. A retry of the call never
-   * removes a later job with that key.
-   */
-  async cancelJob(id: number | JobKey | ChildKey): Promise<boolean> {
-    const key = asKey(id);
-    const jobIds = key ? [] : [BigInt(toId(id))];
-    const request = { jobIds, key, cancelReserved: true, keepFinished: toDuration(KEEP_MS) };
-    const { results } = await this.service.call('deleteJobs', request).catch((error: unknown) => {
-      throw ifKeyIgnored(error, key);
-    });
-    const status = results?.[0]?.error;
-    const error = status && fromStatus(status);
-    if (error !== undefined && error.reason !== 'JOB_NOT_FOUND') throw error;
-    return error === undefined;
-  }
-
-  /** Enqueues a copy of a finished job from its record, and resolves with the copy's id. */
-  async rerunJob(id: number): Promise<number> {
-    const request = { jobId: BigInt(toId(id)) };
-    const answer = await this.service.call('rerunJob', request).catch((error: unknown) => {
-      throw (error as HoldfastError).code === 'UNIMPLEMENTED'
-        ? tooOld('history')
-        : withHistoryHint(error);
-    });
-    return Number(answer.jobId);
-  }
+/** @internal */
+export async function rerunJob(client: Caller, id: number): Promise<number> {
+  const request = { jobId: BigInt(toId(id)) };
+  const answer = await client.service.call('rerunJob', request).catch((error: unknown) => {
+    throw (error as HoldfastError).code === 'UNIMPLEMENTED'
+      ? tooOld('history')
+      : withHistoryHint(error);
+  });
+  return Number(answer.jobId);
 }

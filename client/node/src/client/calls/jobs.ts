@@ -1,20 +1,18 @@
 // The calls for single jobs: to kick and delete them, and to work on them without a Worker.
 
+import type { Status } from '../../generated/google/rpc/status';
+import { CompleteMode, ReleaseMode } from '../../generated/holdfast/v1/settle';
 import { Cancellation } from '../../job/cancellation';
+import { Job } from '../../job/job';
+import { type Lease, failureOf, leasesOf, nameFor } from '../../job/lease_argument';
+import { Pacer, type Reporter } from '../../job/progress';
 import { type Span, optionalDuration, toMs } from '../../model/duration';
 import { type HoldfastError, fromStatus } from '../../model/errors';
 import { type FollowUp, append, resultBeside, toFollowUp } from '../../model/follow_ups';
-import type { Status } from '../../generated/google/rpc/status';
-import { CompleteMode, ReleaseMode } from '../../generated/holdfast/v1/settle';
 import { identity } from '../../model/identity';
-import type { Inject } from '../../model/item';
-import { Job } from '../../job/job';
-import { type Lease, failureOf, leasesOf, nameFor } from '../../job/lease_argument';
 import { LEASE_MS_MAX } from '../../model/limits';
 import { OptionNames } from '../../model/options';
-import { Pacer, type Reporter } from '../../job/progress';
 import { checkResult, encodeResult } from '../../model/results';
-import { StepCommands } from './steps';
 import {
   numeric,
   oneOf,
@@ -25,7 +23,8 @@ import {
   toUint32,
   toUint64,
 } from '../../model/values';
-import type { WarningLog } from '../../model/warning_log';
+import type { Service } from '../../transport/nodes';
+import type { Caller } from '../caller';
 
 export interface ReserveOptions {
   /** 1 to 1000; by default 1. */
@@ -59,6 +58,11 @@ export interface CompleteOptions {
   delay?: Span;
   /** With `delete`: what the job has produced, as a handler would return it. */
   result?: unknown;
+}
+
+/** `delete` calls the client's method, which a program may have overridden. */
+interface Completer {
+  complete(lease: Lease, followUps: FollowUp[], options: CompleteOptions): Promise<void>;
 }
 
 const RESERVE_OPTIONS = new OptionNames<ReserveOptions>('reserve', ['maxJobs', 'wait', 'lease'], {
@@ -105,172 +109,171 @@ function errorsOf(results: { error?: Status | undefined }[] = []): (HoldfastErro
 
 const KICKED_PER_CALL = 1_000;
 
-export abstract class JobCommands extends StepCommands {
-  /** @internal */
-  abstract readonly inject: Inject | undefined;
-  /** @internal */
-  abstract readonly warningLog: WarningLog;
-
-  /** Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. */
-  async kick(queue: string, maxJobs: number): Promise<number> {
-    const name = toText(queue, 'queue');
-    const most = maxJobs === Infinity ? maxJobs : Number(toUint64(numeric(maxJobs), 'maxJobs'));
-    let kicked = 0;
-    while (kicked < most) {
-      const step = Math.min(KICKED_PER_CALL, most - kicked);
-      const { kickedJobs } = await this.service.call('kick', { queue: name, maxJobs: step });
-      kicked += Number(kickedJobs);
-      if (Number(kickedJobs) < step) break;
+/**
+ * Sends the progress of a job that the program has reserved.
+ * @internal
+ */
+export function reporterOf(service: Service, job: Job): Reporter {
+  return new Pacer(job.leaseMs, async (progress, leaseMs) => {
+    const request = { ...leasesOf(job), progress, lease: optionalDuration(leaseMs, 'lease') };
+    try {
+      throwFirst((await service.call('touch', request)).results);
+      return true;
+    } catch (error) {
+      return !(error as HoldfastError).retryable;
     }
-    return kicked;
-  }
+  });
+}
 
-  /** Makes buried or delayed jobs ready. For each: undefined, or why it was not done. */
-  async kickJobs(ids: number[]): Promise<(HoldfastError | undefined)[]> {
-    const request = { jobIds: toList(ids, 'ids', toUint64) };
-    return errorsOf((await this.service.call('kickJobs', request)).results);
+/** @internal */
+export async function kick(client: Caller, queue: string, maxJobs: number): Promise<number> {
+  const name = toText(queue, 'queue');
+  const most = maxJobs === Infinity ? maxJobs : Number(toUint64(numeric(maxJobs), 'maxJobs'));
+  let kicked = 0;
+  while (kicked < most) {
+    const step = Math.min(KICKED_PER_CALL, most - kicked);
+    const { kickedJobs } = await client.service.call('kick', { queue: name, maxJobs: step });
+    kicked += Number(kickedJobs);
+    if (Number(kickedJobs) < step) break;
   }
+  return kicked;
+}
 
-  /** Deletes jobs without a lease. For each: undefined, or why it was not done. */
-  async deleteJobs(
-    ids: number[],
-    options: { cancelReserved?: boolean } = {},
-  ): Promise<(HoldfastError | undefined)[]> {
-    const cancelReserved = optional(
-      toFlag,
-      DELETE_OPTIONS.read(options).cancelReserved,
-      'cancelReserved',
-    );
-    const request = { jobIds: toList(ids, 'ids', toUint64), cancelReserved };
-    return errorsOf((await this.service.call('deleteJobs', request)).results);
-  }
+/** @internal */
+export async function kickJobs(
+  client: Caller,
+  ids: number[],
+): Promise<(HoldfastError | undefined)[]> {
+  const request = { jobIds: toList(ids, 'ids', toUint64) };
+  return errorsOf((await client.service.call('kickJobs', request)).results);
+}
 
-  /**
-   * Leases jobs without a Worker. The caller renews the leases with `touch`, and ends them with
-   * `delete`, `release` or `bury`.
-   */
-  async reserve<T = unknown>(
-    queues: string | string[],
-    options: ReserveOptions = {},
-  ): Promise<Job<T>[]> {
-    const { maxJobs = 1, wait, lease } = RESERVE_OPTIONS.read(options);
-    const request = {
-      queues: toQueues(queues),
-      maxJobs: toUint32(maxJobs, 'maxJobs'),
-      wait: optionalDuration(wait, 'wait'),
-      lease: optionalDuration(lease, 'lease'),
-      worker: identity(),
-    };
-    const waitMs = toMs(wait ?? 0, 'wait');
-    const { jobs = [] } = await this.service.call('reserve', request, { waitMs });
-    return jobs.map((message) => {
-      const job = new Job<T>(message, new Cancellation(), this);
-      job.reporter = this.reporterOf(job);
-      return job;
-    });
-  }
+/** @internal */
+export async function deleteJobs(
+  client: Caller,
+  ids: number[],
+  options: { cancelReserved?: boolean },
+): Promise<(HoldfastError | undefined)[]> {
+  const cancelReserved = optional(
+    toFlag,
+    DELETE_OPTIONS.read(options).cancelReserved,
+    'cancelReserved',
+  );
+  const request = { jobIds: toList(ids, 'ids', toUint64), cancelReserved };
+  return errorsOf((await client.service.call('deleteJobs', request)).results);
+}
 
-  /**
-   * Deletes the job, because its work is done. The jobs that `job.followUp` has noted are added.
-   * `result` is what the job has produced, as a handler would return it.
-   */
-  async delete(lease: Lease, options?: { result?: unknown }): Promise<void> {
-    // As a callback of `map`, it gets an index.
-    const { result } = DONE_OPTIONS.read(typeof options === 'object' ? options : undefined);
-    const leases = leasesOf(lease);
-    if ((lease as Partial<Job>).followUps?.length) return this.complete(lease, [], { result });
-    const results = result === undefined ? [] : [encodeResult(result, this.codec)];
-    checkResult(results[0], (lease as Partial<Job>).queue ?? '', this.warningLog.log);
-    const request = { ...leases, results, worker: nameFor(lease, result) };
-    throwFirst((await this.service.call('delete', request)).results);
-  }
+/** @internal */
+export async function reserve<T>(
+  client: Caller,
+  queues: string | string[],
+  options: ReserveOptions,
+): Promise<Job<T>[]> {
+  const { maxJobs = 1, wait, lease } = RESERVE_OPTIONS.read(options);
+  const request = {
+    queues: toQueues(queues),
+    maxJobs: toUint32(maxJobs, 'maxJobs'),
+    wait: optionalDuration(wait, 'wait'),
+    lease: optionalDuration(lease, 'lease'),
+    worker: identity(),
+  };
+  const waitMs = toMs(wait ?? 0, 'wait');
+  const { jobs = [] } = await client.service.call('reserve', request, { waitMs });
+  return jobs.map((message) => {
+    const job = new Job<T>(message, new Cancellation(), client);
+    job.reporter = client.backend.reporterOf(job);
+    return job;
+  });
+}
 
-  /**
-   * Ends the lease and adds jobs, all or nothing: those of `job.followUp`, then `followUps`.
-   * Only the mode 'delete' adds those of `job.followUp`.
-   * Rejects with QueueFull if the outbox is full. The lease is then still valid.
-   */
-  async complete(
-    lease: Lease,
-    followUps: FollowUp[] = [],
-    options: CompleteOptions = {},
-  ): Promise<void> {
-    const [held] = leasesOf(lease).leases;
-    const { error, mode, delay, result } = COMPLETE_OPTIONS.read(options);
-    const ending = mode ?? (error === undefined ? 'delete' : 'fail');
-    if (result !== undefined && ending !== 'delete') {
-      throw new TypeError("result: only a job that is done has one, so the mode must be 'delete'");
-    }
-    const all = ending === 'delete' ? [...((lease as Partial<Job>).followUps ?? [])] : [];
-    // A warning never rejects a completion.
-    const encoder = { codec: this.codec, inject: this.inject, giveWarning: this.warningLog.log };
-    toList(followUps, 'followUps', (one, name) => append(all, toFollowUp(one, name, encoder)));
-    const failure = failureOf(lease, error);
-    const request = {
-      lease: held,
-      mode: oneOf(ending, 'mode', MODES),
-      followUps: all,
-      failure,
-      delay: optionalDuration(delay, 'delay'),
-      result: resultBeside(all, encodeResult(result, this.codec)),
-      worker: nameFor(lease, result),
-    };
-    checkResult(request.result, (lease as Partial<Job>).queue ?? '', this.warningLog.log);
-    throwFirst((await this.service.call('complete', request)).results);
-  }
+/** @internal */
+export async function deleteLeased(
+  client: Caller & Completer,
+  lease: Lease,
+  options?: { result?: unknown },
+): Promise<void> {
+  // As a callback of `map`, it gets an index.
+  const { result } = DONE_OPTIONS.read(typeof options === 'object' ? options : undefined);
+  const leases = leasesOf(lease);
+  if ((lease as Partial<Job>).followUps?.length) return client.complete(lease, [], { result });
+  const results = result === undefined ? [] : [encodeResult(result, client.codec)];
+  checkResult(results[0], (lease as Partial<Job>).queue ?? '', client.warningLog.log);
+  const request = { ...leases, results, worker: nameFor(lease, result) };
+  throwFirst((await client.service.call('delete', request)).results);
+}
 
-  /** Gives the job back. */
-  async release(lease: Lease, options: ReleaseOptions = {}): Promise<void> {
-    const { error, failed = false, delay, priority, ...holds } = RELEASE_OPTIONS.read(options);
-    const failure = failureOf(lease, error);
-    const request = {
-      ...leasesOf(lease),
-      mode: toFlag(failed, 'failed') || failure ? ReleaseMode.FAIL : ReleaseMode.RETURN,
-      delay: optionalDuration(delay, 'delay'),
-      priority: optional(toUint32, priority, 'priority'),
-      failure,
-      holdQueue: optionalDuration(holds.holdQueue, 'holdQueue'),
-      holdGroup: optionalDuration(holds.holdGroup, 'holdGroup'),
-    };
-    throwFirst((await this.service.call('release', request)).results);
+/** @internal */
+export async function complete(
+  client: Caller,
+  lease: Lease,
+  followUps: FollowUp[],
+  options: CompleteOptions,
+): Promise<void> {
+  const [held] = leasesOf(lease).leases;
+  const { error, mode, delay, result } = COMPLETE_OPTIONS.read(options);
+  const ending = mode ?? (error === undefined ? 'delete' : 'fail');
+  if (result !== undefined && ending !== 'delete') {
+    throw new TypeError("result: only a job that is done has one, so the mode must be 'delete'");
   }
+  const all = ending === 'delete' ? [...((lease as Partial<Job>).followUps ?? [])] : [];
+  // A warning never rejects a completion.
+  const encoder = {
+    codec: client.codec,
+    inject: client.inject,
+    giveWarning: client.warningLog.log,
+  };
+  toList(followUps, 'followUps', (one, name) => append(all, toFollowUp(one, name, encoder)));
+  const failure = failureOf(lease, error);
+  const request = {
+    lease: held,
+    mode: oneOf(ending, 'mode', MODES),
+    followUps: all,
+    failure,
+    delay: optionalDuration(delay, 'delay'),
+    result: resultBeside(all, encodeResult(result, client.codec)),
+    worker: nameFor(lease, result),
+  };
+  checkResult(request.result, (lease as Partial<Job>).queue ?? '', client.warningLog.log);
+  throwFirst((await client.service.call('complete', request)).results);
+}
 
-  /**
-   * Renews the lease, with the same length or another.
-   *
-   * Fires the job's signal if it was cancelled in a queue with `cancelMode: 'wait'`. Any other call
-   * on the lease then ends the job, and rejects with `JOB_NOT_FOUND`.
-   */
-  async touch(lease: Lease, length?: Span): Promise<void> {
-    const request = { ...leasesOf(lease), lease: optionalDuration(length, 'lease') };
-    const leaseMs = toMs(length ?? 0, 'lease');
-    if (leaseMs <= LEASE_MS_MAX) await (lease as Partial<Job>).reporter?.extend(leaseMs);
-    const { results } = await this.service.call('touch', request);
-    throwFirst(results);
-    if (results?.[0]?.cancelRequested)
-      (lease as Partial<Job>).cancel?.(new Error('it was deleted'));
-  }
+/** @internal */
+export async function release(
+  client: Caller,
+  lease: Lease,
+  options: ReleaseOptions,
+): Promise<void> {
+  const { error, failed = false, delay, priority, ...holds } = RELEASE_OPTIONS.read(options);
+  const failure = failureOf(lease, error);
+  const request = {
+    ...leasesOf(lease),
+    mode: toFlag(failed, 'failed') || failure ? ReleaseMode.FAIL : ReleaseMode.RETURN,
+    delay: optionalDuration(delay, 'delay'),
+    priority: optional(toUint32, priority, 'priority'),
+    failure,
+    holdQueue: optionalDuration(holds.holdQueue, 'holdQueue'),
+    holdGroup: optionalDuration(holds.holdGroup, 'holdGroup'),
+  };
+  throwFirst((await client.service.call('release', request)).results);
+}
 
-  /** Sets the job aside until someone kicks or deletes it. `error` is kept with the job. */
-  async bury(lease: Lease, options: { error?: unknown } = {}): Promise<void> {
-    const { error } = BURY_OPTIONS.read(options);
-    const failure = failureOf(lease, error);
-    throwFirst((await this.service.call('bury', { ...leasesOf(lease), failure })).results);
-  }
+/** @internal */
+export async function touch(client: Caller, lease: Lease, length?: Span): Promise<void> {
+  const request = { ...leasesOf(lease), lease: optionalDuration(length, 'lease') };
+  const leaseMs = toMs(length ?? 0, 'lease');
+  if (leaseMs <= LEASE_MS_MAX) await (lease as Partial<Job>).reporter?.extend(leaseMs);
+  const { results } = await client.service.call('touch', request);
+  throwFirst(results);
+  if (results?.[0]?.cancelRequested) (lease as Partial<Job>).cancel?.(new Error('it was deleted'));
+}
 
-  /**
-   * For a job that the program has reserved.
-   * @internal
-   */
-  protected reporterOf(job: Job): Reporter {
-    return new Pacer(job.leaseMs, async (progress, leaseMs) => {
-      const request = { ...leasesOf(job), progress, lease: optionalDuration(leaseMs, 'lease') };
-      try {
-        throwFirst((await this.service.call('touch', request)).results);
-        return true;
-      } catch (error) {
-        return !(error as HoldfastError).retryable;
-      }
-    });
-  }
+/** @internal */
+export async function bury(
+  client: Caller,
+  lease: Lease,
+  options: { error?: unknown },
+): Promise<void> {
+  const { error } = BURY_OPTIONS.read(options);
+  const failure = failureOf(lease, error);
+  throwFirst((await client.service.call('bury', { ...leasesOf(lease), failure })).results);
 }

@@ -1,10 +1,9 @@
 // The calls for queues that push their jobs to URLs and to other queues.
 
 import { randomBytes } from 'node:crypto';
+import { PushMode, PushPace } from '../../generated/holdfast/push/v1/push';
 import { type Span, optionalDuration } from '../../model/duration';
 import { HoldfastError, tooOld, withHistoryHint } from '../../model/errors';
-import { PushMode, PushPace } from '../../generated/holdfast/push/v1/push';
-import type { RequestOf, ResponseOf, UnaryMethod } from '../../transport/node';
 import { OptionNames } from '../../model/options';
 import {
   type IronMqQueue,
@@ -15,7 +14,6 @@ import {
   toStatus,
   toSubscription,
 } from '../../model/push_info';
-import { ScheduleCommands } from './schedules';
 import { type Subscriber, toSubscriber } from '../../model/subscribers';
 import {
   oneOf,
@@ -27,6 +25,8 @@ import {
   toUint32,
   wholeNumber,
 } from '../../model/values';
+import type { RequestOf, ResponseOf, UnaryMethod } from '../../transport/node';
+import type { Caller } from '../caller';
 
 /** 0 means the default. On version 0.2, the options after `expectedVersion` are `SERVER_TOO_OLD`. */
 export interface PushOptions {
@@ -160,140 +160,137 @@ function toVersion(version: bigint, name: string): bigint {
   return BigInt(wholeNumber(version, name, 0, Number.MAX_SAFE_INTEGER));
 }
 
-export abstract class PushCommands extends ScheduleCommands {
-  /**
-   * Turns pushing on, or sets the given settings and leaves the others. A repeat changes nothing,
-   * so call it at every start. The result has the secrets.
-   *
-   * To edit the subscribers, read them with `showSecrets: true`: redacted ones are rejected.
-   */
-  async updatePush(queue: string, options: PushOptions): Promise<PushInfo> {
-    const set = UPDATE_OPTIONS.read(options);
-    const update = this.callPush('updatePush', {
-      queue: toText(queue, 'queue'),
-      settings: {
-        subscribers: toList(set.subscribers ?? [], 'subscribers', toSubscriber),
-        mode: optional(oneOf<PushMode>, set.mode, 'mode', MODES),
-        ackLater: optional(toFlag, set.ackLater, 'ackLater'),
-        ackTime: optionalDuration(set.ackTime, 'ackTime'),
-        timeout: optionalDuration(set.timeout, 'timeout'),
-        concurrency: optional(toUint32, set.concurrency, 'concurrency'),
-        sendAttributes: optional(toFlag, set.sendAttributes, 'sendAttributes'),
-        noRetryStatuses: toList(set.noRetryStatuses ?? [], 'noRetryStatuses', toUint32),
-        secretPerSubscriber: optional(toFlag, set.secretPerSubscriber, 'secretPerSubscriber'),
-        errorQueue: optional(toText, set.errorQueue, 'errorQueue'),
-        ironmq: optional(toIronMq, set.ironmq, 'ironmq'),
-        pace: optional(oneOf<PushPace>, set.pace, 'pace', PACES),
-      },
-      updateMask: SETTINGS.filter((name) => name in set).map((name) =>
-        name.replace(/[A-Z]/g, '_$&').toLowerCase(),
-      ),
-      secret: optional(toSecret, set.secret, 'secret'),
-      subscriberSecrets: toSubscriberSecrets(set),
-      expectedVersion: optional(toVersion, set.expectedVersion, 'expectedVersion'),
-    });
-    try {
-      return toInfo(await update, false);
-    } catch (error) {
-      throw error instanceof HoldfastError && error.field?.startsWith('update_mask.paths[')
-        ? tooOld(NEWER_SETTINGS.filter((name) => name in set).join(', '))
-        : error;
-    }
+async function callPush<M extends UnaryMethod>(
+  client: Caller,
+  method: M,
+  request: RequestOf<M>,
+): Promise<ResponseOf<M>> {
+  try {
+    return await client.service.call(method, request);
+  } catch (error) {
+    throw error instanceof HoldfastError && error.code === 'UNIMPLEMENTED'
+      ? tooOld(FEATURES[method] ?? 'push')
+      : error;
   }
+}
 
-  /**
-   * Adds one subscriber, or replaces the one with the same name, and leaves the others. Turns
-   * pushing on if necessary. A repeat changes nothing, so call it at every start.
-   */
-  async subscribe(topic: string, subscriber: Subscriber | string | URL): Promise<Subscription> {
-    const queue = toText(topic, 'topic');
-    const request = { queue, subscriber: toSubscriber(subscriber, 'subscriber') };
-    return toSubscription(await this.callPush('putSubscriber', request));
+/** @internal */
+export async function updatePush(
+  client: Caller,
+  queue: string,
+  options: PushOptions,
+): Promise<PushInfo> {
+  const set = UPDATE_OPTIONS.read(options);
+  const update = callPush(client, 'updatePush', {
+    queue: toText(queue, 'queue'),
+    settings: {
+      subscribers: toList(set.subscribers ?? [], 'subscribers', toSubscriber),
+      mode: optional(oneOf<PushMode>, set.mode, 'mode', MODES),
+      ackLater: optional(toFlag, set.ackLater, 'ackLater'),
+      ackTime: optionalDuration(set.ackTime, 'ackTime'),
+      timeout: optionalDuration(set.timeout, 'timeout'),
+      concurrency: optional(toUint32, set.concurrency, 'concurrency'),
+      sendAttributes: optional(toFlag, set.sendAttributes, 'sendAttributes'),
+      noRetryStatuses: toList(set.noRetryStatuses ?? [], 'noRetryStatuses', toUint32),
+      secretPerSubscriber: optional(toFlag, set.secretPerSubscriber, 'secretPerSubscriber'),
+      errorQueue: optional(toText, set.errorQueue, 'errorQueue'),
+      ironmq: optional(toIronMq, set.ironmq, 'ironmq'),
+      pace: optional(oneOf<PushPace>, set.pace, 'pace', PACES),
+    },
+    updateMask: SETTINGS.filter((name) => name in set).map((name) =>
+      name.replace(/[A-Z]/g, '_$&').toLowerCase(),
+    ),
+    secret: optional(toSecret, set.secret, 'secret'),
+    subscriberSecrets: toSubscriberSecrets(set),
+    expectedVersion: optional(toVersion, set.expectedVersion, 'expectedVersion'),
+  });
+  try {
+    return toInfo(await update, false);
+  } catch (error) {
+    throw error instanceof HoldfastError && error.field?.startsWith('update_mask.paths[')
+      ? tooOld(NEWER_SETTINGS.filter((name) => name in set).join(', '))
+      : error;
   }
+}
 
-  /** Removes one subscriber. False: there is none, perhaps because an earlier try has succeeded. */
-  async unsubscribe(topic: string, name: string): Promise<boolean> {
-    const request = { queue: toText(topic, 'topic'), name: toText(name, 'name') };
-    return (await this.callPush('deleteSubscriber', request)).deleted ?? false;
-  }
+/** @internal */
+export async function subscribe(
+  client: Caller,
+  topic: string,
+  subscriber: Subscriber | string | URL,
+): Promise<Subscription> {
+  const queue = toText(topic, 'topic');
+  const request = { queue, subscriber: toSubscriber(subscriber, 'subscriber') };
+  return toSubscription(await callPush(client, 'putSubscriber', request));
+}
 
-  /**
-   * Undefined: the queue does not push. `showSecrets` needs the permission `manage`.
-   * `showActivity` adds each subscriber's pace and hold, which can take a second.
-   */
-  async getPush(
-    queue: string,
-    options?: { showSecrets?: boolean; showActivity?: boolean },
-  ): Promise<PushInfo | undefined> {
-    const set = GET_OPTIONS.read(options);
-    const showSecrets = optional(toFlag, set.showSecrets, 'showSecrets');
-    const answer = await this.callPush('getPush', {
-      queue: toText(queue, 'queue'),
-      showSecrets,
-      showActivity: optional(toFlag, set.showActivity, 'showActivity'),
-    });
-    return answer.settings && toInfo(answer, !showSecrets);
-  }
+/** @internal */
+export async function unsubscribe(client: Caller, topic: string, name: string): Promise<boolean> {
+  const request = { queue: toText(topic, 'topic'), name: toText(name, 'name') };
+  return (await callPush(client, 'deleteSubscriber', request)).deleted ?? false;
+}
 
-  /** Turns pushing off, and forgets the settings and secrets. The jobs stay. */
-  async deletePush(queue: string): Promise<void> {
-    await this.callPush('deletePush', { queue: toText(queue, 'queue') });
-  }
+/** @internal */
+export async function getPush(
+  client: Caller,
+  queue: string,
+  options?: { showSecrets?: boolean; showActivity?: boolean },
+): Promise<PushInfo | undefined> {
+  const set = GET_OPTIONS.read(options);
+  const showSecrets = optional(toFlag, set.showSecrets, 'showSecrets');
+  const answer = await callPush(client, 'getPush', {
+    queue: toText(queue, 'queue'),
+    showSecrets,
+    showActivity: optional(toFlag, set.showActivity, 'showActivity'),
+  });
+  return answer.settings && toInfo(answer, !showSecrets);
+}
 
-  /** Adds a secret, and returns it. */
-  async rotatePushSecret(queue: string, options?: RotatePushSecretOptions): Promise<string> {
-    const request = toRotation(queue, ROTATE_OPTIONS.read(options));
-    const { secrets } = await this.callPush('rotatePushSecret', request);
-    return secrets?.[0]?.secret ?? request.secret;
-  }
+/** @internal */
+export async function deletePush(client: Caller, queue: string): Promise<void> {
+  await callPush(client, 'deletePush', { queue: toText(queue, 'queue') });
+}
 
-  /** Like `rotatePushSecret`, for one subscriber of a queue with `secretPerSubscriber`. */
-  async rotateSubscriberSecret(
-    queue: string,
-    subscriber: string,
-    options?: RotatePushSecretOptions,
-  ): Promise<string> {
-    const request = {
-      ...toRotation(queue, ROTATE_SUBSCRIBER_OPTIONS.read(options)),
-      subscriber: toText(subscriber, 'subscriber'),
-    };
-    const { secrets } = await this.callPush('rotateSubscriberSecret', request);
-    return secrets?.[0]?.secret ?? request.secret;
-  }
+/** @internal */
+export async function rotatePushSecret(
+  client: Caller,
+  queue: string,
+  options?: RotatePushSecretOptions,
+): Promise<string> {
+  const request = toRotation(queue, ROTATE_OPTIONS.read(options));
+  const { secrets } = await callPush(client, 'rotatePushSecret', request);
+  return secrets?.[0]?.secret ?? request.secret;
+}
 
-  /** One status for each subscriber of a job or its record. Empty: it is not pushed. */
-  async getPushStatus(id: number): Promise<PushStatus[]> {
-    const jobId = BigInt(wholeNumber(id, 'id', 1, Number.MAX_SAFE_INTEGER));
-    try {
-      return ((await this.callPush('getPushStatus', { jobId })).statuses ?? []).map(toStatus);
-    } catch (error) {
-      throw withHistoryHint(error);
-    }
-  }
+/** @internal */
+export async function rotateSubscriberSecret(
+  client: Caller,
+  queue: string,
+  subscriber: string,
+  options?: RotatePushSecretOptions,
+): Promise<string> {
+  const request = {
+    ...toRotation(queue, ROTATE_SUBSCRIBER_OPTIONS.read(options)),
+    subscriber: toText(subscriber, 'subscriber'),
+  };
+  const { secrets } = await callPush(client, 'rotateSubscriberSecret', request);
+  return secrets?.[0]?.secret ?? request.secret;
+}
 
-  /**
-   * Finishes a push that was answered with 202. The arguments are the values of the request's
-   * headers `Holdfast-Ack` and `Holdfast-Subscriber`. `LeaseLost`: its time is over.
-   *
-   * `JOB_NOT_FOUND` can mean that an earlier try of this call has succeeded.
-   */
-  async ackPush(ack: string, subscriber?: string): Promise<void> {
-    await this.callPush('ackPush', {
-      ack: toText(ack, 'ack'),
-      subscriber: optional(toText, subscriber, 'subscriber'),
-    });
+/** @internal */
+export async function getPushStatus(client: Caller, id: number): Promise<PushStatus[]> {
+  const jobId = BigInt(wholeNumber(id, 'id', 1, Number.MAX_SAFE_INTEGER));
+  try {
+    return ((await callPush(client, 'getPushStatus', { jobId })).statuses ?? []).map(toStatus);
+  } catch (error) {
+    throw withHistoryHint(error);
   }
+}
 
-  private async callPush<M extends UnaryMethod>(
-    method: M,
-    request: RequestOf<M>,
-  ): Promise<ResponseOf<M>> {
-    try {
-      return await this.service.call(method, request);
-    } catch (error) {
-      throw error instanceof HoldfastError && error.code === 'UNIMPLEMENTED'
-        ? tooOld(FEATURES[method] ?? 'push')
-        : error;
-    }
-  }
+/** @internal */
+export async function ackPush(client: Caller, ack: string, subscriber?: string): Promise<void> {
+  await callPush(client, 'ackPush', {
+    ack: toText(ack, 'ack'),
+    subscriber: optional(toText, subscriber, 'subscriber'),
+  });
 }

@@ -1,22 +1,21 @@
 // The calls for queues: their options, counts and pauses.
 
+import { JobState as StateMessage } from '../../generated/holdfast/v1/job';
+import type { Queue, QueueCounts as CountsMessage } from '../../generated/holdfast/v1/queue';
+import type { JobState } from '../../job/job_info';
 import { checkSpans } from '../../model/doubtful_values';
 import { type Span, fromTimestamp, optionalDuration } from '../../model/duration';
 import { QUEUE_HINTS } from '../../model/foreign_options';
-import type { Queue, QueueCounts as CountsMessage } from '../../generated/holdfast/v1/queue';
-import { JobState as StateMessage } from '../../generated/holdfast/v1/job';
-import type { Service } from '../../transport/nodes';
+import { OptionNames } from '../../model/options';
+import { oneOf, optional, toFlag, toList, toText, wholeNumber } from '../../model/values';
+import type { Caller } from '../caller';
 import { fromField, toField } from '../option_kinds';
 import { OPTION_TABLE, type QueueOptions } from '../option_table';
-import { OptionNames } from '../../model/options';
 import { checkPolicy, completePolicy, queueBeforeUpdate } from '../retry_policy';
-import { oneOf, optional, toFlag, toList, toText, wholeNumber } from '../../model/values';
-import type { Warn } from '../../model/warning_log';
 
+export type { JobState };
 export type { RateLimit } from '../option_kinds';
 export type { QueueOptions } from '../option_table';
-
-export type JobState = 'ready' | 'delayed' | 'reserved' | 'buried';
 
 export interface QueueCounts {
   ready: number;
@@ -168,82 +167,85 @@ function maskOf(options: QueueOptions): string[] {
   return NAMES.filter((name) => name in options).map((name) => OPTION_TABLE[name].field);
 }
 
-export abstract class QueueCommands {
-  /** @internal */
-  abstract get service(): Service;
-  /** @internal */
-  abstract readonly giveWarning: Warn;
+/** @internal */
+export async function getQueue(client: Caller, name: string): Promise<QueueInfo> {
+  return toInfo(await client.service.call('getQueue', { name: toText(name, 'queue') }));
+}
 
-  async getQueue(name: string): Promise<QueueInfo> {
-    return toInfo(await this.service.call('getQueue', { name: toText(name, 'queue') }));
+/** @internal */
+export async function updateQueue(
+  client: Caller,
+  name: string,
+  options: UpdateQueueOptions,
+): Promise<QueueInfo> {
+  const { expectedRevision, retroactiveTtl, ...given } = OPTIONS.readStrictly(options);
+  const revision = optional(wholeNumber, expectedRevision, 'expectedRevision', 1, 2 ** 53 - 1);
+  const set = withOrder(given);
+  if (set.groupFailure === 'wait' && given.groupFailure === undefined) {
+    const before = await queueBeforeUpdate(client.service, toText(name, 'queue'));
+    if (before !== undefined && toInfo(before).groupFailure === 'stop') delete set.groupFailure;
   }
+  const queue = toMessage(toText(name, 'queue'), set);
+  checkSpans(set, queue.name ?? '', client.giveWarning);
+  if (set.retryPolicy) checkPolicy(set.retryPolicy, queue.name ?? '', client.giveWarning);
+  queue.retryPolicy &&= await completePolicy(client.service, queue.name ?? '', queue.retryPolicy);
+  const request = {
+    queue,
+    updateMask: maskOf(set),
+    expectedRevision: BigInt(revision ?? 0),
+    retroactiveTtl: optional(toFlag, retroactiveTtl, 'retroactiveTtl'),
+  };
+  return toInfo(await client.service.call('updateQueue', request));
+}
 
-  /** Sets the given options and leaves the others. Creates the queue if necessary. */
-  async updateQueue(name: string, options: UpdateQueueOptions): Promise<QueueInfo> {
-    const { expectedRevision, retroactiveTtl, ...given } = OPTIONS.readStrictly(options);
-    const revision = optional(wholeNumber, expectedRevision, 'expectedRevision', 1, 2 ** 53 - 1);
-    const set = withOrder(given);
-    if (set.groupFailure === 'wait' && given.groupFailure === undefined) {
-      const before = await queueBeforeUpdate(this.service, toText(name, 'queue'));
-      if (before !== undefined && toInfo(before).groupFailure === 'stop') delete set.groupFailure;
-    }
-    const queue = toMessage(toText(name, 'queue'), set);
-    checkSpans(set, queue.name ?? '', this.giveWarning);
-    if (set.retryPolicy) checkPolicy(set.retryPolicy, queue.name ?? '', this.giveWarning);
-    queue.retryPolicy &&= await completePolicy(this.service, queue.name ?? '', queue.retryPolicy);
-    const request = {
-      queue,
-      updateMask: maskOf(set),
-      expectedRevision: BigInt(revision ?? 0),
-      retroactiveTtl: optional(toFlag, retroactiveTtl, 'retroactiveTtl'),
-    };
-    return toInfo(await this.service.call('updateQueue', request));
-  }
+/** @internal */
+export async function* listQueues(
+  client: Caller,
+  prefix: string,
+): AsyncGenerator<QueueInfo, void, undefined> {
+  const request = { prefix: optional(toText, prefix, 'prefix'), pageSize: 1_000 };
+  let pageToken = '';
+  do {
+    const page = await client.service.call('listQueues', { ...request, pageToken });
+    for (const queue of page.queues ?? []) yield toInfo(queue);
+    pageToken = page.nextPageToken ?? '';
+  } while (pageToken !== '');
+}
 
-  /** All queues by name, or those whose names begin with `prefix`. */
-  async *listQueues(prefix = ''): AsyncGenerator<QueueInfo, void, undefined> {
-    const request = { prefix: optional(toText, prefix, 'prefix'), pageSize: 1_000 };
-    let pageToken = '';
-    do {
-      const page = await this.service.call('listQueues', { ...request, pageToken });
-      for (const queue of page.queues ?? []) yield toInfo(queue);
-      pageToken = page.nextPageToken ?? '';
-    } while (pageToken !== '');
-  }
+/** @internal */
+export async function deleteQueue(client: Caller, name: string): Promise<number> {
+  return Number(
+    (await client.service.call('deleteQueue', { name: toText(name, 'queue') })).deletedJobs,
+  );
+}
 
-  /** Deletes the queue, its options and all its jobs. Returns how many jobs there were. */
-  async deleteQueue(name: string): Promise<number> {
-    return Number(
-      (await this.service.call('deleteQueue', { name: toText(name, 'queue') })).deletedJobs,
-    );
-  }
+/** @internal */
+export async function purgeQueue(
+  client: Caller,
+  queue: string,
+  states: (JobState | 'finished')[],
+  options?: PurgeOptions,
+): Promise<number> {
+  const { forgetDedupKeys } = PURGE_OPTIONS.read(options);
+  const request = {
+    queue: toText(queue, 'queue'),
+    states: toList(states, 'states', toState),
+    forgetDedupKeys: optional(toFlag, forgetDedupKeys, 'forgetDedupKeys'),
+  };
+  return Number((await client.service.call('purgeQueue', request)).deletedJobs);
+}
 
-  /** Deletes all jobs, or those in `states`. Only `finished` deletes records. Returns how many. */
-  async purgeQueue(
-    queue: string,
-    states: (JobState | 'finished')[] = [],
-    options?: PurgeOptions,
-  ): Promise<number> {
-    const { forgetDedupKeys } = PURGE_OPTIONS.read(options);
-    const request = {
-      queue: toText(queue, 'queue'),
-      states: toList(states, 'states', toState),
-      forgetDedupKeys: optional(toFlag, forgetDedupKeys, 'forgetDedupKeys'),
-    };
-    return Number((await this.service.call('purgeQueue', request)).deletedJobs);
-  }
+/** @internal */
+export async function pauseQueue(client: Caller, queue: string, duration?: Span): Promise<void> {
+  const request = {
+    queue: toText(queue, 'queue'),
+    duration: optionalDuration(duration, 'duration'),
+    allowMissing: true,
+  };
+  await client.service.call('pauseQueue', request);
+}
 
-  /** Stops handing out jobs of the queue, for a while or until `resumeQueue`. */
-  async pauseQueue(queue: string, duration?: Span): Promise<void> {
-    const request = {
-      queue: toText(queue, 'queue'),
-      duration: optionalDuration(duration, 'duration'),
-      allowMissing: true,
-    };
-    await this.service.call('pauseQueue', request);
-  }
-
-  async resumeQueue(queue: string): Promise<void> {
-    await this.service.call('resumeQueue', { queue: toText(queue, 'queue') });
-  }
+/** @internal */
+export async function resumeQueue(client: Caller, queue: string): Promise<void> {
+  await client.service.call('resumeQueue', { queue: toText(queue, 'queue') });
 }

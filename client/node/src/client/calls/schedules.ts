@@ -1,5 +1,10 @@
 // The calls for recurring jobs.
 
+import {
+  MissedTicks,
+  type Schedule,
+  type Timing as TimingMessage,
+} from '../../generated/holdfast/schedule/v1/schedule';
 import { checkSpans } from '../../model/doubtful_values';
 import {
   type Span,
@@ -11,16 +16,11 @@ import {
 } from '../../model/duration';
 import { tooOld } from '../../model/errors';
 import { JOB_HINTS, TIMING_HINTS } from '../../model/foreign_options';
-import {
-  MissedTicks,
-  type Schedule,
-  type Timing as TimingMessage,
-} from '../../generated/holdfast/schedule/v1/schedule';
-import { JobCommands } from './jobs';
 import { JOB_OPTION_NAMES } from '../../model/job_fields';
 import { type EnqueueOptions, toJobSpec } from '../../model/job_spec';
 import { OptionNames } from '../../model/options';
 import { oneOf, optional, toFlag, toText, toUint32 } from '../../model/values';
+import type { Caller } from '../caller';
 
 /** When a schedule ticks. Set either `cron` or `every`. */
 export interface Timing {
@@ -110,72 +110,84 @@ function toInfo(schedule: Schedule = {}): ScheduleInfo {
   };
 }
 
-export abstract class ScheduleCommands extends JobCommands {
-  /** Creates or changes a schedule. A repeat changes nothing, so call it at every start. */
-  async putSchedule(
-    queue: string,
-    name: string,
-    data: unknown,
-    options: ScheduleOptions,
-  ): Promise<ScheduleInfo> {
-    const set = OPTIONS.read(options);
-    if (set.runAt !== undefined)
-      throw new TypeError("putSchedule has no option 'runAt': use 'start'");
-    checkSpans(set, toText(queue, 'queue'), this.giveWarning);
-    const { schedule } = await this.service.call('putSchedule', {
-      ...keyOf(queue, name),
-      timing: toTiming(set),
-      job: toJobSpec(data, set, this.codec),
-      missed: optional(oneOf<MissedTicks>, set.missed, 'missed', MISSED),
-      noOverlap: optional(toFlag, set.noOverlap, 'noOverlap'),
-    });
-    if (set.start && toTimeMs(set.start, 'start') > 0 && !schedule?.timing?.startTime) {
-      throw tooOld("a schedule's start", 'it has saved the schedule without one');
-    }
-    return toInfo(schedule);
+/** @internal */
+export async function putSchedule(
+  client: Caller,
+  queue: string,
+  name: string,
+  data: unknown,
+  options: ScheduleOptions,
+): Promise<ScheduleInfo> {
+  const set = OPTIONS.read(options);
+  if (set.runAt !== undefined)
+    throw new TypeError("putSchedule has no option 'runAt': use 'start'");
+  checkSpans(set, toText(queue, 'queue'), client.giveWarning);
+  const { schedule } = await client.service.call('putSchedule', {
+    ...keyOf(queue, name),
+    timing: toTiming(set),
+    job: toJobSpec(data, set, client.codec),
+    missed: optional(oneOf<MissedTicks>, set.missed, 'missed', MISSED),
+    noOverlap: optional(toFlag, set.noOverlap, 'noOverlap'),
+  });
+  if (set.start && toTimeMs(set.start, 'start') > 0 && !schedule?.timing?.startTime) {
+    throw tooOld("a schedule's start", 'it has saved the schedule without one');
   }
+  return toInfo(schedule);
+}
 
-  async getSchedule(queue: string, name: string): Promise<ScheduleInfo> {
-    return toInfo((await this.service.call('getSchedule', keyOf(queue, name))).schedule);
-  }
+/** @internal */
+export async function getSchedule(
+  client: Caller,
+  queue: string,
+  name: string,
+): Promise<ScheduleInfo> {
+  return toInfo((await client.service.call('getSchedule', keyOf(queue, name))).schedule);
+}
 
-  /** The schedules of one queue, or of all queues. */
-  async *listSchedules(queue = ''): AsyncGenerator<ScheduleInfo, void, undefined> {
-    const request = { queue: optional(toText, queue, 'queue'), pageSize: 1_000 };
-    let pageToken = '';
-    do {
-      const page = await this.service.call('listSchedules', { ...request, pageToken });
-      for (const schedule of page.schedules ?? []) yield toInfo(schedule);
-      pageToken = page.nextPageToken ?? '';
-    } while (pageToken !== '');
-  }
+/** @internal */
+export async function* listSchedules(
+  client: Caller,
+  queue: string,
+): AsyncGenerator<ScheduleInfo, void, undefined> {
+  const request = { queue: optional(toText, queue, 'queue'), pageSize: 1_000 };
+  let pageToken = '';
+  do {
+    const page = await client.service.call('listSchedules', { ...request, pageToken });
+    for (const schedule of page.schedules ?? []) yield toInfo(schedule);
+    pageToken = page.nextPageToken ?? '';
+  } while (pageToken !== '');
+}
 
-  /** The jobs that the schedule has enqueued stay. */
-  async deleteSchedule(queue: string, name: string): Promise<void> {
-    await this.service.call('deleteSchedule', keyOf(queue, name));
-  }
+/** @internal */
+export async function deleteSchedule(client: Caller, queue: string, name: string): Promise<void> {
+  await client.service.call('deleteSchedule', keyOf(queue, name));
+}
 
-  /** Ticks during the pause do not run later. */
-  async pauseSchedule(queue: string, name: string): Promise<void> {
-    await this.service.call('pauseSchedule', keyOf(queue, name));
-  }
+/** @internal */
+export async function pauseSchedule(client: Caller, queue: string, name: string): Promise<void> {
+  await client.service.call('pauseSchedule', keyOf(queue, name));
+}
 
-  async resumeSchedule(queue: string, name: string): Promise<void> {
-    await this.service.call('resumeSchedule', keyOf(queue, name));
-  }
+/** @internal */
+export async function resumeSchedule(client: Caller, queue: string, name: string): Promise<void> {
+  await client.service.call('resumeSchedule', keyOf(queue, name));
+}
 
-  /** Enqueues the job now and returns its id, or that of the unfinished job with `noOverlap`. */
-  async runSchedule(queue: string, name: string): Promise<number> {
-    return Number((await this.service.call('runSchedule', keyOf(queue, name))).jobId);
-  }
+/** @internal */
+export async function runSchedule(client: Caller, queue: string, name: string): Promise<number> {
+  return Number((await client.service.call('runSchedule', keyOf(queue, name))).jobId);
+}
 
-  /** Returns the next ticks of a timing, up to 100, without saving anything. */
-  async previewSchedule(timing: Timing, count = 5): Promise<Date[]> {
-    const request = {
-      timing: toTiming(TIMING_OPTIONS.read(timing)),
-      count: optional(toUint32, count, 'count'),
-    };
-    const { ticks = [] } = await this.service.call('previewSchedule', request);
-    return ticks.flatMap(({ time }) => fromTimestamp(time) ?? []);
-  }
+/** @internal */
+export async function previewSchedule(
+  client: Caller,
+  timing: Timing,
+  count: number,
+): Promise<Date[]> {
+  const request = {
+    timing: toTiming(TIMING_OPTIONS.read(timing)),
+    count: optional(toUint32, count, 'count'),
+  };
+  const { ticks = [] } = await client.service.call('previewSchedule', request);
+  return ticks.flatMap(({ time }) => fromTimestamp(time) ?? []);
 }

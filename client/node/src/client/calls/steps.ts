@@ -1,16 +1,16 @@
 // The calls for workflows: to read a job's steps, and to finish a job in place of a worker.
 
+import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
+import { type JobOutcome, toOutcome } from '../../job/job_info';
 import type { Codec } from '../../model/codec';
 import { fromDuration, fromTimestamp } from '../../model/duration';
 import { type HoldfastError, tooOld } from '../../model/errors';
-import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
-import { HistoryCommands } from './history';
-import { type JobOutcome, toOutcome } from '../../job/job_info';
 import { type ChildKey, type JobKey, asKey } from '../../model/job_key';
-import type { Service } from '../../transport/nodes';
 import { OptionNames } from '../../model/options';
 import { decodeResult, encodeResult } from '../../model/results';
 import { toUint64 } from '../../model/values';
+import type { Service } from '../../transport/nodes';
+import type { Caller } from '../caller';
 
 /** One row of a job's steps. A call has two: `call`, and later `end`. */
 export interface StepInfo {
@@ -74,26 +74,21 @@ export async function readSteps(service: Service, jobId: bigint): Promise<Step[]
   }
 }
 
-export abstract class StepCommands extends HistoryCommands {
-  /** The rows of a job's steps, or of its record, oldest first. */
-  async listSteps(id: number): Promise<StepInfo[]> {
-    const rows = await readSteps(this.service, toUint64(id, 'id')).catch(explain);
-    return rows.map((row) => toStepInfo(row, this.codec));
-  }
+/** @internal */
+export async function listSteps(client: Caller, id: number): Promise<StepInfo[]> {
+  const rows = await readSteps(client.service, toUint64(id, 'id')).catch(explain);
+  return rows.map((row) => toStepInfo(row, client.codec));
+}
 
-  /**
-   * Finishes a job as done without a lease, for example to answer an approval. Resolves with its
-   * id. `result` goes to its parent and its record, as if a handler had returned it.
-   *
-   * Rejects with `JOB_RESERVED` while a worker has the job. Rejects with `JOB_NOT_FOUND` if it has
-   * ended, or is a child that has not arrived yet, so repeat an answer that may be early. A result
-   * that cannot be encoded or has more than 256 KiB is a TypeError.
-   */
-  async finishJob(id: number | JobKey | ChildKey, options?: { result?: unknown }): Promise<number> {
-    const result = encodeResult(FINISH_OPTIONS.read(options).result, this.codec);
-    if (result.format === ResultFormat.LOST) throw new TypeError(String(result.value));
-    const key = asKey(id);
-    const request = { ...(key ? { key } : { jobId: toUint64(id, 'id') }), result };
-    return Number((await this.service.call('finishJob', request).catch(explain)).jobId);
-  }
+/** @internal */
+export async function finishJob(
+  client: Caller,
+  id: number | JobKey | ChildKey,
+  options?: { result?: unknown },
+): Promise<number> {
+  const result = encodeResult(FINISH_OPTIONS.read(options).result, client.codec);
+  if (result.format === ResultFormat.LOST) throw new TypeError(String(result.value));
+  const key = asKey(id);
+  const request = { ...(key ? { key } : { jobId: toUint64(id, 'id') }), result };
+  return Number((await client.service.call('finishJob', request).catch(explain)).jobId);
 }
