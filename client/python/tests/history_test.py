@@ -27,9 +27,9 @@ from holdfast_queue import (
     TypedJson,
     WaitTimeout,
     Worker,
-    _polls,
-    _progress,
 )
+from holdfast_queue._client import _polls
+from holdfast_queue._job import _progress
 
 CYCLE = []
 CYCLE.append(CYCLE)

@@ -128,6 +128,8 @@ class Client(abc.ABC):  # noqa: B024 (released as an ABC, so subclasses may have
     data, so you can reuse a buffer at once.
     """
 
+    codec: Codec
+
     def __init__(
         self,
         endpoints: str | Iterable[str] = "127.0.0.1:7400",
