@@ -97,7 +97,7 @@ _CLOSE_S = 5.0
 C = TypeVar("C", bound="Client")
 
 
-class Client(abc.ABC):  # noqa: B024 (released as an ABC, so subclasses may have abstract methods)
+class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abstract methods.
     """A connection to a Holdfast cluster. Make one for the whole process. Thread-safe.
 
         hf = Client("10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400")
