@@ -7,7 +7,7 @@ import tempfile
 import unittest
 
 # The PATH has only these, so that no real engine is found.
-_PROGRAMS = ("cat", "cksum", "cut", "dirname", "grep", "sed", "sort", "tr")
+_PROGRAMS = ("cat", "cksum", "cut", "dirname", "grep", "ls", "sed", "sort", "tr")
 _ENGINE = """
 case $1 in
   ps) echo "$RUNNING" ;;
