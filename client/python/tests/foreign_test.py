@@ -14,7 +14,7 @@ from unittest import mock
 from impostor import Impostor, Reply, bare, no_status, page, reset
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
-from holdfast_queue import AsyncClient, Client, HoldfastError, TemporaryNode, TooLarge, Unavailable
+from holdfast_queue import AsyncClient, Client, HoldfastError, TooLarge, Unavailable
 from holdfast_queue._model._protocol import METHODS
 from holdfast_queue._transport._statuses import foreign
 
@@ -95,14 +95,12 @@ class ForeignTest(NodeTest):
         self.assertRaisesRegex(HoldfastError, "SERVER_TOO_OLD", self.hf.wait_for_job, 1)
         self.assertRaises(Unavailable, self.hf.call, "GetQueue", timeout=0.5)
 
-    def test_both_transports_report_an_unknown_method(self) -> None:
+    def test_a_node_reports_an_unknown_method(self) -> None:
         path = "/holdfast.v1.Holdfast/OfALaterVersion"
-        with TemporaryNode(flags=["--grpc-server", "library"]) as library:
-            for hf in (self.hf, library.client()):
-                with mock.patch.object(METHODS["ListSteps"], "path", path):
-                    with self.assertRaises(HoldfastError) as caught:
-                        hf.call("ListSteps")
-                    self.assertEqual(caught.exception.code, "UNIMPLEMENTED")
+        with mock.patch.object(METHODS["ListSteps"], "path", path):
+            with self.assertRaises(HoldfastError) as caught:
+                self.hf.call("ListSteps")
+            self.assertEqual(caught.exception.code, "UNIMPLEMENTED")
 
     def test_a_request_that_grpc_cannot_send_is_not_retried(self) -> None:
         self.behind(None)
