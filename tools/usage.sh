@@ -21,7 +21,7 @@ continue_in_container() {
   tools=$(cd "$(dirname "$0")" && pwd -P)
   if [[ -n ${HOLDFAST_DEV_HOST-} ]] || "$tools/build/system" &>/dev/null; then return; fi
   echo "tools/${0##*/}: this system is not Debian 12 or 13, so it continues in a container." >&2
-  exec "$tools/dev" "$tools/${0##*/}" "$@"
+  cd "$tools/.." && exec "$tools/dev" "$tools/${0##*/}" "$@"
 }
 
 # check_flags ARGUMENT...: arguments after -- belong to another program.

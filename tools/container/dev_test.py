@@ -54,6 +54,11 @@ class Dev(unittest.TestCase):
             self.assertEqual("--privileged" in call, tool == "tools/test")
             self.assertEqual("--network=host" in call, tool == "tools/run")
 
+    def test_only_run_and_test_start_outside_the_clone(self) -> None:
+        outside = ("/usr/bin/env", "--chdir=..")
+        self.assertIn(f"--workdir={self.clone}", self.engine_call(*outside, "my clone/tools/run"))
+        self.assertIn("cannot see", self.call(*outside, "my clone/tools/dev", "ls").stderr)
+
     def test_without_an_engine_it_says_what_to_install(self) -> None:
         (self.bin / "docker").unlink()
         for tool in "tools/run", "tools/test":
