@@ -12,7 +12,7 @@ await hf.resumeGroup('exports', 'tenant-7');
 for await (const group of hf.listGroups('exports')) console.log(group.name, group.maxReserved);
 
 const match = { type: ['paid', { prefix: 'refund.' }] };
-await hf.subscribe('orders', { queue: 'billing', match });
-await hf.unsubscribe('orders', 'billing');
+await hf.subscribe('sales', { queue: 'billing', match });
+await hf.unsubscribe('sales', 'billing');
 
 await hf.close();

@@ -137,8 +137,6 @@ test('many_jobs.mjs indexes two pages in one call, and buries the third', async 
 });
 
 test('controls.mjs cancels its job, and keeps the limit of one tenant', async () => {
-  // Earlier examples use this name for a work queue, and this one for a topic.
-  await client.deleteQueue('orders');
   assert.deepEqual(await run('controls.mjs', () => false), ['delayed true', 'tenant-42 20']);
 });
 
