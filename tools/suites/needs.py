@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 # Each command succeeds if this machine has the prerequisite.
 NEEDS = {
-    "containers": "command -v podman docker",
+    "containers": "timeout 30 podman info || timeout 30 docker info",
     "micromamba": "command -v micromamba mamba conda",
     "mmdebstrap": "command -v mmdebstrap",
     "namespaces": "unshare --map-root-user --mount true",
