@@ -52,6 +52,8 @@ class GrpcServerFixture : public testing::Test {
   GrpcServerFixture() : GrpcServerFixture(1000, kMessageBytesMax) {}
   // The limits are those of GrpcServerOptions.
   explicit GrpcServerFixture(size_t body_bytes_max, size_t message_bytes_max = 0) {
+    // Each Work stream reads its queues, to warn of a worker on a topic.
+    engine_.on_query = [](const Query&) { return QueryResult(); };
     GrpcServerOptions options;
     options.listen = "127.0.0.1:0";
     options.body_bytes_max = body_bytes_max;
