@@ -315,7 +315,8 @@ void QueuePusher::FollowResume(const PushMoment& at) {
 }
 
 void QueuePusher::WakeJobs() {
-  if (!MutantIs(Mutant::kResumeLeavesJobs)) waker_.Start(holder_);
+  if (MutantIs(Mutant::kResumeLeavesJobs)) return;
+  waker_.Start(holder_);
 }
 
 bool QueuePusher::AwaitsLastLeader(const QueueRecord& queue, const PushMoment& at) {
@@ -453,10 +454,12 @@ bool QueuePusher::IsStopped(const HeldJob& job, const PushMoment& at) const {
   const Machine& machine = parts_.host->machine();
   const Job* const hot = machine.FindHotJob(job.job().id);
   const Job& row = hot != nullptr && !IsHidden(*hot) ? *hot : job.job();
-  if (ExpiryOf(row, *queue) <= at.now) {
-    if (!MutantIs(Mutant::kHeldJobIgnoresTtl)) return true;
+  bool has_expired = ExpiryOf(row, *queue) <= at.now;
+  if (MutantIs(Mutant::kHeldJobIgnoresTtl)) has_expired = false;
+  if (has_expired) return true;
+  if (MutantIs(Mutant::kHeldJobIgnoresPause)) {
+    if (!job.IsUntouched()) return false;
   }
-  if (MutantIs(Mutant::kHeldJobIgnoresPause) && !job.IsUntouched()) return false;
   if (at.is_paused) return true;
   if (!HasGroup(row) || queue->groups->overridden.paused == 0) return false;
   // A cold group may be paused. The next reserve finds out.
