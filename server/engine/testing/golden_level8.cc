@@ -9,6 +9,7 @@
 #include "queue/model/naming_keys.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/codec/push_receipts.h"
@@ -18,14 +19,25 @@
 namespace holdfast {
 namespace {
 
-std::string GoldenLetterWithReceipt() {
+std::string GoldenReceiptProvenance() {
   Provenance provenance;
   AddPushReceipt("mail", {"c1", JobId(35)},
                  {.subscribers = {{.name = "app", .state = SubscriberState::kDone}}}, &provenance);
-  const std::string bytes = EncodeProvenance(provenance);
+  return EncodeProvenance(provenance);
+}
+
+std::string GoldenInheritedTtl(const Provenance& provenance) {
+  std::string bytes = EncodeProvenance(provenance);
+  MarkInheritedTtl(&bytes);
+  return bytes;
+}
+
+std::string GoldenDeliveryWith(std::string_view provenance) {
   PayloadView payload;
-  payload.provenance = bytes;
-  return EncodeAddressedJob("dead", JobSpec(), payload);
+  payload.provenance = provenance;
+  const std::string letter = EncodeAddressedJob("dead", JobSpec(), payload);
+  const Arrival arrival = {.job = *DecodeAddressedJob(letter)};
+  return EncodeCommand({{}, DeliverCommand{ShardId(2), ShardId(3), 300, {arrival}}});
 }
 
 }  // namespace
@@ -78,10 +90,8 @@ GoldenLines GoldenLevel8Commands() {
   const MoveCommand move = {.queue = "mail",
                             .moves = {{JobId(35), "sms", "s", 3}, {JobId(36), "sms"}}};
   lines.emplace_back("command.move_statuses", EncodeCommand({{}, move}));
-  const std::string letter = GoldenLetterWithReceipt();
-  const Arrival arrival = {.job = *DecodeAddressedJob(letter)};
-  lines.emplace_back("command.deliver_receipt",
-                     EncodeCommand({{}, DeliverCommand{ShardId(2), ShardId(3), 300, {arrival}}}));
+  lines.emplace_back("command.deliver_receipt", GoldenDeliveryWith(GoldenReceiptProvenance()));
+  lines.emplace_back("command.deliver_inherited_ttl", GoldenDeliveryWith(GoldenInheritedTtl({})));
   return lines;
 }
 
@@ -91,6 +101,7 @@ GoldenLines GoldenLevel8Rows(const Job& plain) {
   const DedupRecord key = {QueueId(2), "order-7", JobId(35), LogTime::Never(),
                            LogTime::FromMicros(1'764'000'000'000'000)};
   return {
+      {"provenance.inherited_ttl", GoldenInheritedTtl({.predecessor = JobId(35)})},
       {"row.job_named", EncodeJobRow(named)},
       {"row.dedup_naming", EncodeDedupRow(key)},
       {"row.dedup_index_naming", EncodeDedupIndexRow(key.key, key.window_end)},
