@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/quantity.h"
+#include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "cli/flags/confirmation.h"
 #include "cli/flags/context.h"

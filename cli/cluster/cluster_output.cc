@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "cli/cluster/cluster_health.h"
 #include "cli/flags/values.h"
 #include "client/duration.h"

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "cli/flags/pastable.h"
 #include "cli/flags/typed_time.h"
 #include "client/endpoint_list.h"

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
 #include "cli/flags/values.h"

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "cli/flags/values.h"
 #include "proto/grpc/reflection.pb.h"
 

@@ -11,7 +11,6 @@
 #include "base/printable.h"
 #include "base/utf8.h"
 #include "cli/flags/limit_words.h"
-#include "server/config/shell_command.h"
 
 namespace holdfast {
 namespace {
@@ -227,8 +226,6 @@ absl::StatusOr<v1::JobFilter> ParseMatches(const std::vector<std::string>& match
   }
   return filter;
 }
-
-std::string ShellWord(const std::string& text) { return ShellCommand({text}); }
 
 std::string LeaseText(const v1::Lease& lease) {
   return absl::StrCat(lease.job_id(), ":", lease.token());

@@ -51,8 +51,6 @@ absl::StatusOr<v1::RateLimit> ParseRateLimit(const std::string& text);
 // Refuses an empty text, so that an unset shell variable cannot select every job.
 absl::StatusOr<v1::JobFilter> ParseMatches(const std::vector<std::string>& matches);
 
-// `text` as one word of a shell command, quoted if necessary. Safe for a terminal.
-std::string ShellWord(const std::string& text);
 // True if its type is binary, or its value is not UTF-8.
 bool IsShownAsBase64(const v1::TypedAttribute& attribute);
 std::string TypedValueText(const v1::TypedAttribute& attribute);

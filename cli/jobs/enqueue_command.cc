@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/input_file.h"
+#include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "base/text_lines.h"
 #include "base/utf8.h"

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "cli/flags/context.h"
 #include "cli/flags/job_key.h"

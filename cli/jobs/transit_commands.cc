@@ -15,6 +15,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/utf8.h"
 #include "cli/flags/confirmation.h"
 #include "cli/flags/context.h"

@@ -15,6 +15,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/utf8.h"
 #include "cli/flags/job_key.h"
 #include "cli/flags/values.h"

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "cli/flags/values.h"
 
 namespace holdfast {
@@ -27,7 +28,7 @@ std::string RoughSpanText(const google::protobuf::Timestamp& begin,
   return absl::StrCat(seconds / kDay, " days");
 }
 
-// The server puts names in single quotes, where an escaped character would name something else.
+// Nodes before 0.4.0 leave control characters in single quotes, where an escape would not work.
 std::string PrintableCommand(const std::string& command) {
   std::string text;
   for (size_t begin = 0, end = 0; begin < command.size(); begin = end) {

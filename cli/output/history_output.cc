@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/utf8.h"
 #include "cli/flags/values.h"
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "cli/flags/values.h"
 #include "cli/output/span_text.h"
 

@@ -15,6 +15,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
 #include "cli/flags/values.h"

@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/warnings/warning_table.h"
 #include "cli/flags/limit_words.h"
 #include "cli/flags/values.h"

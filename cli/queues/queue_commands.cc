@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/warnings/warning_table.h"
 #include "cli/flags/confirmation.h"
 #include "cli/flags/context.h"

@@ -18,12 +18,12 @@
 #include "base/errno_status.h"
 #include "base/printable.h"
 #include "base/private_files.h"
+#include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "server/auth/secret.h"
 #include "server/cluster/data_dir/small_files.h"
 #include "server/config/member_address.h"
 #include "server/config/serve_config.h"
-#include "server/config/shell_command.h"
 #include "server/net/tls/certificate_directory.h"
 #include "server/services/backup/backup_keys.h"
 
@@ -91,9 +91,9 @@ absl::Status FillPreparedFolder(const std::string& draft, const std::vector<Init
     RETURN_IF_ERROR(WritePreparedFiles(folder, files));
   }
   kept["admin.env"] = absl::StrCat(
-      "export HOLDFAST_ENDPOINT=", ShellCommand({endpoints}),
-      "\nexport HOLDFAST_CA=", ShellCommand({(home / "certs/ca.pem").string()}),
-      "\nexport HOLDFAST_TOKEN_FILE=", ShellCommand({(home / "admin.token").string()}), "\n");
+      "export HOLDFAST_ENDPOINT=", ShellWord(endpoints),
+      "\nexport HOLDFAST_CA=", ShellWord((home / "certs/ca.pem").string()),
+      "\nexport HOLDFAST_TOKEN_FILE=", ShellWord((home / "admin.token").string()), "\n");
   return WritePreparedFiles(draft, kept);
 }
 

@@ -10,9 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/input_file.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "server/config/push_proxy.h"
-#include "server/config/shell_command.h"
 
 namespace holdfast {
 namespace {
@@ -155,7 +155,7 @@ std::string ServeSources::Command() const {
     const std::string value = setting.name == "push-proxy"
                                   ? ProxyUrlWithoutCredentials(config_.push_proxy)
                                   : setting.write(config_);
-    absl::StrAppend(&command, " --", setting.name, " ", ShellCommand({value}));
+    absl::StrAppend(&command, " --", setting.name, " ", ShellWord(value));
   }
   return command;
 }

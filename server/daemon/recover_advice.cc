@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/shell_command.h"
 #include "queue/model/feature_level.h"
 #include "server/cluster/data_dir/security_record.h"
 #include "server/config/safeguards.h"
-#include "server/config/shell_command.h"
 #include "server/daemon/recover_whole.h"
 
 namespace holdfast {

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "server/cluster/data_dir/small_files.h"
 #include "server/cluster/members/known_members.h"
@@ -22,7 +23,6 @@
 #include "server/cluster/recovery/recovery_survey.h"
 #include "server/cluster/recovery/recovery_verdict.h"
 #include "server/config/address.h"
-#include "server/config/shell_command.h"
 #include "server/daemon/cluster_entry.h"
 #include "server/daemon/serve_notify.h"
 

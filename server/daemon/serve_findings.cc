@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "base/monotonic_time.h"
+#include "base/shell_command.h"
 #include "base/stderr_log.h"
 #include "base/utf8.h"
 #include "queue/model/feature_level.h"
 #include "server/cluster/members/recovery.h"
-#include "server/config/shell_command.h"
 #include "server/daemon/serve_safeguards.h"
 #include "server/daemon/serve_scrub.h"
 #include "server/services/metrics/findings.h"

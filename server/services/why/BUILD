@@ -11,6 +11,7 @@ holdfast_package(
     test_deps = ["//server/engine/testing:fake_engine"],
     unit = "cluster",
     deps = [
+        "//base",
         "//base:pure",
         "//queue",
         "//server/engine",

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/shell_command.h"
 #include "queue/model/job.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
@@ -35,7 +36,7 @@ WaitCause CauseOfOpenCall(const WaitFacts& facts, const MayInspectFn& may_inspec
     cause.step = awaited.call.name;
     cause.other_queue = awaited.call.queue;
     if (awaited.child != nullptr) cause.job = awaited.child->subject.job;
-    absl::StrAppend(&cause.message, lead, "the step ", QuotedWord(cause.step),
+    absl::StrAppend(&cause.message, lead, "the step ", ShellWord(cause.step),
                     cause.job == JobId() ? "" : absl::StrCat(", job ", cause.job.value()), " in ",
                     cause.other_queue);
   }

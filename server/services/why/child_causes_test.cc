@@ -92,6 +92,13 @@ class ChildCausesTest : public testing::Test {
   FakeEngine engine_;
 };
 
+TEST(CommandOfCause, HasNoControlCharacters) {
+  BatchRow batch;
+  batch.queue = "a$b";
+  batch.name = "c\nd";
+  EXPECT_EQ(CloseBatchCommand(batch), R"(holdfast batch close 'a$b' $'c\x0ad')");
+}
+
 TEST_F(ChildCausesTest, EndsWithTheCauseOfTheDeepestChild) {
   Add(3, JobState::kReady);
   ASSERT_EQ(Why(), "children 2 q2;children 3 q3;no_worker 3 q3;");

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/shell_command.h"
 #include "queue/model/group_record.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/hand_out_limits.h"
@@ -80,7 +81,7 @@ void AddCausesOfLimits(const WaitFacts& facts, std::vector<WaitCause>* causes) {
 std::string CommandForGroup(const char* verb, const JobGroupView& group, const WaitFacts& facts,
                             const std::string& flags = "") {
   const std::string names =
-      absl::StrCat(" ", QuotedWord(facts.queue_name), " ", QuotedWord(group.name));
+      absl::StrCat(" ", ShellWord(facts.queue_name), " ", ShellWord(group.name));
   return absl::StrCat("holdfast queue group ", verb,
                       group.name.starts_with('-') ? flags + " --" + names : names + flags);
 }
@@ -111,8 +112,8 @@ WaitRemedy RemedyForGroup(const JobGroupView& group, const WaitFacts& facts) {
   }
   if (group.wait == GroupWait::kBuried &&
       group.counts[static_cast<size_t>(JobState::kBuried)] > 1) {
-    return {absl::StrCat("holdfast jobs retry --queue ", QuotedWord(facts.queue_name),
-                         " --group=", QuotedWord(group.name)),
+    return {absl::StrCat("holdfast jobs retry --queue ", ShellWord(facts.queue_name),
+                         " --group=", ShellWord(group.name)),
             "All buried jobs of the group run again, and may repeat work that they have done."};
   }
   if (group.wait == GroupWait::kBuried) return KickRemedy(group.holding_job, JobState::kBuried);
@@ -203,7 +204,7 @@ void AddCauseOfUnseenGroups(const WaitFacts& facts, std::vector<WaitCause>* caus
     causes->push_back(
         {.kind = static_cast<WaitKind>(static_cast<size_t>(WaitKind::kGroupBuried) + wait - 1),
          .message = absl::StrCat(CountOf(waiting[wait], "group"), " must wait (see holdfast ",
-                                 "queue groups ", QuotedWord(facts.queue_name), " --waiting)"),
+                                 "queue groups ", ShellWord(facts.queue_name), " --waiting)"),
          .remedy = may_be_own ? WaitRemedy() : RemedyForAllGroups(reason, facts),
          .needs_action = reason == GroupWait::kBuried || reason == GroupWait::kPaused});
     if (reason == GroupWait::kRetry &&
@@ -262,13 +263,13 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
   const WorkerFacts& workers = facts.workers;
   WaitCause cause = {
       .kind = WaitKind::kWorkersBusy,
-      .remedy = {"holdfast work " + QuotedWord(facts.queue_name) + " -- COMMAND",
+      .remedy = {"holdfast work " + ShellWord(facts.queue_name) + " -- COMMAND",
                  "COMMAND gets the real jobs, and each is done once it exits with 0."},
       .since = ReadyTimeOfSubject(facts)};
   if (facts.queue->push != nullptr && LacksSubscribers(*facts.queue->push)) {
     cause.kind = WaitKind::kNoWorker;
     cause.message = "the queue pushes its jobs, but has no subscribers";
-    cause.remedy = {"holdfast push subscribe " + QuotedWord(facts.queue_name) + " queue:NAME",
+    cause.remedy = {"holdfast push subscribe " + ShellWord(facts.queue_name) + " queue:NAME",
                     "NAME gets all waiting jobs, so later subscribers miss them."};
     cause.needs_action = true;
   } else if (facts.queue->push != nullptr) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/shell_command.h"
 #include "queue/model/caps.h"
 #include "queue/model/job.h"
 #include "queue/model/outcome.h"
@@ -140,8 +141,8 @@ WaitCause CauseOfLane(const LaneFacts& lane, LogTime now, const MayInspectFn& ma
                         : target + " rejects the first of them";
     if (kind == LaneKind::kJobs && sees_target && may_inspect(view.source) &&
         lane.first.has_value()) {
-      cause.remedy.command = absl::StrCat("holdfast transit delete ", QuotedWord(view.source), " ",
-                                          QuotedWord(view.target), " ", lane.first->id.value());
+      cause.remedy.command = absl::StrCat("holdfast transit delete ", ShellWord(view.source), " ",
+                                          ShellWord(view.target), " ", lane.first->id.value());
       cause.remedy.cost = "That job is deleted permanently, and never runs.";
     }
   } else if (view.waited > kLaneIsSlowAfter) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/shell_command.h"
 #include "queue/model/batch_record.h"
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
@@ -286,12 +287,12 @@ std::string_view NameOf(WaitKind kind) { return kWaitKindNames[static_cast<size_
 
 std::string CloseBatchCommand(const BatchRow& batch) {
   return absl::StrCat("holdfast batch close ", batch.name.starts_with('-') ? "-- " : "",
-                      QuotedWord(batch.queue), " ", QuotedWord(batch.name));
+                      ShellWord(batch.queue), " ", ShellWord(batch.name));
 }
 
 std::string RetrySuspendedCommand(const std::string& queue, std::span<const JobId> ids) {
   std::string command =
-      absl::StrCat("holdfast jobs retry --queue ", QuotedWord(queue), " --state suspended");
+      absl::StrCat("holdfast jobs retry --queue ", ShellWord(queue), " --state suspended");
   for (const JobId id : ids) absl::StrAppend(&command, " --id ", id.value());
   return command;
 }

@@ -8,10 +8,10 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/shell_command.h"
 #include "base/types.h"
 #include "queue/model/job.h"
 #include "server/services/why/wait_cause.h"
-#include "server/services/why/wait_words.h"
 
 namespace holdfast {
 
@@ -22,7 +22,7 @@ inline WaitRemedy KickRemedy(JobId job, JobState state) {
                                      : "The job runs now, before it is due."};
 }
 inline WaitRemedy RetryAllRemedy(const std::string& queue, JobState state) {
-  const std::string command = "holdfast jobs retry --queue " + QuotedWord(queue) + " --state ";
+  const std::string command = "holdfast jobs retry --queue " + ShellWord(queue) + " --state ";
   if (state == JobState::kDelayed) {
     return {command + "delayed",
             "This runs all delayed jobs of the queue now, including those scheduled for later."};
@@ -32,7 +32,7 @@ inline WaitRemedy RetryAllRemedy(const std::string& queue, JobState state) {
 }
 
 inline WaitRemedy ResumeRemedy(const std::string& queue) {
-  return {"holdfast resume " + QuotedWord(queue),
+  return {"holdfast resume " + ShellWord(queue),
           "This ends any pause and all holds of the queue, even if their reasons still apply."};
 }
 

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/shell_command.h"
 #include "base/warnings/warning_table.h"
 #include "server/api/message_view.h"
 #include "server/services/manage/inspection/job_scan.h"
@@ -96,7 +97,7 @@ void DeadLetterCensus::Warn(const std::vector<std::string>& origins, const std::
         kWarnDeadLettersElsewhere, origin,
         absl::StrCat(count->is_partial ? "At least " : "", CountOf(letters->second, "dead letter"),
                      is_one ? " waits in " : " wait in ", target,
-                     ". The command \"holdfast jobs move --queue ", QuotedWord(target),
+                     ". The command \"holdfast jobs move --queue ", ShellWord(target),
                      " --to-origin\" runs ", is_one ? "it" : "them", " again",
                      may_be_shared ? ", and also any dead letters of other queues there." : "."));
   }

@@ -9,13 +9,13 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
+#include "base/shell_command.h"
 #include "base/warnings/warning_table.h"
 #include "queue/model/command.h"
 #include "queue/model/command_warning.h"
 #include "queue/model/job.h"
 #include "server/api/message_filter.h"
 #include "server/services/manage/inspection/job_scan.h"
-#include "server/services/why/wait_words.h"
 
 namespace holdfast {
 namespace {
@@ -72,14 +72,14 @@ std::string DescribeJobLeftBehind(const JobGroupView& group, GroupFailure mode) 
   };
   if (!has(JobState::kReady)) return "";
   if (group.wait == GroupWait::kRetry || group.wait == GroupWait::kBuried) {
-    return absl::StrCat("The group ", QuotedWord(group.name), " waits for ",
+    return absl::StrCat("The group ", ShellWord(group.name), " waits for ",
                         group.wait == GroupWait::kRetry ? "the retry of job " : "the buried job ",
                         group.holding_job.value(), ".");
   }
   // A pause hides the other reasons.
   if (group.wait == GroupWait::kPaused &&
       (has(JobState::kDelayed) || (mode == GroupFailure::kStop && has(JobState::kBuried)))) {
-    return "The paused group " + QuotedWord(group.name) + " has delayed or buried jobs.";
+    return "The paused group " + ShellWord(group.name) + " has delayed or buried jobs.";
   }
   return "";
 }

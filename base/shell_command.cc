@@ -1,4 +1,4 @@
-#include "server/config/shell_command.h"
+#include "base/shell_command.h"
 
 #include <algorithm>
 
@@ -37,5 +37,7 @@ void AppendForShell(std::string* line, const std::string& word) {
 std::string ShellCommand(const std::vector<std::string>& words) {
   return absl::StrJoin(words, " ", AppendForShell);
 }
+
+std::string ShellWord(const std::string& text) { return ShellCommand({text}); }
 
 }  // namespace holdfast

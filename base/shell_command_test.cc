@@ -1,4 +1,4 @@
-#include "server/config/shell_command.h"
+#include "base/shell_command.h"
 
 #include "gtest/gtest.h"
 
