@@ -205,6 +205,26 @@ inline constexpr WarningKind kWarnResultLost = {
     "result_lost", "0.4.0", false, false,
     "The job is done, but its result could not be stored. Return a smaller value that"
     " can be encoded, such as a reference to the data."};
+inline constexpr WarningKind kWarnMapDataChanged = {
+    "map_data_changed", "0.4.0", false, false,
+    "A named map has other items than in an earlier run. Items that were already sent"
+    " keep their old data and results. Build the list in a step, or give the map a "
+    "key that identifies each item."};
+inline constexpr WarningKind kWarnStepErrorClassUnknown = {
+    "step_error_class_unknown", "0.4.0", false, false,
+    "A replay cannot find the class of a step's error, so the handler may not catch "
+    "it again. Register the class with the library. In Python, define it at the top "
+    "level of a module."};
+inline constexpr WarningKind kWarnStepErrorNotRebuilt = {
+    "step_error_not_rebuilt", "0.4.0", false, false,
+    "A replay could not fully rebuild a step's error, and the handler took another "
+    "path. That step now runs again in each replay until it succeeds. Catch the error"
+    " inside the step, and return a value that describes it."};
+inline constexpr WarningKind kWarnWorkflowNeedsUpgrade = {
+    "workflow_needs_upgrade", "0.4.0", false, false,
+    "Below feature level 8, a workflow can repeat a failure that it has handled, and "
+    "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast "
+    "cluster upgrade`."};
 inline constexpr WarningKind kWarnTinyDuration = {
     "tiny_duration", "0.4.0", false, true,
     "The duration is so short that the number was probably meant as seconds. Write it"
@@ -272,6 +292,10 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnPrefetchWithRate,
     &kWarnForkSharesConnection,
     &kWarnResultLost,
+    &kWarnMapDataChanged,
+    &kWarnStepErrorClassUnknown,
+    &kWarnStepErrorNotRebuilt,
+    &kWarnWorkflowNeedsUpgrade,
     &kWarnTinyDuration,
     &kWarnFieldNotEncoded,
     &kWarnLargeNumberAsText,

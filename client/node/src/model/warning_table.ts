@@ -287,6 +287,34 @@ export const WARNING_KINDS = {
     text: "The job is done, but its result could not be stored. Return a smaller value that" +
       " can be encoded, such as a reference to the data.",
   },
+  map_data_changed: {
+    fromServer: false,
+    rejectable: false,
+    text: "A named map has other items than in an earlier run. Items that were already sent" +
+      " keep their old data and results. Build the list in a step, or give the map a " +
+      "key that identifies each item.",
+  },
+  step_error_class_unknown: {
+    fromServer: false,
+    rejectable: false,
+    text: "A replay cannot find the class of a step's error, so the handler may not catch " +
+      "it again. Register the class with the library. In Python, define it at the top " +
+      "level of a module.",
+  },
+  step_error_not_rebuilt: {
+    fromServer: false,
+    rejectable: false,
+    text: "A replay could not fully rebuild a step's error, and the handler took another " +
+      "path. That step now runs again in each replay until it succeeds. Catch the error" +
+      " inside the step, and return a value that describes it.",
+  },
+  workflow_needs_upgrade: {
+    fromServer: false,
+    rejectable: false,
+    text: "Below feature level 8, a workflow can repeat a failure that it has handled, and " +
+      "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast " +
+      "cluster upgrade`.",
+  },
   tiny_duration: {
     fromServer: false,
     rejectable: true,
