@@ -303,6 +303,27 @@ enum class Mutant : uint16_t {
   kPurgedParentKeepsChildren,  // a purged parent cancels nothing
   kStepsLeak,                  // a job's steps outlast it
   kResentChildDropped,         // a kicked parent's children are not sent again
+  // --- waits, messages, restarts and cleanups of workflows
+  kRowWakeLost,              // the row that a wait awaits does not wake its job
+  kTimeWakeLost,             // a wait ignores its time
+  kTimerWakesEarly,          // a wait ends after half its time
+  kUnseenRowsIgnored,        // a stale wait does not count the rows that it has missed
+  kStaleWaitDropsChildren,   // a stale wait stores its calls, but adds no children
+  kWakeResendsChildren,      // a wake asks the worker to send the open children again
+  kWaitCancelIgnored,        // a handler cannot cancel its child
+  kWaitBitsNotStored,        // a stored job forgets how it waits
+  kOldWorkerGetsWaits,       // a worker gets rows that it does not know
+  kMarkedJobBlocks,          // an old worker's reserve stops at a job that needs a new one
+  kSetAsideForever,          // new workers do not take the jobs that were set aside
+  kKickTakesSleepers,        // a kick of a queue ends the sleeps of workflows
+  kValueKeepsFailures,       // a stored value does not reset the job's failures
+  kMessageStoredTwice,       // a message is appended twice
+  kCompletionMissesMessage,  // a job finishes although it has not seen a message
+  kStaleRestartAccepted,     // a restart drops the messages that it has not seen
+  kOnAbortLost,              // an aborted job does not add its cleanup
+  kOnAbortAfterSuccess,      // a job that is done adds its cleanup
+  kEndOvertakesDescendants,  // an end or a cleanup does not wait for running descendants
+  kRepeatedChildLosesSteps,  // a child that a kick repeats starts without steps
   // --- standbys
   kRepeatSkipsStandbys,        // a repeated transfer is acknowledged without the barrier
   kBarrierEndsOnSend,          // an entry that was only sent counts as on the standby
