@@ -44,6 +44,15 @@ bool IsGrpcTarget(const std::string& text) {
   });
 }
 
+// gRPC has no use for a user or a query, and quotes the whole target in its errors. The path of a
+// socket may contain any character, so only its authority counts.
+bool MayHaveCredentials(const std::string& target) {
+  const size_t mark = target.find_first_of("@?");
+  if (!absl::StartsWith(target, "unix")) return mark != std::string::npos;
+  const size_t rest = target.find(':') + 1;
+  return target.compare(rest, 2, "//") == 0 && mark < target.find('/', rest + 2);
+}
+
 absl::Status Wrong(const std::string& text, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat("endpoint '", text, "': ", why));
 }
@@ -86,7 +95,10 @@ absl::StatusOr<std::string> ParseBareIpv6(const std::string& text) {
 }
 
 absl::StatusOr<std::string> ParseEndpoint(const std::string& text) {
-  if (IsGrpcTarget(text)) return text;
+  if (IsGrpcTarget(text)) {
+    if (MayHaveCredentials(text)) return Wrong(text, "write HOST:PORT and nothing else");
+    return text;
+  }
   if (const size_t scheme = text.find("://"); scheme != std::string::npos) {
     const std::string rest = text.substr(scheme + 3, text.find('/', scheme + 3) - scheme - 3);
     return Wrong(text, absl::StrCat("write ", rest.empty() ? "HOST:PORT" : rest, ", without ",

@@ -20,8 +20,8 @@ namespace holdfast {
 inline constexpr size_t kEndpointsMax = 100;
 
 // 1..kEndpointsMax endpoints, each as HOST:PORT with IPv6 in brackets. A target of gRPC with its
-// scheme (unix:/run/holdfast.sock, dns:///node-1:7400) is taken as it is.
-// INVALID_ARGUMENT: the message says what to write instead.
+// scheme (unix:/run/holdfast.sock, dns:///node-1:7400) is taken as it is, unless it has a user or a
+// query. INVALID_ARGUMENT: the message says what to write instead.
 absl::StatusOr<std::vector<std::string>> ParseEndpoints(const std::string& text);
 
 // Whether an endpoint of ParseEndpoints is a loopback address or a unix socket. It looks up no

@@ -44,6 +44,7 @@ TEST(ParseEndpoints, TakesWhatPeopleWrite) {
       {"2001:db8:0:0:0:0:0:1:7401", "[2001:db8:0:0:0:0:0:1]:7401"},
       {"2001:db8::beef", "[2001:db8::beef]:7400"},
       {"unix:/run/holdfast.sock", "unix:/run/holdfast.sock"},
+      {"unix:///run/holdfast@1.sock", "unix:///run/holdfast@1.sock"},
       {"dns:///node-1:7400", "dns:///node-1:7400"},
   };
   for (const auto& one : cases) EXPECT_EQ(Parsed(one.text), one.endpoints) << one.text;
@@ -78,8 +79,10 @@ TEST(ParseEndpoints, SaysWhatToWriteInstead) {
 }
 
 TEST(ParseEndpoints, NeverShowsAPassword) {
-  for (const char* const text : {"redis://u:s3cret@a:1/0", "u:s3cret@a", "u:s3cret,x@a",
-                                 "a:1?s3cret", "a:1,password=s3cret"}) {
+  for (const char* const text :
+       {"redis://u:s3cret@a:1/0", "u:s3cret@a", "u:s3cret,x@a", "a:1?s3cret", "a:1,password=s3cret",
+        "dns:///u:s3cret@a", "dns:u:s3cret@a", "dns://u:s3cret@a/b", "dns:///u:s3cret,x@a",
+        "dns:///a?token=s3cret", "ipv4:u:s3cret@127.0.0.1:1", "unix://u:s3cret@/a"}) {
     EXPECT_FALSE(ParseEndpoints(text).ok()) << text;
     EXPECT_EQ(Parsed(text).find("s3cret"), std::string::npos) << Parsed(text);
   }

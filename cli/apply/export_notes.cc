@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "base/shell_command.h"
 #include "base/url.h"
 #include "cli/apply/apply_checks.h"
 #include "cli/apply/push_section.h"
@@ -50,8 +51,8 @@ std::string ExportNameList(const std::vector<std::string>& names) {
 }
 
 // Nothing if there are no names.
-void AddExportLine(const char* what, const std::vector<std::string>& names, const char* advice,
-                   ExportLines* lines) {
+void AddExportLine(const char* what, const std::vector<std::string>& names,
+                   const std::string& advice, ExportLines* lines) {
   if (names.empty()) return;
   lines->push_back(absl::StrCat("left out: ", what, " ", ExportNameList(names), ". ", advice));
 }
@@ -137,7 +138,8 @@ std::vector<std::string> ExportNotes::Lines(Client* client) const {
   ExportLines lines;
   AddExportLine("the signing secrets of", signing_,
                 "Another cluster makes new ones, unless you add the key secret. See holdfast push "
-                "show QUEUE --secrets",
+                "show " +
+                    (signing_.size() == 1 ? ShellWord(signing_.front()) : "QUEUE") + " --secrets",
                 &lines);
   AddExportLine("header values, or credentials and queries of URLs, of", with_kept_values_,
                 "For another cluster, replace each keep with {env: NAME} or {file: PATH}", &lines);

@@ -116,7 +116,7 @@ void WarnOfPausedPushes(const std::vector<std::string>& queues) {
       "push queues are paused, so that they call no receiver by surprise: ",
       Printable(absl::StrJoin(named, ", ")),
       queues.size() > kNamedMax ? absl::StrCat(" and ", queues.size() - kNamedMax, " more") : "",
-      ". To let one push: holdfast resume QUEUE"));
+      ". To let one push: holdfast resume ", ShellWord(queues.front())));
 }
 
 absl::StatusOr<uint64_t> ParseBackupRate(std::string text) {

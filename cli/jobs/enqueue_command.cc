@@ -96,12 +96,13 @@ void PrintResults(CliContext* context, const v1::EnqueueResponse& response,
   }
 }
 
-void AwaitEnqueuedJob(CliContext* context, const v1::EnqueueResult& job, absl::Duration limit) {
+void AwaitEnqueuedJob(CliContext* context, const std::string& queue, const v1::EnqueueResult& job,
+                      absl::Duration limit) {
   if (job.deduplicated()) {
     std::fprintf(stderr, "holdfast: this is a duplicate of job %llu; waiting for that one\n",
                  static_cast<unsigned long long>(job.job_id()));
   }
-  AwaitJobResult(context, job.job_id(), limit);
+  AwaitJobResult(context, job.job_id(), queue, limit);
 }
 
 void SayBatchIsOpen(const BatchFlags& batch) {
@@ -166,7 +167,7 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     if (!response.has_value()) break;
     if (arguments.wait.has_value() && response->results_size() == 1 &&
         !response->results(0).has_error()) {
-      return AwaitEnqueuedJob(context, response->results(0), *arguments.wait);
+      return AwaitEnqueuedJob(context, arguments.queue, response->results(0), *arguments.wait);
     }
     PrintResults(context, *response, &results);
     if (has_batch && response->batch_state() == v1::BATCH_STATE_UNSPECIFIED) break;
@@ -264,7 +265,8 @@ void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, b
   if (arguments.wait.has_value() && (arguments.count != 1 || !arguments.lines.empty())) {
     return context->Misuse(absl::InvalidArgumentError(
         "--wait prints the result of one job, so it does not work with --count or --lines. For "
-        "several jobs, use --batch NAME --close, and then holdfast batch show QUEUE NAME --wait"));
+        "several jobs, use --batch NAME --close, and then holdfast batch show " +
+        ShellWord(arguments.queue) + " NAME --wait"));
   }
   if (arguments.wait.has_value() && !has_body) {
     return context->Misuse(absl::InvalidArgumentError(

@@ -94,8 +94,9 @@ void Peek(CliContext* context, const InspectArguments& arguments) {
     const absl::StatusOr<v1::JobState> state = ParseState(arguments.state);
     if (!state.ok()) return context->Misuse(state.status());
     if (*state == v1::JOB_STATE_FINISHED) {
-      return context->Misuse(absl::InvalidArgumentError(
-          "peek shows no finished jobs; see holdfast jobs list QUEUE --state finished"));
+      return context->Misuse(
+          absl::InvalidArgumentError("peek shows no finished jobs; see holdfast jobs list " +
+                                     ShellWord(arguments.queue) + " --state finished"));
     }
     request.mutable_next()->set_queue(arguments.queue);
     request.mutable_next()->set_state(*state);

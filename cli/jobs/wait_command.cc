@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/utf8.h"
 #include "cli/flags/job_key.h"
 #include "cli/flags/values.h"
@@ -125,13 +126,14 @@ void RunJobsWait(CliContext* context, const JobsWaitArguments& arguments) {
     const absl::StatusOr<v1::NodeInfo> node = context->client().GetNodeInfo();
     if (!node.ok()) return context->Fail(node.status());
   }
-  AwaitJobResult(context, *id, arguments.limit.value_or(absl::InfiniteDuration()), arguments.key);
+  AwaitJobResult(context, *id, arguments.key.value_or(v1::JobKey()).queue(),
+                 arguments.limit.value_or(absl::InfiniteDuration()), arguments.key);
 }
 
 }  // namespace
 
-void AwaitJobResult(CliContext* context, uint64_t id, absl::Duration limit,
-                    const std::optional<v1::JobKey>& key) {
+void AwaitJobResult(CliContext* context, uint64_t id, const std::string& queue,
+                    absl::Duration limit, const std::optional<v1::JobKey>& key) {
   const MonotonicTime deadline = MonotonicTime::Now() + limit;
   absl::StatusOr<v1::Job> job = WaitAndShowProgress(&context->client(), id, limit);
   while (key.has_value() && MayHaveUnknownSuccessor(job)) {
@@ -143,7 +145,7 @@ void AwaitJobResult(CliContext* context, uint64_t id, absl::Duration limit,
   }
   if (job.ok()) return ReportJobOutcome(context, *job);
   if (absl::IsNotFound(job.status())) {
-    if (!SayIfJobIsInTransit(context, id)) SayJobIsUnknown(context, id);
+    if (!SayIfJobIsInTransit(context, id)) SayJobIsUnknown(context, id, queue);
     return;
   }
   context->Fail(job.status());
@@ -171,10 +173,11 @@ bool SayIfJobIsInTransit(CliContext* context, uint64_t id) {
   return true;
 }
 
-void SayJobIsUnknown(CliContext* context, uint64_t id) {
+void SayJobIsUnknown(CliContext* context, uint64_t id, const std::string& queue) {
   std::fputs(absl::StrCat("holdfast: no job ", id,
                           "\nholdfast: a finished job has a record only while history is on: "
-                          "holdfast queue set QUEUE --keep-finished 7d\n")
+                          "holdfast queue set ",
+                          queue.empty() ? "QUEUE" : ShellWord(queue), " --keep-finished 7d\n")
                  .c_str(),
              stderr);
   context->SetExit(kExitNothing);

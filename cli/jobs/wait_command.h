@@ -21,16 +21,17 @@ enum WaitExitCode : int {
 };
 
 // Prints the result of the job, or of the job that replaces it, and sets the exit code. `limit` may
-// be infinite. The job's `key` lets the wait find a successor that no record names.
-void AwaitJobResult(CliContext* context, uint64_t id, absl::Duration limit,
-                    const std::optional<v1::JobKey>& key = std::nullopt);
+// be infinite. The job's `key` lets the wait find a successor that no record names. `queue` is
+// empty if it is unknown.
+void AwaitJobResult(CliContext* context, uint64_t id, const std::string& queue,
+                    absl::Duration limit, const std::optional<v1::JobKey>& key = std::nullopt);
 
 // "it is in transit from a to b", and how to go on. Empty: it is not, or the node cannot say. The
 // calls for jobs in queues do not find such a job.
 std::string TransitNoteOfJob(CliContext* context, uint64_t id);
 
 // Says that there is no such job and how to keep records, and sets the exit code.
-void SayJobIsUnknown(CliContext* context, uint64_t id);
+void SayJobIsUnknown(CliContext* context, uint64_t id, const std::string& queue = "");
 // If the job is in transit: says so, sets the same exit code, and returns true.
 bool SayIfJobIsInTransit(CliContext* context, uint64_t id);
 

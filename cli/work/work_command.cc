@@ -15,6 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
 #include "base/printable.h"
+#include "base/shell_command.h"
 #include "base/utf8.h"
 #include "base/warnings/warning_table.h"
 #include "cli/flags/context.h"
@@ -305,8 +306,9 @@ void PrintCounts(CliContext* context, const Worker::Counts& counts, bool quiet) 
 
 void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
   if (context->command().empty()) {
-    return context->Misuse(absl::InvalidArgumentError(
-        "work needs a command: holdfast work QUEUE -- COMMAND ARGUMENT..."));
+    return context->Misuse(absl::InvalidArgumentError("work needs a command: holdfast work " +
+                                                      ShellCommand(arguments.queues) +
+                                                      " -- COMMAND ARGUMENT..."));
   }
   // A command must not fail its job just because nobody wants its output.
   DiscardUnwritableStreams();

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "base/shell_command.h"
 #include "server/engine/warning_log.h"
 
 namespace holdfast {
@@ -35,6 +36,12 @@ void CallWarnings::Add(const WarningKind& kind, std::string_view queue, const st
   const auto is_same = [&](const Found& one) { return one.kind == &kind && one.queue == queue; };
   if (std::ranges::any_of(found_, is_same)) return;
   Found found = {&kind, std::string(queue), kind.Message(detail)};
+  // Only the table's text has the placeholder. The detail may quote the caller's words.
+  constexpr std::string_view kPlaceholder = "QUEUE";
+  if (const size_t at = found.message.find(kPlaceholder, detail.size());
+      at != std::string::npos && !queue.empty()) {
+    found.message.replace(at, kPlaceholder.size(), ShellWord(found.queue));
+  }
   if (!rejected_.has_value() && Rejects(kind)) rejected_ = found;
   if (found_.size() < kWarningsPerCallMax) found_.push_back(std::move(found));
 }

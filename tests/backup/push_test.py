@@ -86,7 +86,7 @@ class PushBackups(unittest.TestCase):
         self.source.text(f"backup verify {self.backup}")
         self.assertIn("q (pushes)", self.source.text(f"backup show {self.backup} --queues"))
         node, warning = self.restore("paused", self.backup)
-        self.assertIn("by surprise: q. To let one push: holdfast resume", warning)
+        self.assertIn("by surprise: q. To let one push: holdfast resume q", warning)
         self.assertIn("restored from a backup", node.answer("queue get q")["pause_reason"])
         self.assertEqual(self.settings(node), self.saved)
         self.assertEqual(self.states(node, self.job), ["done", "accepted"])

@@ -162,7 +162,9 @@ TEST_F(Cli, RefusesWrongArgumentsWithWhatIsWrong) {
   ExpectSays(Run({"delete", "x"}), 2, "JOB_ID:TOKEN");
   ExpectSays(Run({"reserve", "q", "--max", "1001"}), 2, "--max");
   ExpectSays(Run({"purge", "q", "--state", "gone"}), 2, "'gone'");
-  ExpectSays(Run({"work", "q"}), 2, "needs a command");
+  ExpectSays(Run({"work", "q"}), 2, "needs a command: holdfast work q -- ");
+  ExpectSays(Run({"peek", "a$b", "--state", "finished"}), 2, "jobs list 'a$b' --state finished");
+  ExpectSays(Run({"enqueue", "q", "x", "--count", "2", "--wait"}), 2, "batch show q NAME");
   ExpectSays(Run({"--format", "json", "serve"}), 2, "must come before");
   ExpectSays(Run({"enqueue", "bad queue", "x"}), 1, "INVALID_FIELD");
 }

@@ -13,7 +13,7 @@ _LABEL = re.compile(r"\{\{ \$labels\.(\w+) \}\}")
 _PAGE = re.compile(r"\bdocs/([\w/-]+\.md)")
 
 
-def _summary(template: str) -> str:
+def _with_placeholders(template: str) -> str:
     """Names, in capitals, each label and value that Prometheus would fill in."""
     text = _LABEL.sub(lambda label: label[1].upper().replace("JOB", "CLUSTER"), template)
     text = text.replace("{{ $value | humanizeDuration }}", "DURATION")
@@ -29,7 +29,7 @@ def sections() -> str:
             when = f"once this has held for {rule['for']}" if "for" in rule else "when this holds"
             blocks += [
                 f"## {rule['alert']}",
-                paragraph(f"{_summary(notes['summary'])} {advice}"),
+                paragraph(_with_placeholders(f"{notes['summary']} {advice}")),
                 f"Severity: {rule['labels']['severity']}. It fires {when}:",
                 f"```promql\n{rule['expr'].strip()}\n```",
             ]

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
+#include "base/shell_command.h"
 #include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
@@ -130,7 +131,7 @@ void PushWatch::JudgeLag(const Subject& queue) {
       {ProblemKind::kSubscriberLate,
        absl::StrCat(SubscriberOfQueueText(worst.name, sample), " is ", BacklogText(worst, backlog),
                     late == 1 ? "" : absl::StrCat(", the worst of ", late, " late subscribers"),
-                    ": \"holdfast why ", sample.name, "\" shows the cause")});
+                    ": \"holdfast why ", ShellWord(sample.name), "\" shows the cause")});
 }
 
 void PushWatch::JudgePace(const Subject& queue) {
@@ -177,8 +178,8 @@ void PushWatch::JudgeCounters(const Subject& queue, MonotonicTime now) {
         {ProblemKind::kQueueUnmatched,
          absl::StrCat("queue '", sample.name, "' has dropped ", unmatched,
                       unmatched == 1 ? " job" : " jobs",
-                      " that matched no subscriber's filter: \"holdfast push show ", sample.name,
-                      "\" lists the filters")});
+                      " that matched no subscriber's filter: \"holdfast push show ",
+                      ShellWord(sample.name), "\" lists the filters")});
   }
 }
 

@@ -14,6 +14,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "base/shell_command.h"
 #include "server/services/metrics/time_histograms.h"
 
 namespace holdfast {
@@ -144,7 +145,7 @@ std::string JobCountText(uint64_t jobs, const char* state) {
 }
 
 std::string WaitingGroupsCommand(const QueueSample& sample) {
-  return absl::StrCat("\"holdfast queue groups ", sample.name, " --waiting\"");
+  return absl::StrCat("\"holdfast queue groups ", ShellWord(sample.name), " --waiting\"");
 }
 
 const char* TakerOfQueue(const QueueSample& sample) {
@@ -254,7 +255,7 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
     case ProblemKind::kSubscriberHeld:
       return absl::StrCat(name, " sends nothing to its subscriber ", sample.held_subscribers,
                           " for another ", (sample.hold_left.micros() + 999'999) / 1'000'000,
-                          " s, as it asked: \"holdfast resume ", sample.name,
+                          " s, as it asked: \"holdfast resume ", ShellWord(sample.name),
                           "\" ends the hold and any pause, but may overload the subscriber");
     case ProblemKind::kQueueNoWorkers:
       return absl::StrCat(name, " has ", ready, ", but no ", TakerOfQueue(sample),

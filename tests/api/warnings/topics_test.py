@@ -30,8 +30,9 @@ class TopicsTest(WarningCase):
 
     def convert(self) -> None:
         self.enqueue()
-        self.assertIn("will be buried", self.rejected_then_warned(
-            CODE, self.labels, "Push/PutSubscriber", queue="q", subscriber=AUDIT))
+        message = self.rejected_then_warned(
+            CODE, self.labels, "Push/PutSubscriber", queue="q", subscriber=AUDIT)
+        self.assertRegex(message, "will be buried.* run holdfast push off q,")
 
     def undo(self) -> None:
         hint = self.node.cli("push", "off", "q").stderr
