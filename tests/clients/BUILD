@@ -25,6 +25,7 @@ filegroup(
         "values.py",
         "verdicts.py",
         "//docs:reference/libraries.md",
+        "//tests/clients/workflows:compare",
         "//tests/harness:python",
     ],
     visibility = ["//tests:__subpackages__"],

@@ -18,6 +18,8 @@ import tempfile
 from tests.clients import handler_endings, library, pages, starters
 from tests.clients.cluster import Cluster
 from tests.clients.released import signatures
+from tests.clients.workflows import compare
+from tests.clients.workflows.generator import Dialect
 
 PACKAGE = pathlib.Path("client", "node")
 # Where it really is: Bazel knows nothing of the installed packages.
@@ -86,6 +88,7 @@ def main(holdfast):
             assert signatures.compare("node", signatures.read_node(package))
             run("npm", "run", "--silent", "lint", cwd=package)
             run("npm", "test", "--silent", cwd=package, env=environment)
+            compare.check(holdfast, ["node", package / "interpreter.mjs"], Dialect())
             starters.check_starter(holdfast, "node", "node", package / "my starter")
             run(holdfast, "init", "node", "--dir", package / "secure starter")
             check_secure_starter(holdfast, package / "secure starter")

@@ -21,6 +21,8 @@ import zipfile
 
 from tests.clients import handler_endings, library, pages, starters
 from tests.clients.cluster import Cluster
+from tests.clients.workflows import compare
+from tests.clients.workflows.generator import Dialect
 from tests.harness.no_warnings import STRICT
 
 ROOT = pathlib.Path.cwd()
@@ -195,6 +197,9 @@ def check_starter_with_tls(holdfast: str, python: pathlib.Path, folder: pathlib.
 
 def check_package(holdfast, python, folder):
     run_tests(holdfast, python, folder)
+    for form in ("async", "sync"):
+        interpreter = ["env", f"INTERPRETER_FORM={form}", python, TESTS / "interpreter.py"]
+        compare.check(holdfast, interpreter, Dialect(has_native_races=form == "async"))
     starters.check_starter(holdfast, "python", python, folder / "my starter")
     check_async_endings(holdfast, python)
     check_process_endings(holdfast, python)
