@@ -49,6 +49,7 @@ holdfast_package(
         "jobs/finish_command.h",
         "jobs/follow_ups.h",
         "jobs/result_flags.h",
+        "jobs/send_command.h",
         "jobs/task_commands.h",
         "jobs/tree_command.h",
         "jobs/why_output.h",

@@ -125,9 +125,9 @@ absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
   return info;
 }
 
-grpc::Status Client::CheckNodeUnderstands(const Node& node, const v1::UpdateQueueRequest& request,
+grpc::Status Client::CheckNodeUnderstands(const Node& node, const char* part,
                                           MonotonicTime deadline) {
-  if (!request.retroactive_ttl()) return grpc::Status::OK;
+  if (part == nullptr) return grpc::Status::OK;
   grpc::ClientContext context;
   context.set_deadline(GrpcDeadline(deadline));
   v1::NodeInfo info;
@@ -135,10 +135,9 @@ grpc::Status Client::CheckNodeUnderstands(const Node& node, const v1::UpdateQueu
   if (!status.ok()) return status;
   for (const char* const older : {"0.1.", "0.2.", "0.3."}) {
     if (!info.version().starts_with(older)) continue;
-    return grpc::Status(
-        grpc::UNIMPLEMENTED,
-        absl::StrCat("the node's version ", info.version(),
-                     " does not support a retroactive ttl; upgrade all nodes first"));
+    return grpc::Status(grpc::UNIMPLEMENTED,
+                        absl::StrCat("the node's version ", info.version(), " does not support ",
+                                     part, "; upgrade all nodes first"));
   }
   return grpc::Status::OK;
 }

@@ -45,6 +45,7 @@
 #include "client/enqueue_options.h"
 #include "client/id_slot.h"
 #include "client/job_handle.h"
+#include "client/job_message.h"
 #include "client/job_result.h"
 #include "client/nodes.h"
 #include "client/routes.h"
@@ -143,9 +144,14 @@ class Client {
   // Enqueues a copy of a finished job, and returns the copy's id.
   // NOT_FOUND: it has no record. FAILED_PRECONDITION: it has not finished.
   absl::StatusOr<uint64_t> RerunJob(uint64_t id);
+  // Stores a message for a workflow, once even if the call is retried. Requires feature level 8.
+  // NOT_FOUND: there is no such job. RESOURCE_EXHAUSTED: it has too many messages.
+  // INVALID_ARGUMENT: a name is not UTF-8, or the data does not have its format.
+  absl::StatusOr<SentJobMessage> SendMessage(const JobMessage& message);
 
   // Calls a unary method of any service of the node. Errors: as the method documents them;
-  // DEADLINE_EXCEEDED; UNIMPLEMENTED if the node would ignore UpdateQueueRequest.retroactive_ttl.
+  // DEADLINE_EXCEEDED; UNIMPLEMENTED if the node would ignore UpdateQueueRequest.retroactive_ttl
+  // or KickJobsRequest.steps.
   template <class Stub, class Request, class Response>
   absl::StatusOr<Response> Call(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                              Response*),
@@ -214,7 +220,7 @@ class Client {
       if (request->request_id().empty()) repeat = Repeat::kIfNothingWasDone;
     }
     Routing routing = {.request = request};
-    if constexpr (requires { request->wait(); }) {
+    if constexpr (requires { request->wait().seconds(); }) {
       routing.wait = FromProto(request->wait());
       timeout += routing.wait;
     }
@@ -231,8 +237,9 @@ class Client {
         *request->mutable_wait() =
             ToProto(std::min(FromProto(request->wait()), std::max(left, absl::ZeroDuration())));
       }
-      if constexpr (std::is_same_v<Request, v1::UpdateQueueRequest>) {
-        grpc::Status known = CheckNodeUnderstands(node, *request, deadline);
+      if constexpr (std::is_same_v<Request, v1::UpdateQueueRequest> ||
+                    std::is_same_v<Request, v1::KickJobsRequest>) {
+        grpc::Status known = CheckNodeUnderstands(node, NewerPartOf(*request), deadline);
         if (!known.ok()) return known;
       }
       grpc::Status answer = send(node, context, &response);
@@ -267,8 +274,15 @@ class Client {
       response->clear_warnings();
     }
   }
-  // Asks for the node's version if an older node would ignore a part of the request.
-  static grpc::Status CheckNodeUnderstands(const Node& node, const v1::UpdateQueueRequest& request,
+  // The part of a request that nodes before 0.4.0 would ignore, or nullptr.
+  static const char* NewerPartOf(const v1::UpdateQueueRequest& request) {
+    return request.retroactive_ttl() ? "a retroactive ttl" : nullptr;
+  }
+  static const char* NewerPartOf(const v1::KickJobsRequest& request) {
+    return request.steps().empty() ? nullptr : "a kick of steps";
+  }
+  // Asks for the node's version if there is such a part.
+  static grpc::Status CheckNodeUnderstands(const Node& node, const char* part,
                                            MonotonicTime deadline);
   template <class Stub>
   static auto StubOf(const Node& node) {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/json_syntax.h"
 #include "base/printable.h"
 #include "base/utf8.h"
 #include "client/client.h"
@@ -89,6 +90,39 @@ absl::Status CheckJobText(const v1::JobSpec& spec) {
 
 bool DropsAllButFirst(const v1::JobSpec& spec) {
   return !spec.dedup_key().empty() && spec.on_repeat() != v1::ON_REPEAT_REPLACE;
+}
+
+absl::StatusOr<SentJobMessage> Client::SendMessage(const JobMessage& message) {
+  for (const std::string* text :
+       {&message.queue, &message.dedup_key, &message.name, &message.message_id}) {
+    if (!IsUtf8(*text)) return NotUtf8("the text", *text);
+  }
+  v1::SendMessageRequest request;
+  request.set_job_id(message.job_id);
+  if (!message.queue.empty() || !message.dedup_key.empty()) {
+    request.mutable_key()->set_queue(message.queue);
+    request.mutable_key()->set_dedup_key(message.dedup_key);
+  }
+  request.set_name(message.name);
+  request.set_message_id(message.message_id);
+  if (message.data.has_value()) {
+    // A message that the handler cannot decode would fail each of its replays.
+    if ((message.format != v1::RESULT_FORMAT_BYTES && !IsUtf8(*message.data)) ||
+        (message.format == v1::RESULT_FORMAT_JSON && !HasJsonSyntax(*message.data))) {
+      return absl::InvalidArgumentError(
+          "the message's data does not have its format, which is JSON unless you set another");
+    }
+    request.mutable_data()->set_value(*message.data);
+    request.mutable_data()->set_format(message.format);
+  }
+  if (message.or_enqueue.has_value()) {
+    *request.mutable_or_enqueue() = SpecWithoutBody(message.or_enqueue->options);
+    request.mutable_or_enqueue()->set_body(message.or_enqueue->body);
+    if (absl::Status text = CheckJobText(request.or_enqueue()); !text.ok()) return text;
+  }
+  const auto response = Call(&v1::Holdfast::Stub::SendMessage, std::move(request));
+  if (!response.ok()) return response.status();
+  return SentJobMessage{.job_id = response->job_id(), .enqueued = response->enqueued()};
 }
 
 absl::StatusOr<uint64_t> Client::Enqueue(const std::string& queue, std::string body,

@@ -188,6 +188,15 @@ TEST(ClientWarnings, RetroactiveTtlIsNotSentToANodeThatWouldIgnoreIt) {
   EXPECT_EQ(update("0.30.0", request), absl::StatusCode::kOk);
 }
 
+TEST(ClientWarnings, KickOfAStepIsNotSentToANodeThatWouldIgnoreIt) {
+  WarningNode node("0.3.0");
+  Client client(node.Connection(WarningMode::kWarn));
+  v1::KickJobsRequest request;
+  request.add_steps("charge");
+  EXPECT_EQ(client.Call(&v1::Holdfast::Stub::KickJobs, request).status().message(),
+            "the node's version 0.3.0 does not support a kick of steps; upgrade all nodes first");
+}
+
 TEST(ClientWarnings, WorkerAsksForRejectionsOnlyUntilItHasSubscribed) {
   WarningNode node;
   Client client(node.Connection(WarningMode::kError));

@@ -382,11 +382,13 @@ void ReportWorkflowLosses(const QueueRestorer::Counts& counts, nlohmann::json* j
          "workflows are left out, because they cannot continue under new ids; "
          "--restart-workflows runs them again from the start (workflows: ");
   report("restarted_workflows", counts.restarted_roots,
-         "restored workflows have lost their steps, and run again from the start (workflows: ");
+         "restored workflows have lost their steps and messages, and run again from the start "
+         "(workflows: ");
   report("skipped_children", counts.skipped_children,
          "children of workflows are left out; a parent that runs again adds new ones (jobs: ");
   report("skipped_workflow_messages", counts.skipped_messages,
-         "results and cancels that were on their way within workflows are left out (messages: ");
+         "results, cancels and cleanups that were on their way within workflows are left out "
+         "(messages: ");
 }
 
 absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context) {

@@ -29,7 +29,13 @@ struct FinishArguments {
 // the job is not stopped.
 absl::Status CheckIsNoParent(uint64_t id, Client* client) {
   const absl::StatusOr<v1::Job> job = FetchWorkflowJob(id, {.result_bytes_max = 1}, client);
-  if (!job.ok() || job->open_children() == 0) return absl::OkStatus();
+  if (!job.ok()) return absl::OkStatus();
+  if (job->open_children() == 0) {
+    if (!job->has_suspend_time()) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(
+        "job ", id, " waits for a message or a timer. To answer it, use `holdfast jobs send ", id,
+        "`. To end it without running the rest, add --cancel-children"));
+  }
   return absl::FailedPreconditionError(absl::StrCat(
       "job ", id, " waits for its children. To answer one, use its id from `holdfast jobs tree ",
       id, "`. To end this job and cancel them, add --cancel-children"));
@@ -49,6 +55,7 @@ absl::Status CheckMayStillArrive(const v1::JobKey& key, Client* client) {
     count = page->step_count();
   }
   for (const WorkflowNode& step : FoldStepRows(rows)) {
+    if (IsWorkflowEvent(step.kind)) continue;
     if (step.name != key.step() || step.state == "open" || step.is_reset) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("that step of job ", key.parent_id(), " has already ended: ", step.state));

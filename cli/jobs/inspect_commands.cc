@@ -9,6 +9,7 @@
 #include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/jobs/finish_command.h"
+#include "cli/jobs/send_command.h"
 #include "cli/jobs/task_commands.h"
 #include "cli/jobs/tree_command.h"
 #include "cli/jobs/wait_command.h"
@@ -37,6 +38,7 @@ struct InspectArguments {
   bool cancel_reserved = false;
   bool with_finished = false;  // not for `peek`, which scripts poll until the job is gone
   std::string from;
+  std::vector<std::string> steps;
 };
 
 // Empty if the node is too old to push, or the job has left meanwhile.
@@ -141,6 +143,7 @@ std::string JobRemarks(const v1::Job& job) {
   if (!job.step().empty()) text += "  step " + ShellWord(job.step());
   if (job.has_suspend_time()) text += "  suspended since " + TimeText(job.suspend_time());
   if (job.open_children() > 0) absl::StrAppend(&text, "  open children ", job.open_children());
+  if (job.set_aside()) text += "  set aside for a newer worker";
   if (job.cancel_requested()) text += "  cancel requested";
   if (job.has_origin()) text += "  from " + ShellWord(job.origin().queue());
   if (job.has_progress()) text += "  progress " + ShellWord(JobProgressText(job.progress()));
@@ -346,7 +349,11 @@ void RunJobsRerun(CliContext* context, const InspectArguments& arguments) {
 }
 
 void KickJobs(CliContext* context, const InspectArguments& arguments) {
+  if (!arguments.steps.empty() && arguments.jobs.size() > 1) {
+    return context->Misuse(absl::InvalidArgumentError("--step works with only one job"));
+  }
   v1::KickJobsRequest request;
+  for (const std::string& step : arguments.steps) request.add_steps(step);
   request.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
   const auto response = context->Call(&v1::Holdfast::Stub::KickJobs, request);
   if (response.has_value()) PrintJobResults(context, arguments, *response, "kicked");
@@ -384,6 +391,7 @@ void AddJobHistoryCommands(CLI::App* jobs, CliContext* context) {
   AddJobsTreeCommand(jobs, context);
   AddJobsWaitCommand(jobs, context);
   AddJobsFinishCommand(jobs, context);
+  AddJobsSendCommand(jobs, context);
   CLI::App* const cancel =
       add("cancel", "Removes jobs, even from workers, and keeps their records", RunJobsCancel);
   cancel->add_option("id", arguments->jobs, "Ids")->expected(1, 1000);
@@ -468,6 +476,12 @@ void AddInspectCommands(CLI::App* app, CliContext* context) {
   auto kick = std::make_shared<InspectArguments>();
   command = jobs->add_subcommand("kick", "Makes buried or delayed jobs ready, by id");
   command->add_option("id", kick->jobs, "Ids")->required()->expected(1, 1000);
+  command
+      ->add_option("--step", kick->steps,
+                   "Run this failed step or call again, although the handler has acted on its "
+                   "failure. CALL/STEP names a step of a child. May be repeated")
+      ->allow_extra_args(false)
+      ->check(CheckNameArgument);
   command->callback([context, kick] { KickJobs(context, *kick); });
 }
 

@@ -14,13 +14,13 @@ namespace holdfast {
 CLI::Option* ResultFlags::AddTo(CLI::App* command) {
   // CLI11 would take "" for a missing value.
   CLI::Option* const result = command->add_option_function<std::string>(
-      "--result", [this](const std::string& text) { value = text; },
-      "What the job produced, for its record or its parent; '-' reads it from standard input");
+      "--" + noun, [this](const std::string& text) { value = text; },
+      help + "; '-' reads it from standard input");
   command
-      ->add_option("--result-format", format,
-                   prefers_json
-                       ? "How libraries read the result; default: json if it is valid, else text"
-                       : "How libraries read the result; default: text if it is UTF-8")
+      ->add_option(
+          "--" + noun + "-format", format,
+          absl::StrCat("How libraries read the ", noun, "; default: ",
+                       prefers_json ? "json if it is valid, else text" : "text if it is UTF-8"))
       ->check(CLI::IsMember({"text", "json", "bytes"}))
       ->needs(result);
   return result;
@@ -37,7 +37,7 @@ absl::StatusOr<v1::WorkResult> ResultFlags::Read() const {
   const bool is_json = format == "json" || (guesses_json && IsUtf8(bytes) && HasJsonSyntax(bytes));
   if ((format == "json" && !HasJsonSyntax(bytes)) || (format == "text" && !IsUtf8(bytes))) {
     return absl::InvalidArgumentError(
-        absl::StrCat("the result is not valid ", format == "json" ? "JSON" : "UTF-8"));
+        absl::StrCat("the ", noun, " is not valid ", format == "json" ? "JSON" : "UTF-8"));
   }
   v1::WorkResult result;
   result.set_format(is_json                               ? v1::RESULT_FORMAT_JSON

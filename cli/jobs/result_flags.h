@@ -1,4 +1,5 @@
-// The flags --result and --result-format, with which a command says what a job produced.
+// The flags --result and --result-format, with which a command says what a job produced. A message
+// has the same pair as --data and --data-format.
 //
 // Thread-safety: thread-compatible.
 
@@ -18,6 +19,8 @@ struct ResultFlags {
   std::optional<std::string> value;  // "-": standard input
   std::string format;                // empty: text if it is UTF-8
   bool prefers_json = false;         // without a format, valid JSON counts as that
+  std::string noun = "result";       // names the flags
+  std::string help = "What the job produced, for its record or its parent";
 
   // Returns --result. The command writes to this object when it is parsed.
   CLI::Option* AddTo(CLI::App* command);

@@ -40,7 +40,8 @@ struct TreeArguments {
 };
 
 const char* TreeKindWord(WorkflowNodeKind kind) {
-  constexpr const char* kWords[] = {"job", "value", "call", "sleep", "map"};
+  constexpr const char* kWords[] = {"job",    "value",   "call",    "sleep",   "map",     "timer",
+                                    "choice", "message", "receive", "restart", "on_abort"};
   return kWords[static_cast<size_t>(kind)];
 }
 
@@ -78,6 +79,10 @@ nlohmann::json TreeNodeJson(const WorkflowNode& node) {
     out["failure"] = {{"type", node.failure->type()}, {"message", node.failure->message()}};
     if (!node.failure->stack().empty()) out["failure"]["stack"] = node.failure->stack();
   }
+  if (!node.message_id.empty()) out["message_id"] = node.message_id;
+  if (node.restarts > 0) out["restarts"] = node.restarts;
+  if (node.unread_messages > 0) out["unread_messages"] = node.unread_messages;
+  if (node.has_dropped_steps) out["steps_dropped"] = true;
   if (node.is_reset) out["reset"] = true;
   if (node.is_denied) out["permission_denied"] = true;
   if (node.is_unread) out["steps_unread"] = true;
@@ -114,6 +119,11 @@ std::string TreeDetailCell(const WorkflowNode& node) {
                                  node.result->omitted_bytes() > 0 ? "..." : ""));
   }
   if (node.failure.has_value()) parts.push_back(TreeFailureText(*node.failure));
+  if (node.restarts > 0) parts.push_back(absl::StrCat("restarts: ", node.restarts));
+  if (node.unread_messages > 0) {
+    parts.push_back(absl::StrCat("unread messages: ", node.unread_messages));
+  }
+  if (node.has_dropped_steps) parts.emplace_back("a repeat starts without its steps");
   if (node.is_reset) parts.emplace_back("runs again after a kick");
   if (node.is_denied) parts.emplace_back("no permission to inspect the queue");
   std::erase(parts, "");

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <deque>
 #include <numeric>
+#include <set>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
 #include "cli/output/history_output.h"
@@ -37,39 +39,102 @@ v1::WorkResult CutAtCharacter(v1::WorkResult result) {
   return result;
 }
 
-// REQUIRES: no earlier row has decided the step.
+bool IsUndecidedStep(const WorkflowNode& step) {
+  return step.state == "open" || step.state == "waiting" || step.state == "retrying";
+}
+
+// REQUIRES: IsUndecidedStep(*step).
 void ApplyStepRow(const v1::Step& row, WorkflowNode* step) {
-  if (row.has_result()) step->result = CutAtCharacter(row.result());
-  if (row.kind() == v1::STEP_KIND_CALL) {
+  const v1::StepKind kind = row.kind();
+  // The result of a failed step is only for libraries.
+  const bool has_failed = kind == v1::STEP_KIND_ERROR || kind == v1::STEP_KIND_ATTEMPT;
+  if (row.has_result() && !has_failed) step->result = CutAtCharacter(row.result());
+  step->failure.reset();
+  if (row.has_failure()) step->failure = row.failure();
+  if (kind == v1::STEP_KIND_CALL) {
     if (!step->start.has_value()) step->start = TreeTimeOf(row.time());
     step->queue = row.queue();
-  } else if (row.kind() == v1::STEP_KIND_END) {
+  } else if (kind == v1::STEP_KIND_END) {
     step->state = JobOutcomeText(row.outcome());
     step->job_id = row.child_id();
     step->end = TreeTimeOf(row.time());
-    if (row.has_failure()) step->failure = row.failure();
-  } else if (row.kind() == v1::STEP_KIND_VALUE) {
-    step->kind = WorkflowNodeKind::kValue;
-    step->state = "done";
-    step->end = TreeTimeOf(row.time());
-  } else {
-    step->kind = WorkflowNodeKind::kSleep;
-    step->state = "done";
+    step->has_dropped_steps = row.steps_dropped();
+  } else if (kind == v1::STEP_KIND_SLEEP || kind == v1::STEP_KIND_TIMER) {
+    step->kind = kind == v1::STEP_KIND_SLEEP ? WorkflowNodeKind::kSleep : WorkflowNodeKind::kTimer;
+    step->state = kind == v1::STEP_KIND_SLEEP ? "done" : "waiting";
     step->start = TreeTimeOf(row.time());
     step->delay = FromProto(row.delay());
+    step->due_micros = row.due_micros();
+  } else if (kind == v1::STEP_KIND_FIRED || kind == v1::STEP_KIND_CANCEL) {
+    // A cancelled call stays open until its child has ended.
+    if (step->state == "waiting") step->state = kind == v1::STEP_KIND_FIRED ? "done" : "cancelled";
+  } else {
+    step->kind =
+        kind == v1::STEP_KIND_CHOICE ? WorkflowNodeKind::kChoice : WorkflowNodeKind::kValue;
+    step->state = kind == v1::STEP_KIND_ATTEMPT ? "retrying" : has_failed ? "failed" : "done";
+    if (kind != v1::STEP_KIND_ATTEMPT) step->end = TreeTimeOf(row.time());
   }
 }
 
-// A sleep is over once the job is handed out again, and a suspension sets the attempts to 0.
-void MarkUnfinishedSleep(const v1::Job& job, std::vector<WorkflowNode>* steps) {
-  if (steps->empty() || steps->back().kind != WorkflowNodeKind::kSleep) return;
-  if (job.attempts() > 0 || job.has_suspend_time()) return;
-  if (job.state() == v1::JOB_STATE_DELAYED) steps->back().state = "sleeping";
-  if (job.has_end()) steps->back().state = "cancelled";
+// `message_ids`: those of the earlier rows.
+WorkflowNode EventOfStepRow(const v1::Step& row, std::set<std::string_view>* message_ids) {
+  WorkflowNode event = {.kind = WorkflowNodeKind::kOnAbort,
+                        .name = row.name(),
+                        .state = "registered",
+                        .queue = row.queue(),
+                        .end = TreeTimeOf(row.time()),
+                        .message_id = row.message_id(),
+                        .restarts = row.restarts()};
+  if (row.has_result()) event.result = CutAtCharacter(row.result());
+  if (row.kind() == v1::STEP_KIND_MESSAGE) {
+    event.kind = WorkflowNodeKind::kMessage;
+    const bool is_new = row.message_id().empty() || message_ids->insert(row.message_id()).second;
+    event.state = is_new ? "arrived" : "repeat";
+  } else if (row.kind() == v1::STEP_KIND_RESTART) {
+    event.kind = WorkflowNodeKind::kRestart;
+    event.state = "done";
+    for (const std::string& id : row.received_ids()) message_ids->insert(id);
+  }
+  return event;
 }
 
-// "resize" for "resize[12]". nullopt: the step is no item of a map.
+void AddAwaitedMessages(const v1::WorkResult& note, std::vector<WorkflowNode>* steps) {
+  // A limit of results may have cut the note.
+  const std::string names = note.value() + (note.omitted_bytes() > 0 ? "..." : "");
+  if (!IsUtf8(names)) return;
+  size_t left = kTreeStepsPerJobMax;
+  for (const auto name : absl::StrSplit(names, '\n', absl::SkipEmpty())) {
+    steps->push_back(
+        {.kind = WorkflowNodeKind::kReceive, .name = std::string(name), .state = "waiting"});
+    if (--left == 0) return;
+  }
+}
+
+// Adds what no row says. `now_micros` is in log time.
+void SettleWaitsOfJob(const v1::Job& job, uint64_t now_micros, std::vector<WorkflowNode>* steps) {
+  std::erase_if(*steps, [&job](const WorkflowNode& step) {
+    return step.kind == WorkflowNodeKind::kReceive && job.wake_after() == 0;
+  });
+  WorkflowNode* last = nullptr;
+  for (WorkflowNode& step : *steps) {
+    if (IsWorkflowEvent(step.kind)) continue;
+    last = &step;
+    if (IsUndecidedStep(step) && job.has_end()) step.state = "cancelled";
+    if (step.state == "waiting" && step.due_micros <= now_micros) step.state = "done";
+  }
+  // A sleep is over once the job is handed out again, and a suspension sets the attempts to 0.
+  if (last == nullptr || last->kind != WorkflowNodeKind::kSleep) return;
+  if (job.attempts() > 0 || job.has_suspend_time() || job.set_aside()) return;
+  if (job.state() == v1::JOB_STATE_DELAYED) last->state = "sleeping";
+  if (job.has_end()) last->state = "cancelled";
+}
+
+// "resize" for "resize[12]", or for "resize[12]@3" after a restart. nullopt: the step is no item of
+// a map.
 std::optional<std::string> MapNameOfStep(std::string_view name) {
+  if (const size_t at = name.find_last_not_of("0123456789"); at != name.npos && name[at] == '@') {
+    name = name.substr(0, at);
+  }
   const size_t open = name.rfind('[');
   if (open == name.npos || !name.ends_with(']') || open + 2 == name.size()) return std::nullopt;
   const std::string_view index = name.substr(open + 1, name.size() - open - 2);
@@ -85,7 +150,7 @@ void AddItemToMap(WorkflowNode item, WorkflowNode* map) {
   if (map->queue != item.queue) map->queue.clear();
   ++map->counts[item.state];
   map->end = std::max(map->end, item.end);
-  if (map->counts.contains("open")) {
+  if (map->state == "open" || IsUndecidedStep(item)) {
     map->state = "open";
     map->end.reset();
   } else {
@@ -99,7 +164,7 @@ std::vector<WorkflowNode> CollapseMaps(std::vector<WorkflowNode> steps) {
   std::map<std::string, size_t> places;
   for (WorkflowNode& step : steps) {
     const std::optional<std::string> name = MapNameOfStep(step.name);
-    if (!name.has_value()) {
+    if (!name.has_value() || IsWorkflowEvent(step.kind)) {
       nodes.push_back(std::move(step));
       continue;
     }
@@ -110,14 +175,21 @@ std::vector<WorkflowNode> CollapseMaps(std::vector<WorkflowNode> steps) {
   return nodes;
 }
 
+bool IsOverWithoutFailure(const WorkflowNode& step) {
+  return !IsUndecidedStep(step) &&
+         (step.kind == WorkflowNodeKind::kTimer || IsWorkflowEvent(step.kind));
+}
+
 // Keeps the order. Among done steps it prefers the latest, and among others the earliest.
 void KeepNotableSteps(size_t count, WorkflowNode* node) {
   std::vector<WorkflowNode>& steps = node->steps;
   if (steps.size() <= count) return;
   const auto rank = [&steps](size_t place) {
     const std::string& state = steps[place].state;
-    if (state == "done") return std::pair(2, steps.size() - place);
-    return std::pair(state == "open" || state == "sleeping" ? 1 : 0, place);
+    if (state == "done" || IsOverWithoutFailure(steps[place])) {
+      return std::pair(2, steps.size() - place);
+    }
+    return std::pair(IsUndecidedStep(steps[place]) || state == "sleeping" ? 1 : 0, place);
   };
   std::vector<size_t> places(steps.size());
   std::iota(places.begin(), places.end(), size_t{0});
@@ -134,6 +206,7 @@ void KeepNotableSteps(size_t count, WorkflowNode* node) {
 void DescribeJobInTree(const v1::Job& job, WorkflowNode* node) {
   node->job_id = job.id();
   node->queue = job.queue();
+  node->unread_messages = job.unread_messages();
   node->state = job.has_end() ? JobOutcomeText(job.end().outcome()) : JobStateText(job);
   if (job.has_end()) node->end = TreeTimeOf(job.end().time());
   if (job.failure_records().empty() || node->state == "done" || job.has_suspend_time()) return;
@@ -164,7 +237,7 @@ class WorkflowTreeReader {
   }
 
   // Empty if the job has gone meanwhile.
-  absl::StatusOr<std::vector<v1::Step>> FetchRows(uint64_t id) {
+  absl::StatusOr<std::vector<v1::Step>> FetchRows(uint64_t id, uint64_t* now_micros) {
     std::vector<v1::Step> rows;
     v1::ListStepsRequest request;
     request.set_job_id(id);
@@ -174,6 +247,7 @@ class WorkflowTreeReader {
       auto page = client_->Call(&v1::Holdfast::Stub::ListSteps, request);
       if (absl::IsNotFound(page.status())) return std::vector<v1::Step>();
       if (!page.ok()) return page.status();
+      *now_micros = page->log_micros();
       for (v1::Step& row : *page->mutable_steps()) rows.push_back(std::move(row));
       if (page->steps().empty() || rows.size() >= page->step_count()) return rows;
     }
@@ -186,14 +260,12 @@ class WorkflowTreeReader {
 
   // `pending_` points into the steps, so they are trimmed before any child is looked up.
   absl::Status Expand(const v1::Job& job, WorkflowNode* node) {
-    ASSIGN_OR_RETURN(const std::vector<v1::Step> rows, FetchRows(job.id()));
+    uint64_t now_micros = 0;
+    ASSIGN_OR_RETURN(const std::vector<v1::Step> rows, FetchRows(job.id(), &now_micros));
     rows_read_ += rows.size();
     node->is_unread = false;
     node->steps = FoldStepRows(rows);
-    MarkUnfinishedSleep(job, &node->steps);
-    for (WorkflowNode& step : node->steps) {
-      if (step.state == "open" && job.has_end()) step.state = "cancelled";
-    }
+    SettleWaitsOfJob(job, now_micros, &node->steps);
     if (!options_.all) node->steps = CollapseMaps(std::move(node->steps));
     Trim(options_.all ? SIZE_MAX : kTreeStepsPerJobMax, node);
     for (WorkflowNode& step : node->steps) Trim(kTreeItemsPerMapMax, &step);
@@ -252,22 +324,36 @@ class WorkflowTreeReader {
 std::vector<WorkflowNode> FoldStepRows(const std::vector<v1::Step>& rows) {
   std::vector<WorkflowNode> steps;
   std::map<std::string_view, size_t> places;
+  std::set<std::string_view> message_ids;
+  std::optional<size_t> cleanup;
+  v1::WorkResult receives;
   for (const v1::Step& row : rows) {
+    if (row.kind() == v1::STEP_KIND_NOTE && row.name() == "receives") receives = row.result();
+    if (row.kind() == v1::STEP_KIND_ON_ABORT) {
+      if (cleanup.has_value()) steps[*cleanup].state = "replaced";
+      cleanup = steps.size();
+    }
+    if (row.kind() >= v1::STEP_KIND_MESSAGE && row.kind() <= v1::STEP_KIND_ON_ABORT) {
+      steps.push_back(EventOfStepRow(row, &message_ids));
+    }
     if (row.kind() == v1::STEP_KIND_RESET) {
       // The step stays until it runs again, because its failure explains why the job is buried.
       const auto place = places.find(row.name());
       if (place != places.end()) steps[place->second].is_reset = true;
       continue;
     }
-    if (row.kind() < v1::STEP_KIND_VALUE || row.kind() > v1::STEP_KIND_SLEEP) continue;
+    if (row.kind() < v1::STEP_KIND_VALUE || row.kind() > v1::STEP_KIND_ATTEMPT) continue;
+    const bool only_ends = row.kind() == v1::STEP_KIND_FIRED || row.kind() == v1::STEP_KIND_CANCEL;
+    if (only_ends && !places.contains(row.name())) continue;
     const auto [place, is_new] = places.try_emplace(row.name(), steps.size());
     if (is_new) steps.emplace_back();
     WorkflowNode& step = steps[place->second];
-    if (is_new || step.is_reset) {
+    if (is_new || (step.is_reset && !only_ends)) {
       step = {.kind = WorkflowNodeKind::kCall, .name = row.name(), .state = "open"};
     }
-    if (step.state == "open") ApplyStepRow(row, &step);
+    if (IsUndecidedStep(step)) ApplyStepRow(row, &step);
   }
+  AddAwaitedMessages(CutAtCharacter(receives), &steps);
   return steps;
 }
 

@@ -24,22 +24,42 @@
 
 namespace holdfast {
 
-enum class WorkflowNodeKind : uint8_t { kJob, kValue, kCall, kSleep, kMap };
+enum class WorkflowNodeKind : uint8_t {
+  kJob,
+  kValue,
+  kCall,
+  kSleep,
+  kMap,
+  kTimer,
+  kChoice,
+  // These are events, whose names may repeat or equal those of steps.
+  kMessage,
+  kReceive,
+  kRestart,
+  kOnAbort,
+};
+inline bool IsWorkflowEvent(WorkflowNodeKind kind) { return kind >= WorkflowNodeKind::kMessage; }
 
 // The job at the top, one of the steps below it, or a map: the steps NAME[0], NAME[1] and so on.
 struct WorkflowNode {
   WorkflowNodeKind kind = WorkflowNodeKind::kJob;
   std::string name = {};
   // A job's state or outcome, "sleeping", "in_transit", or "open" if nothing more is known.
+  // Also "waiting", "retrying", "registered", and for a message "arrived" or "repeat".
   std::string state = {};
   std::string queue = {};
   uint64_t job_id = 0;
   std::optional<absl::Time> start = std::nullopt;
   std::optional<absl::Time> end = std::nullopt;
-  std::optional<absl::Duration> delay = std::nullopt;  // of a sleep
+  std::optional<absl::Duration> delay = std::nullopt;  // of a sleep or a timer
+  uint64_t due_micros = 0;                             // of a timer
+  std::string message_id = {};
+  uint32_t restarts = 0;
+  uint32_t unread_messages = 0;
   std::optional<v1::WorkResult> result = std::nullopt;
   std::optional<v1::FailureReport> failure = std::nullopt;
   bool is_reset = false;                      // the step runs again when its job does
+  bool has_dropped_steps = false;             // a repeat of this call starts over
   bool is_denied = false;                     // the caller may not inspect the child's queue
   bool is_unread = false;                     // a limit or an error kept its steps from being read
   std::map<std::string, size_t> counts = {};  // of a map's items, by state
@@ -61,8 +81,9 @@ absl::StatusOr<v1::Job> FetchWorkflowJob(uint64_t id, const WorkflowTreeOptions&
 // then unfinished ones. After an error, `*tree` has what was read before.
 absl::Status ReadWorkflowTree(const v1::Job& job, const WorkflowTreeOptions& options,
                               Client* client, WorkflowNode* tree);
-// One node for each name, in the order of their first rows. Ended calls have their outcome as the
-// state, and the others "open".
+// One node for each step and event, in the order of their first rows. Ended calls have their
+// outcome as the state, and the others "open". The messages that the job last awaited come at the
+// end.
 std::vector<WorkflowNode> FoldStepRows(const std::vector<v1::Step>& rows);
 
 }  // namespace holdfast

@@ -39,6 +39,32 @@ TEST(FoldStepRows, ResetStepKeepsItsFailureUntilItRunsAgain) {
   EXPECT_FALSE(FoldStepRows(rows).at(0).is_reset);
 }
 
+TEST(FoldStepRows, RowsOfOneNameGiveTheseStates) {
+  const struct {
+    std::vector<v1::StepKind> kinds;
+    const char* states;
+  } cases[] = {
+      {{v1::STEP_KIND_ATTEMPT, v1::STEP_KIND_ATTEMPT}, "retrying "},
+      {{v1::STEP_KIND_ATTEMPT, v1::STEP_KIND_VALUE}, "done "},
+      {{v1::STEP_KIND_ATTEMPT, v1::STEP_KIND_ERROR, v1::STEP_KIND_VALUE}, "failed "},
+      {{v1::STEP_KIND_TIMER}, "waiting "},
+      {{v1::STEP_KIND_TIMER, v1::STEP_KIND_FIRED, v1::STEP_KIND_CANCEL}, "done "},
+      {{v1::STEP_KIND_TIMER, v1::STEP_KIND_CANCEL}, "cancelled "},
+      {{v1::STEP_KIND_CALL, v1::STEP_KIND_CANCEL}, "open "},
+      {{v1::STEP_KIND_CANCEL, v1::STEP_KIND_NOTE}, ""},
+      {{v1::STEP_KIND_CALL, v1::STEP_KIND_MESSAGE, v1::STEP_KIND_MESSAGE}, "open arrived arrived "},
+      {{v1::STEP_KIND_ON_ABORT, v1::STEP_KIND_ON_ABORT}, "replaced registered "},
+  };
+  for (const auto& one : cases) {
+    std::vector<v1::Step> rows;
+    rows.reserve(one.kinds.size());
+    for (const v1::StepKind kind : one.kinds) rows.push_back(TreeTestRow(kind, "a"));
+    std::string states;
+    for (const WorkflowNode& step : FoldStepRows(rows)) states += step.state + " ";
+    EXPECT_EQ(states, one.states);
+  }
+}
+
 TEST(FoldStepRows, CutResultEndsWithAWholeCharacter) {
   v1::Step row = TreeTestRow(v1::STEP_KIND_VALUE, "a");
   row.mutable_result()->set_value("5 \xe2\x82");

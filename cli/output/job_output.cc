@@ -118,6 +118,11 @@ void AddTypedPartsJson(const v1::Job& job, json* out) {
 
 void AddWorkflowPartsJson(const v1::Job& job, json* out) {
   if (job.has_suspend_time()) (*out)["suspend_time"] = TimeText(job.suspend_time());
+  if (job.has_wake_time()) (*out)["wake_time"] = TimeText(job.wake_time());
+  if (job.wake_after() > 0) (*out)["wake_after"] = job.wake_after();
+  if (job.needs_waits()) (*out)["needs_waits"] = true;
+  if (job.set_aside()) (*out)["set_aside"] = true;
+  if (job.unread_messages() > 0) (*out)["unread_messages"] = job.unread_messages();
   if (job.open_children() > 0) (*out)["open_children"] = job.open_children();
   if (job.step_count() > 0) (*out)["step_count"] = job.step_count();
   if (job.parent_id() != 0) (*out)["parent_id"] = job.parent_id();
@@ -126,6 +131,9 @@ void AddWorkflowPartsJson(const v1::Job& job, json* out) {
 
 void AppendWorkflowParts(std::string* out, const v1::Job& job) {
   AppendLine(out, "suspended since", TimeText(job.suspend_time()));
+  AppendLine(out, "next timer", TimeText(job.wake_time()));
+  if (job.set_aside()) AppendLine(out, "set aside", "for a worker of version 0.4.0 or later");
+  AppendLine(out, "unread messages", Number(job.unread_messages()));
   AppendLine(out, "open children", Number(job.open_children()));
   if (job.step_count() > 0) {
     AppendLine(out, "steps", absl::StrCat("see holdfast jobs tree ", job.id()));
@@ -340,6 +348,7 @@ json JobJson(const v1::Job& job) {
 }
 
 std::string JobStateText(const v1::Job& job) {
+  if (job.set_aside()) return "set_aside";
   return job.has_suspend_time() ? "suspended" : StateText(job.state());
 }
 
@@ -421,6 +430,10 @@ json QueueJson(const v1::Queue& queue) {
                 {"total_expired", counts.total_expired()},
                 {"waiting_dead_letters", counts.waiting_dead_letters()}}}};
   if (counts.suspended() > 0) out["counts"]["suspended"] = counts.suspended();
+  if (counts.set_aside() > 0) out["counts"]["set_aside"] = counts.set_aside();
+  if (counts.total_unread_messages() > 0) {
+    out["counts"]["total_unread_messages"] = counts.total_unread_messages();
+  }
   if (counts.groups() > 0) {
     out["counts"]["groups"] = counts.groups();
     out["counts"]["waiting_groups"] = counts.waiting_groups();
@@ -466,9 +479,11 @@ std::string QueueText(const v1::Queue& queue) {
   AppendLine(&out, "ready", absl::StrCat(counts.ready()));
   AppendLine(&out, "delayed", absl::StrCat(counts.delayed()));
   AppendLine(&out, "suspended", Number(counts.suspended()));
+  AppendLine(&out, "set aside", Number(counts.set_aside()));
   AppendLine(&out, "reserved", absl::StrCat(counts.reserved()));
   AppendLine(&out, "buried", absl::StrCat(counts.buried()));
   AppendLine(&out, "waiting dead letters", Number(counts.waiting_dead_letters()));
+  AppendLine(&out, "messages never read", Number(counts.total_unread_messages()));
   if (ShowsFinishedJobs(queue)) AppendLine(&out, "finished", absl::StrCat(counts.finished()));
   AppendLine(&out, "groups", Number(counts.groups()));
   AppendLine(&out, "waiting groups", Number(counts.waiting_groups()));

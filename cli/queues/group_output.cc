@@ -58,6 +58,9 @@ std::string GroupWaitText(const std::string& queue, const v1::JobGroup& group, a
                           kick, "\n  to retry them all: holdfast jobs retry --queue ", name,
                           " --group ", ShellWord(group.name()));
     case v1::GROUP_WAIT_RETRY:
+      if (!group.has_wait_end_time()) {
+        return absl::StrCat("waits for job ", job, ": see holdfast why ", job);
+      }
       return absl::StrCat("waits for the retry of job ", job, " at ", when, kick);
     case v1::GROUP_WAIT_HOLD:
       return absl::StrCat("is on hold until ", when,

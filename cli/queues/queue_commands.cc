@@ -40,6 +40,7 @@ struct QueueArguments {
   std::string queue;
   std::string from = "any";
   uint32_t max = 1000;
+  bool include_sleeping = false;
   std::vector<std::string> states;
   std::optional<absl::Duration> duration;
   std::string reason;
@@ -96,11 +97,24 @@ void Kick(CliContext* context, const QueueArguments& arguments) {
   v1::KickRequest request;
   request.set_queue(arguments.queue);
   request.set_max_jobs(arguments.max);
+  request.set_include_sleeping(arguments.include_sleeping);
   request.set_from(arguments.from == "buried"    ? v1::KICK_FROM_BURIED
                    : arguments.from == "delayed" ? v1::KICK_FROM_DELAYED
                                                  : v1::KICK_FROM_BURIED_ELSE_DELAYED);
   const auto response = context->Call(&v1::Holdfast::Stub::Kick, request);
-  if (response.has_value()) PrintNumber(context, "kicked", response->kicked_jobs(), "kicked");
+  if (!response.has_value()) return;
+  const uint32_t skipped = response->skipped_sleeping();
+  if (skipped > 0 && context->json()) {
+    return context->PrintJson({{"kicked", response->kicked_jobs()}, {"skipped_sleeping", skipped}});
+  }
+  PrintNumber(context, "kicked", response->kicked_jobs(), "kicked");
+  if (skipped == 0) return;
+  std::fflush(stdout);
+  std::fprintf(stderr, "holdfast: skipped %u sleeping %s. %s\n", skipped,
+               skipped == 1 ? "workflow" : "workflows",
+               arguments.include_sleeping
+                   ? "No kick fires a timer"
+                   : "--include-sleeping ends sleeps early, but fires no timer");
 }
 
 void Purge(CliContext* context, const QueueArguments& arguments) {
@@ -636,6 +650,8 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   CLI::App* command =
       AddOnQueue(app, context, "kick", "Makes buried or delayed jobs ready", Kick, kick);
   command->add_option("--max", kick->max, "Maximum number of jobs to kick")->capture_default_str();
+  command->add_flag("--include-sleeping", kick->include_sleeping,
+                    "Also end the sleeps of workflows");
   command
       ->add_option("--from", kick->from,
                    "Which jobs: buried, delayed, or any (the buried ones, or the delayed ones if "

@@ -349,6 +349,7 @@ tests:
       - {series: 'holdfast_problems{job="bad-stuck",kind="worker_stuck"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="bad-batch",kind="batch_open"}', values: '0x29 2x30'}
       - {series: 'holdfast_problems{job="bad-group",kind="group_suspended"}', values: '0x29 2x30'}
+      - {series: 'holdfast_problems{job="bad-old",kind="workers_too_old"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="bad-workflow",kind="workflow_stranded"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="good",kind="workflow_stranded"}', values: '0x41 1x3'}
       - {series: 'holdfast_problems{job="good",kind="worker_blocked"}', values: '0x43 1x1'}
@@ -364,6 +365,7 @@ tests:
           - {labels: '{job="bad-stuck",alertname="HoldfastWorkerStuck"}', value: 1}
           - {labels: '{job="bad-batch",alertname="HoldfastBatchOpen"}', value: 1}
           - {labels: '{job="bad-group",alertname="HoldfastGroupSuspended"}', value: 1}
+          - {labels: '{job="bad-old",alertname="HoldfastWorkersTooOld"}', value: 1}
           - {labels: '{job="bad-workflow",alertname="HoldfastWorkflowStranded"}', value: 1}
 
   # Expiries count as deletions, but do not show a worker.
@@ -372,6 +374,8 @@ tests:
       - {series: 'holdfast_queue_expired_total{queue="bad"}', values: '0+9x60'}
       - {series: 'holdfast_queue_deleted_total{queue="bad"}', values: '0+9x60'}
       - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="bad"}', values: '300x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="approvals"}', values: '300x60'}
+      - {series: 'holdfast_queue_awaits_answers{queue="approvals"}', values: '1x60'}
       - {series: 'holdfast_queue_expired_total{queue="bad-once"}', values: '0x40 1x20'}
       - {series: 'holdfast_queue_expired_total{queue="good"}', values: '0x20 500x40'}
     promql_expr_test:

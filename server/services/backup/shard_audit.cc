@@ -233,6 +233,8 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
   queue.hashes[state] += HashOf(job);
   if (job.awaits_outbox) ++queue.waiting_letters;
   if (IsSuspended(job)) ++queue.suspended;
+  if (HasWakeTime(job)) ++queue.timed;
+  if (IsSetAside(job)) ++queue.set_aside;
   if (HasGroup(job)) groups_.AddJob(job);
   digest_ += LastingDigest(job, queue.record);
   return visitor_->OnJob(job, &queue.record);
@@ -257,7 +259,9 @@ absl::Status ShardAudit::Finish(backup::v1::ShardSummary* summary) const {
   for (const auto& [id, queue] : queues_) {
     const bool flow_differs = queue.waiting_letters != queue.record.flow->waiting_letters ||
                               queue.oversized_bytes != queue.record.flow->oversized_bytes ||
-                              queue.suspended != queue.record.flow->suspended;
+                              queue.suspended != queue.record.flow->suspended ||
+                              queue.timed != queue.record.flow->timed ||
+                              queue.set_aside != queue.record.flow->set_aside;
     for (int state = 0; state < kJobStates; ++state) {
       if (flow_differs || queue.counts[state] != queue.record.counts[state] ||
           queue.hashes[state] != queue.record.hash_by_state[state]) {

@@ -54,6 +54,8 @@ class ShardAudit {
     uint64_t waiting_letters = 0;
     uint64_t oversized_bytes = 0;
     uint64_t suspended = 0;
+    uint64_t timed = 0;
+    uint64_t set_aside = 0;
   };
   // A batch's jobs, by BatchTie. It does not count those that only name it.
   struct TiedJobs {

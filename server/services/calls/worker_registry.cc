@@ -140,6 +140,7 @@ std::unique_ptr<WorkerPresence> WorkerRegistry::Arrive(const WorkerArrival& arri
       row.address = WorkerText(arrival.address);
       row.start_unix_seconds =
           std::clamp<int64_t>(arrival.start_unix_seconds, 0, kWorkerStartSecondsMax);
+      row.knows_waits = arrival.knows_waits;
       row.arrived = row.heard = now;
     }
     ++entry->presences;

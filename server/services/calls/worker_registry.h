@@ -37,6 +37,7 @@ struct WorkerArrival {
   std::string_view name = {};
   std::string_view version = {};
   int64_t start_unix_seconds = 0;  // 0: unknown
+  bool knows_waits = false;
 };
 
 struct WorkerRow {
@@ -46,6 +47,7 @@ struct WorkerRow {
   std::string version;
   std::string address;
   int64_t start_unix_seconds = 0;
+  bool knows_waits = false;
   std::vector<std::string> queues;
   MonotonicTime arrived;
   MonotonicTime heard;

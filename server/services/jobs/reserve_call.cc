@@ -79,7 +79,8 @@ void ReserveCall::Start(const CallEnvironment& environment, Engine* engine, rpc:
                                      .queues = request.queues,
                                      .name = worker.name(),
                                      .version = worker.version(),
-                                     .start_unix_seconds = worker.start_time().seconds()});
+                                     .start_unix_seconds = worker.start_time().seconds(),
+                                     .knows_waits = message.knows_waits()});
   }
   reserve->Begin(std::move(request));
 }

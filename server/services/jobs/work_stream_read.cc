@@ -178,14 +178,15 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
                                : PushBudget::OfCredits(message.credits());
   outbox_.settlements_max = kSettlementsMax;
   if (environment_.workers != nullptr) {
-    presence_ = environment_.workers->Arrive(
-        {.protocol = WorkerProtocol::kStream,
-         .address = call_->connection().peer,
-         .queues = queues_,
-         .holder = holder_,
-         .name = message.worker().name(),
-         .version = message.worker().version(),
-         .start_unix_seconds = message.worker().start_time().seconds()});
+    presence_ =
+        environment_.workers->Arrive({.protocol = WorkerProtocol::kStream,
+                                      .address = call_->connection().peer,
+                                      .queues = queues_,
+                                      .holder = holder_,
+                                      .name = message.worker().name(),
+                                      .version = message.worker().version(),
+                                      .start_unix_seconds = message.worker().start_time().seconds(),
+                                      .knows_waits = message.knows_waits()});
   }
   return nullptr;
 }

@@ -25,6 +25,7 @@ holdfast_package(
         "//server/engine/routing",
         "//server/net",
         "//server/services/push",
+        "//server/services/why",
         "//storage",
         "@absl",
     ],

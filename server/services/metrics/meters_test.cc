@@ -199,6 +199,15 @@ TEST_F(Trends, OnlyANodeThatSeesTheWorkersMissesThem) {
   EXPECT_EQ(After(1), "queue_no_workers");
 }
 
+TEST_F(Trends, ApprovalsMissNoWorker) {
+  Jobs(JobState::kReady) = 1;
+  queue_.oldest_ready = LogDuration::Seconds(60);
+  queue_.awaits_answers = true;
+  EXPECT_EQ(After(60), "queue_awaits_answers");
+  queue_.awaits_answers = false;
+  EXPECT_EQ(After(1), "queue_no_workers");
+}
+
 TEST_F(Trends, PushQueueBlamesItsSubscribers) {
   queue_.pushes = true;
   Jobs(JobState::kReady) = 1;

@@ -127,8 +127,13 @@ void QueueMetrics::WriteStates(const Labelled& all, MetricsText* text) {
       text->Value(queue->sample.jobs[state], label + kStateLabels[state]);
     }
   }
-  text->Gauge("holdfast_queue_suspended_jobs", "Delayed jobs that wait for their children.");
+  text->Gauge("holdfast_queue_suspended_jobs",
+              "Delayed jobs that wait for children, timers or messages.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.suspended_jobs, label);
+  text->Gauge("holdfast_queue_set_aside_jobs", "Delayed jobs that wait for a newer worker.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.set_aside_jobs, label);
+  text->Gauge("holdfast_queue_awaits_answers", "1 if the ready jobs look like approvals.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.awaits_answers ? 1 : 0, label);
 }
 
 void QueueMetrics::WriteMetrics(MetricsText* text) const {
@@ -216,6 +221,8 @@ void QueueMetrics::WriteFinished(const Labelled& all, MetricsText* text) {
   for (const auto& [label, queue] : all) text->Value(queue->sample.finished_jobs, label);
   text->Gauge("holdfast_queue_finished_bytes", "Size of the records of finished jobs.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.finished_bytes, label);
+  text->Counter("holdfast_queue_unread_messages_total", "Messages that their jobs never received.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.totals.unread_messages, label);
   text->Counter("holdfast_queue_done_total",
                 "Jobs that their workers finished since this node started.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.totals.done, label);

@@ -28,18 +28,20 @@ struct QueueTotals {
   uint64_t buried = 0;
   uint64_t done = 0;  // as this replica has counted; it starts again when a snapshot is installed
   uint64_t expired = 0;
+  uint64_t unread_messages = 0;
 
   uint64_t failures() const { return failed + timeouts; }
   QueueTotals operator+(const QueueTotals& more) const {
-    return {enqueued + more.enqueued, deleted + more.deleted, timeouts + more.timeouts,
-            failed + more.failed,     buried + more.buried,   done + more.done,
-            expired + more.expired};
+    return {enqueued + more.enqueued, deleted + more.deleted,
+            timeouts + more.timeouts, failed + more.failed,
+            buried + more.buried,     done + more.done,
+            expired + more.expired,   unread_messages + more.unread_messages};
   }
   QueueTotals operator-(const QueueTotals& less) const {
     return {enqueued - less.enqueued, deleted - less.deleted,
             timeouts - less.timeouts, failed - less.failed,
             buried - less.buried,     done < less.done ? done : done - less.done,
-            expired - less.expired};
+            expired - less.expired,   unread_messages - less.unread_messages};
   }
 };
 
@@ -52,6 +54,7 @@ struct QueueSample {
   bool sees_workers = true;
   std::array<uint64_t, kJobStates> jobs = {};
   uint64_t suspended_jobs = 0;  // among the delayed ones
+  uint64_t set_aside_jobs = 0;  // likewise
   uint64_t bytes = 0;
   uint64_t waiting_workers = 0;
   uint64_t groups = 0;
@@ -61,6 +64,7 @@ struct QueueSample {
   uint64_t paused_groups = 0;
   uint64_t paused_jobs = 0;       // the ready jobs of paused groups
   bool waits_for_groups = false;  // it has ready jobs, and their groups let none of them go
+  bool awaits_answers = false;    // its ready jobs look like approvals (why/approvals.h)
   bool paused = false;
   bool held = false;
   bool pushes = false;
@@ -94,6 +98,7 @@ struct QueueSample {
   void Include(const QueueSample& other) {
     for (size_t state = 0; state < jobs.size(); ++state) jobs[state] += other.jobs[state];
     suspended_jobs += other.suspended_jobs;
+    set_aside_jobs += other.set_aside_jobs;
     bytes += other.bytes;
     finished_jobs += other.finished_jobs;
     finished_bytes += other.finished_bytes;

@@ -17,6 +17,7 @@
 #include "queue/model/group_rules.h"
 #include "queue/model/history.h"
 #include "server/services/metrics/hand_outs.h"
+#include "server/services/why/approvals.h"
 
 namespace holdfast {
 namespace {
@@ -38,6 +39,8 @@ struct Awaited {
 }  // namespace
 
 void QueueSurvey::Note(const Sighting& job, LogTime now, Row* row) {
+  row->needs_workers |= !job.may_be_approval;
+  row->sample.awaits_answers = !row->needs_workers;
   if (job.since.has_value()) {
     row->sample.oldest_ready = std::max(row->sample.oldest_ready, now - *job.since);
   } else if (!row->came_back.has_value()) {
@@ -57,7 +60,7 @@ void QueueSurvey::ReadAge(const Machine& machine, const QueueRecord& queue, LogT
   const GroupQueries groups(machine);
   const auto note = [&](const Job& job) {
     if (HasGroup(job) && groups.FindHot(job.group)->state.overrides->paused) return;
-    Note({{job.id, job.token}, ReadySince(job)}, now, row);
+    Note({{job.id, job.token}, ReadySince(job), MayBeApproval(job)}, now, row);
   };
   const uint64_t paused_jobs = queue.groups->overridden.paused_jobs;
   if (paused_jobs > 0) {
@@ -103,6 +106,7 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
     sample.sees_workers = leads || !slice.role.is_placed;
     sample.jobs = std::to_array(queue.counts);
     sample.suspended_jobs = queue.flow->suspended;
+    sample.set_aside_jobs = queue.flow->set_aside;
     sample.bytes = queue.bytes;
     sample.waiting_workers = client->WaitersFor(queue.name);
     sample.groups = queue.groups->groups;
@@ -130,7 +134,8 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
                      .failed = queue.total_failed,
                      .buried = queue.total_buried,
                      .done = histories.DoneJobs(queue.id),
-                     .expired = queue.flow->total_expired};
+                     .expired = queue.flow->total_expired,
+                     .unread_messages = queue.flow->total_unread_messages};
     if (const JobTimes* times = histories.FindTimes(queue.id)) {
       sample.times = std::make_shared<JobTimes>(*times);
     }
@@ -138,6 +143,7 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
       sample.finished_jobs = TotalsOfHistory(*history).jobs;
       sample.finished_bytes = TotalsOfHistory(*history).bytes;
     }
+    row.needs_workers = sample.times != nullptr || !MayHoldApprovals(queue);
     ReadAge(machine, queue, slice.now, &row);
   }
   return slice;
@@ -154,7 +160,7 @@ std::optional<QueueSurvey::Sighting> QueueSurvey::ColdHead(const QueueSample& qu
   const QueryResult found = Read(std::move(query));
   if (found.jobs.empty()) return std::nullopt;
   const Job& job = found.jobs.front().job;
-  return Sighting{{job.id, job.token}, ReadySince(job)};
+  return Sighting{{job.id, job.token}, ReadySince(job), MayBeApproval(job)};
 }
 
 QueryResult QueueSurvey::Read(Query query) {
@@ -190,7 +196,7 @@ QueueSurvey::GroupSearch QueueSurvey::SearchWaitingGroups(GroupSearch search, Lo
   const QueryResult first =
       Read(JobListQuery{.queue = queue, .after = {}, .stale = true, .group = search.oldest});
   for (const JobView& view : first.jobs) {
-    Note({{view.job.id, view.job.token}, ReadySince(view.job)}, now, row);
+    Note({{view.job.id, view.job.token}, ReadySince(view.job), MayBeApproval(view.job)}, now, row);
   }
   return search;
 }

@@ -52,11 +52,13 @@ class QueueSurvey {
   struct Sighting {
     Stay stay;
     std::optional<LogTime> since;
+    bool may_be_approval = false;
   };
   struct Row {
     QueueSample sample;
     std::optional<Stay> came_back;      // the first job whose record lacks the time
     std::optional<uint64_t> cold_hash;  // of the ready jobs, if the first one is only on disk
+    bool needs_workers = false;         // it has had some, or a job is not an approval
     bool may_hide_groups = false;       // it has paused jobs, and other groups that wait
   };
   struct GroupSearch {

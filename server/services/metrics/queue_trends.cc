@@ -71,7 +71,7 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
   const bool was_held = queue.Find(ProblemKind::kSubscriberHeld) != nullptr;
   const bool is_held = sample.hold_left > (was_held ? LogDuration() : kLongSubscriberHold);
   rule(ProblemKind::kSubscriberHeld, is_held, now);
-  rule(ProblemKind::kQueueNoWorkers,
+  rule(sample.awaits_answers ? ProblemKind::kQueueAwaitsAnswers : ProblemKind::kQueueNoWorkers,
        sample.sees_workers && idle > patience + TrendSpan(sample.token_interval), now - idle);
   rule(ProblemKind::kQueueGroupsStopped, sample.stopped_groups > 0, now);
   // A late queue recovers at half of its limit, so that the warning does not flap.
@@ -156,6 +156,7 @@ std::string WhyQueueIsLate(const QueueTrend& queue) {
   const QueueSample& sample = queue.sample;
   if (sample.held) return "the queue is on hold";
   if (!sample.held_subscribers.empty()) return "a subscriber has asked for a pause";
+  if (queue.Find(ProblemKind::kQueueAwaitsAnswers) != nullptr) return "nobody has answered it";
   const std::string taker = TakerOfQueue(sample);
   if (queue.Find(ProblemKind::kQueueNoWorkers) != nullptr) {
     return "no " + taker + " is taking its jobs";
@@ -260,6 +261,10 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
     case ProblemKind::kQueueNoWorkers:
       return absl::StrCat(name, " has ", ready, ", but no ", TakerOfQueue(sample),
                           " is taking any");
+    case ProblemKind::kQueueAwaitsAnswers:
+      return absl::StrCat(
+          name, " has ", ready,
+          " waiting for an answer. Start a worker, unless the queue holds approvals");
     case ProblemKind::kQueueLate:
       return absl::StrCat("a job of ", name, " has been ready for ",
                           sample.oldest_ready.micros() / 1'000'000, " s: ", WhyQueueIsLate(queue));

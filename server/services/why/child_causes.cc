@@ -27,6 +27,10 @@ WaitCause CauseOfOpenCall(const WaitFacts& facts, const MayInspectFn& may_inspec
                                                          " open children have ended"),
                      .since = SuspendedSince(job),
                      .open_children = open};
+  if (RowsUntilWake(job) != 0) {
+    cause.message =
+        open == 1 ? "it has an open child" : absl::StrCat("it has ", open, " open children");
+  }
   const char* lead = awaited.is_missing ? ". One is " : ". The oldest is ";
   if (open == 1) lead = ". That is ";
   if (!awaited.call.queue.empty() && !may_inspect(awaited.call.queue)) {
@@ -61,10 +65,55 @@ WaitCause CauseOfTravellingChild(const LaneView& lane, LogTime now,
   return cause;
 }
 
+WaitCause CauseOfMessage(const WaitFacts& facts) {
+  const Job& job = facts.job->job;
+  const std::vector<std::string>& names = facts.awaited_messages;
+  WaitCause cause = {
+      .kind = WaitKind::kMessage,
+      .message = names.empty() ? "it waits for a message" : "it waits for the message ",
+      .remedy = {absl::StrCat("holdfast jobs send ", job.id.value(), " --name=",
+                              names.empty() ? "NAME" : ShellWord(names.front()), " --data DATA"),
+                 "The handler acts on it as if its usual sender had sent it."},
+      .since = SuspendedSince(job),
+      .job = job.id};
+  for (const std::string& name : names) {
+    absl::StrAppend(&cause.message, &name == &names.front() ? "" : " or ", ShellWord(name));
+  }
+  // This is how a misspelled name shows.
+  if (job.flow.unread_messages > 0) {
+    absl::StrAppend(&cause.message, ", and has ",
+                    CountOf(job.flow.unread_messages, "other message"),
+                    " that it has not asked for (see holdfast jobs tree ", job.id.value(), ")");
+  }
+  return cause;
+}
+
+// No command fires a timer.
+WaitCause CauseOfTimer(const WaitFacts& facts) {
+  const Job& job = facts.job->job;
+  const std::string timer =
+      facts.awaited_timer.empty() ? "its timer" : "its timer " + ShellWord(facts.awaited_timer);
+  const bool expires = job.expires < job.due;
+  return {.kind = WaitKind::kTimer,
+          .message =
+              absl::StrCat(expires ? "its ttl ends before " : "it resumes when ", timer, " fires"),
+          .since = SuspendedSince(job),
+          .until = expires ? job.expires : job.due,
+          .is_late = expires,
+          .job = job.id};
+}
+
 }  // namespace
 
-void AddCausesOfChildren(const WaitFacts& facts, const MayInspectFn& may_inspect,
-                         std::vector<WaitCause>* causes) {
+void AddCausesOfSuspension(const WaitFacts& facts, const MayInspectFn& may_inspect,
+                           std::vector<WaitCause>* causes) {
+  const Job& job = facts.job->job;
+  const bool has_children = job.kin.open_children != 0;
+  const bool names_messages = RowsUntilWake(job) != 0 && !facts.awaited_messages.empty();
+  if (names_messages || (!has_children && !HasWakeTime(job)))
+    causes->push_back(CauseOfMessage(facts));
+  if (HasWakeTime(job)) causes->push_back(CauseOfTimer(facts));
+  if (!has_children) return;
   causes->push_back(CauseOfOpenCall(facts, may_inspect));
   const CallFacts& awaited = facts.awaited;
   if (!may_inspect(awaited.call.queue)) return;
@@ -96,13 +145,18 @@ void AddCausesOfChildren(const WaitFacts& facts, const MayInspectFn& may_inspect
 
 WaitCause CauseOfSuspendedJobs(const WaitFacts& facts) {
   const uint64_t jobs = facts.queue->flow->suspended;
+  const bool has_timers = facts.queue->flow->timed > 0;
+  const Job first = facts.first_suspended.value_or(facts.first_delayed.value_or(Job()));
   WaitCause cause = {.kind = WaitKind::kChildren,
                      .message = CountOf(jobs, "suspended job") +
                                 (jobs == 1 ? " waits for its" : " wait for their") + " children"};
-  if (!facts.first_suspended.has_value() || !IsSuspended(*facts.first_suspended)) return cause;
-  cause.job = facts.first_suspended->id;
-  cause.since = SuspendedSince(*facts.first_suspended);
-  absl::StrAppend(&cause.message, " (", jobs == 1 ? "" : "for the oldest, ", "see holdfast why ",
+  if (has_timers || first.flow.needs_waits != 0) cause.message += ", timers or messages";
+  if (!IsSuspended(first)) return cause;
+  cause.job = first.id;
+  cause.since = SuspendedSince(first);
+  // Jobs with timers are in the order of those.
+  const char* const which = has_timers ? "for one of them, " : "for the oldest, ";
+  absl::StrAppend(&cause.message, " (", jobs == 1 ? "" : which, "see holdfast why ",
                   cause.job.value(), ")");
   return cause;
 }

@@ -1,4 +1,4 @@
-// The causes of jobs that wait for their children.
+// The causes of jobs that wait for their children, for timers or for messages.
 //
 // Pure.
 
@@ -12,10 +12,10 @@
 
 namespace holdfast {
 
-// One cause for each suspended job on the way down, and then those of the deepest child.
+// The causes of each suspended job on the way down, and then those of the deepest child.
 // REQUIRES: the subject is a suspended job.
-void AddCausesOfChildren(const WaitFacts& facts, const MayInspectFn& may_inspect,
-                         std::vector<WaitCause>* causes);
+void AddCausesOfSuspension(const WaitFacts& facts, const MayInspectFn& may_inspect,
+                           std::vector<WaitCause>* causes);
 // REQUIRES: the subject is a queue with suspended jobs.
 WaitCause CauseOfSuspendedJobs(const WaitFacts& facts);
 

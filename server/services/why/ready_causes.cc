@@ -17,6 +17,7 @@
 #include "queue/model/retiming.h"
 #include "queue/model/workflow.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/services/why/approvals.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_cause.h"
 #include "server/services/why/wait_facts.h"
@@ -161,6 +162,11 @@ WaitCause CauseOfGroup(const GroupFacts& group, const WaitFacts& facts) {
     cause.remedy = {};
     cause.since = SuspendedSince(*group.holding);
     cause.until = LogTime::Never();
+  } else if (view.wait == GroupWait::kRetry && IsSetAside(group.holding.value_or(Job()))) {
+    say(WaitKind::kGroupSuspended,
+        absl::StrCat(" waits for job ", holding, ", which is set aside (see holdfast why ", holding,
+                     ")"));
+    cause.remedy = {};
   } else if (view.wait == GroupWait::kRetry && IsSleeping(group.holding.value_or(Job()))) {
     say(WaitKind::kGroupSuspended, absl::StrCat(" waits for the sleeping job ", holding));
   } else if (view.wait == GroupWait::kRetry) {
@@ -208,7 +214,8 @@ void AddCauseOfUnseenGroups(const WaitFacts& facts, std::vector<WaitCause>* caus
          .remedy = may_be_own ? WaitRemedy() : RemedyForAllGroups(reason, facts),
          .needs_action = reason == GroupWait::kBuried || reason == GroupWait::kPaused});
     if (reason == GroupWait::kRetry &&
-        facts.queue->flow->suspended == JobsOfQueueIn(JobState::kDelayed, facts)) {
+        facts.queue->flow->suspended + facts.queue->flow->set_aside ==
+            JobsOfQueueIn(JobState::kDelayed, facts)) {
       causes->back().kind = WaitKind::kGroupSuspended;
       causes->back().remedy = {};
     }
@@ -257,10 +264,45 @@ bool LacksSubscribers(const PushRow& push) {
   return settings.ok() && settings->subscribers.empty();
 }
 
+// `subject` and its verb begin the clause.
+WaitCause CauseOfOldWorkers(const std::string& subject, const WaitFacts& facts) {
+  const bool is_missing = facts.workers.knowing_waits == 0;
+  return {.kind = is_missing ? WaitKind::kWorkersTooOld : WaitKind::kWorkersBusy,
+          .message = absl::StrCat(
+              subject, " a worker with a workflow library of version 0.4.0 or later, and ",
+              is_missing ? "none is connected" : "those are busy"),
+          .needs_action = is_missing};
+}
+
+WaitCause CauseOfApproval(const Job& job, const WaitFacts& facts) {
+  return {
+      .kind = WaitKind::kAnswer,
+      .message = absl::StrCat(facts.job.has_value() ? "it" : absl::StrCat("job ", job.id.value()),
+                              " waits for an answer until its ttl ends. If it is not an approval, "
+                              "start a worker for the queue"),
+      .remedy = {absl::StrCat("holdfast jobs finish ", job.id.value(), " --result ANSWER"),
+                 "The job ends as done without running, and its parent gets ANSWER."},
+      .since = ReadyTimeOfSubject(facts),
+      .until = job.expires,
+      .needs_action = true,
+      .job = job.id};
+}
+
 // Pollers without a name are not listed, but their leases show them.
 WaitCause CauseOfWorkers(const WaitFacts& facts) {
   const uint64_t reserved = JobsOfQueueIn(JobState::kReserved, facts);
   const WorkerFacts& workers = facts.workers;
+  const Job first = facts.job.has_value() ? facts.job->job
+                    : facts.ready.empty() ? Job()
+                                          : facts.ready.front();
+  if (workers.active + workers.gone == 0 && MayHoldApprovals(*facts.queue) &&
+      MayBeApproval(first)) {
+    return CauseOfApproval(first, facts);
+  }
+  if (facts.job.has_value() && first.flow.needs_waits != 0 && workers.active > 0 &&
+      workers.knowing_waits == 0) {
+    return CauseOfOldWorkers("it needs", facts);
+  }
   WaitCause cause = {
       .kind = WaitKind::kWorkersBusy,
       .remedy = {"holdfast work " + ShellWord(facts.queue_name) + " -- COMMAND",
@@ -295,6 +337,7 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
     cause.message +=
         reserved == 0 ? " busy with other work" : " busy with " + CountOf(reserved, "job");
   }
+  if (first.flow.needs_waits != 0) cause.remedy = {};  // holdfast work would not get it
   return cause;
 }
 
@@ -425,6 +468,17 @@ void AddCausesOfLag(const WaitFacts& facts, std::vector<WaitCause>* causes) {
   }
 }
 
+void AddCausesOfSetAside(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  // A queue with ready jobs has these causes already.
+  if (facts.job.has_value() || JobsOfQueueIn(JobState::kReady, facts) == 0) {
+    AddCausesOfLimits(facts, causes);
+  }
+  const uint64_t jobs = facts.queue->flow->set_aside;
+  causes->push_back(CauseOfOldWorkers(
+      facts.job.has_value() ? "it needs" : CountOf(jobs, "job") + (jobs == 1 ? " needs" : " need"),
+      facts));
+}
+
 void AddCausesOfReady(const WaitFacts& facts, const MayInspectFn& may_inspect,
                       std::vector<WaitCause>* causes) {
   AddCausesOfLimits(facts, causes);
@@ -444,7 +498,9 @@ void AddCausesOfReady(const WaitFacts& facts, const MayInspectFn& may_inspect,
     const WaitCause of_workers = CauseOfWorkers(facts);
     if (facts.workers.completes.empty() || of_workers.kind == WaitKind::kNoWorker) {
       causes->push_back(of_workers);
-      if (facts.job.has_value()) AddCauseOfJobsAhead(facts, of_workers.remedy, causes);
+      if (facts.job.has_value() && of_workers.kind != WaitKind::kAnswer) {
+        AddCauseOfJobsAhead(facts, of_workers.remedy, causes);
+      }
     }
   }
   std::ranges::stable_sort(causes->begin() + static_cast<ptrdiff_t>(of_queue), causes->end(), {},

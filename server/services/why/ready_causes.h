@@ -24,6 +24,8 @@ void AddCausesOfLag(const WaitFacts& facts, std::vector<WaitCause>* causes);
 // Afterwards it is not empty.
 void AddCausesOfReady(const WaitFacts& facts, const MayInspectFn& may_inspect,
                       std::vector<WaitCause>* causes);
+// For a job that is set aside, or a queue with such jobs.
+void AddCausesOfSetAside(const WaitFacts& facts, std::vector<WaitCause>* causes);
 
 }  // namespace holdfast
 

@@ -113,6 +113,12 @@ void AddCauseOfOutbox(const std::optional<WaitCause>& lane, WaitCause* cause) {
 WaitCause CauseOfLane(const LaneFacts& lane, LogTime now, const MayInspectFn& may_inspect) {
   const LaneView& view = lane.view;
   const LaneKind kind = EndsOf(view).kind();
+  if (view.target == kStoppingTarget) {
+    return {.kind = WaitKind::kDescendants,
+            .message =
+                "its end takes effect only when the handlers of its cancelled descendants have "
+                "stopped, or after a day"};
+  }
   if (kind == LaneKind::kEnding) {
     return {.kind = WaitKind::kInTransit, .message = "its children are still being cancelled"};
   }

@@ -65,8 +65,13 @@ constexpr std::string_view kWaitKindNames[] = {"no_leader",
                                                "child_missing",
                                                "sleep",
                                                "group_suspended",
-                                               "standby_slow"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kStandbySlow) + 1);
+                                               "standby_slow",
+                                               "timer",
+                                               "message",
+                                               "answer",
+                                               "workers_too_old",
+                                               "descendants"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kDescendants) + 1);
 
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
@@ -181,7 +186,11 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
   } else if (job.ending != Ending::kNone) {
     AddCausesOfBatches(facts, causes);
   } else if (IsSuspended(job)) {
-    AddCausesOfChildren(facts, may_inspect, causes);
+    AddCausesOfSuspension(facts, may_inspect, causes);
+  } else if (IsSetAside(job)) {
+    AddCausesOfStop(facts, causes);
+    AddCauseOfGroupPause(facts, causes);
+    AddCausesOfSetAside(facts, causes);
   } else if (job.state == JobState::kReady) {
     AddCausesOfStop(facts, causes);
     AddCausesOfReady(facts, may_inspect, causes);
@@ -208,6 +217,26 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
   }
 }
 
+void AddCauseOfDelayedJobs(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  const QueueRecord& queue = *facts.queue;
+  const uint64_t delayed = queue.counts[static_cast<int>(JobState::kDelayed)] -
+                           queue.flow->suspended - queue.flow->set_aside;
+  if (delayed == 0 || !facts.first_delayed.has_value()) return;
+  const WaitRemedy retry = RetryAllRemedy(queue.name, JobState::kDelayed);
+  if (IsSuspended(*facts.first_delayed) || IsSetAside(*facts.first_delayed)) {
+    causes->push_back({.kind = WaitKind::kDelay,
+                       .message = CountOf(delayed, "delayed job") + " will become ready later",
+                       .remedy = retry});
+    return;
+  }
+  WaitCause& cause = causes->emplace_back(CauseOfDelay(*facts.first_delayed));
+  const bool sleeps = cause.kind == WaitKind::kSleep;
+  cause.message = absl::StrCat("job ", cause.job.value(), sleeps ? " is sleeping" : " is delayed");
+  if (delayed > 1) absl::StrAppend(&cause.message, ", the first of ", delayed, " to become ready");
+  if (!sleeps) cause.remedy = retry;  // which skips sleeping jobs
+  cause.is_late = false;              // one job is no reason to run them all
+}
+
 void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
                       std::vector<WaitCause>* causes) {
   const QueueRecord& queue = *facts.queue;
@@ -222,6 +251,7 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
     }
   }
   AddCausesOfLag(facts, causes);
+  if (queue.flow->set_aside > 0) AddCausesOfSetAside(facts, causes);
   if (queue.flow->waiting_letters > 0) causes->push_back(CauseOfLetters(facts, may_inspect));
   if (const uint64_t buried = count(JobState::kBuried) - queue.flow->waiting_letters; buried > 0) {
     causes->push_back({.kind = WaitKind::kBuried,
@@ -232,16 +262,7 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
                        .job = facts.first_buried.value_or(Job()).id});
   }
   if (queue.flow->suspended > 0) causes->push_back(CauseOfSuspendedJobs(facts));
-  if (facts.first_delayed.has_value() && !IsSuspended(*facts.first_delayed)) {
-    WaitCause& cause = causes->emplace_back(CauseOfDelay(*facts.first_delayed));
-    const uint64_t delayed = count(JobState::kDelayed) - queue.flow->suspended;
-    cause.message = absl::StrCat("job ", cause.job.value(),
-                                 cause.kind == WaitKind::kSleep ? " is sleeping" : " is delayed");
-    if (delayed > 1)
-      absl::StrAppend(&cause.message, ", the first of ", delayed, " to become ready");
-    cause.remedy = RetryAllRemedy(queue.name, JobState::kDelayed);
-    cause.is_late = false;  // one job is no reason to run them all
-  }
+  AddCauseOfDelayedJobs(facts, causes);
   AddCausesOfBatches(facts, causes);
 }
 
@@ -277,6 +298,7 @@ std::string SummaryOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect
   static_assert(std::size(kEndings) == static_cast<size_t>(Ending::kFailed) + 1);
   text += " in " + facts.queue_name;
   if (job.ending != Ending::kNone) return text + " " + kEndings[static_cast<int>(job.ending)];
+  if (IsSetAside(job)) return text + " is set aside";
   if (IsSuspended(job)) return text + " is suspended";
   return text + " is " + kWaitStateNames[static_cast<int>(job.state)];
 }
@@ -314,11 +336,14 @@ std::string SummaryOf(const WaitFacts& facts, const MayInspectFn& may_inspect) {
     jobs += count;
   };
   const uint64_t suspended = facts.queue->flow->suspended;
+  const uint64_t set_aside = facts.queue->flow->set_aside;
   for (int state = 0; state < kJobStates; ++state) {
     const bool is_delayed = state == static_cast<int>(JobState::kDelayed);
-    add(facts.queue->counts[state] - (is_delayed ? suspended : 0), kWaitStateNames[state]);
+    add(facts.queue->counts[state] - (is_delayed ? suspended + set_aside : 0),
+        kWaitStateNames[state]);
   }
   add(suspended, "suspended");
+  add(set_aside, "set aside");
   return jobs == 0 ? name + " is empty"
                    : absl::StrCat(name, " has ", CountOf(jobs, "job"), " (", counts, ")");
 }

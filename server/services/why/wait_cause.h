@@ -54,6 +54,11 @@ enum class WaitKind : uint8_t {
   kSleep,
   kGroupSuspended,
   kStandbySlow,
+  kTimer,
+  kMessage,
+  kAnswer,
+  kWorkersTooOld,
+  kDescendants,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);

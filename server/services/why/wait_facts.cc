@@ -11,11 +11,13 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_split.h"
 #include "base/mutant.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/job.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/engine.h"
 #include "server/engine/open_calls.h"
 
@@ -35,6 +37,29 @@ bool MayHoldChild(const LaneView& lane, const std::string& shard, const WaitFact
   // Departures are unique, so a burst of them runs a little ahead of the clock.
   const LogTime departed = SuspendedSince(parent.job->job) + LogDuration::Seconds(1);
   return lane.source == shard && ends.target_queue() == queue && lane.state.arrived < departed;
+}
+
+// A worker wrote the note, so it may hold any bytes.
+std::vector<std::string> NamesInNote(const std::string& note) {
+  std::vector<std::string> names;
+  for (const auto line : absl::StrSplit(note, '\n', absl::SkipEmpty())) {
+    names.emplace_back(line.substr(0, kStepNameBytesMax));
+    if (names.size() == kWaitDetailsMax) break;
+  }
+  return names;
+}
+
+// Takes the next page of a suspended job's rows.
+void NoteAwaitedEvents(const std::vector<std::string>& rows, const Job& job, WaitFacts* facts) {
+  if (job.flow.needs_waits == 0) return;
+  for (const std::string& row : rows) {
+    const StepView step = DecodeStepRow(row).value_or(StepView());
+    if (step.kind == StepKind::kTimer && step.time + step.delay == job.due) {
+      facts->awaited_timer = step.name;
+    } else if (step.kind == StepKind::kNote && step.name == "receives") {
+      facts->awaited_messages = NamesInNote(std::string(step.result.value));
+    }
+  }
 }
 
 // Runs its steps one after another. A step may plan further ones, and ends by calling Next.
@@ -147,7 +172,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
       if (HasGroup(job) && queue.groups->overridden.paused > 0) {
         PlanGroups({.queue = queue.name, .name = view.group});
       }
-      if (queue.push != nullptr) PlanWorkers(JobId());
+      if (queue.push != nullptr || IsSetAside(job)) PlanWorkers(JobId());
     } else if (job.awaits_outbox) {
       PlanWaitedLanes();
     }
@@ -160,7 +185,9 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
       const Job& job = facts_.job->job = result.jobs.front().job;
       facts_.status = calls_.Add(result.step_rows);
       if (!facts_.status.ok()) return;
+      NoteAwaitedEvents(result.step_rows, job, &facts_);
       if (calls_.rows() < job.kin.steps) return result.step_rows.empty() ? void() : PlanSteps();
+      if (job.kin.open_children == 0) return;
       open_ = calls_.Open();
       if (open_.empty()) return PlanLossOfChild();
       facts_.awaited.call = open_.front();
@@ -176,8 +203,22 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   // A child goes from a lane to its queue, to another lane and to its parent. A search in that
   // order cannot miss one that is moving.
   void PlanAbsentChild() {
-    PlanChildInLanes(
-        [this] { PlanChildInQueue([this] { PlanChildInLanes([this] { PlanLossOfChild(); }); }); });
+    PlanChildInLanes([this] { PlanChildInQueue([this] { PlanStoppingChild(); }); });
+  }
+
+  // A child that has ended may wait for its descendants, in a lane that no list shows.
+  void PlanStoppingChild() {
+    const JobListQuery query = {
+        .queue = LaneName({.target = kStoppingTarget, .source = facts_.awaited.call.queue}),
+        .state = kHiddenState,
+        .after = {},
+        .limit = 1000};
+    PlanAny(query, [this](const JobListResult& stopping) {
+      for (const JobView& view : stopping.jobs) {
+        if (ParentOf(view.job) == facts_.subject.job) return PlanChild(view.job.id);
+      }
+      if (stopping.status.ok() && !stopping.more) PlanChildInLanes([this] { PlanLossOfChild(); });
+    });
   }
 
   // The oldest child may be slow, while a later one is lost. Follows the first that is absent.
@@ -244,7 +285,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
   void PlanDetailsOfQueue(const QueueRecord& queue) {
     PlanReady(1);
-    if (queue.flow->suspended > 0) {
+    if (queue.flow->suspended > queue.flow->timed) {
       const SetKey after = {.key = SuspendedAreDueAfter(facts_.now).micros(), .id = kJobIdEnd};
       PlanFirst(JobListQuery{.queue = queue.name, .state = JobState::kDelayed, .after = after},
                 &facts_.first_suspended);

@@ -35,13 +35,9 @@ using MayInspectFn = std::function<bool(std::string_view queue)>;
 inline LaneEnds EndsOf(const LaneView& lane) {
   return {.target = lane.target, .source = lane.source};
 }
-// Only suspended jobs are due after this, because it is the end of the longest delay.
+// The end of the longest delay. Later jobs are suspended without a timer, or set aside.
 inline LogTime SuspendedAreDueAfter(LogTime now) {
   return now + LogDuration::Micros(kSuspensionSpan.micros() / 2);
-}
-// A suspension resets the attempts, which a release or a failure does not.
-inline bool IsSleeping(const Job& job) {
-  return WaitsForRetry(job) && !IsSuspended(job) && job.kin.steps != 0 && job.attempts == 0;
 }
 
 // Exactly one member is set.
@@ -96,6 +92,8 @@ struct WorkerFacts {
   std::vector<SubscriberWait> subscribers = {};
   std::vector<SubscriberPace> paces = {};  // of all subscribers with a URL
   uint64_t unmatched_jobs = 0;
+  uint32_t knowing_waits = 0;  // of the active workers
+  uint32_t gone = 0;           // workers that have left lately
 };
 
 struct GroupFacts {
@@ -146,7 +144,10 @@ struct WaitFacts {
   WorkerFacts workers = {};
   std::vector<LaneFacts> lanes = {};  // those that the subject waits in or for
   std::vector<BatchRow> batches = {};
-  CallFacts awaited = {};  // only for a suspended job
+  // Only for a suspended job.
+  CallFacts awaited = {};
+  std::vector<std::string> awaited_messages = {};  // the first few names
+  std::string awaited_timer = {};                  // empty: unknown
   // ReadWaitFacts leaves these to its caller.
   NodeId slow_standby = {};  // 0: none
   LogDuration standby_lag = {};

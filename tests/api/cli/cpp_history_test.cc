@@ -21,6 +21,24 @@ namespace {
 
 constexpr absl::Duration kPatience = absl::Minutes(2);
 
+TEST(CppHistory, MessageStartsItsJobOnceAndWaitsThere) {
+  Client client({.endpoint = std::getenv("NODES")});
+  JobMessage message = {.queue = "carts", .dedup_key = "ann", .name = "add", .data = "[1]"};
+  EXPECT_TRUE(absl::IsNotFound(client.SendMessage(message).status()));
+  message.or_enqueue = EnqueueItem{.body = "cart"};
+  const SentJobMessage first = client.SendMessage(message).value();
+  const SentJobMessage second = client.SendMessage(message).value();
+  EXPECT_TRUE(first.enqueued && !second.enqueued);
+  EXPECT_EQ(first.job_id, second.job_id);
+  message = {.job_id = first.job_id, .name = "note", .data = "no JSON"};
+  EXPECT_TRUE(absl::IsInvalidArgument(client.SendMessage(message).status()));
+  message.format = v1::RESULT_FORMAT_TEXT;
+  EXPECT_TRUE(client.SendMessage(message).ok());
+  const v1::Job job = client.GetJob(first.job_id).value();
+  EXPECT_EQ(job.body(), "cart");
+  EXPECT_EQ(job.unread_messages(), 3u);
+}
+
 TEST(CppHistory, ProducerSeesProgressAndGetsTheResultOrTheError) {
   Client client({.endpoint = std::getenv("NODES")});
   absl::Notification seen;

@@ -286,6 +286,7 @@ groups:
             holdfast_queue_oldest_ready_age_seconds < holdfast_queue_alert_age_seconds
           unless on (job, namespace, queue) holdfast_queue_held == 1
           unless on (job, namespace, queue) holdfast_queue_waits_for_groups == 1
+          unless on (job, namespace, queue) holdfast_queue_awaits_answers == 1
           unless on (job, namespace, queue) holdfast_queue_paused == 1
         for: 1m
         labels: {severity: critical}
@@ -452,6 +453,15 @@ groups:
           description: >-
             The group's ready jobs wait until the workflow ends. `holdfast problems` names the job, and
             `holdfast why` shows the child that it waits for. Finish that child, or delete the job.
+
+      - alert: HoldfastWorkersTooOld
+        expr: max by (job, namespace) (holdfast_problems{kind="workers_too_old"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No connected worker can replay some workflows of {{ $labels.job }}."
+          description: >-
+            They need a library of version 0.4.0 or later. `holdfast problems` names the queue.
 
       - alert: HoldfastWorkflowStranded
         expr: max by (job, namespace) (holdfast_problems{kind="workflow_stranded"}) > 0

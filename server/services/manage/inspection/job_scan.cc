@@ -18,6 +18,12 @@ constexpr uint32_t kScanPageJobs = 500;
 constexpr uint64_t kScanPageBytes = 2 << 20;
 constexpr uint64_t kScanBytesMax = 64 << 20;
 
+// Suspended jobs with a timer lie among the other delayed jobs.
+bool MayHaveTimers(BlockingEngine* engine, const JobListQuery& list) {
+  const QueueResult read = engine->Ask(QueueQuery{.queue = list.queue, .stale = list.stale});
+  return read.queues.empty() || read.queues.front().flow->timed > 0;
+}
+
 }  // namespace
 
 JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
@@ -35,7 +41,8 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
   const bool may_be_stale = query.stale;
   const bool began_here = !engine->is_placed();
   do {
-    // Suspended jobs come last. One job is enough to learn the shard's time, and so their place.
+    // Suspended jobs without a timer come last. One job is enough to learn the shard's time, and so
+    // their place.
     const bool seeks =
         matcher.only_suspended() && query.order == SetOrder::kAscending && scan.scanned == 0;
     query.limit = seeks ? 1 : std::min(kScanPageJobs, scan_limit - scan.scanned);
@@ -56,7 +63,7 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
       scan.page.last = query.after = key;
       ++scan.scanned;
     }
-    if (seeks) {
+    if (seeks && !MayHaveTimers(engine, query)) {
       const SetKey first = {.key = SuspendedAreDueAfter(scan.page.now).micros(), .id = 0};
       scan.page.last = query.after = std::max(query.after, first);
     }

@@ -54,6 +54,7 @@ void FillQueueSummary(const QueueTrend& queue, const QueueHistory& history, Mono
   out->set_shard(sample.shard.value());
   out->mutable_jobs()->Add(sample.jobs.begin(), sample.jobs.end());
   out->set_suspended_jobs(sample.suspended_jobs);
+  out->set_set_aside_jobs(sample.set_aside_jobs);
   out->set_bytes(sample.bytes);
   out->set_finished_jobs(sample.finished_jobs);
   out->set_finished_bytes(sample.finished_bytes);
@@ -162,6 +163,7 @@ std::optional<QueueTrend> ReadQueueSummary(const manage::v1::QueueSummary& summa
   sample.shard = ShardId(summary.shard());
   std::ranges::copy(summary.jobs(), sample.jobs.begin());
   sample.suspended_jobs = summary.suspended_jobs();
+  sample.set_aside_jobs = summary.set_aside_jobs();
   sample.bytes = summary.bytes();
   sample.finished_jobs = summary.finished_jobs();
   sample.finished_bytes = summary.finished_bytes();

@@ -27,6 +27,7 @@ constexpr int kLanePagesSearchedMax = 10;
 struct SuspectParent {
   SuspendedParent* parent = nullptr;
   Kinship kin = {};
+  LogTime since = {};
   size_t found = 0;  // children
   std::vector<OpenCalls::Call> absent = {};
   bool is_settled = false;  // the search learns no more about it
@@ -98,7 +99,10 @@ class LostChildSearch {
       }
       const Kinship kin = page.jobs.front().job.kin;
       if (calls.rows() >= kin.steps) {
-        return suspects_.push_back({.parent = parent, .kin = kin, .absent = calls.Open()});
+        return suspects_.push_back({.parent = parent,
+                                    .kin = kin,
+                                    .since = SuspendedSince(page.jobs.front().job),
+                                    .absent = calls.Open()});
       }
       if (page.step_rows.empty()) return;
       page = engine_->Ask(StepListQuery{.job = parent->id, .first = calls.rows()});
@@ -142,8 +146,7 @@ class LostChildSearch {
     if (first.status.ok() && first.jobs.empty()) return;
     std::erase_if(suspects_, [&](const SuspectParent& suspect) {
       return suspect.Calls(queue) &&
-             (!first.status.ok() ||
-              first.jobs.front().job.created + kSuspensionSpan <= suspect.parent->due);
+             (!first.status.ok() || first.jobs.front().job.created <= suspect.since);
     });
   }
 
@@ -159,7 +162,9 @@ class LostChildSearch {
     const std::string purged = ShardEnd(ShardOfQueue(queue, shards_));
     std::set<JobId> parents;
     bool is_complete = true;
-    for (const std::string& target : {std::string(kEndingTarget), ShardOfParents()}) {
+    const std::string ending(kEndingTarget);
+    for (const std::string& target :
+         {ending, std::string(kStoppingTarget), ending, ShardOfParents()}) {
       for (const std::string& source : {queue, purged}) {
         is_complete &= AddParentsIn(LaneName({.target = target, .source = source}), &parents);
       }

@@ -5,6 +5,8 @@
 //
 //   lane of children ─▶ queue ─▶ purged jobs ─▶ lane of ended parents ─▶ lane of results ─▶ step
 //
+// An ended parent may also wait for its descendants in another lane, and then returns to the first.
+//
 // A first look reads only the parents' steps and the children's queues, which settles most healthy
 // workflows. A second look follows the whole path for the rest.
 //
@@ -25,7 +27,7 @@ namespace holdfast {
 enum class ParentFate : uint8_t {
   kUnknown,   // a child may be moving, or a shard did not respond
   kResumes,   // it has enough children, or this suspension is over
-  kStranded,  // only a kick ends this suspension
+  kStranded,  // only a kick brings back one of its children
 };
 
 struct SuspendedParent {

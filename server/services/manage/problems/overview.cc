@@ -38,6 +38,7 @@ void FillSampledCounts(const QueueSample& sample, v1::QueueCounts* counts) {
   counts->set_ready(sample.count(JobState::kReady));
   counts->set_delayed(sample.count(JobState::kDelayed));
   counts->set_suspended(sample.suspended_jobs);
+  counts->set_set_aside(sample.set_aside_jobs);
   counts->set_reserved(sample.count(JobState::kReserved));
   counts->set_buried(sample.count(JobState::kBuried));
   counts->set_bytes(sample.bytes);

@@ -32,6 +32,7 @@ constexpr LogDuration kOpenBatchIsForgottenAfter = LogDuration::Seconds(3600);
 constexpr size_t kLanesWithDetailsMax = 10;
 constexpr size_t kOpenBatchesFoundMax = 1000;
 constexpr size_t kQueuesWithHeldGroupsMax = 1000;
+constexpr size_t kQueuesWithSetAsideJobsMax = 20;
 constexpr int kBatchPagesSearchedMax = 100;
 
 FoundProblem ProblemOfStuckWorker(const manage::v1::Worker& worker) {
@@ -141,6 +142,18 @@ FoundProblem ProblemOfStrandedJobs(const StrandedJobs& stranded) {
   return problem;
 }
 
+FoundProblem ProblemOfOldWorkers(const std::string& queue, uint64_t jobs) {
+  FoundProblem problem = {
+      .kind = ProblemKind::kWorkersTooOld,
+      .queues = {queue},
+      .message =
+          absl::StrCat("queue '", queue, "' has ", jobs, jobs == 1 ? " workflow" : " workflows",
+                       " that no connected worker can replay. Start a worker with a library of "
+                       "version 0.4.0 or later")};
+  FillWallTime(MonotonicTime::Now(), &problem.since);
+  return problem;
+}
+
 FoundProblem ProblemOfStuckLane(const LaneFacts& facts) {
   const LaneView& lane = facts.view;
   if (EndsOf(lane).kind() != LaneKind::kJobs) return ProblemOfStuckWorkflows(lane);
@@ -211,6 +224,7 @@ void ProblemFinder::Search() {
   found.insert(found.end(), schedules_.begin(), schedules_.end());
   found.insert(found.end(), batches_.begin(), batches_.end());
   found.insert(found.end(), groups_.begin(), groups_.end());
+  found.insert(found.end(), old_workers_.begin(), old_workers_.end());
   if (details() != nullptr) {
     for (const StrandedJobs& jobs :
          stranded_.Find(queues_with_suspended_, kSearchWaitsForStranded)) {
@@ -298,8 +312,25 @@ void ProblemFinder::AddSuspendedGroups(std::span<const ShardId> shards) {
                                          : shards_.ask(shards, query))
                          .front());
   };
-  for (const SuspendedGroups& held : FindSuspendedGroups(ask, &queues_with_suspended_)) {
+  const auto note = [this](const QueueRecord& queue) {
+    if (queue.flow->suspended > 0) queues_with_suspended_.push_back(queue.name);
+    if (queue.flow->set_aside > 0) set_aside_.emplace_back(queue.name, queue.flow->set_aside);
+  };
+  for (const SuspendedGroups& held : FindSuspendedGroups(ask, note)) {
     if (groups_.size() < kQueuesWithHeldGroupsMax) groups_.push_back(ProblemOfHeldGroups(held));
+  }
+}
+
+void ProblemFinder::FindOldWorkers() {
+  const std::vector<FoundProblem> before = std::exchange(old_workers_, {});
+  // Jobs pile up where no worker can run them, so those queues come first.
+  std::ranges::sort(set_aside_, [](const auto& a, const auto& b) { return a.second > b.second; });
+  set_aside_.resize(std::min(set_aside_.size(), kQueuesWithSetAsideJobsMax));
+  for (const auto& [queue, jobs] : std::exchange(set_aside_, {})) {
+    if (!workers_of_ || IsStopped() || workers_of_(queue).knowing_waits > 0) continue;
+    FoundProblem& problem = old_workers_.emplace_back(ProblemOfOldWorkers(queue, jobs));
+    const auto known = std::ranges::find(before, problem.queues, &FoundProblem::queues);
+    if (known != before.end()) problem.since = known->since;
   }
 }
 
@@ -324,6 +355,7 @@ void ProblemFinder::ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards
   queues_with_suspended_.clear();
   if (engine_ != nullptr) AddSuspendedGroups({});
   for (const ShardId& shard : shards) AddSuspendedGroups({&shard, 1});
+  FindOldWorkers();
   const MonotonicTime end = MonotonicTime::Now();
   next_read_ = end + std::min((end - begin) * kScheduleReadRestFactor, kScheduleReadRestMax);
 }

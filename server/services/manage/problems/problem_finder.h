@@ -1,11 +1,12 @@
 // Finds the problems that a survey of the queues does not show: stuck or blocked workers of all
 // nodes, jobs that are stuck in the outbox, forgotten batches, groups behind suspended jobs,
-// stranded workflows, and doubtful schedules. It searches only when asked, on a thread that starts
-// with the first search.
+// stranded workflows, workflows with only old workers, and doubtful schedules. It searches only
+// when asked, on a thread that starts with the first search.
 //
 // Bounds: a result is reused for a second. Schedules, batches and groups are read for at most 1 %
-// of the time, or once a minute if that is more. Each search has a limit of 1,000 results.
-// Thread-safety: thread-safe. Ownership: what the arguments refer to outlives Stop.
+// of the time, or once a minute if that is more. Each search has a limit of 1,000 results. It asks
+// about the workers of at most 20 queues. Thread-safety: thread-safe. Ownership: what the arguments
+// refer to outlives Stop.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_PROBLEMS_PROBLEM_FINDER_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_PROBLEMS_PROBLEM_FINDER_H_
@@ -54,7 +55,8 @@ struct WorkerTrouble {
 class ProblemFinder {
  public:
   using Problems = std::shared_ptr<const std::vector<FoundProblem>>;
-  using StuckWorkers = std::function<WorkerTrouble()>;  // may block
+  using StuckWorkers = std::function<WorkerTrouble()>;                     // may block
+  using WorkersOf = std::function<WorkerFacts(const std::string& queue)>;  // likewise
 
   // For a placed cluster: the shards to search, one by one, so that a shard that is down hides only
   // its own problems.
@@ -64,10 +66,14 @@ class ProblemFinder {
     BlockingEngine* details = nullptr;  // for single queues and jobs
   };
 
-  ProblemFinder(BlockingEngine* engine, StuckWorkers stuck_workers)
-      : engine_(engine), stuck_workers_(std::move(stuck_workers)) {}
-  ProblemFinder(Shards shards, StuckWorkers stuck_workers)
-      : shards_(std::move(shards)), stuck_workers_(std::move(stuck_workers)) {}
+  ProblemFinder(BlockingEngine* engine, StuckWorkers stuck_workers, WorkersOf workers_of = nullptr)
+      : engine_(engine),
+        stuck_workers_(std::move(stuck_workers)),
+        workers_of_(std::move(workers_of)) {}
+  ProblemFinder(Shards shards, StuckWorkers stuck_workers, WorkersOf workers_of = nullptr)
+      : shards_(std::move(shards)),
+        stuck_workers_(std::move(stuck_workers)),
+        workers_of_(std::move(workers_of)) {}
   ~ProblemFinder() { Stop(); }
 
   // Starts a search if one is due. Returns the previous result if the search takes longer than
@@ -84,6 +90,7 @@ class ProblemFinder {
   LaneFacts ReadDetails(LaneView lane);
   void AddOpenBatches(std::span<const ShardId> shards);
   void AddSuspendedGroups(std::span<const ShardId> shards);
+  void FindOldWorkers();
   void ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards);
   BlockingEngine* details() const { return engine_ != nullptr ? engine_ : shards_.details; }
   bool IsStopped();
@@ -91,6 +98,7 @@ class ProblemFinder {
   BlockingEngine* const engine_ = nullptr;  // nullptr: shards_ answers
   const Shards shards_ = {};
   const StuckWorkers stuck_workers_;
+  const WorkersOf workers_of_;
   StrandedWatch stranded_{details()};
 
   // On the loop.
@@ -98,6 +106,8 @@ class ProblemFinder {
   std::vector<FoundProblem> batches_;
   std::vector<FoundProblem> groups_;
   std::vector<std::string> queues_with_suspended_;
+  std::vector<std::pair<std::string, uint64_t>> set_aside_;  // jobs, by queue
+  std::vector<FoundProblem> old_workers_;
   MonotonicTime next_read_;
 
   absl::Mutex mutex_;

@@ -19,6 +19,7 @@ namespace {
 // A recovery adds 2^32 to a shard's counter of ids, but may also take back what the shard has lost.
 constexpr uint64_t kJumpOfIdsMin = uint64_t{1} << 31;
 constexpr size_t kParentsKeptMax = 100'000;
+constexpr size_t kRoundsBetweenPassesMin = 10;
 constexpr size_t kParentsPerTurnMax = 100;
 constexpr uint64_t kStepBytesPerTurnMax = 256 << 10;
 constexpr size_t kQueuesWithStrandedJobsMax = 1000;
@@ -83,6 +84,10 @@ bool StrandedWatch::BeginRound() {
   for (const std::string& queue : queues) {
     passes_.insert(before.extract(queue));
     Pass& pass = passes_[queue];
+    if (pass.is_listed && --pass.rounds_to_repeat == 0) {
+      pass.is_listed = false;
+      pass.after.reset();
+    }
     pass.has_failed = false;
     pass.kept_to_judge = pass.kept.size();
     kept_ += pass.kept.size();
@@ -105,15 +110,35 @@ bool StrandedWatch::TakeTurn(const std::string& queue, Pass* pass) {
   return pass->kept_to_judge > 0 || !pass->listed.empty() || may_list();
 }
 
+void StrandedWatch::BeginPass(const std::string& queue, Pass* pass) {
+  const QueueResult read = engine_->Ask(QueueQuery{.queue = queue});
+  pass->has_failed = !read.status.ok();
+  if (pass->has_failed) return;
+  // A follower's clock may be a little off the log's, so passes overlap.
+  const bool is_repeat = pass->until != LogTime();
+  if (is_repeat) pass->from = pass->until + LogDuration::Seconds(-20);
+  pass->until = read.now + LogDuration::Seconds(10);
+  if (!is_repeat) pass->recovered = pass->until;
+  pass->rounds_to_repeat = kRoundsBetweenPassesMin;
+  const LogTime first = is_repeat ? pass->from + kSuspensionSpan : SuspendedAreDueAfter(read.now);
+  const bool has_timers = !read.queues.empty() && read.queues.front().flow->timed > 0;
+  pass->after = {.key = has_timers ? 0 : first.micros(), .id = kJobIdEnd};
+}
+
+bool StrandedWatch::IsCandidate(const Job& job, const Pass& pass) {
+  if (!IsSuspended(job) || job.kin.open_children == 0 || job.created > pass.recovered) return false;
+  if (pass.from == LogTime()) return true;
+  return job.flow.needs_waits != 0 && SuspendedSince(job) > pass.from &&
+         std::ranges::none_of(pass.kept, [&job](const SuspendedParent& known) {
+           return known.id == job.id && known.due == job.due;
+         });
+}
+
 void StrandedWatch::ListPage(const std::string& queue, Pass* pass) {
-  if (!pass->after.has_value()) {
-    const QueueResult read = engine_->Ask(QueueQuery{.queue = queue});
-    pass->has_failed = !read.status.ok();
-    if (pass->has_failed) return;
-    pass->after = {.key = SuspendedAreDueAfter(read.now).micros(), .id = kJobIdEnd};
-    // A follower's clock may be a little behind the log's.
-    pass->last_due = read.now + kSuspensionSpan + LogDuration::Seconds(10);
-  }
+  if (!pass->after.has_value()) BeginPass(queue, pass);
+  if (pass->has_failed) return;
+  ++pass->rounds_to_repeat;
+  const LogTime last_due = pass->until + kSuspensionSpan;
   const JobListResult page = engine_->Ask(JobListQuery{.queue = queue,
                                                        .state = JobState::kDelayed,
                                                        .after = pass->after.value_or(SetKey()),
@@ -122,11 +147,11 @@ void StrandedWatch::ListPage(const std::string& queue, Pass* pass) {
   if (pass->has_failed) return;
   for (const JobView& view : page.jobs) {
     const Job& job = view.job;
-    if (!IsSuspended(job) || job.due > pass->last_due) continue;
+    if (job.due > last_due || !IsCandidate(job, *pass)) continue;
     pass->listed.push_back({.id = job.id, .due = job.due, .step_bytes = job.kin.step_bytes});
   }
   pass->after = page.last;
-  pass->is_listed = !page.more || page.jobs.empty() || page.jobs.back().job.due > pass->last_due;
+  pass->is_listed = !page.more || page.jobs.empty() || page.jobs.back().job.due > last_due;
 }
 
 size_t StrandedWatch::JudgeFirst(std::deque<SuspendedParent>* from, Pass* pass) {

@@ -6,6 +6,10 @@
 // keeps those that are stranded or unclear, and looks at them again in each round. A round begins
 // only when asked, and runs to its end on a thread that starts with the first round.
 //
+// A job with FlowMarks::needs_waits keeps its open children while it is awake, so a later
+// suspension may wait for a lost one too. The pass is repeated for those suspensions, so rarely
+// that it lists less than one page for each round.
+//
 // Bounds: a long round reads for a tenth of the time. The watch keeps 100,000 jobs, and 200
 // more for each queue. Beyond that, the pass waits until some have been resumed.
 // Thread-safety: thread-safe. Ownership: the engine outlives Stop.
@@ -59,9 +63,13 @@ class StrandedWatch {
   // Through the suspended jobs of one queue.
   struct Pass {
     std::optional<SetKey> after;  // nullopt: it has not begun
-    LogTime last_due;             // later suspensions began after the recovery
-    bool is_listed = false;       // to its end
-    bool has_failed = false;      // in this round
+    LogTime recovered;            // later jobs were created after the recovery
+    // It looks at the suspensions that began in this span. `from` is 0 unless it is a repeat.
+    LogTime from;
+    LogTime until;
+    size_t rounds_to_repeat = 0;
+    bool is_listed = false;   // to its end
+    bool has_failed = false;  // in this round
     std::deque<SuspendedParent> listed;
     std::deque<SuspendedParent> kept;
     size_t kept_to_judge = 0;  // in this round
@@ -73,6 +81,8 @@ class StrandedWatch {
   bool BeginRound();
   // Returns whether the round has more to do in this queue.
   bool TakeTurn(const std::string& queue, Pass* pass);
+  void BeginPass(const std::string& queue, Pass* pass);
+  static bool IsCandidate(const Job& job, const Pass& pass);
   void ListPage(const std::string& queue, Pass* pass);
   // Takes the first parents of `from`, and keeps those that may not resume. Returns how many it
   // took.

@@ -21,7 +21,17 @@ namespace holdfast {
 namespace {
 
 // Where a child is, in the order of its path.
-enum class ChildPlace : uint8_t { kSent, kQueue, kPurged, kEnding, kResult, kArrived, kLost };
+enum class ChildPlace : uint8_t {
+  kSent,
+  kQueue,
+  kPurged,
+  kEnding,
+  kStopping,
+  kStopped,
+  kResult,
+  kArrived,
+  kLost
+};
 
 // The queue "parents" is in shard 0 of 16, so its Nth job has the id 16 * N. Each has called the
 // queue "children" once. The fields change only between rounds, or on the engine's thread.
@@ -44,6 +54,11 @@ class StrandedWatchTest : public testing::Test {
     view.job.due = LogTime() + LogDuration::Micros(static_cast<int64_t>(number)) + kSuspensionSpan;
     view.job.kin.steps = 1;
     view.job.kin.open_children = children_.at(number) == ChildPlace::kArrived ? 0 : 1;
+    if (has_timers_) {
+      view.job.flow = {.is_suspended = 1, .needs_waits = 1};
+      view.job.delay = LogDuration::Seconds(60);
+      view.job.due = now_ + view.job.delay;
+    }
     return view;
   }
 
@@ -52,6 +67,9 @@ class StrandedWatchTest : public testing::Test {
   void Respond(const TotalsQuery&, QueryResult* result) const {
     result->totals.enqueued = ids_;
     result->totals.garbage_jobs = children_.begin()->second == ChildPlace::kPurged ? 1 : 0;
+  }
+  void Respond(const QueueQuery&, QueryResult* result) const {
+    if (has_timers_) result->queues.emplace_back().flow.Mutable().timed = 1;
   }
   void Respond(const JobQuery& query, QueryResult* result) const {
     result->jobs = {Parent(query.job.value() / 16)};
@@ -68,6 +86,7 @@ class StrandedWatchTest : public testing::Test {
   }
   void Respond(const JobListQuery& query, QueryResult* result) const {
     if (query.queue != "parents") return ListLane(query.queue, result);
+    if (has_timers_ && query.after.key > Parent(1).job.due.micros()) return;
     const uint64_t after = query.after.id == kJobIdEnd ? 0 : query.after.id / 16;
     for (auto child = children_.upper_bound(after); child != children_.end(); ++child) {
       result->more = result->jobs.size() == query.limit;
@@ -83,6 +102,8 @@ class StrandedWatchTest : public testing::Test {
     if (place == ChildPlace::kSent && lane == ">*children #0") {
       result->jobs.emplace_back().job.created = SuspendedSince(Parent(1).job);
     } else if ((place == ChildPlace::kEnding && lane == ">! " + purged) ||
+               (place == ChildPlace::kStopping && lane == ">!! children") ||
+               (place == ChildPlace::kStopped && lane == ">! children") ||
                (place == ChildPlace::kResult && lane == ">#0 children")) {
       Job& child = result->jobs.emplace_back().job;
       child.kin.depth = 1;
@@ -107,6 +128,7 @@ class StrandedWatchTest : public testing::Test {
   const LogTime now_ = LogTime() + LogDuration::Seconds(1000);
   std::map<uint64_t, ChildPlace> children_ = {{1, ChildPlace::kLost}};  // by the parent's number
   uint64_t ids_ = uint64_t{1} << 32;
+  bool has_timers_ = false;
   bool is_down_ = false;
   int moves_at_ = 0;  // the query before which the first child moves
   ChildPlace moves_to_ = ChildPlace::kLost;
@@ -153,6 +175,16 @@ TEST_F(StrandedWatchTest, UnclearJobIsJudgedInALaterRound) {
   EXPECT_EQ(Round(&watch), "2: 1 2");
   children_ = {{1, ChildPlace::kArrived}, {2, ChildPlace::kArrived}};
   EXPECT_EQ(Round(&watch), "");
+}
+
+TEST_F(StrandedWatchTest, FindsALaterSuspensionWithATimerAndCountsItOnce) {
+  has_timers_ = true;
+  StrandedWatch watch(&blocking_);
+  children_[1] = ChildPlace::kArrived;
+  EXPECT_EQ(Round(&watch), "");
+  children_[1] = ChildPlace::kLost;
+  for (int round = 0; round < 30; ++round) Round(&watch);
+  EXPECT_EQ(Round(&watch), "1: 1");
 }
 
 TEST_F(StrandedWatchTest, PassesOnceThroughAllPagesAfterEachRecovery) {

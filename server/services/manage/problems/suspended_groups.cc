@@ -20,7 +20,7 @@ constexpr int kGroupPagesPerQueueMax = 10;
 void NoteSuspendedGroup(const JobGroupView& group, LogTime now, SuspendedGroups* held) {
   // Such a wait ends when its holding job is due.
   if (group.wait != GroupWait::kRetry || group.holding_job == JobId() ||
-      group.wait_end <= SuspendedAreDueAfter(now) ||
+      group.wait_end <= SuspendedAreDueAfter(now) || group.wait_end == LogTime::Never() ||
       group.counts[static_cast<size_t>(JobState::kReady)] == 0) {
     return;
   }
@@ -48,16 +48,17 @@ SuspendedGroups SearchGroupsOf(const QueueRecord& queue,
 
 }  // namespace
 
-std::vector<SuspendedGroups> FindSuspendedGroups(absl::FunctionRef<QueryResult(const Query&)> ask,
-                                                 std::vector<std::string>* queues) {
+std::vector<SuspendedGroups> FindSuspendedGroups(
+    absl::FunctionRef<QueryResult(const Query&)> ask,
+    absl::FunctionRef<void(const QueueRecord&)> visit) {
   std::vector<SuspendedGroups> found;
   int group_pages_left = kGroupPagesSearchedMax;
   QueueListQuery query = {.after = "", .prefix = "", .limit = 1000, .stale = true};
   for (int page = 0; page < kQueuePagesSearchedMax; ++page) {
     const QueryResult result = ask(query);
     for (const QueueRecord& queue : result.queues) {
+      visit(queue);
       if (queue.flow->suspended == 0) continue;
-      queues->push_back(queue.name);
       if (queue.groups->waiting[static_cast<size_t>(GroupWait::kRetry)] == 0) continue;
       SuspendedGroups held = SearchGroupsOf(queue, ask, &group_pages_left);
       if (held.groups > 0) found.push_back(std::move(held));

@@ -1,4 +1,5 @@
 // Finds the groups whose ready jobs wait behind a job that has been suspended for over an hour.
+// A suspension with a timer does not count, because it ends by itself, as a sleep does.
 //
 // Bounds: 100 pages of queues, and 200 pages of groups, of which one queue gets 10.
 // Thread-safety: a function without state. It blocks as `ask` does.
@@ -24,9 +25,9 @@ struct SuspendedGroups {
   LogDuration waited = {};
 };
 
-// Also appends the names of all queues that have suspended jobs to `queues`.
+// Also calls `visit` for each queue.
 std::vector<SuspendedGroups> FindSuspendedGroups(absl::FunctionRef<QueryResult(const Query&)> ask,
-                                                 std::vector<std::string>* queues);
+                                                 absl::FunctionRef<void(const QueueRecord&)> visit);
 
 }  // namespace holdfast
 

@@ -112,22 +112,27 @@ JobScan NextTaskJobsInOrder(BlockingEngine* engine, JobListQuery query, const Jo
   return scan;
 }
 
+Failure WhyRetrySkips(const Job& job) {
+  return {.answer = &AnswerFor(Trouble::kInvalidField),
+          .message = IsSleeping(job)
+                         ? "Sleeping workflows are skipped. To end their sleeps, name their ids, "
+                           "or kick the queue with --include-sleeping."
+                         : "Suspended jobs are skipped, because they wait for their children, "
+                           "timers or messages. To replay them, select only suspended jobs."};
+}
+
 // Removes the jobs that the action must not touch, and counts them.
 void SpareWorkflows(const manage::v1::TaskSpec& spec, JobListResult* page, TaskBatch* batch) {
   const bool moves = spec.action() == manage::v1::TASK_ACTION_MOVE;
   if (!moves && (spec.action() != manage::v1::TASK_ACTION_RETRY || spec.filter().suspended()))
     return;
-  const auto stays = [moves](const JobView& view) {
-    return moves ? IsInWorkflow(view.job) : IsSuspended(view.job);
+  const auto stays = [moves, &spec](const JobView& view) {
+    if (moves) return IsInWorkflow(view.job);
+    return IsSuspended(view.job) || (IsSleeping(view.job) && spec.job_ids().empty());
   };
   const auto first = std::ranges::find_if(page->jobs, stays);
   if (first == page->jobs.end()) return;
-  batch->left_behind = moves
-                           ? WhyWorkflowJobStays(*first)
-                           : Failure{.answer = &AnswerFor(Trouble::kInvalidField),
-                                     .message =
-                                         "Suspended jobs are skipped, because they wait for their "
-                                         "children. To replay them, select only suspended jobs."};
+  batch->left_behind = moves ? WhyWorkflowJobStays(*first) : WhyRetrySkips(first->job);
   batch->ineligible = std::erase_if(page->jobs, stays);
 }
 

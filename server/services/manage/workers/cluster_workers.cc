@@ -52,6 +52,7 @@ void FillWorker(const WorkerRow& row, NodeId node, manage::v1::Worker* out) {
   if (row.protocol != WorkerProtocol::kReserve)
     out->set_held_jobs(static_cast<uint32_t>(row.held_jobs));
   if (row.held_jobs > 0) FillWallTime(row.busy_since, out->mutable_busy_time());
+  out->set_knows_waits(row.knows_waits);
   out->set_abandoned_handlers(row.abandoned_handlers);
   if (row.stuck_since.has_value()) FillWallTime(*row.stuck_since, out->mutable_stuck_time());
 }
@@ -82,7 +83,9 @@ void AddWorkerFacts(const manage::v1::ListNodeWorkersResponse& answer, WorkerFac
   for (const manage::v1::Worker& worker : answer.list().workers()) {
     if (worker.state() == manage::v1::WORKER_STATE_ACTIVE) {
       ++facts->active;
+      if (worker.knows_waits()) ++facts->knowing_waits;
     } else {
+      ++facts->gone;
       facts->abandoned_jobs += worker.held_jobs();
     }
   }
@@ -335,6 +338,17 @@ WorkerTrouble ClusterWorkers::Trouble() {
   });
   answered.WaitForNotification();
   return trouble;
+}
+
+WorkerFacts ClusterWorkers::AwaitFactsOf(const std::string& queue) {
+  WorkerFacts facts;
+  absl::Notification answered;
+  AskAbout(queue, JobId(), [&facts, &answered](WorkerFacts found, const std::vector<NodeId>&) {
+    facts = std::move(found);
+    answered.Notify();
+  });
+  answered.WaitForNotification();
+  return facts;
 }
 
 WorkerTrouble ClusterWorkers::TroubleHere() const {

@@ -53,6 +53,8 @@ class ClusterWorkers final : public rpc::Service {
   // respond. If too many rounds are in flight, it gets no facts and this node.
   using FactsDone = std::function<void(WorkerFacts, std::vector<NodeId>)>;
   void AskAbout(const std::string& queue, JobId job, FactsDone done);
+  // The same, but blocks.
+  WorkerFacts AwaitFactsOf(const std::string& queue);
   // The trouble at the nodes that answer. Blocks until all have answered or timed out.
   // REQUIRES: Stop has not been called.
   WorkerTrouble Trouble();
