@@ -220,11 +220,36 @@ inline constexpr WarningKind kWarnStepErrorNotRebuilt = {
     "A replay could not fully rebuild a step's error, and the handler took another "
     "path. That step now runs again in each replay until it succeeds. Catch the error"
     " inside the step, and return a value that describes it."};
+inline constexpr WarningKind kWarnBranchOutOfStep = {
+    "branch_out_of_step", "0.4.0", false, false,
+    "A goroutine or thread of a workflow went on after the suspension, or still "
+    "waited when the handler returned. Its work can start late, and a replay can take"
+    " another path. Wait for all branches, pass a suspension on before you handle "
+    "other errors, keep slow work in steps, and race with first."};
 inline constexpr WarningKind kWarnWorkflowNeedsUpgrade = {
     "workflow_needs_upgrade", "0.4.0", false, false,
     "Below feature level 8, a workflow can repeat a failure that it has handled, and "
     "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast "
     "cluster upgrade`."};
+inline constexpr WarningKind kWarnRetryKeepsFailure = {
+    "retry_keeps_failure", "0.4.0", false, false,
+    "The handler has acted on a step's error, so the next attempt gets the same error"
+    " without running that step. To run the step again, end the handler with a Retry "
+    "that has the error as its cause."};
+inline constexpr WarningKind kWarnBranchOutsideStep = {
+    "branch_outside_step", "0.4.0", false, false,
+    "A branch was waiting for something outside a step when its job was suspended. It"
+    " cannot continue until another branch wakes the job. In concurrent branches, "
+    "await only steps and handles."};
+inline constexpr WarningKind kWarnReceiveStillWaiting = {
+    "receive_still_waiting", "0.4.0", false, false,
+    "An earlier receive is still waiting, and will take the next message even if it "
+    "has lost a race. Race a receive with job.first, give it a timeout, or cancel it."};
+inline constexpr WarningKind kWarnSuspensionSkipsFinally = {
+    "suspension_skips_finally", "0.4.0", false, false,
+    "In Node.js, a suspension skips `finally` blocks, so a suspended run may still "
+    "hold a lock or a connection that this handler needs. Release it with job.defer, "
+    "or hold it only inside a step."};
 inline constexpr WarningKind kWarnTinyDuration = {
     "tiny_duration", "0.4.0", false, true,
     "The duration is so short that the number was probably meant as seconds. Write it"
@@ -295,7 +320,12 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnMapDataChanged,
     &kWarnStepErrorClassUnknown,
     &kWarnStepErrorNotRebuilt,
+    &kWarnBranchOutOfStep,
     &kWarnWorkflowNeedsUpgrade,
+    &kWarnRetryKeepsFailure,
+    &kWarnBranchOutsideStep,
+    &kWarnReceiveStillWaiting,
+    &kWarnSuspensionSkipsFinally,
     &kWarnTinyDuration,
     &kWarnFieldNotEncoded,
     &kWarnLargeNumberAsText,

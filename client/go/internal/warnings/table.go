@@ -177,10 +177,30 @@ var (
 		"A replay could not fully rebuild a step's error, and the handler took another " +
 			"path. That step now runs again in each replay until it succeeds. Catch the error" +
 			" inside the step, and return a value that describes it."}
+	BranchOutOfStep = Kind{"branch_out_of_step", false, false,
+		"A goroutine or thread of a workflow went on after the suspension, or still " +
+			"waited when the handler returned. Its work can start late, and a replay can take" +
+			" another path. Wait for all branches, pass a suspension on before you handle " +
+			"other errors, keep slow work in steps, and race with first."}
 	WorkflowNeedsUpgrade = Kind{"workflow_needs_upgrade", false, false,
 		"Below feature level 8, a workflow can repeat a failure that it has handled, and " +
 			"its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast " +
 			"cluster upgrade`."}
+	RetryKeepsFailure = Kind{"retry_keeps_failure", false, false,
+		"The handler has acted on a step's error, so the next attempt gets the same error" +
+			" without running that step. To run the step again, end the handler with a Retry " +
+			"that has the error as its cause."}
+	BranchOutsideStep = Kind{"branch_outside_step", false, false,
+		"A branch was waiting for something outside a step when its job was suspended. It" +
+			" cannot continue until another branch wakes the job. In concurrent branches, " +
+			"await only steps and handles."}
+	ReceiveStillWaiting = Kind{"receive_still_waiting", false, false,
+		"An earlier receive is still waiting, and will take the next message even if it " +
+			"has lost a race. Race a receive with job.first, give it a timeout, or cancel it."}
+	SuspensionSkipsFinally = Kind{"suspension_skips_finally", false, false,
+		"In Node.js, a suspension skips `finally` blocks, so a suspended run may still " +
+			"hold a lock or a connection that this handler needs. Release it with job.defer, " +
+			"or hold it only inside a step."}
 	TinyDuration = Kind{"tiny_duration", false, true,
 		"The duration is so short that the number was probably meant as seconds. Write it" +
 			" with a unit."}
@@ -248,7 +268,12 @@ var Kinds = []Kind{
 	MapDataChanged,
 	StepErrorClassUnknown,
 	StepErrorNotRebuilt,
+	BranchOutOfStep,
 	WorkflowNeedsUpgrade,
+	RetryKeepsFailure,
+	BranchOutsideStep,
+	ReceiveStillWaiting,
+	SuspensionSkipsFinally,
 	TinyDuration,
 	FieldNotEncoded,
 	LargeNumberAsText,

@@ -308,12 +308,47 @@ export const WARNING_KINDS = {
       "path. That step now runs again in each replay until it succeeds. Catch the error" +
       " inside the step, and return a value that describes it.",
   },
+  branch_out_of_step: {
+    fromServer: false,
+    rejectable: false,
+    text: "A goroutine or thread of a workflow went on after the suspension, or still " +
+      "waited when the handler returned. Its work can start late, and a replay can take" +
+      " another path. Wait for all branches, pass a suspension on before you handle " +
+      "other errors, keep slow work in steps, and race with first.",
+  },
   workflow_needs_upgrade: {
     fromServer: false,
     rejectable: false,
     text: "Below feature level 8, a workflow can repeat a failure that it has handled, and " +
       "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast " +
       "cluster upgrade`.",
+  },
+  retry_keeps_failure: {
+    fromServer: false,
+    rejectable: false,
+    text: "The handler has acted on a step's error, so the next attempt gets the same error" +
+      " without running that step. To run the step again, end the handler with a Retry " +
+      "that has the error as its cause.",
+  },
+  branch_outside_step: {
+    fromServer: false,
+    rejectable: false,
+    text: "A branch was waiting for something outside a step when its job was suspended. It" +
+      " cannot continue until another branch wakes the job. In concurrent branches, " +
+      "await only steps and handles.",
+  },
+  receive_still_waiting: {
+    fromServer: false,
+    rejectable: false,
+    text: "An earlier receive is still waiting, and will take the next message even if it " +
+      "has lost a race. Race a receive with job.first, give it a timeout, or cancel it.",
+  },
+  suspension_skips_finally: {
+    fromServer: false,
+    rejectable: false,
+    text: "In Node.js, a suspension skips `finally` blocks, so a suspended run may still " +
+      "hold a lock or a connection that this handler needs. Release it with job.defer, " +
+      "or hold it only inside a step.",
   },
   tiny_duration: {
     fromServer: false,

@@ -222,11 +222,36 @@ WARNING_KINDS = {
         "A replay could not fully rebuild a step's error, and the handler took another "
         "path. That step now runs again in each replay until it succeeds. Catch the error"
         " inside the step, and return a value that describes it."),
+    "branch_out_of_step": WarningKind(
+        False, False,
+        "A goroutine or thread of a workflow went on after the suspension, or still "
+        "waited when the handler returned. Its work can start late, and a replay can take"
+        " another path. Wait for all branches, pass a suspension on before you handle "
+        "other errors, keep slow work in steps, and race with first."),
     "workflow_needs_upgrade": WarningKind(
         False, False,
         "Below feature level 8, a workflow can repeat a failure that it has handled, and "
         "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast "
         "cluster upgrade`."),
+    "retry_keeps_failure": WarningKind(
+        False, False,
+        "The handler has acted on a step's error, so the next attempt gets the same error"
+        " without running that step. To run the step again, end the handler with a Retry "
+        "that has the error as its cause."),
+    "branch_outside_step": WarningKind(
+        False, False,
+        "A branch was waiting for something outside a step when its job was suspended. It"
+        " cannot continue until another branch wakes the job. In concurrent branches, "
+        "await only steps and handles."),
+    "receive_still_waiting": WarningKind(
+        False, False,
+        "An earlier receive is still waiting, and will take the next message even if it "
+        "has lost a race. Race a receive with job.first, give it a timeout, or cancel it."),
+    "suspension_skips_finally": WarningKind(
+        False, False,
+        "In Node.js, a suspension skips `finally` blocks, so a suspended run may still "
+        "hold a lock or a connection that this handler needs. Release it with job.defer, "
+        "or hold it only inside a step."),
     "tiny_duration": WarningKind(
         False, True,
         "The duration is so short that the number was probably meant as seconds. Write it"
