@@ -31,7 +31,11 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
     CHECK(held != nullptr);
     CHECK(held->tree().contains(SetKey{0, job.id.value()}));
   }
-  CHECK_EQ(job.state == JobState::kReserved, job.current_lease > LogDuration());
+  if (job.flow.is_suspended != 0) {
+    CHECK_EQ(job.state, JobState::kDelayed);
+  } else {
+    CHECK_EQ(job.state == JobState::kReserved, job.current_lease > LogDuration());
+  }
   CHECK_EQ(job.state == JobState::kBuried, job.buried_reason != BuriedReason::kNone);
   if (job.state != JobState::kReserved) CHECK(job.holder == Holder() && job.charged == LogTime());
   if (job.needs_target) CHECK(IsOutboxEntry(job));
@@ -42,7 +46,7 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   }
   if (job.tie != BatchTie::kPending) CHECK(IsInBatch(job));
   if (job.travel == Travel::kResult) CHECK(IsChild(job) && job.ending != Ending::kNone);
-  if (IsHidden(job)) CHECK_EQ(MayHaveChildren(job), job.travel == Travel::kEnding);
+  if (IsHidden(job)) CHECK_EQ(EndsThroughLeader(job), job.travel == Travel::kEnding);
   if (job.last_try) CHECK_EQ(job.state, JobState::kReserved);
   machine.lifecycle.changes().CheckNode(node);
 }
@@ -62,6 +66,8 @@ void CheckJobsOf(const QueueState& queue, const JobTable& jobs) {
     uint64_t urgent = 0;
     uint64_t letters = 0;
     uint64_t suspended = 0;
+    uint64_t timed = 0;
+    uint64_t set_aside = 0;
     for (const SetKey& key : set->tree()) {
       const JobNode* node = jobs.FindAt(key);
       CHECK(node != nullptr);
@@ -72,11 +78,17 @@ void CheckJobsOf(const QueueState& queue, const JobTable& jobs) {
       if (node->job.priority < 1024) ++urgent;
       if (node->job.awaits_outbox) ++letters;
       if (IsSuspended(node->job)) ++suspended;
+      if (HasWakeTime(node->job)) ++timed;
+      if (IsSetAside(node->job)) ++set_aside;
     }
     if (!set->complete()) continue;
     CHECK_EQ(hash, record.hash_by_state[state]);
     if (state == static_cast<int>(JobState::kReady)) CHECK_EQ(urgent, record.urgent);
-    if (state == static_cast<int>(JobState::kDelayed)) CHECK_EQ(suspended, record.flow->suspended);
+    if (state == static_cast<int>(JobState::kDelayed)) {
+      CHECK_EQ(suspended, record.flow->suspended);
+      CHECK_EQ(timed, record.flow->timed);
+      CHECK_EQ(set_aside, record.flow->set_aside);
+    }
     if (state == static_cast<int>(JobState::kBuried))
       CHECK_EQ(letters, record.flow->waiting_letters);
   }
@@ -166,7 +178,7 @@ void CheckOutboxOf(const MachineParts& machine) {
   CHECK_EQ(load.jobs, machine.outbox.load().jobs);
   CHECK_EQ(load.bytes, machine.outbox.load().bytes);
   for (const auto& [shard, lanes] : machine.outbox.busy_lanes()) busy -= lanes.size();
-  CHECK_EQ(busy, machine.outbox.ending_lanes().size());
+  CHECK_EQ(busy, machine.outbox.ending_lanes().size() + machine.outbox.stopping_lanes().size());
   tables.jobs.ForEach([&](const JobNode& node) {
     const QueueState* queue = tables.queues.FindOwner(node.job);
     CHECK_EQ(IsOutboxEntry(node.job), queue != nullptr && !queue->record.lane.empty());

@@ -20,7 +20,9 @@ constexpr size_t kCommands = 2000;
 
 // The streams must reach each of these (Oracle::used_rules).
 constexpr const char* kRareRules[] = {
+    "awaited row wakes its job",
     "batch waits for cancelled job",
+    "bulk kick skips a sleeper",
     "bulk kick stops at a parent",
     "cancel ends a child",
     "cancel reaches failed member",
@@ -42,7 +44,9 @@ constexpr const char* kRareRules[] = {
     "ended root is released",
     "job goes to the back",
     "job goes to the back of its group",
+    "job is set aside",
     "job of a workflow is not moved",
+    "job that was set aside is leased",
     "kicked member is pending again",
     "kicked member stays failed",
     "kicked parent suspends again",
@@ -55,6 +59,7 @@ constexpr const char* kRareRules[] = {
     "overrides reach their limit",
     "oversized job arrives buried",
     "own follow-up passes",
+    "parent cancels a child",
     "parent is purged",
     "record lists a follow-up",
     "replace after the window",
@@ -65,6 +70,7 @@ constexpr const char* kRareRules[] = {
     "result is only stored",
     "resumed group wakes its queue",
     "retry arrives",
+    "stale wait goes on",
     "steps have too many bytes",
     "steps have too many rows",
     "suspension is stale",

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,6 +9,8 @@
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
+#include "queue/commands/ended_parents.h"
+#include "queue/commands/waits.h"
 #include "queue/model/caps.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/dedup_table.h"
@@ -26,19 +27,28 @@ struct StepObstacle {
 
 bool IsChildRole(JobRole role) { return role == JobRole::kChild || role == JobRole::kWaitingChild; }
 
-// REQUIRES: the job is unlinked, or being changed in place.
-void AppendStep(std::string_view step, QueueState* queue, Job* job, MachineParts* machine) {
-  machine->lifecycle.changes().Stepped(job->id, job->kin.steps,
-                                       {.time = machine->now(), .step = std::string(step)});
-  ++job->kin.steps;
-  job->kin.step_bytes += CountedBytesOfStep(step);
-  AddBytes(queue, *job, CountedBytesOfStep(step));
+// The command's first follow-ups. Any others are cancels, or plain jobs.
+uint32_t ChildrenIn(const CompleteCommand& command) {
+  return static_cast<uint32_t>(
+      std::ranges::count_if(command.follow_ups, IsChildRole, &AddressedJob::role));
+}
+
+// A worker that has seen every end knows better than the count which children are open.
+uint32_t OpenChildrenAfter(const CompleteCommand& command, const Job& job) {
+  const uint32_t children = ChildrenIn(command);
+  if (command.mode != CompleteMode::kSuspend) return job.kin.open_children + children;
+  if (!command.wait.has_value()) return children;
+  const uint32_t open =
+      command.seen_steps == job.kin.steps ? command.wait->open_children : job.kin.open_children;
+  return open + children - command.wait->resent;
 }
 
 StepObstacle CheckStepLimits(const CompleteCommand& command, const Job& job) {
+  const uint64_t ends = OpenChildrenAfter(command, job);
+  if (ends > kChildrenMax) {
+    return {OutcomeCode::kTooManySteps, "the job would have more than 1000 open children"};
+  }
   if (command.steps.empty()) return {};
-  const bool suspends = command.mode == CompleteMode::kSuspend;
-  const uint64_t ends = suspends ? command.follow_ups.size() : job.kin.open_children;
   uint64_t bytes = job.kin.step_bytes;
   for (const std::string_view step : command.steps) bytes += CountedBytesOfStep(step);
   if (job.kin.steps + command.steps.size() + ends > kStepRowsMax) {
@@ -51,14 +61,15 @@ StepObstacle CheckStepLimits(const CompleteCommand& command, const Job& job) {
           "the job's steps would have more than 64 MiB; pass references instead of data"};
 }
 
-StepObstacle CheckSuspension(const CompleteCommand& command, const QueueState& queue,
-                             const Job& job, const MachineParts& machine) {
-  if (!command.follow_ups.empty() && job.kin.depth == kDepthMax) {
+StepObstacle FindStepObstacle(const CompleteCommand& command, const QueueState& queue,
+                              const Job& job, const MachineParts& machine) {
+  if (job.kin.depth == kDepthMax && ChildrenIn(command) > 0) {
     return {OutcomeCode::kTooManySteps, "the job is 15 levels deep, so it cannot have children"};
   }
   if (HasGroup(job) && queue.record.options.group_failure != GroupFailure::kNext) {
     const std::string& group = machine.tables.groups.Find(job.group)->record.name;
     for (const AddressedJob& child : command.follow_ups) {
+      if (!IsChildRole(child.role)) continue;
       if (child.queue != queue.record.name || child.spec.group != group) continue;
       return {OutcomeCode::kChildWouldDeadlock,
               "a child would wait behind this job, because its queue keeps the order of their "
@@ -88,10 +99,72 @@ Outcome OutcomeOfHeld(const Job& job) {
   return outcome;
 }
 
-OutcomeCode DeliverResult(const Arrival& arrival, MachineParts* machine) {
-  JobNode* const node = machine->tables.jobs.Find(arrival.parent);
-  if (node == nullptr || IsHidden(node->job)) return OutcomeCode::kOk;
+// Appends the command's steps, and counts its children.
+// REQUIRES: the job is unlinked, or being changed in place.
+void StoreStepsOf(const CompleteCommand& command, QueueState* queue, Job* job,
+                  MachineParts* machine) {
+  job->kin.open_children = OpenChildrenAfter(command, *job);
+  for (const std::string_view step : command.steps) AppendStep(step, queue, job, machine);
+  // An older worker would send these children again, or wait for the cancelled ones.
+  const bool is_new_use =
+      command.mode == CompleteMode::kContinue
+          ? !command.follow_ups.empty()
+          : command.wait.has_value() && ChildrenIn(command) < command.follow_ups.size();
+  if (is_new_use) job->flow.needs_waits = 1;
+}
+
+// Returns the command's outcome. Its first `dropped` follow-ups count as deduplicated.
+Outcome SendChildren(const CompleteCommand& command, size_t dropped, const Job& job,
+                     MachineParts* machine) {
+  Outcome outcome = OutcomeOfHeld(job);
+  const std::string source = machine->lanes.ThisShard();
+  for (size_t i = 0; i < command.follow_ups.size(); ++i) {
+    const AddressedJob& next = command.follow_ups[i];
+    const bool cancels = next.role == JobRole::kCancel;
+    const FollowUpTerms terms = {.source = source,
+                                 .depth = cancels ? 0 : job.kin.depth + 1U,
+                                 .may_inherit = job.flow.has_kept_steps != 0 && job.kicks != 0};
+    const bool adds = i >= dropped && !(cancels && MutantIs(Mutant::kWaitCancelIgnored));
+    outcome.items.push_back(adds ? AddFollowUp(next, terms, machine)
+                                 : ItemOutcome{.deduplicated = true, .job = {}, .due = {}});
+  }
+  return outcome;
+}
+
+// True if a suspension that has seen all rows repeats children, or disagrees with their count.
+bool MayLeaveStrays(const CompleteCommand& command, const Job& job) {
+  const SuspensionWait wait = command.wait.value_or(SuspensionWait());
+  return wait.resent != 0 || wait.open_children != job.kin.open_children;
+}
+
+// The child's end, without its steps unless the parent has room for them.
+std::string_view AdmitKeptSteps(const Arrival& arrival, JobNode* node, MachineParts* machine) {
+  const std::string_view step = arrival.step;
+  const uint32_t kept = arrival.kept_bytes.value_or(0);
   Job& job = node->job;
+  if (kept == 0 || job.kin.step_bytes + step.size() > kStepBytesWithKeptMax) {
+    return step.substr(0, step.size() - kept);
+  }
+  machine->lifecycle.ChangeInPlace(machine->tables.queues.FindOwner(job), node,
+                                   [&] { job.flow.has_kept_steps = 1; });
+  return step;
+}
+
+OutcomeCode DeliverResult(const Arrival& arrival, MachineParts* machine) {
+  JobNode* node = machine->tables.jobs.Find(arrival.parent);
+  // Once it is collected, a purged parent may wait for this end.
+  if (node != nullptr && MayHaveChildren(node->job) && machine->globals.level() >= kLevelOfWaits &&
+      machine->tables.queues.FindOwner(node->job) == nullptr) {
+    machine->lifecycle.DeletePurged(node);
+    node = machine->tables.jobs.Find(arrival.parent);
+  }
+  if (node == nullptr) return OutcomeCode::kOk;
+  Job& job = node->job;
+  if (IsHidden(job)) {
+    if (job.flow.awaits_descendants == 0) return OutcomeCode::kOk;
+    DeliverToEndedParent(AdmitKeptSteps(arrival, node, machine), node, machine);
+    return OutcomeCode::kOk;
+  }
   QueueState* const queue = machine->tables.queues.FindOwner(job);
   // After a forced recovery that has reused ids, this may be an unrelated job.
   if (queue == nullptr || (job.kin.steps == 0 && job.kin.open_children == 0))
@@ -99,19 +172,7 @@ OutcomeCode DeliverResult(const Arrival& arrival, MachineParts* machine) {
   if (MutantIs(Mutant::kResultNeedsRoom) && !HasRoomForJob(queue->record)) {
     return OutcomeCode::kQueueFullJobs;
   }
-  const std::function<void()> append = [&] {
-    if (job.kin.open_children != 0) --job.kin.open_children;
-    if (job.kin.steps == kArrivedStepRowsMax || job.kin.step_bytes >= kArrivedStepBytesMax) return;
-    AppendStep(arrival.step, queue, &job, machine);
-    if (MutantIs(Mutant::kResultDeliveredTwice)) AppendStep(arrival.step, queue, &job, machine);
-  };
-  if (!IsSuspended(job) || job.kin.open_children > (MutantIs(Mutant::kWakesOneEarly) ? 2 : 1)) {
-    machine->lifecycle.ChangeInPlace(queue, node, append);
-    return OutcomeCode::kOk;
-  }
-  machine->lifecycle.Unlink(queue, node);
-  append();
-  machine->lifecycle.MakeReady(queue, node);
+  AppendArrivedStep(AdmitKeptSteps(arrival, node, machine), ArrivedRow::kEnd, queue, node, machine);
   return OutcomeCode::kOk;
 }
 
@@ -120,75 +181,118 @@ void DeliverCancel(const AddressedJob& cancel, MachineParts* machine) {
   if (queue == nullptr) return;
   JobNode* const node =
       machine->lifecycle.BringUpToDate(FindLiveChild(*queue, cancel.spec.dedup_key, *machine));
-  if (node != nullptr) machine->lifecycle.Cancel(queue, node, 0);
+  if (node == nullptr) return;
+  if (cancel.spec.priority == kAwaitedCancelPriority && machine->globals.level() >= kLevelOfWaits) {
+    machine->lifecycle.ChangeInPlace(queue, node, [&] { node->job.flow.awaits_descendants = 1; });
+  }
+  machine->lifecycle.Cancel(queue, node, 0);
+}
+
+// The rows keep their times, because timers count from those.
+void GiveInheritedSteps(const std::vector<StepRow>& rows, JobNode* node, MachineParts* machine) {
+  Job& job = node->job;
+  QueueState* const queue = machine->tables.queues.FindOwner(job);
+  machine->lifecycle.ChangeInPlace(queue, node, [&] {
+    for (const StepRow& row : rows) {
+      machine->lifecycle.changes().Stepped(job.id, job.kin.steps++, row);
+      job.kin.step_bytes += CountedBytesOfStep(row.step);
+      if (NeedsWaits(KindOfStep(row.step))) job.flow.needs_waits = 1;
+    }
+    AddBytes(queue, job, job.kin.step_bytes);
+    // Its own failed children are repeated in the same way.
+    job.kicks = 1;
+    job.flow.has_kept_steps = 1;
+  });
 }
 
 }  // namespace
 
 bool AreValidSteps(const CompleteCommand& command) {
-  if (command.mode == CompleteMode::kContinue && !command.follow_ups.empty()) return false;
-  return command.steps.size() <= (command.mode == CompleteMode::kDelete ? 0 : kStepRowsMax);
+  if (command.steps.size() > (command.mode == CompleteMode::kDelete ? 0 : kStepRowsMax))
+    return false;
+  if (command.progress.has_value() && !command.progress->fits()) return false;
+  if (!command.wait.has_value()) return true;
+  const SuspensionWait& wait = *command.wait;
+  return command.mode == CompleteMode::kSuspend && !command.delay.has_value() &&
+         wait.open_children <= kChildrenMax && wait.wake_after <= kStepRowsMax &&
+         wait.resent <= std::min(wait.open_children, ChildrenIn(command)) &&
+         wait.wake_in.value_or(LogDuration()) >= LogDuration();
 }
 
 OutcomeCode CheckChildren(const CompleteCommand& command, const MachineParts& machine) {
-  const std::vector<AddressedJob>& children = command.follow_ups;
-  if (children.size() > (command.delay.has_value() ? 0 : kChildrenMax)) {
+  const std::vector<AddressedJob>& jobs = command.follow_ups;
+  const size_t children = ChildrenIn(command);
+  const bool continues = command.mode == CompleteMode::kContinue;
+  if (children > (command.delay.has_value() ? 0 : kChildrenMax) ||
+      jobs.size() - children > (continues || command.wait.has_value() ? kChildrenMax : 0) ||
+      (continues && !jobs.empty() && machine.globals.level() < kLevelOfWaits)) {
     return OutcomeCode::kInvalidArgument;
   }
   OutcomeCode code = OutcomeCode::kOk;
-  for (const AddressedJob& child : children) {
-    if (!IsChildRole(child.role) || !CanArrive(child) ||
-        ParentInKey(child.spec.dedup_key) != command.held.job) {
+  for (size_t i = 0; i < jobs.size(); ++i) {
+    if ((i >= children && jobs[i].role != JobRole::kCancel) || !CanArrive(jobs[i]) ||
+        ParentInKey(jobs[i].spec.dedup_key) != command.held.job) {
       return OutcomeCode::kInvalidArgument;
     }
-    if (!machine.outbox.HasRoomForChild(child.queue)) code = OutcomeCode::kOutboxFull;
+    if (!machine.outbox.HasRoomForChild(jobs[i].queue)) code = OutcomeCode::kOutboxFull;
   }
   return code;
 }
 
 Outcome AddSteps(const CompleteCommand& command, QueueState* queue, JobNode* node,
                  MachineParts* machine) {
-  const StepObstacle obstacle = CheckStepLimits(command, node->job);
+  Job& job = node->job;
+  const StepObstacle obstacle = FindStepObstacle(command, *queue, job, *machine);
   if (obstacle.code != OutcomeCode::kOk) return BuryAtObstacle(command.held, obstacle, machine);
-  machine->lifecycle.ChangeInPlace(queue, node, [&] {
-    for (const std::string_view step : command.steps) AppendStep(step, queue, &node->job, machine);
-  });
-  return OutcomeOfHeld(node->job);
+  machine->lifecycle.ChangeInPlace(queue, node,
+                                   [&] { StoreStepsOf(command, queue, &job, machine); });
+  if (command.mode != CompleteMode::kContinue) return OutcomeOfHeld(job);
+  Outcome outcome = SendChildren(command, 0, job, machine);
+  if (machine->globals.level() >= kLevelOfWaits) {
+    outcome.number = OutcomeNumber::OfSteps(job.kin.steps);
+  }
+  return outcome;
 }
 
 Outcome Suspend(const CompleteCommand& command, QueueState* queue, JobNode* node,
                 MachineParts* machine) {
   Job& job = node->job;
-  const bool is_current =
-      command.seen_steps == job.kin.steps || MutantIs(Mutant::kStaleSuspendAccepted);
+  const int64_t unseen = int64_t{job.kin.steps} - command.seen_steps;
+  const bool is_current = unseen == 0 || MutantIs(Mutant::kStaleSuspendAccepted);
+  const bool stores = is_current || command.wait.has_value();
   const StepObstacle obstacle =
-      is_current ? CheckSuspension(command, *queue, job, *machine) : StepObstacle();
+      stores ? FindStepObstacle(command, *queue, job, *machine) : StepObstacle();
   if (obstacle.code != OutcomeCode::kOk) return BuryAtObstacle(command.held, obstacle, machine);
-  const bool was_kicked = job.kin.open_children != 0;
   Lifecycle& lifecycle = machine->lifecycle;
   machine->notices.NoteSettled(job);
   lifecycle.Unlink(queue, node);
   lifecycle.FreeKeyInReserve(queue, &job);
   job.attempts = job.failures = job.losses = 0;
-  LogDuration delay;
-  if (is_current) {
-    for (const std::string_view step : command.steps) AppendStep(step, queue, &job, machine);
-    // The worker has seen every end, so it knows better than the count which children it needs.
-    if (was_kicked) job.kin.has_strays = 1;
-    job.kin.open_children = static_cast<uint32_t>(command.follow_ups.size());
+  if (command.progress.has_value() && queue->record.push == nullptr) {
+    lifecycle.SetNote(queue, &job, JobNote::OfProgress(machine->now(), *command.progress));
+    machine->notices.Tell(job.id, JobNews::Kind::kProgress);
+  }
+  const size_t all = command.follow_ups.size();
+  if (!stores) {
+    lifecycle.MakeReady(queue, node);
+    return SendChildren(command, all, job, machine);
+  }
+  // A child that is sent again may have ended in an unseen row.
+  size_t dropped = is_current ? 0 : command.wait.value_or(SuspensionWait()).resent;
+  if (!is_current && MutantIs(Mutant::kStaleWaitDropsChildren)) dropped = all;
+  if (is_current) job.flow.resends_children = 0;
+  if (is_current && MayLeaveStrays(command, job)) {
+    job.kin.has_strays = 1;
+    if (MutantIs(Mutant::kResentChildDropped)) dropped = all;
+  }
+  StoreStepsOf(command, queue, &job, machine);
+  if (command.wait.has_value()) {
+    BeginWait(*command.wait, unseen, queue, node, machine);
+  } else {
     job.delay = command.delay.value_or(LogDuration());
-    delay = command.follow_ups.empty() ? job.delay : kSuspensionSpan;
+    lifecycle.MakeReadyAt(queue, node, machine->now() + (all == 0 ? job.delay : kSuspensionSpan));
   }
-  lifecycle.MakeReadyAt(queue, node, machine->now() + delay);
-  Outcome outcome = OutcomeOfHeld(job);
-  const bool adds = is_current && !(was_kicked && MutantIs(Mutant::kResentChildDropped));
-  const std::string source = machine->lanes.ThisShard();
-  const FollowUpTerms terms = {.source = source, .depth = job.kin.depth + 1U};
-  for (const AddressedJob& child : command.follow_ups) {
-    outcome.items.push_back(adds ? AddFollowUp(child, terms, machine)
-                                 : ItemOutcome{.deduplicated = true, .job = {}, .due = {}});
-  }
-  return outcome;
+  return SendChildren(command, dropped, job, machine);
 }
 
 ItemOutcome DeliverToWorkflow(const Arrival& arrival, MachineParts* machine) {
@@ -202,6 +306,9 @@ ItemOutcome DeliverToWorkflow(const Arrival& arrival, MachineParts* machine) {
     item.code = OutcomeCode::kInvalidArgument;
   } else {
     item = Arrive(arrival.job, TermsOfChild(arrival.job, arrival.depth), machine);
+    if (item.code == OutcomeCode::kOk && !item.deduplicated && !arrival.inherited.empty()) {
+      GiveInheritedSteps(arrival.inherited, machine->tables.jobs.Find(item.job), machine);
+    }
   }
   return item;
 }
@@ -212,37 +319,6 @@ JobNode* FindLiveChild(const QueueState& queue, std::string_view key, const Mach
   const bool is_live = node != nullptr && !IsHidden(node->job) && IsChild(node->job) &&
                        machine.tables.queues.FindOwner(node->job) != nullptr;
   return is_live ? node : nullptr;
-}
-
-Outcome Execute(const CancelChildrenCommand& command, MachineParts* machine) {
-  const auto is_cancel = [](const AddressedJob& job) {
-    return job.role == JobRole::kCancel && CanArrive(job);
-  };
-  std::vector<JobId> parents = command.parents;
-  std::ranges::sort(parents);
-  if (parents.empty() || parents.size() > kItemsPerCommandMax ||
-      std::ranges::adjacent_find(parents) != parents.end() ||
-      command.follow_ups.size() > kFollowUpsMax ||
-      !std::ranges::all_of(command.follow_ups, is_cancel)) {
-    return Refused(OutcomeCode::kInvalidArgument);
-  }
-  const JobTable& jobs = machine->tables.jobs;
-  for (const JobId id : parents) {
-    const JobNode* const node = jobs.Find(id);
-    if (node == nullptr || node->job.travel != Travel::kEnding) {
-      return Refused(OutcomeCode::kRecordChanged);
-    }
-  }
-  Outcome outcome;
-  const std::string source = machine->lanes.ThisShard();
-  for (const AddressedJob& cancel : command.follow_ups) {
-    outcome.items.push_back(AddFollowUp(cancel, {.source = source}, machine));
-  }
-  for (const JobId id : command.parents) {
-    JobNode* const node = jobs.Find(id);
-    ReleaseEndedParent(machine->tables.queues.FindOwner(node->job), node, machine);
-  }
-  return outcome;
 }
 
 }  // namespace holdfast

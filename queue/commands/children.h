@@ -13,9 +13,9 @@
 
 namespace holdfast {
 
-// False if the command's steps do not suit its mode, or if it continues and has follow-ups.
+// False if the command's steps or its wait do not suit its mode, or exceed their bounds.
 bool AreValidSteps(const CompleteCommand& command);
-// As CheckFollowUps, for a suspension.
+// As CheckFollowUps, for kSuspend and kContinue.
 OutcomeCode CheckChildren(const CompleteCommand& command, const MachineParts& machine);
 
 // These two return the outcome of the command. REQUIRES: it is valid, and so is its lease of

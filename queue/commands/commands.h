@@ -62,7 +62,9 @@ Outcome Execute(const PutOutboxCommand& command, MachineParts* machine);
 Outcome Execute(const CompleteCommand& command, MachineParts* machine);
 Outcome Execute(const FinishBatchCommand& command, MachineParts* machine);
 Outcome Execute(const CancelBatchCommand& command, MachineParts* machine);
-// children.cc
+// messages.cc
+Outcome Execute(const SendCommand& command, MachineParts* machine);
+// ended_parents.cc
 Outcome Execute(const CancelChildrenCommand& command, MachineParts* machine);
 // push.cc
 Outcome Execute(const ConfigureQueueCommand& command, MachineParts* machine);
@@ -125,6 +127,9 @@ OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineP
                            std::string_view exempt = {});
 // The state that a kick takes jobs from.
 JobState KickedState(const KickCommand& command, const QueueState& queue);
+// Asks for the jobs that the kick takes or skips.
+void NeedKicked(const KickCommand& command, const QueueState& queue, const MachineParts& machine,
+                Needs* needs);
 
 }  // namespace holdfast
 

@@ -14,6 +14,7 @@
 #include "queue/commands/children.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
+#include "queue/commands/messages.h"
 #include "queue/model/history.h"
 #include "queue/model/job_note.h"
 #include "queue/tables/batch_table.h"
@@ -143,8 +144,9 @@ OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineP
 
 Outcome Execute(const CompleteCommand& command, MachineParts* machine) {
   const bool suspends = command.mode == CompleteMode::kSuspend;
-  OutcomeCode room =
-      suspends ? CheckChildren(command, *machine) : CheckFollowUps(command.follow_ups, *machine);
+  const bool continues = command.mode == CompleteMode::kContinue;
+  OutcomeCode room = suspends || continues ? CheckChildren(command, *machine)
+                                           : CheckFollowUps(command.follow_ups, *machine);
   if (room == OutcomeCode::kInvalidArgument || !command.failure.fits() || !command.result.fits() ||
       !AreValidSteps(command) || command.worker.size() > kWorkerNameBytesMax ||
       command.delay.value_or(LogDuration()) < LogDuration()) {
@@ -153,13 +155,15 @@ Outcome Execute(const CompleteCommand& command, MachineParts* machine) {
   QueueState* queue = nullptr;
   JobNode* node = nullptr;
   const OutcomeCode lease = FindLease(command.held, *machine, &queue, &node);
-  if (command.mode == CompleteMode::kContinue &&
-      (lease == OutcomeCode::kOk ||
-       (lease == OutcomeCode::kLeaseInvalid && MutantIs(Mutant::kExpiredLeaseAddsStep)))) {
-    return AddSteps(command, queue, node, machine);
+  if (continues && (lease == OutcomeCode::kOk || (lease == OutcomeCode::kLeaseInvalid &&
+                                                  MutantIs(Mutant::kExpiredLeaseAddsStep)))) {
+    return room == OutcomeCode::kOk ? AddSteps(command, queue, node, machine) : Refused(room);
   }
   if (lease != OutcomeCode::kOk) return RefuseHeldLease(command, lease, machine);
+  CountUnreadMessages(command, queue, node, machine);
   if (node->job.is_cancelled) return EndHeldLease(command, machine);
+  if (MayMissMessages(command, node->job)) return ReplayForMessages(command, queue, node, machine);
+  if (IsRestart(command)) return RestartJob(command, queue, node, machine);
   if (suspends) {
     return room == OutcomeCode::kOk ? Suspend(command, queue, node, machine) : Refused(room);
   }

@@ -1,8 +1,12 @@
 #include <algorithm>
+#include <cstdint>
+#include <string_view>
+#include <vector>
 
 #include "base/check.h"
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
+#include "queue/commands/waits.h"
 #include "queue/model/history.h"
 #include "queue/model/retiming.h"
 #include "queue/model/workflow.h"
@@ -16,6 +20,9 @@ void KickOne(QueueState* queue, JobNode* node, MachineParts* machine) {
   machine->lifecycle.Unlink(queue, node);
   Job& job = node->job;
   ++job.kicks;
+  if (IsSuspended(job) && job.kin.open_children != 0 && machine->globals.level() >= kLevelOfWaits) {
+    job.flow.resends_children = 1;
+  }
   if (job.state == JobState::kBuried) {
     RetieUnburied(&job, &machine->tables, machine->globals.now());
     job.attempts = 0;
@@ -27,6 +34,40 @@ void KickOne(QueueState* queue, JobNode* node, MachineParts* machine) {
     }
   }
   machine->lifecycle.MakeReady(queue, node);
+}
+
+bool IsKickableBy(const KickJobsCommand& command, const Job& job) {
+  if (job.state != JobState::kBuried && job.state != JobState::kDelayed) return false;
+  return command.steps.empty() ||
+         (job.token == command.token && job.kin.steps + command.steps.size() <= kStepRowsMax);
+}
+
+struct KickPlan {
+  std::vector<JobNode*> jobs;
+  uint32_t sleepers = 0;
+  bool is_complete = true;  // false: it has reached members that are not in memory
+};
+
+KickPlan PlanKick(const KickCommand& command, const PagedSet& set, const MachineParts& machine) {
+  bool takes_sleepers = command.takes_sleepers || machine.globals.level() < kLevelOfWaits;
+  if (MutantIs(Mutant::kKickTakesSleepers)) takes_sleepers = true;
+  const uint32_t bound = std::min(command.bound, kKickMax);
+  KickPlan plan;
+  for (auto next = set.tree().begin();
+       plan.jobs.size() < bound && plan.sleepers < kSkippedSleepersMax; ++next) {
+    plan.is_complete = set.Has(plan.jobs.size() + plan.sleepers + 1);
+    if (!plan.is_complete || next == set.tree().end()) break;
+    JobNode* const node = machine.tables.jobs.Find(JobId(next->id));
+    const Job& job = node->job;
+    if (HasWakeTime(job) || (IsSleeping(job) && !takes_sleepers)) {
+      ++plan.sleepers;
+    } else if (IsSetAside(job) || (IsSuspended(job) && !MutantIs(Mutant::kBulkKickWakesParent))) {
+      break;  // only such jobs follow
+    } else {
+      plan.jobs.push_back(node);
+    }
+  }
+  return plan;
 }
 
 // The mutant.
@@ -51,20 +92,30 @@ JobState KickedState(const KickCommand& command, const QueueState& queue) {
   return buried ? JobState::kBuried : JobState::kDelayed;
 }
 
+void NeedKicked(const KickCommand& command, const QueueState& queue, const MachineParts& machine,
+                Needs* needs) {
+  const auto kind = static_cast<SetKind>(KickedState(command, queue));
+  const PagedSet* const set = queue.FindSet(kind);
+  if (set == nullptr || set->complete()) return;
+  const KickPlan plan = PlanKick(command, *set, machine);
+  if (plan.is_complete) return;
+  // More sleepers may follow. Doubling their number keeps the reads few.
+  const uint32_t sleepers = std::min(2 * plan.sleepers, kSkippedSleepersMax);
+  machine.windows.NeedFirst(queue.ref(kind), *set, std::min(command.bound, kKickMax) + sleepers,
+                            needs);
+}
+
 Outcome Execute(const KickCommand& command, MachineParts* machine) {
   QueueState* queue = machine->tables.queues.Find(command.queue);
   if (queue == nullptr) return Refused(OutcomeCode::kQueueNotFound);
-  PagedSet& set = queue->Set(KickedState(command, *queue));
-  const uint64_t bound = std::min<uint64_t>({command.bound, kKickMax, set.total()});
-  machine->tables.PrefetchFirst(set, bound);
+  const PagedSet& set = queue->Set(KickedState(command, *queue));
+  machine->tables.PrefetchFirst(set, std::min<uint64_t>({command.bound, kKickMax, set.total()}));
+  const KickPlan plan = PlanKick(command, set, *machine);
+  CHECK(plan.is_complete);
+  for (JobNode* const node : plan.jobs) KickOne(queue, node, machine);
   Outcome outcome;
-  for (; outcome.number.jobs() < bound; outcome.number.AddJobs(1)) {
-    const SetKey* first = set.First();
-    CHECK(first != nullptr);
-    JobNode* const node = machine->tables.jobs.Find(JobId(first->id));
-    if (IsSuspended(node->job) && !MutantIs(Mutant::kBulkKickWakesParent)) break;
-    KickOne(queue, node, machine);
-  }
+  outcome.number.AddJobs(plan.jobs.size());
+  outcome.number.AddSleepers(plan.sleepers);
   return outcome;
 }
 
@@ -79,8 +130,13 @@ Outcome Execute(const KickJobsCommand& command, MachineParts* machine) {
     JobNode* node = machine->lifecycle.BringUpToDate(machine->FindNamedJob(id));
     if (node == nullptr) {
       item.code = OutcomeCode::kJobNotFound;
-    } else if (node->job.state == JobState::kBuried || node->job.state == JobState::kDelayed) {
-      KickOne(machine->tables.queues.FindOwner(node->job), node, machine);
+    } else if (IsKickableBy(command, node->job)) {
+      QueueState* const queue = machine->tables.queues.FindOwner(node->job);
+      KickOne(queue, node, machine);
+      for (const std::string_view step : command.steps) {
+        machine->lifecycle.ChangeInPlace(queue, node,
+                                         [&] { AppendStep(step, queue, &node->job, machine); });
+      }
       outcome.number.AddJobs(1);
     } else {
       item.code = OutcomeCode::kNotKickable;

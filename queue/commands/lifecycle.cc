@@ -13,6 +13,17 @@
 #include "queue/model/workflow.h"
 
 namespace holdfast {
+namespace {
+
+// A delayed job enters its queue's counts, or with `times` -1 leaves them.
+void CountWaitingJob(const Job& job, int times, QueueRecord* queue) {
+  const auto step = static_cast<uint64_t>(times);
+  if (IsSuspended(job)) queue->flow.Mutable().suspended += step;
+  if (HasWakeTime(job)) queue->flow.Mutable().timed += step;
+  if (IsSetAside(job)) queue->flow.Mutable().set_aside += step;
+}
+
+}  // namespace
 
 void RetieUnburied(Job* job, Tables* tables, LogTime now) {
   const BatchNode* const batch = tables->FindBatchOf(*job);
@@ -55,7 +66,7 @@ void Lifecycle::Unlink(QueueState* queue, JobNode* node) {
     if (queue->record.options.max_reserved > 0) tables_->queues.Wake(queue);
   }
   if (queue->groups != nullptr) groups_->Leave(queue, job);
-  if (IsSuspended(job)) --queue->record.flow.Mutable().suspended;
+  if (job.state == JobState::kDelayed) CountWaitingJob(job, -1, &queue->record);
   if (job.awaits_outbox) {  // last, because the job's places depend on it
     node->job.awaits_outbox = false;
     tables_->queues.SetWaitingLetters(queue, queue->record.flow->waiting_letters - 1);
@@ -81,7 +92,7 @@ void Lifecycle::Link(QueueState* queue, JobNode* node) {
   }
   if (job.state == JobState::kReserved || job.state == JobState::kDelayed) {
     tables_->queues.LowerDeadline(queue, job.due);
-    if (IsSuspended(job)) ++queue->record.flow.Mutable().suspended;
+    if (job.state == JobState::kDelayed) CountWaitingJob(job, 1, &queue->record);
   }
   if (job.state == JobState::kReady) tables_->queues.Wake(queue);
   if (queue->groups != nullptr) groups_->Enter(queue, job);
@@ -144,6 +155,15 @@ void Lifecycle::MakeReadyAt(QueueState* queue, JobNode* node, LogTime due) {
   Link(queue, node);
 }
 
+void Lifecycle::MakeSuspended(QueueState* queue, JobNode* node, uint32_t rows) {
+  Job& job = node->job;
+  const LogDuration span = job.delay == LogDuration() ? kSuspensionSpan : job.delay;
+  SetUnreserved(JobState::kDelayed, BuriedReason::kNone, globals_->now() + span, &job);
+  job.flow.is_suspended = 1;
+  SetRowsUntilWake(rows, &job);
+  Link(queue, node);
+}
+
 void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   SetUnreserved(JobState::kBuried, reason, globals_->now(), &node->job);
   ++node->job.buries;
@@ -160,7 +180,8 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   Link(queue, node);
   notices_->Tell(node->job.id, JobNews::Kind::kBuried);
   if (IsInWorkflow(node->job)) {
-    const bool ends = IsChild(node->job) && !StaysBuried(node->job, queue->record.options);
+    const bool ends = (IsChild(node->job) || node->job.flow.has_on_abort != 0) &&
+                      !StaysBuried(node->job, queue->record.options);
     if (ends && !MutantIs(Mutant::kFailedChildSilent)) notices_->NoteLetter(node->job.id);
     return;
   }
@@ -371,7 +392,9 @@ void Lifecycle::DeletePurged(JobNode* node) {
   changes_.Changing(node, places);
   tables_->purged.RemoveJob(StateSetOf(job), places.state_key);
   // The queue still counts the bytes, ttls and keys of purged jobs, unless it was deleted too.
+  CancelMode mode = CancelMode::kNow;
   if (QueueState* queue = tables_->queues.Find(job.queue)) {
+    mode = queue->record.options.cancel_mode;
     tables_->queues.MarkChanged(queue);
     AddBytes(queue, job, -static_cast<int64_t>(CountedBytesOf(job)));
     if (HoldsKey(job) && !MutantIs(Mutant::kKeyKeptAfterPurge)) {
@@ -391,7 +414,8 @@ void Lifecycle::DeletePurged(JobNode* node) {
   }
   if (!MutantIs(Mutant::kPurgedMembersHang)) LeaveBatch(&node->job, MemberEnd::kCancelled);
   const bool tells_parent = IsChild(job) && !MutantIs(Mutant::kPurgedChildSilent);
-  const bool cancels = MayHaveChildren(job) && !MutantIs(Mutant::kPurgedParentKeepsChildren);
+  if (globals_->level() >= kLevelOfWaits) node->job.flow = MarksAtEnd(job, Ending::kPurged, mode);
+  const bool cancels = EndsThroughLeader(job) && !MutantIs(Mutant::kPurgedParentKeepsChildren);
   if (IsFinished(job) || (!tells_parent && !cancels)) return Forget(node);
   tables_->jobs.ForgetPlace(job);
   node->job.key_scope = DedupScope::kWindow;  // the keys of a deleted queue are collected apart

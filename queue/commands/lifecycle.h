@@ -8,7 +8,8 @@
 //     reserved                 failed release, expired lease   ready, delayed, buried (Retry)
 //     reserved                 bury                            buried
 //     reserved                 suspension (workflow.h)         delayed, ready
-//     delayed                  its delay or last child ends    ready
+//     delayed                  its delay or its wait ends      ready
+//     ready                    it is set aside (workflow.h)    delayed
 //     delayed, buried          kick                            ready
 //     ready, delayed           its ttl has ended               buried, or finished
 //     reserved and cancelled   any end of its lease            finished
@@ -113,6 +114,8 @@ class Lifecycle {
   void MakeReadyUndelivered(QueueState* queue, JobNode* node);
   // Delayed until `due`; ready if that is not later than now.
   void MakeReadyAt(QueueState* queue, JobNode* node, LogTime due);
+  // Until `rows` have arrived (RowsUntilWake), but at most for its `delay`, unless that is 0.
+  void MakeSuspended(QueueState* queue, JobNode* node, uint32_t rows);
   void Bury(QueueState* queue, JobNode* node, BuriedReason reason);
   // After a failure, which is counted already: ready, delayed or buried by the queue's retry
   // policy.
@@ -174,6 +177,7 @@ class Lifecycle {
     AsReserved(*job).SetHolder(Holder());
     job->current_lease = LogDuration();
     job->charged = LogTime();
+    job->flow.is_suspended = 0;
   }
   // The queue no longer has the job, which stays in memory.
   void TakeOut(QueueState* queue, JobNode* node, MemberEnd end);

@@ -16,6 +16,7 @@
 #include "queue/commands/letter_order.h"
 #include "queue/commands/reserve.h"
 #include "queue/commands/retiming_pass.h"
+#include "queue/commands/set_aside.h"
 #include "queue/commands/turn_plan.h"
 #include "queue/model/history.h"
 #include "queue/model/retiming.h"
@@ -172,9 +173,21 @@ void NeedFor(const DeliverCommand& command, LogTime now, const MachineParts& mac
   }
 }
 
-void NeedFor(const CancelChildrenCommand& command, LogTime, const MachineParts& machine,
+void NeedFor(const CancelChildrenCommand& command, LogTime now, const MachineParts& machine,
              Needs* needs) {
   for (const JobId parent : command.parents) NeedJob(parent, machine, needs);
+  for (const auto& wait : command.waits) NeedJob(wait.parent, machine, needs);
+  for (const AddressedJob& job : command.follow_ups) {
+    if (job.role == JobRole::kPlain) NeedKeyAndGroup(job, now, machine, needs);
+  }
+}
+
+void NeedFor(const SendCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
+  if (command.job != JobId()) return NeedJob(command.job, machine, needs);
+  const QueueState* const queue = machine.tables.queues.Find(command.queue);
+  if (queue != nullptr) FindJobOfKey(*queue, command.key, now, machine, needs);
+  if (!needs->empty()) return;
+  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, now, machine, needs);
 }
 
 void NeedFor(const MoveCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
@@ -187,12 +200,26 @@ void NeedFor(const AcknowledgeCommand& command, LogTime, const MachineParts& mac
   for (const auto& receipt : command.receipts) NeedJob(receipt.entry.job, machine, needs);
 }
 
+// True if the reserve may read further into a cold set, because it sets jobs aside.
+bool MayPassJobs(const ReserveCommand& command, const PagedSet& ready, const JobTable& jobs) {
+  if (command.knows_waits || ready.Has(command.max + ReserveRoom(command.max))) return false;
+  uint32_t left = command.max;
+  for (auto it = ready.tree().begin(); it != ready.tree().end() && left > 0; ++it, --left) {
+    if (jobs.FindAt(*it)->job.flow.needs_waits != 0) return true;
+  }
+  return false;
+}
+
 void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& machine,
              Needs* needs) {
   if (command.max == 0 || command.max > kItemsPerCommandMax) return;
   if (CheckHolder(command.holder, machine) != OutcomeCode::kOk) return;
   size_t room = ReserveRoom(command.max);
-  for (const QueueState* queue : QueuesOf(command, machine)) {
+  const NamedQueues named = QueuesOf(command, machine);
+  if (const QueueState* const queue = FindQueueWithSetAside(command, named, now)) {
+    return NeedSetAside(*queue, command.max, machine, needs);
+  }
+  for (const QueueState* queue : named) {
     if (queue->groups != nullptr) {
       PlanTurns(*queue, TurnRoomOf(command, *queue, now), now, machine, needs);
       continue;
@@ -202,20 +229,17 @@ void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& mac
       room -= std::min(room, NeedDue(*queue, now, room, machine, needs));
     }
     if (queue->paused(now) || (!due && !IsUnderReservedCap(*queue))) continue;
-    const bool may_expire = queue->record.ttl_count > 0 || IsRetiming(queue->record);
-    const uint64_t expiring = may_expire ? ReserveRoom(command.max) : 0;
-    machine.windows.NeedFirst(queue->ref(SetKind::kReady), queue->ready, command.max + expiring,
+    const bool may_pass = queue->record.ttl_count > 0 || IsRetiming(queue->record) ||
+                          MayPassJobs(command, queue->ready, machine.tables.jobs);
+    const uint64_t passed = may_pass ? ReserveRoom(command.max) : 0;
+    machine.windows.NeedFirst(queue->ref(SetKind::kReady), queue->ready, command.max + passed,
                               needs);
   }
 }
 
 void NeedFor(const KickCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
-  if (queue == nullptr) return;
-  const SetKind kind = static_cast<SetKind>(KickedState(command, *queue));
-  const PagedSet* set = queue->FindSet(kind);
-  if (set == nullptr) return;
-  machine.windows.NeedFirst(queue->ref(kind), *set, std::min(command.bound, kKickMax), needs);
+  if (queue != nullptr) NeedKicked(command, *queue, machine, needs);
 }
 
 // What time ends may be taken from the sets of holders and purges too, and a job that a closed

@@ -118,7 +118,7 @@ bool ShortensPushDelay(const SettlePushCommand& command, const Job& job,
                        const MachineParts& machine) {
   return machine.globals.level() >= kLevelOfPushWakes && command.step == PushStep::kNote &&
          command.delay > LogDuration() && job.state == JobState::kDelayed && !IsSuspended(job) &&
-         machine.globals.now() + command.delay < job.due;
+         !IsSetAside(job) && machine.globals.now() + command.delay < job.due;
 }
 
 // For the steps that need a lease.

@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "queue/commands/collect.h"
 #include "queue/commands/commands.h"
+#include "queue/commands/set_aside.h"
 #include "queue/commands/turn_plan.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/hand_out_limits.h"
@@ -44,6 +45,9 @@ void NoteStart(QueueState* queue, Job* job, const LeaseTerms& terms, MachinePart
     if (job->reserves == 0) job->first_started = now;
   }
   if (job->note_bytes == 0) return;
+  // A workflow that wakes has not begun again, so its progress stays true.
+  if (job->attempts == 0 && job->kin.steps != 0 && machine->globals.level() >= kLevelOfWaits)
+    return;
   const bool has_statuses =
       queue->record.push != nullptr && !MutantIs(Mutant::kHandOutErasesStatuses);
   if (!has_statuses && !MutantIs(Mutant::kProgressOutlivesAttempt)) {
@@ -64,6 +68,7 @@ void Lease(QueueState* queue, JobNode* node, const LeaseTerms& terms, MachinePar
   NoteStart(queue, &job, terms, machine);
   job.state = JobState::kReserved;
   job.buried_reason = BuriedReason::kNone;
+  job.flow.is_suspended = 0;
   if (!MutantIs(Mutant::kHandOutIgnoresFloor)) {
     job.token = std::max(job.token, machine->globals.token_floor());
   }
@@ -164,7 +169,9 @@ bool FindTurn(QueueState* queue, OpenPlan* plan, MachineParts* machine, Source* 
       *source = {ListKeyOf(machine->tables.jobs.Find(step.job)->job), queue, plan};
       return true;
     }
-    if (JobNode* node = BeginStep(queue, plan, machine)) machine->lifecycle.ExpireJob(queue, node);
+    JobNode* const node = BeginStep(queue, plan, machine);
+    if (step.kind == TurnStep::Kind::kExpire) machine->lifecycle.ExpireJob(queue, node);
+    if (step.kind == TurnStep::Kind::kSetAside) SetAside(queue, node, machine);
     // The plan may end here for lack of room, before the jobs that waiting reserves could get.
     machine->tables.queues.Wake(queue);
   }
@@ -196,32 +203,53 @@ OutcomeCode CheckGroupRoom(const QueueState& queue, const Job& job, const Machin
   return may_go ? OutcomeCode::kOk : OutcomeCode::kRateLimited;
 }
 
-// Finds the queue's first ready job that has not expired, and expires others on the way, which
-// takes room. False if there is none within the room.
-bool FindSource(QueueState* queue, size_t* room, MachineParts* machine, Source* source) {
+// Finds the queue's first ready job that the reserve may lease. It expires or sets aside others on
+// the way, which takes room. False if there is none within the room.
+bool FindSource(const ReserveCommand& command, QueueState* queue, size_t* room,
+                MachineParts* machine, Source* source) {
   while (const SetKey* first = queue->ready.First()) {
     JobNode* node = machine->tables.jobs.FindAt(*first);
-    if (ExpiryOf(node->job, queue->record) > machine->now()) {
+    const bool has_expired = ExpiryOf(node->job, queue->record) <= machine->now();
+    if (!has_expired && !MustSetAside(node->job, command.knows_waits)) {
       *source = {*first, queue};
       return true;
     }
     if (*room == 0) return false;
+    if (!has_expired && MutantIs(Mutant::kMarkedJobBlocks)) return false;
     --*room;
-    machine->lifecycle.ExpireJob(queue, node);
+    has_expired ? machine->lifecycle.ExpireJob(queue, node) : SetAside(queue, node, machine);
   }
   CHECK(!queue->ready.HeadUnknown());
   return false;
 }
 
 // After a hand-out from `source`: finds the queue's next job, if its limits allow one.
-bool FindNextSource(size_t* room, MachineParts* machine, Source* source) {
+bool FindNextSource(const ReserveCommand& command, size_t* room, MachineParts* machine,
+                    Source* source) {
   QueueState* const queue = source->queue;
   if (source->plan != nullptr) return FindTurn(queue, source->plan, machine, source);
   if (!IsUnderReservedCap(*queue)) return false;
   if (RateRoom(queue->record, machine->now()) == 0 && !MutantIs(Mutant::kReserveBeyondBucket)) {
     return false;
   }
-  return FindSource(queue, room, machine, source);
+  return FindSource(command, queue, room, machine, source);
+}
+
+Outcome LeaseSetAside(const ReserveCommand& command, QueueState* queue, MachineParts* machine) {
+  Outcome outcome;
+  ReserveBudget budget;
+  for (const JobId id : FirstSetAside(*queue, command.max)) {
+    if (HandOutRoom(queue->record, machine->now()) == 0) break;
+    JobNode* const node = machine->tables.jobs.Find(id);
+    if (!RecallSetAside(queue, node, machine)) continue;
+    if (!budget.Take(node->job.payload_size_bytes)) break;
+    Lease(queue, node, {command.holder, command.lease, command.notes_start}, machine,
+          &outcome.grants.emplace_back());
+  }
+  // Other reserves may be waiting for the ready jobs that this one was expected to take.
+  for (QueueState* named : QueuesOf(command, *machine)) machine->tables.queues.Wake(named);
+  if (outcome.grants.empty()) outcome.code = OutcomeCode::kNothingReady;
+  return outcome;
 }
 
 OutcomeCode CheckReserveCommand(const ReserveCommand& command, const MachineParts& machine) {
@@ -243,7 +271,8 @@ OutcomeCode CheckReserveCommand(const ReserveCommand& command, const MachinePart
 
 TurnRoom TurnRoomOf(const ReserveCommand& command, const QueueState& queue, LogTime now) {
   return {.hand_outs = std::min<uint64_t>(command.max, HandOutRoom(queue.record, now)),
-          .detours = (command.max + kTurnDetoursMax) / command.queues.size() + 1};
+          .detours = (command.max + kTurnDetoursMax) / command.queues.size() + 1,
+          .knows_waits = command.knows_waits};
 }
 
 OutcomeCode CheckHolder(const Holder& holder, const MachineParts& machine) {
@@ -277,6 +306,9 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
   const LogTime now = machine->now();
   size_t room = ReserveRoom(command.max);
   const NamedQueues named = QueuesOf(command, *machine);
+  if (QueueState* const queue = FindQueueWithSetAside(command, named, now)) {
+    return LeaseSetAside(command, queue, machine);
+  }
   const size_t prefetched = command.max / std::max<size_t>(named.size(), 1);
   std::forward_list<OpenPlan> plans;
   SourceHeap sources;
@@ -293,7 +325,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
       }
       if (HandOutRoom(queue->record, now) == 0) continue;
       if (prefetched > 1) machine->tables.PrefetchFirst(queue->ready, prefetched);
-      if (!FindSource(queue, &room, machine, &source)) continue;
+      if (!FindSource(command, queue, &room, machine, &source)) continue;
     }
     sources.Add(source);
   }
@@ -316,7 +348,8 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
     sources.Pop();
     if (source.plan != nullptr) BeginStep(source.queue, source.plan, machine);
     Lease(source.queue, node, terms, machine, &outcome.grants.emplace_back());
-    if (outcome.grants.size() == command.max || !FindNextSource(&room, machine, &source)) continue;
+    if (outcome.grants.size() == command.max || !FindNextSource(command, &room, machine, &source))
+      continue;
     sources.PushBack(source);
   }
   if (outcome.grants.empty()) outcome.code = OutcomeCode::kNothingReady;
@@ -331,6 +364,7 @@ Outcome Execute(const ReserveJobCommand& command, MachineParts* machine) {
   if (node == nullptr) return Refused(OutcomeCode::kJobNotFound);
   QueueState* queue = machine->tables.queues.FindOwner(node->job);
   if (node->job.state == JobState::kReserved) return Refused(OutcomeCode::kReserved);
+  if (MustSetAside(node->job, /*knows_waits=*/false)) return Refused(OutcomeCode::kJobNotFound);
   if (!IsUnderReservedCap(*queue)) return Refused(OutcomeCode::kReservedCap);
   if (RateRoom(queue->record, machine->now()) == 0) return Refused(OutcomeCode::kRateLimited);
   const OutcomeCode group = CheckGroupRoom(*queue, node->job, *machine);

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "queue/model/retiming.h"
+#include "queue/paging/middle_members.h"
 #include "queue/tables/paged_set.h"
 
 namespace holdfast {
@@ -21,24 +22,6 @@ SetKind SetOfStage(RetimingStage stage) {
 
 RetimingStage StageAfter(RetimingStage stage) {
   return static_cast<RetimingStage>(static_cast<int>(stage) + 1);
-}
-
-// The members from `from` up to the result are in memory.
-SetKey EndOfHotMembers(const SetRef& ref, const PagedSet& set, SetKey from,
-                       const Windows& windows) {
-  if (set.complete()) return SetKey::Max();
-  return windows.stretch().EndFrom(ref, std::max(from, set.window_end()));
-}
-
-void NeedMembersFrom(const SetRef& ref, const PagedSet& set, SetKey from, size_t wanted,
-                     const Windows& windows, Needs* needs) {
-  const SetKey end = EndOfHotMembers(ref, set, from, windows);
-  if (end == SetKey::Max()) return;
-  for (auto it = set.tree().lower_bound(from); it != set.tree().end() && *it < end; ++it) {
-    if (--wanted == 0) return;
-  }
-  if (end == set.window_end()) return windows.NeedFirst(ref, set, set.prefix() + wanted, needs);
-  needs->scans.push_back({.set = ref, .from = end, .limit = wanted});
 }
 
 void RetimeJob(QueueState* queue, JobNode* node, MachineParts* machine) {

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "queue/commands/set_aside.h"
 #include "queue/model/group_record.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/retiming.h"
@@ -46,6 +47,7 @@ class TurnPlanner {
         now_(now),
         needs_(needs),
         hand_outs_(room.hand_outs),
+        knows_waits_(room.knows_waits),
         next_turn_(queue.groups->turns.tree().begin()),
         last_turn_(queue.record.groups->last_turn),
         jobs_left_(room.hand_outs),
@@ -151,6 +153,12 @@ class TurnPlanner {
     return machine_.tables.jobs.FindAt(*cursor.next)->job;
   }
 
+  TurnStep::Kind StepFor(const Job& job) const {
+    if (ExpiryOf(job, queue_.record) <= now_) return TurnStep::Kind::kExpire;
+    return MustSetAside(job, knows_waits_) ? TurnStep::Kind::kSetAside : TurnStep::Kind::kHandOut;
+  }
+  bool IsDetour(const Job& job) const { return StepFor(job) != TurnStep::Kind::kHandOut; }
+
   void AddStep(const TurnStep& step) {
     steps_.push_back(step);
     uint64_t& left = step.kind == TurnStep::Kind::kHandOut ? jobs_left_ : detours_left_;
@@ -161,12 +169,11 @@ class TurnPlanner {
   void TakePlainTurn(const Entry& entry) {
     TurnCursor& cursor = cursors_[entry.cursor];
     const Job& job = NextJobOf(cursor);
-    const bool expired = ExpiryOf(job, queue_.record) <= now_;
-    AddStep({.kind = expired ? TurnStep::Kind::kExpire : TurnStep::Kind::kHandOut, .job = job.id});
+    AddStep({.kind = StepFor(job), .job = job.id});
     --cursor.state.counts[static_cast<size_t>(JobState::kReady)];
     ++cursor.next;
     ++cursor.passed;
-    if (jobs_left_ > 0) PushPlainTurn(expired ? entry.turn.id : ++last_turn_, entry.cursor);
+    if (jobs_left_ > 0) PushPlainTurn(IsDetour(job) ? entry.turn.id : ++last_turn_, entry.cursor);
   }
 
   void TakeGroupTurn(const Entry& entry) {
@@ -180,8 +187,8 @@ class TurnPlanner {
     if (!MayGo(state) || entry.turn != TurnOf(state, number)) {
       AddStep(
           {.kind = TurnStep::Kind::kReview, .group = cursor.node->record.id, .first = state.first});
-    } else if (ExpiryOf(NextJobOf(cursor), queue_.record) <= now_) {
-      if (!TakeJob(TurnStep::Kind::kExpire, &cursor)) return;
+    } else if (IsDetour(NextJobOf(cursor))) {
+      if (!TakeJob(StepFor(NextJobOf(cursor)), &cursor)) return;
     } else {
       if (!TakeRun(&cursor)) return;
       if (!MutantIs(Mutant::kTurnNotRenewed)) number = ++last_turn_;
@@ -213,7 +220,7 @@ class TurnPlanner {
         NeedJobsOf(*cursor);
         break;
       }
-      if (*cursor->next >= end || ExpiryOf(NextJobOf(*cursor), queue_.record) <= now_) return true;
+      if (*cursor->next >= end || IsDetour(NextJobOf(*cursor))) return true;
     }
     return false;
   }
@@ -238,6 +245,8 @@ class TurnPlanner {
     if (kind == TurnStep::Kind::kHandOut) {
       TakeGroupToken(options_, now_, &state);
       job.state = JobState::kReserved;
+    } else if (kind == TurnStep::Kind::kSetAside) {
+      job.state = JobState::kDelayed;
     } else if (options_.on_expiry == ExpiryAction::kBury && !IsChild(job)) {
       job.state = JobState::kBuried;
     }
@@ -272,6 +281,7 @@ class TurnPlanner {
   const LogTime now_;
   Needs* const needs_;
   const uint64_t hand_outs_;
+  const bool knows_waits_;
   absl::InlinedVector<TurnCursor, 2> cursors_;
   absl::InlinedVector<Entry, 2> turns_;       // a heap with the first turn on top
   PagedSet::Tree::const_iterator next_turn_;  // the first stored turn that has no cursor yet

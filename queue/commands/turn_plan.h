@@ -25,7 +25,8 @@ namespace holdfast {
 // How many steps a plan may have.
 struct TurnRoom {
   uint64_t hand_outs = 0;
-  uint64_t detours = 0;  // all other steps
+  uint64_t detours = 0;     // all other steps
+  bool knows_waits = true;  // as in a ReserveCommand
 };
 // The queues of one reserve share this many detours, and one more for each job that it asks for.
 inline constexpr size_t kTurnDetoursMax = 1000;
@@ -34,6 +35,7 @@ struct TurnStep {
   enum class Kind : uint8_t {
     kHandOut,
     kExpire,  // the job's ttl has ended
+    kSetAside,
     kReview,  // the group's turn is out of date; there is no job
   };
   Kind kind = Kind::kHandOut;

@@ -23,9 +23,11 @@
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
+#include "queue/model/job_spec.h"
 #include "queue/model/option_table.h"
 #include "queue/model/outcome.h"
 #include "queue/model/queue_options.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 
@@ -76,62 +78,6 @@ struct RequestIdentity {
   bool in_series() const { return sequence != 0 && has_digest() && !has_session(); }
 };
 
-// Ids are below it: whoever holds numbers as doubles holds them exactly.
-inline constexpr uint64_t kJobIdEnd = uint64_t{1} << 53;
-
-// What another system, which kept the job until now, knows of it.
-struct JobPast {
-  // Its id there, which it keeps: of this shard, above all ids drawn so far, below kJobIdEnd; else
-  // kInvalidArgument. 0: it gets the next one.
-  JobId id;
-  LogTime created;    // a time that is still to come counts as this entry's
-  LogDuration delay;  // the one last asked for; the spec's is what remains of it
-  uint32_t reserves = 0;
-  uint32_t timeouts = 0;
-  uint32_t releases = 0;
-  uint32_t buries = 0;
-  uint32_t kicks = 0;
-
-  auto operator<=>(const JobPast&) const = default;
-};
-
-// The effect of an enqueue whose dedup key is taken.
-enum class OnRepeat : uint8_t {
-  kKeep = 0,
-  kReplace = 1,  // an earlier job that is ready or delayed is deleted; the new one gets a new id
-};
-
-struct JobSpec {
-  uint32_t priority = 0;
-  LogDuration delay;           // 0: ready at once
-  LogDuration lease;           // 0: the queue's default
-  LogDuration ttl;             // 0: the queue's; Max(): none
-  std::string_view dedup_key;  // empty: none
-  uint32_t payload_size_bytes = 0;
-  uint64_t payload_digest = 0;
-  LogDuration dedup_window = {};  // of this job's key; 0: the queue's; at most kDedupWindowMax
-  bool buried = false;            // it begins buried (kByWorker); its delay is remembered only
-  std::optional<JobPast> past = std::nullopt;
-  DedupScope dedup_scope = DedupScope::kWindow;  // both are ignored without a dedup key
-  OnRepeat on_repeat = OnRepeat::kKeep;
-  // At most kKeepFinishedMax. A repeat raises that of the earlier job to this, if that is still in
-  // the queue. A job gets the longer of its own and that of the job which it replaces.
-  uint32_t keep_seconds = 0;
-  std::string_view group = {};  // at most kGroupNameBytesMax; empty: none
-  // Not 0: a job that replaces another takes over its `created`, and any job is ready this long
-  // after `created` at the latest. Its `delay` then counts from `created`. Ignored without a dedup
-  // key and kReplace, and if the job begins buried.
-  LogDuration max_delay = {};
-  // Generated from queue/model/job_fields.toml (members). Do not edit.
-  // End of generated code.
-};
-
-inline FirstWait FirstWaitOf(const JobSpec& spec) {
-  if (spec.buried) return {};
-  const bool is_cut = spec.max_delay != LogDuration() && spec.max_delay < spec.delay;
-  return {.delay = is_cut ? spec.max_delay : spec.delay, .ttl = spec.ttl};
-}
-
 struct LeaseRef {
   JobId job;
   LeaseToken token;
@@ -148,26 +94,6 @@ enum class LeaseRule : uint8_t {
   // its state. Another's lease ends as by a delete by id, but at once, and the job is done. A
   // cancelled job is left to its holder, and is not found.
   kIssued = 2,
-};
-
-// What an AddressedJob is (workflow.h). The numbers are stored. All but the first have a ChildKey
-// as their dedup key, with the scope kDone.
-enum class JobRole : uint8_t {
-  kPlain = 0,
-  kChild = 1,
-  kWaitingChild = 2,  // Kinship::stays_buried
-  kCancel = 3,        // no job: it cancels the child that has its key
-};
-
-// A new job together with its queue. The codec makes these (addressed_job_codec.h).
-struct AddressedJob {
-  std::string_view queue = {};
-  JobSpec spec = {};
-  bool joins_batch = false;       // that of the job which is completed, if it has one
-  std::string_view payload = {};  // encoded; the machine does not read it
-  std::string_view bytes = {};    // all of the above, encoded: the payload of its outbox entry
-  uint64_t digest = 0;            // of `bytes`
-  JobRole role = JobRole::kPlain;
 };
 
 // The batch that the jobs of an enqueue join. It is opened if there is none of that name.
@@ -218,6 +144,7 @@ struct ReserveCommand {
   // Not 0, and one of the queues has groups: at equal priorities, the n queues that offer a job
   // take turns. They do so in the order of their ids, from number `turn` mod n on, counted from 0.
   uint32_t turn = 0;
+  bool knows_waits = false;  // it may lease jobs with FlowMarks::needs_waits (workflow.h)
 };
 
 // The payloads of one reserve. They fit into a gRPC client's default message limit of 4 MiB.
@@ -238,7 +165,7 @@ class ReserveBudget {
 };
 
 // Leases one job by id: ready, delayed or buried, in any queue, paused or not. The job of a paused
-// group is refused with kRateLimited.
+// group is refused with kRateLimited, and one with FlowMarks::needs_waits with kJobNotFound.
 struct ReserveJobCommand {
   JobId job;
   Holder holder;
@@ -323,16 +250,23 @@ enum class KickFrom : uint8_t {
 };
 
 // Makes up to `bound` (capped at kKickMax a command; the outcome's number tells) jobs ready,
-// oldest buried or soonest due first. It stops at the first suspended job.
+// oldest buried or soonest due first. It takes no job that is suspended or set aside. From
+// kLevelOfWaits on it skips sleeping ones too, and stops after kSkippedSleepersMax.
 struct KickCommand {
   std::string_view queue;
   uint32_t bound = 0;
   KickFrom from = KickFrom::kBuriedElseDelayed;
+  bool takes_sleepers = false;
 };
+inline constexpr uint32_t kSkippedSleepersMax = 10'000;
 inline constexpr uint32_t kKickMax = 1000;
 
 struct KickJobsCommand {
   absl::InlinedVector<JobId, 1> jobs;
+  // Encoded, and appended to each kicked job. With them, a job is kNotKickable unless it still has
+  // this token and has room for them.
+  std::vector<std::string_view> steps = {};
+  LeaseToken token = {};
 };
 
 // Nothing is handed out of the queue until `duration` has passed (Max(): until resumed).
@@ -519,9 +453,25 @@ enum class CompleteMode : uint8_t {
   // The follow-ups are the job's children, at most kChildrenMax, and become its open ones. It is
   // suspended, or without any delayed for `delay`. Its attempts, failures and losses become 0. If
   // it does not have exactly `seen_steps`, it becomes ready and nothing is added: the children then
-  // count as deduplicated.
+  // count as deduplicated. A SuspensionWait changes these rules.
   kSuspend = 3,
-  kContinue = 4,  // the lease stays as it is, and there are no follow-ups
+  // The lease stays as it is. The follow-ups are new children, and then cancels. From
+  // kLevelOfWaits on, the outcome's number counts the job's rows.
+  kContinue = 4,
+};
+
+// Ends a suspension at the first of several events. The follow-ups are children that are sent
+// again, then new ones, then cancels. If the job has more than `seen_steps`, the further rows count
+// as events, and only the children that are sent again are dropped.
+struct SuspensionWait {
+  uint32_t open_children = 0;  // in the seen rows; corrects the job's count if those are all
+  uint32_t resent = 0;         // of the follow-ups; at most open_children
+  uint32_t wake_after = 0;     // arriving rows, at most kStepRowsMax; 0: the last child's end
+  LogTime wake_at = {};        // 0: none
+  std::optional<LogDuration> wake_in = std::nullopt;  // for the timers that begin now
+
+  bool has_time() const { return wake_at != LogTime() || wake_in.has_value(); }
+  bool operator==(const SuspensionWait&) const = default;
 };
 
 // Ends a lease as a delete, a failed release or a bury does, and adds the follow-ups: all or
@@ -539,7 +489,17 @@ struct CompleteCommand {
   std::string_view worker = {};
   std::vector<std::string_view> steps = {};  // encoded, and appended first. Not with kDelete
   uint32_t seen_steps = 0;
+  std::optional<SuspensionWait> wait = std::nullopt;    // only with kSuspend, and without `delay`
+  std::optional<ProgressView> progress = std::nullopt;  // counts only with kSuspend
+  // With kSuspend and kDelete: the unread messages among the `seen_steps`. With it, a kDelete of a
+  // job with more steps makes that ready instead, and all items count as deduplicated.
+  std::optional<uint32_t> unread = std::nullopt;
 };
+// A restart has no wait and no children. Its item code is kInvalidArgument while a child is open.
+inline bool IsRestart(const CompleteCommand& command) {
+  return command.mode == CompleteMode::kSuspend && !command.steps.empty() &&
+         KindOfStep(command.steps.front()) == StepKind::kRestart;
+}
 
 // Turns jobs of one queue into outbox entries, in the order given. Item codes: kJobNotFound unless
 // the job is in that queue and state and in no workflow, and kOutboxFull for the first job without
@@ -588,6 +548,9 @@ struct Arrival {
   // job has left its queue, or has neither steps nor open children.
   JobId parent = {};
   std::string_view step = {};  // encoded
+  // Set if `step` ends with the child's steps: their size. A parent without room drops them.
+  std::optional<uint32_t> kept_bytes = std::nullopt;
+  std::vector<StepRow> inherited = {};  // the first steps of a repeated child
 };
 
 // Enqueues a transfer from the shard `from`, unless this shard has had one with that number or a
@@ -740,11 +703,33 @@ struct UpdateGroupCommand {
 };
 
 // Sends the cancels for parents that have ended (Travel::kEnding), whatever the outbox's limits.
-// The parents then go on as other jobs that end. The outcome has an item for each cancel. Codes:
-// kRecordChanged unless all parents are still waiting for this, and kInvalidArgument.
+// The `parents` then go on as other jobs that end. The outcome has an item for each follow-up.
+// Codes: kRecordChanged unless all parents are still waiting for this, and kInvalidArgument.
 struct CancelChildrenCommand {
-  std::vector<JobId> parents = {};            // distinct
-  std::vector<AddressedJob> follow_ups = {};  // JobRole::kCancel; at most kFollowUpsMax
+  // A parent that waits for the ends of the children that are open in its first `seen_steps`.
+  struct Wait {
+    JobId parent = {};
+    uint32_t seen_steps = 0;
+    uint32_t open_children = 0;
+
+    bool operator==(const Wait&) const = default;
+  };
+  std::vector<JobId> parents = {};  // distinct, also from those in `waits`
+  // Cancels, and from level 8 the plain jobs of StepKind::kOnAbort. At most kFollowUpsMax.
+  std::vector<AddressedJob> follow_ups = {};
+  std::vector<Wait> waits = {};
+};
+
+// Appends a message to the steps of a job. The outcome has that job's item, which counts as
+// deduplicated unless the job is new. Item codes: kJobNotFound, also for a cancelled job,
+// kTooManyMessages, and those of an enqueue.
+struct SendCommand {
+  JobId job = {};  // 0: the newest job of `queue` that has the dedup key `key`
+  std::string_view queue = {};
+  std::string_view key = {};
+  std::string_view step = {};  // encoded
+  // At most one, with that queue and key. It is enqueued if the key is free.
+  std::vector<AddressedJob> follow_ups = {};
 };
 
 // Each of them has a row in command_traits.h.
@@ -759,7 +744,7 @@ using CommandBody =
                  DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
                  AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
                  ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand,
-                 CancelChildrenCommand>;
+                 CancelChildrenCommand, SendCommand>;
 
 inline constexpr size_t kScopeBytesMax = 2048;
 // A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty

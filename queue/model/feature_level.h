@@ -159,6 +159,8 @@ inline constexpr FeatureLevel kLevelOfPushChains(8);
 inline constexpr FeatureLevel kLevelOfPushWakes(8);
 // A pushed job takes its statuses into the outbox, and a copy's ttl keeps running there (push.h).
 inline constexpr FeatureLevel kLevelOfPushReceipts(8);
+// A workflow can wait for its first event or a time, and has more kinds of rows (workflow.h).
+inline constexpr FeatureLevel kLevelOfWaits(8);
 
 }  // namespace holdfast
 

@@ -168,16 +168,43 @@ inline Kinship UnpackKinship(uint64_t bits) {
           .step_bytes = static_cast<uint32_t>(bits >> 32)};
 }
 
+// More of that, from kLevelOfWaits on. All 0 for most jobs, and then not stored or hashed.
+struct FlowMarks {
+  uint16_t is_suspended : 1 = 0;      // by a Wait; use IsSuspended
+  uint16_t needs_waits : 1 = 0;       // only a reserve with knows_waits may lease it
+  uint16_t resends_children : 1 = 0;  // it was kicked with open children, which may be lost
+  uint16_t has_on_abort : 1 = 0;
+  uint16_t awaits_descendants : 1 = 0;  // its end is reported only after they have stopped
+  uint16_t has_kept_steps : 1 = 0;      // of failed children
+  uint16_t unread_messages : 10 = 0;
+
+  bool empty() const { return std::bit_cast<uint16_t>(*this) == 0; }
+  bool operator==(const FlowMarks&) const = default;
+};
+// As they are stored and hashed.
+inline uint32_t PackFlowMarks(FlowMarks marks) {
+  return static_cast<uint32_t>(marks.is_suspended | marks.needs_waits << 1 |
+                               marks.resends_children << 2 | marks.has_on_abort << 3 |
+                               marks.awaits_descendants << 4 | marks.has_kept_steps << 5 |
+                               marks.unread_messages << 6);
+}
+inline FlowMarks UnpackFlowMarks(uint32_t bits) {
+  const auto bit = [bits](int place) { return static_cast<uint16_t>((bits >> place) & 1); };
+  return {
+      bit(0), bit(1), bit(2), bit(3), bit(4), bit(5), static_cast<uint16_t>((bits >> 6) & 0x3ff)};
+}
+
 // Plain data, trivially copyable; its stored form is server/engine/codec/row_codec.h.
 // The comments describe a job in its queue. job_views.h has the other meanings of the fields.
 struct Job {
   JobId id;
   QueueId queue;
   JobState state = JobState::kReady;
-  BuriedReason buried_reason = BuriedReason::kNone;
-  bool last_try = false;  // use AsReserved
+  BuriedReason buried_reason : 2 = BuriedReason::kNone;
+  bool last_try : 1 = false;  // use AsReserved
   // Not kWindow: the job holds a dedup entry that expires Never().
-  DedupScope key_scope = DedupScope::kWindow;
+  DedupScope key_scope : 2 = DedupScope::kWindow;
+  FlowMarks flow = {};
   uint32_t priority = 0;
   // The purge epoch of its state's set when it entered the set: an older epoch than the
   // queue's is a job that a purge has ended and that only waits to be collected.

@@ -54,6 +54,7 @@ enum class OutcomeCode : uint8_t {
   kTooManySteps = 32,
   kChildWouldDeadlock = 33,
   kWarningRejected = 34,  // see Rejections; there are no items
+  kTooManyMessages = 35,
 };
 
 // The result for one job, lease or id of a command, in the order given.
@@ -72,9 +73,10 @@ struct ItemOutcome {
 
 // One leased job.
 struct Grant {
-  Job job;                 // as it is after the reserve; job.token and job.due are the lease
-  std::string queue;       // name
-  std::string batch = {};  // name; empty unless IsInBatch(job), and once that is gone
+  Job job;                    // as it is after the reserve; job.token and job.due are the lease
+  std::string queue;          // name
+  std::string batch = {};     // name; empty unless IsInBatch(job), and once that is gone
+  bool allows_waits = false;  // as in the API. The service sets it, so it is not stored
 };
 
 struct Outcome {

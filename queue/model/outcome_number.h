@@ -22,8 +22,15 @@ class OutcomeNumber {
 
   // The jobs that a kick has moved, or a purge has ended. An expire also counts other entries.
   static OutcomeNumber OfJobs(uint64_t jobs) { return OutcomeNumber(jobs); }
-  uint64_t jobs() const { return value_; }
+  uint64_t jobs() const { return value_ % kOneSleeper; }
   void AddJobs(uint64_t jobs) { value_ += jobs; }
+  // The sleeping workflows that a kick has skipped.
+  uint32_t sleepers() const { return static_cast<uint32_t>(value_ / kOneSleeper); }
+  void AddSleepers(uint32_t sleepers) { value_ += sleepers * kOneSleeper; }
+
+  // A job's rows after CompleteMode::kContinue.
+  static OutcomeNumber OfSteps(uint32_t steps) { return OutcomeNumber(steps); }
+  uint32_t steps() const { return static_cast<uint32_t>(value_); }
 
   // The version of the cluster record, catalog rows, a schedule or push settings.
   static OutcomeNumber OfVersion(uint64_t version) { return OutcomeNumber(version); }
@@ -62,6 +69,8 @@ class OutcomeNumber {
   bool operator==(const OutcomeNumber&) const = default;
 
  private:
+  static constexpr uint64_t kOneSleeper = uint64_t{1} << 48;
+
   explicit OutcomeNumber(uint64_t value) : value_(value) {}
 
   uint64_t value_ = 0;

@@ -55,6 +55,13 @@ struct QueueFlow {
   // Of a lane that is held: the last transfer that may carry its outbox entries (DiscardCommand).
   uint64_t fence = 0;
   uint64_t suspended = 0;  // live jobs that IsSuspended
+  // From kLevelOfWaits on.
+  uint64_t timed = 0;                  // those of them that HasWakeTime
+  uint64_t set_aside = 0;              // live jobs that IsSetAside
+  uint64_t total_unread_messages = 0;  // of the jobs that have ended, unless by a purge
+
+  // False if the last three are 0. They are then not stored or hashed.
+  bool has_wait_counts() const { return (timed | set_aside | total_unread_messages) != 0; }
   bool operator==(const QueueFlow&) const = default;
 };
 

@@ -106,6 +106,7 @@ void AddRetiming(const Retiming& retiming, RecordHash* hash) {
   if (job.charged != LogTime()) hash.Add(Bits(job.charged), 0);
   if (HasGroup(job)) hash.Add(0, job.group.value());
   if (!job.kin.empty()) hash.Add(PackKinship(job.kin), 1);
+  if (!job.flow.empty()) hash.Add(PackFlowMarks(job.flow), 2);
   if (!job.part_of.none() || IsOutboxEntry(job) || MarksOf(job) != 0) {
     hash.Add(job.part_of.stored(), Pair(static_cast<uint32_t>(job.travel), 2u + MarksOf(job)));
   }
@@ -148,7 +149,8 @@ uint64_t HashOf(const Job& job) {
   const uint64_t later = job.losses | job.failure_records.count | Bits(job.charged) |
                          job.group.value() | job.part_of.stored() |
                          static_cast<uint8_t>(job.travel) | MarksOf(job) |
-                         static_cast<uint8_t>(job.last_try) | std::bit_cast<uint64_t>(job.kin);
+                         static_cast<uint8_t>(job.last_try) | std::bit_cast<uint64_t>(job.kin) |
+                         std::bit_cast<uint16_t>(job.flow);
   return later == 0 && !HasHistoryFields(job) ? hash.Finish() : FinishWithLaterFields(job, hash);
 }
 
@@ -177,6 +179,9 @@ uint64_t HashOf(const QueueRecord& record) {
     const QueueFlow& flow = *record.flow;
     hash.Add(flow.total_expired, flow.waiting_letters).Add(flow.oversized_bytes, flow.fence);
     if (flow.suspended != 0) hash.Add(flow.suspended, 0);
+    if (flow.has_wait_counts()) {
+      hash.Add(flow.timed, flow.set_aside).Add(flow.total_unread_messages, 1);
+    }
   }
   if (!record.retiming.empty()) AddRetiming(*record.retiming, &hash);
   if (!record.lane.empty()) {

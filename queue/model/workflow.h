@@ -10,12 +10,25 @@
 // *Steps* are numbered rows beside a job. The machine appends and counts them, but never reads one.
 // They last as long as the job or its record.
 //
+// With a SuspensionWait, a job wakes after some arriving rows or at a time, and its children stay
+// open meanwhile. Older workers cannot replay that, so the job gets FlowMarks::needs_waits. If
+// their reserve reaches it, it is *set aside*: delayed without an end. A reserve with knows_waits
+// takes such jobs before any other.
+//
 // A child holds the unique key ChildKey until it leaves its queue, even while it is buried. So its
 // parent needs no ids to cancel it or to send it again. Where another job would be buried, a child
 // ends as Ending::kFailed, unless StaysBuried. A child whose ttl ends is never buried.
 //
 // A parent that ends while children may exist waits in a lane as Travel::kEnding. The leader reads
 // its steps, and proposes a CancelChildrenCommand.
+// With FlowMarks::awaits_descendants, it then waits in another lane for the ends of its children,
+// and returns to the first. The last command for a job that is not done adds its *cleanup*, the job
+// in its last kOnAbort step. A root with a cleanup ends as Ending::kFailed, as a child does.
+//
+// A child that is not done takes its steps along, inside its kEnd. After a kick of the parent, the
+// leader gives these *kept steps* to the next child of that name.
+//
+// A suspension whose first step is a kRestart replaces all of the job's steps.
 //
 // Jobs with a parent or steps keep their ids: they are not moved or replaced, and become no dead
 // letters.
@@ -46,10 +59,49 @@ inline constexpr uint32_t kStepBytesMax = 64 << 20;
 // Only stray children can bring so many results. Further ones are not stored.
 inline constexpr uint32_t kArrivedStepRowsMax = UINT16_MAX;
 inline constexpr uint32_t kArrivedStepBytesMax = 1U << 31;
+inline constexpr uint32_t kUnreadMessagesMax = 1000;
+// Kept steps may fill a parent's steps up to this size.
+inline constexpr uint32_t kStepBytesWithKeptMax = kStepBytesMax / 2;
+// A root that fails with a cleanup keeps a record for at least this long.
+inline constexpr uint32_t kAbortedRootKeepSeconds = 7 * 86'400;
+// The priority of a cancel whose parent awaits its descendants. The child then does so too.
+inline constexpr uint32_t kAwaitedCancelPriority = 1;
 
-// A suspended job is delayed for this long, which is twice the longest delay. So these jobs come
-// last among the delayed ones, in the order of their suspensions.
+inline constexpr LogDuration kTimerLongest = LogDuration::Seconds(int64_t{3650} * 86'400);
+// A suspended job without a wake time is delayed for this long, which is twice the longest delay.
+// So these jobs follow the other delayed ones, in the order of their suspensions. Only the jobs
+// that are set aside come later.
 inline constexpr LogDuration kSuspensionSpan = LogDuration::Seconds(int64_t{7300} * 86'400);
+
+// The numbers are stored. The kinds after kReset need kLevelOfWaits.
+enum class StepKind : uint8_t {
+  kValue = 1,
+  kCall = 2,
+  kEnd = 3,
+  kSleep = 4,
+  kReset = 5,
+  kError = 6,
+  kTimer = 7,
+  kFired = 8,
+  kChoice = 9,
+  kCancel = 10,
+  kAttempt = 11,
+  kNote = 12,
+  kMessage = 13,
+  kRestart = 14,
+  kOnAbort = 15,
+};
+inline constexpr StepKind kLastStepKind = StepKind::kOnAbort;
+
+// An encoded step begins with its kind.
+inline StepKind KindOfStep(std::string_view step) {
+  return static_cast<StepKind>(step.empty() ? 0 : step.front());
+}
+// True if a worker that skipped such a row would replay the job wrongly.
+inline bool NeedsWaits(StepKind kind) {
+  return kind > StepKind::kReset && kind <= kLastStepKind && kind != StepKind::kNote &&
+         kind != StepKind::kMessage;
+}
 
 struct StepRow {
   LogTime time = {};
@@ -71,22 +123,53 @@ inline bool IsChild(const Job& job) { return ParentOf(job) != JobId(); }
 inline bool MayHaveChildren(const Job& job) {
   return job.kin.open_children != 0 || job.kin.has_strays != 0;
 }
-// True if it has a parent or steps.
-inline bool IsInWorkflow(const Job& job) { return !job.kin.empty(); }
+// True if the job, once it has ended, waits as Travel::kEnding.
+inline bool EndsThroughLeader(const Job& job) {
+  return MayHaveChildren(job) || job.flow.has_on_abort != 0 || job.flow.awaits_descendants != 0;
+}
+// True if it has a parent or steps, or has waited for an event.
+inline bool IsInWorkflow(const Job& job) { return !job.kin.empty() || !job.flow.empty(); }
+inline bool IsSetAside(const Job& job) {
+  return job.flow.needs_waits != 0 && job.state == JobState::kDelayed &&
+         job.due == LogTime::Never();
+}
 // False for a parent that was kicked and then waits for a retry.
 inline bool IsSuspended(const Job& job) {
-  return job.kin.open_children != 0 && job.state == JobState::kDelayed &&
-         job.due >= job.created + kSuspensionSpan;
+  if (job.state != JobState::kDelayed) return false;
+  // A suspension without a SuspensionWait has no mark.
+  return job.flow.is_suspended != 0 ||
+         (job.kin.open_children != 0 && job.due >= job.created + kSuspensionSpan &&
+          !IsSetAside(job));
+}
+// True if it is suspended, and wakes at `due` at the latest.
+inline bool HasWakeTime(const Job& job) {
+  return job.flow.is_suspended != 0 && job.delay != LogDuration();
 }
 // REQUIRES: IsSuspended(job).
 inline LogTime SuspendedSince(const Job& job) {
-  return job.due + (LogDuration() - kSuspensionSpan);
+  return job.due + (LogDuration() - (HasWakeTime(job) ? job.delay : kSuspensionSpan));
 }
-// REQUIRES: IsChild(job).
+// The rows that must still arrive. 0: it is not suspended, or wakes at its last child's end.
+// A suspended job has no lease, so it keeps this number in `current_lease`.
+inline uint32_t RowsUntilWake(const Job& job) {
+  return job.flow.is_suspended != 0 ? static_cast<uint32_t>(job.current_lease.micros()) : 0;
+}
+inline void SetRowsUntilWake(uint32_t rows, Job* job) {
+  job->current_lease = LogDuration::Micros(rows);
+}
+// True after a suspension with a delay. A job that waits for a retry has attempts.
+inline bool IsSleeping(const Job& job) {
+  return WaitsForRetry(job) && job.kin.steps != 0 && job.attempts == 0 && !IsSuspended(job) &&
+         !IsSetAside(job);
+}
+// REQUIRES: it is a child, or has a cleanup.
 inline bool StaysBuried(const Job& job, const QueueOptions& options) {
   return job.kin.stays_buried != 0 ||
          (HasGroup(job) && options.group_failure == GroupFailure::kStop);
 }
+
+// The marks that a job has once it has ended. `mode`: that of its queue.
+FlowMarks MarksAtEnd(const Job& job, Ending ending, CancelMode mode);
 
 // The byte 0xff, which no user's key has because it is not UTF-8, the parent's id and the name.
 std::string ChildKey(JobId parent, std::string_view step);

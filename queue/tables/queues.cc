@@ -113,8 +113,9 @@ void Queues::UncountAll(QueueState* queue, JobState state) {
   record.hash_by_state[index] = 0;
   if (state == JobState::kReady) totals_.urgent -= std::exchange(record.urgent, 0);
   if (state == JobState::kBuried) SetWaitingLetters(queue, 0);
-  if (state == JobState::kDelayed && record.flow->suspended != 0) {
-    record.flow.Mutable().suspended = 0;
+  if (state == JobState::kDelayed && HasFlow(record)) {
+    QueueFlow& flow = record.flow.Mutable();
+    flow.suspended = flow.timed = flow.set_aside = 0;
   }
 }
 

@@ -64,7 +64,8 @@ std::string Text(const ReserveCommand& c) {
   for (size_t i = 0; i < c.queues.size(); ++i) {
     text += (i == 0 ? "" : ",") + std::string(c.queues[i]);
   }
-  return text + WordIf(c.max != 1, "max", std::to_string(c.max)) +
+  return text + (c.knows_waits ? " knows-waits" : "") +
+         WordIf(c.max != 1, "max", std::to_string(c.max)) +
          WordIf(c.turn != 0, "turn", std::to_string(c.turn)) +
          WordIf(!c.holder.none(), "holder", HolderText(c.holder)) +
          WordIf(c.lease != LogDuration(), "lease", DurationText(c.lease));
@@ -101,7 +102,8 @@ std::string Text(const BuryCommand& c) {
 }
 std::string Text(const ReturnUndeliveredCommand& c) { return "return" + LeasesText(c.leases); }
 std::string Text(const KickCommand& c) {
-  return "kick " + std::string(c.queue) + " bound=" + std::to_string(c.bound) +
+  return "kick " + std::string(c.queue) + (c.takes_sleepers ? " sleepers" : "") +
+         " bound=" + std::to_string(c.bound) +
          WordIf(c.from != KickFrom::kBuriedElseDelayed, "from",
                 c.from == KickFrom::kBuried ? "buried" : "delayed");
 }
@@ -335,6 +337,7 @@ ReserveCommand ReadReserve(CommandWords* words) {
   ReserveCommand c;
   for (const std::string& name : SplitWords(words->Next(), ',')) c.queues.push_back(Intern(name));
   c.max = static_cast<uint32_t>(words->Number("max", 1));
+  c.knows_waits = words->Flag("knows-waits");
   c.turn = words->OptionalNumber("turn").value_or(0);
   c.holder = words->ToHolder(words->Named("holder").value_or("none"));
   c.lease = words->Duration("lease");
@@ -366,6 +369,7 @@ KickCommand ReadKick(CommandWords* words) {
   c.queue = Intern(words->Next());
   c.bound = static_cast<uint32_t>(words->Number("bound", 1));
   const std::string from = words->Named("from").value_or("");
+  c.takes_sleepers = words->Flag("sleepers");
   if (from == "buried") c.from = KickFrom::kBuried;
   if (from == "delayed") c.from = KickFrom::kDelayed;
   return c;

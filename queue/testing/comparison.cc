@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "queue/history_queries.h"
 #include "queue/model/history.h"
+#include "queue/model/workflow.h"
 #include "queue/push_queries.h"
 #include "queue/tables/catalog.h"
 #include "queue/tables/schedule_table.h"
@@ -90,6 +91,10 @@ class OraclePair {
       return queue != nullptr && IsHistory(*queue);
     };
     report.has_lane = [this](QueueId id) { return driver_.machine().FindQueue(id) != nullptr; };
+    report.is_set_aside = [this](JobId id) {
+      Job job;
+      return driver_.FindJob(id, &job) && IsSetAside(job);
+    };
     report.has_row = [this](JobId id) { return driver_.HasRow(id); };
     report.has_queue = [this](std::string_view name) {
       return driver_.machine().FindQueue(name) != nullptr;

@@ -146,6 +146,8 @@ bool Oracle::FindQueue(std::string_view name, QueueRecord* record) const {
     if (job.is_oversized) record->flow.Mutable().oversized_bytes += BytesOfJob(job);
     if (job.awaits_outbox) ++record->flow.Mutable().waiting_letters;
     if (IsSuspended(job)) ++record->flow.Mutable().suspended;
+    if (HasWakeTime(job)) ++record->flow.Mutable().timed;
+    if (IsSetAside(job)) ++record->flow.Mutable().set_aside;
     const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
     record->ttl_count += waits && job.expires != LogTime::Never();
     record->urgent += job.state == JobState::kReady && job.priority < kUrgentBelow;
@@ -193,6 +195,7 @@ void Oracle::MakeReadyOrDelayed(Job* job, LogDuration delay, bool may_go_back) {
   if (job->state == JobState::kReserved) job->undelivered = 0;
   job->last_try = false;
   job->buried_reason = BuriedReason::kNone;
+  job->flow.is_suspended = 0;
   job->state = delay > LogDuration() ? JobState::kDelayed : JobState::kReady;
   job->due = delay > LogDuration() ? now_ + delay : LogTime();
   if (may_go_back && job->state == JobState::kReady) SendBack(job);
@@ -202,6 +205,7 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   if (job->state == JobState::kReserved) job->undelivered = 0;
   job->last_try = false;
   job->state = JobState::kBuried;
+  job->flow.is_suspended = 0;
   job->buried_reason = reason;
   job->due = now_;
   ++job->buries;
@@ -256,6 +260,9 @@ void Oracle::Return(Job* job) {
 
 void Oracle::KickJob(Job* job) {
   ++job->kicks;
+  if (level_ >= FeatureLevel(8) && IsSuspended(*job) && job->kin.open_children > 0) {
+    job->flow.resends_children = 1;
+  }
   if (job->state == JobState::kBuried) {
     Unbury(job);
     job->attempts = job->failures = job->losses = 0;
@@ -281,6 +288,7 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
   if (job->state == JobState::kBuried) Unbury(job);
   StartAttempt(job);
   job->state = JobState::kReserved;
+  job->flow.is_suspended = 0;
   job->buried_reason = BuriedReason::kNone;
   job->token = LeaseToken(job->token.value() + 1);
   ++job->attempts;
@@ -342,6 +350,18 @@ bool Oracle::ExceedsReserveBytes(const Outcome& so_far, const Job& next) const {
   return level_ >= FeatureLevel(6) && !so_far.grants.empty() && bytes > 3'145'728;
 }
 
+Grant Oracle::LeaseFor(const ReserveCommand& command, Job* job) {
+  if (job->flow.needs_waits != 0 && !command.knows_waits) {
+    broken_rule_ += "job " + std::to_string(job->id.value()) + " is not set aside\n";
+  }
+  Grant grant = Lease(job, command.holder, command.lease);
+  if (!command.notes_start) return grant;
+  job->started = now_;
+  if (job->first_started == LogTime()) job->first_started = now_;
+  grant.job = *job;
+  return grant;
+}
+
 Outcome Oracle::Do(const ReserveCommand& command) {
   if (command.max > kItemsPerCommandMax || command.queues.size() > kQueuesPerReserveMax) {
     return Just(OutcomeCode::kInvalidArgument);
@@ -350,6 +370,7 @@ Outcome Oracle::Do(const ReserveCommand& command) {
     if (!MeetsRevision(Queue(name), command.revision)) return Just(OutcomeCode::kQueueChanged);
   }
   if (HolderGone(command.holder)) return Just(OutcomeCode::kHolderGone);
+  if (const std::optional<Outcome> outcome = ReserveSetAside(command)) return *outcome;
   const std::set<std::string_view> names(command.queues.begin(), command.queues.end());
   bool follows_machine = false;
   for (const std::string_view name : names) {
@@ -363,6 +384,7 @@ Outcome Oracle::Do(const ReserveCommand& command) {
     }
     if (GroupModel* groups = GroupsOf(queue->id)) groups->BeginReserve(now_);
   }
+  if (!command.knows_waits) SetAsideFirstJobs(names);
   std::vector<std::string_view> turns = TurnsOf(command);
   Outcome outcome;
   while (outcome.grants.size() < command.max) {
@@ -374,11 +396,8 @@ Outcome Oracle::Do(const ReserveCommand& command) {
     if (const char* rule = groups == nullptr ? nullptr : groups->HandOut(*job)) {
       broken_rule_ += "job " + std::to_string(job->id.value()) + " breaks: " + rule + "\n";
     }
-    outcome.grants.push_back(Lease(job, command.holder, command.lease));
-    if (!command.notes_start) continue;
-    job->started = now_;
-    if (job->first_started == LogTime()) job->first_started = now_;
-    outcome.grants.back().job = *job;
+    outcome.grants.push_back(LeaseFor(command, job));
+    if (!command.knows_waits && outcome.grants.size() < command.max) SetAsideFirstJobs(names);
   }
   if (outcome.grants.empty()) outcome.code = OutcomeCode::kNothingReady;
   return outcome;
@@ -389,6 +408,7 @@ Outcome Oracle::Do(const ReserveJobCommand& command) {
   Job* job = Refreshed(Scoped(command.job));
   if (job == nullptr) return Just(OutcomeCode::kJobNotFound);
   if (job->state == JobState::kReserved) return Just(OutcomeCode::kReserved);
+  if (job->flow.needs_waits != 0) return Just(OutcomeCode::kJobNotFound);
   const uint64_t cap = QueueOf(*job)->options.max_reserved;
   if (cap != 0 && Count(job->queue, JobState::kReserved) >= cap) {
     return Just(OutcomeCode::kReservedCap);
@@ -572,7 +592,13 @@ Outcome Oracle::Do(const KickCommand& command) {
   Outcome outcome;
   for (const Job& job : Range(queue->id, from)) {
     if (outcome.number.jobs() >= std::min(command.bound, kKickMax)) break;
-    if (IsSuspended(job)) {
+    const bool sleeps = level_ >= FeatureLevel(8) && IsSleeping(job) && !command.takes_sleepers;
+    if (sleeps || HasWakeTime(job)) {
+      Use("bulk kick skips a sleeper");
+      outcome.number.AddSleepers(1);
+      continue;
+    }
+    if (IsSuspended(job) || IsSetAside(job)) {
       Use("bulk kick stops at a parent");
       break;
     }

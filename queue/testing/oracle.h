@@ -59,6 +59,8 @@ class Oracle {
     std::function<uint64_t(JobId)> place_of;
     // So is whether an idle lane ends before a child or a parent enters it.
     std::function<bool(QueueId)> has_lane;
+    // So is how far a reserve comes among the groups of a queue.
+    std::function<bool(JobId)> is_set_aside;
   };
   Outcome Apply(const Command& command, LogTime now, const Report* report = nullptr);
   const std::string& broken_rule() const { return broken_rule_; }
@@ -212,6 +214,22 @@ class Oracle {
   // Both REQUIRE a valid lease.
   Outcome AddSteps(const CompleteCommand& command, Job* job);
   Outcome Suspend(const CompleteCommand& command, Job* job);
+  // oracle_waits.cc.
+  bool IsWellFormedWait(const CompleteCommand& command) const;
+  static uint32_t CountChildren(const CompleteCommand& command);
+  static uint32_t OpenAfter(const CompleteCommand& command, const Job& job);
+  bool HasRoomForChildren(const CompleteCommand& command);
+  // Adds an item for each follow-up, and sends those from `first` on.
+  void SendFrom(size_t first, const CompleteCommand& command, Job* job, Outcome* outcome);
+  Outcome Continue(const CompleteCommand& command, Job* job);
+  void Await(const SuspensionWait& wait, int64_t unseen, Job* job);
+  // Counts an arriving row towards an explicit wake_after. True if the job must wake.
+  bool CountArrivedRow(Job* job);
+  void SetAsideFirstJobs(const std::set<std::string_view>& names);
+  bool GroupAdmitsSetAside(const Job& job);
+  // nullopt if the reserve finds no such jobs.
+  std::optional<Outcome> ReserveSetAside(const ReserveCommand& command);
+  Grant LeaseFor(const ReserveCommand& command, Job* job);
   // A child or its cancel.
   ItemOutcome SendToChildren(const AddressedJob& job, uint32_t depth);
   void ReceiveResult(const Arrival& arrival);

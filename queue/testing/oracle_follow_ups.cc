@@ -100,11 +100,12 @@ ItemOutcome Oracle::AddNewOutboxEntry(const AddressedJob& job, const LaneEnds& e
 }
 
 Outcome Oracle::Do(const CompleteCommand& command) {
-  if (!IsWellFormedComplete(command)) return Just(OutcomeCode::kInvalidArgument);
+  if (!IsWellFormedComplete(command) || !IsWellFormedWait(command))
+    return Just(OutcomeCode::kInvalidArgument);
   const LeaseRefs leases = {command.held};
   OutcomeCode why = OutcomeCode::kOk;
   Job* const held = Leased(command.held, &why);
-  if (held != nullptr && command.mode == CompleteMode::kContinue) return AddSteps(command, held);
+  if (held != nullptr && command.mode == CompleteMode::kContinue) return Continue(command, held);
   if (held == nullptr || held->is_cancelled) return Do(DeleteCommand{leases});
   if (command.mode == CompleteMode::kSuspend) return Suspend(command, held);
   const bool keeps_record = TimeToKeep(*held, *QueueOf(*held)) > LogDuration();

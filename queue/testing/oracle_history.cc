@@ -80,7 +80,8 @@ LogDuration Oracle::TimeToKeep(const Job& job, const QueueRecord& queue) {
 }
 
 void Oracle::StartAttempt(Job* job) {
-  if (QueueOf(*job)->push == nullptr) PutNote(job, JobNote());
+  const bool has_woken = level_ >= FeatureLevel(8) && job->kin.steps > 0 && job->attempts == 0;
+  if (QueueOf(*job)->push == nullptr && !has_woken) PutNote(job, JobNote());
   awaited_.erase(job->id);
   attempt_starts_[job->id] = now_;
   job->started = TimeToKeep(*job, *QueueOf(*job)) > LogDuration() ? now_ : LogTime();
@@ -138,6 +139,7 @@ void Oracle::KeepRecord(Job job, const QueueRecord* queue) {
   if (!history_.records.contains(queue->name) && report_ == nullptr) ++next_queue_;
   job.queue = QueueId();
   job.state = JobState::kBuried;
+  job.flow.is_suspended = 0;
   if (job.ending != Ending::kLetter) job.buried_reason = BuriedReason::kByWorker;
   job.travel = Travel::kNone;
   job.needs_target = false;

@@ -104,6 +104,7 @@ void Oracle::AddOutboxEntry(Job outbox_entry, const LaneEnds& ends) {
   LogTime& last = travel_.outbox.last_departure;
   last = last < now_ ? now_ : last + LogDuration::Micros(1);
   outbox_entry.state = JobState::kBuried;
+  outbox_entry.flow.is_suspended = 0;
   outbox_entry.due = last;
   if (outbox_entry.travel != Travel::kLetter) outbox_entry.buried_reason = BuriedReason::kByWorker;
   travel_.entries[outbox_entry.id] = outbox_entry;

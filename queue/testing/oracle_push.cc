@@ -80,7 +80,8 @@ ItemOutcome Oracle::TakePushStep(const SettlePushCommand& command, Job* job) {
   const bool has_level8_delay = level_ >= FeatureLevel(8) && command.delay > LogDuration();
   switch (command.step) {
     case PushStep::kNote:
-      if (has_level8_delay && job->state == JobState::kDelayed && !IsSuspended(*job)) {
+      if (has_level8_delay && job->state == JobState::kDelayed && !IsSuspended(*job) &&
+          !IsSetAside(*job)) {
         job->due = std::min(job->due, now_ + command.delay);
       }
       break;

@@ -30,13 +30,15 @@ bool Oracle::IsWellFormedComplete(const CompleteCommand& command) {
   const CompleteMode mode = command.mode;
   if (command.delay.value_or(LogDuration()) < LogDuration()) return false;
   if (command.steps.size() > (mode == CompleteMode::kDelete ? 0 : 20'000)) return false;
-  if (mode != CompleteMode::kSuspend) {
-    return AreValidFollowUps(command.follow_ups, mode == CompleteMode::kContinue ? 0 : 10'000);
-  }
-  return command.follow_ups.size() <= (command.delay.has_value() ? 0 : 1000) &&
+  if (mode < CompleteMode::kSuspend) return AreValidFollowUps(command.follow_ups, 10'000);
+  const size_t children = CountChildren(command);
+  const auto cancels = static_cast<size_t>(
+      std::ranges::count(command.follow_ups, JobRole::kCancel, &AddressedJob::role));
+  return children <= (command.delay.has_value() ? 0 : 1000) &&
+         cancels <= (mode == CompleteMode::kContinue || command.wait.has_value() ? 1000 : 0) &&
+         children + cancels == command.follow_ups.size() &&
          std::ranges::all_of(command.follow_ups, [&](const AddressedJob& child) {
-           return (child.role == JobRole::kChild || child.role == JobRole::kWaitingChild) &&
-                  CanTravel(child) && ParentInKey(child.spec.dedup_key) == command.held.job;
+           return CanTravel(child) && ParentInKey(child.spec.dedup_key) == command.held.job;
          });
 }
 
@@ -44,13 +46,14 @@ void Oracle::AppendStep(Job* job, std::string_view step) {
   history_.steps[{job->id, uint32_t{job->kin.steps}}] = {now_, std::string(step)};
   ++job->kin.steps;
   job->kin.step_bytes += static_cast<uint32_t>(24 + step.size());
+  if (level_ < FeatureLevel(8) || step.empty()) return;
+  if (step[0] == 1) job->failures = job->losses = 0;
+  if ((step[0] >= 6 && step[0] <= 11) || step[0] == 14 || step[0] == 15) job->flow.needs_waits = 1;
 }
 
 std::optional<Outcome> Oracle::BuryAtLimit(const CompleteCommand& command, const Job& job) {
-  const bool suspends = command.mode == CompleteMode::kSuspend;
-  const uint64_t children = suspends ? command.follow_ups.size() : 0;
-  const uint64_t rows =
-      job.kin.steps + command.steps.size() + (suspends ? children : job.kin.open_children);
+  const uint32_t children = CountChildren(command);
+  const uint64_t rows = job.kin.steps + command.steps.size() + OpenAfter(command, job);
   uint64_t bytes = job.kin.step_bytes;
   for (const std::string_view step : command.steps) bytes += 24 + step.size();
   const QueueRecord& queue = *QueueOf(job);
@@ -63,12 +66,15 @@ std::optional<Outcome> Oracle::BuryAtLimit(const CompleteCommand& command, const
   if (children > 0 && job.kin.depth == 15) {
     Use("workflow is too deep");
     failure.message = "the job is 15 levels deep, so it cannot have children";
-  } else if (suspends && std::ranges::any_of(command.follow_ups, waits_behind)) {
+  } else if (std::any_of(command.follow_ups.begin(), command.follow_ups.begin() + children,
+                         waits_behind)) {
     Use("child would deadlock");
     code = OutcomeCode::kChildWouldDeadlock;
     failure = {"ChildWouldDeadlock",
                "a child would wait behind this job, because its queue keeps the order of their "
                "group; give the child another queue or group"};
+  } else if (OpenAfter(command, job) > 1000) {
+    failure.message = "the job would have more than 1000 open children";
   } else if (!command.steps.empty() && rows > 20'000) {
     Use("steps have too many rows");
     failure.message =
@@ -88,6 +94,7 @@ std::optional<Outcome> Oracle::BuryAtLimit(const CompleteCommand& command, const
 
 Outcome Oracle::AddSteps(const CompleteCommand& command, Job* job) {
   if (const std::optional<Outcome> buried = BuryAtLimit(command, *job)) return *buried;
+  job->kin.open_children = OpenAfter(command, *job);
   for (const std::string_view step : command.steps) AppendStep(job, step);
   Outcome outcome;
   outcome.items.emplace_back(Done(*job)).is_cancelled = job->is_cancelled;
@@ -95,34 +102,41 @@ Outcome Oracle::AddSteps(const CompleteCommand& command, Job* job) {
 }
 
 Outcome Oracle::Suspend(const CompleteCommand& command, Job* job) {
-  for (const AddressedJob& child : command.follow_ups) {
-    if (OutboxHasRoom("*" + std::string(child.queue))) continue;
-    Use("suspension waits for room");
-    return Just(OutcomeCode::kOutboxFull);
-  }
-  const bool is_stale = command.seen_steps != job->kin.steps;
-  Outcome outcome = is_stale ? Outcome() : AddSteps(command, job);
+  if (!HasRoomForChildren(command)) return Just(OutcomeCode::kOutboxFull);
+  const SuspensionWait wait = command.wait.value_or(SuspensionWait());
+  const int64_t unseen = int64_t{job->kin.steps} - command.seen_steps;
+  const bool is_void = unseen != 0 && !command.wait.has_value();
+  const bool recounts = wait.resent > 0 || wait.open_children != job->kin.open_children;
+  Outcome outcome = is_void ? Outcome() : AddSteps(command, job);
   if (outcome.code != OutcomeCode::kOk) return outcome;
   Settled(*job);
   SpendKey(job);
   job->attempts = job->failures = job->losses = 0;
-  LogDuration delay;
-  if (is_stale) {
+  if (const auto& progress = command.progress; progress && QueueOf(*job)->push == nullptr) {
+    PutNote(
+        job,
+        {.time = now_, .millionths = progress->millionths, .value = std::string(progress->text)});
+    news_.push_back({job->id, JobNews::Kind::kProgress});
+  }
+  if (unseen == 0) job->flow.resends_children = 0;
+  if (unseen == 0 && recounts) {
+    Use("kicked parent suspends again");
+    job->kin.has_strays = 1;
+  }
+  if (is_void) {
     Use("suspension is stale");
+    MakeReadyOrDelayed(job, LogDuration());
+  } else if (command.wait.has_value()) {
+    Await(wait, unseen, job);
   } else {
-    if (job->kin.open_children != 0) Use("kicked parent suspends again");
-    if (job->kin.open_children != 0) job->kin.has_strays = 1;
-    job->kin.open_children = static_cast<uint32_t>(command.follow_ups.size());
     job->delay = command.delay.value_or(LogDuration());
-    delay = command.follow_ups.empty() ? job->delay : LogDuration::Seconds(int64_t{7300} * 86'400);
+    MakeReadyOrDelayed(job, command.follow_ups.empty()
+                                ? job->delay
+                                : LogDuration::Seconds(int64_t{7300} * 86'400));
   }
-  MakeReadyOrDelayed(job, delay);
   outcome.items = {Done(*job)};
-  ItemOutcome dropped;
-  dropped.deduplicated = true;
-  for (const AddressedJob& child : command.follow_ups) {
-    outcome.items.push_back(is_stale ? dropped : SendToChildren(child, job->kin.depth + 1U));
-  }
+  const size_t stale = is_void ? command.follow_ups.size() : wait.resent;
+  SendFrom(unseen == 0 ? 0 : stale, command, job, &outcome);
   return outcome;
 }
 
@@ -234,7 +248,9 @@ void Oracle::ReceiveResult(const Arrival& arrival) {
   if (parent == nullptr || (parent->kin.steps == 0 && parent->kin.open_children == 0)) {
     return Use("result is dropped");
   }
-  const bool wakes = IsSuspended(*parent) && parent->kin.open_children == 1;
+  const bool wakes = RowsUntilWake(*parent) > 0
+                         ? CountArrivedRow(parent)
+                         : IsSuspended(*parent) && parent->kin.open_children <= 1;
   if (parent->kin.open_children != 0) --parent->kin.open_children;
   AppendStep(parent, arrival.step);
   Use(wakes ? "last result wakes its parent" : "result is only stored");

@@ -41,6 +41,45 @@ void RandomWorkflows::AddTo(CommandBody* body) {
   }
 }
 
+void RandomWorkflows::AddWaitsTo(CommandBody* body) {
+  if (const auto* by_id = std::get_if<ReserveJobCommand>(body)) {
+    const Job* const job = oracle_.FindJob(by_id->job);
+    if (job == nullptr || job->flow.needs_waits == 0 || prng_.Chance(1, 10)) return;
+    *body = ReserveCommand{{Intern(oracle_.QueueNameOf(*job))}, 6, {}, LogDuration::Seconds(30)};
+  }
+  if (auto* reserve = std::get_if<ReserveCommand>(body)) reserve->knows_waits = prng_.Chance(1, 2);
+  if (auto* kick = std::get_if<KickCommand>(body)) kick->takes_sleepers = prng_.Chance(1, 3);
+  auto* const complete = std::get_if<CompleteCommand>(body);
+  const Job* const job = complete == nullptr ? nullptr : oracle_.FindJob(complete->held.job);
+  if (job == nullptr || prng_.Chance(1, 3)) return;
+  if (!complete->steps.empty() && complete->steps.size() < 9 &&
+      complete->steps.back().starts_with('s') && prng_.Chance(1, 2)) {
+    const uint64_t kind = prng_.Chance(1, 2) ? 1 : prng_.Between(4, 12);
+    complete->steps.back() = Intern(std::string(1, static_cast<char>(kind)));
+  }
+  if (complete->mode < CompleteMode::kSuspend) return;
+  if (complete->mode == CompleteMode::kSuspend) {
+    AddWait(*job, complete);
+  } else if (prng_.Chance(1, 2)) {
+    complete->follow_ups.push_back(Child(job->id));
+  }
+  if (prng_.Chance(1, 4)) complete->follow_ups.push_back(CancelOf(EarlierChild(job->id)));
+}
+
+void RandomWorkflows::AddWait(const Job& job, CompleteCommand* suspend) {
+  const auto span = [this] { return LogDuration::Seconds(static_cast<int64_t>(prng_.Below(6))); };
+  if (prng_.Chance(19, 20)) suspend->delay.reset();
+  if (prng_.Chance(1, 3)) suspend->progress = ProgressView{500, "half"};
+  if (suspend->seen_steps > 0 && prng_.Chance(1, 3)) --suspend->seen_steps;
+  SuspensionWait wait = {.open_children = job.kin.open_children};
+  if (prng_.Chance(1, 8)) wait.open_children = prng_.Chance(1, 4) ? 999 : 1;
+  if (prng_.Chance(1, wait.open_children > 0 ? 4 : 40)) wait.resent = 1;
+  wait.wake_after = static_cast<uint32_t>(prng_.Below(3));
+  if (prng_.Chance(1, 3)) wait.wake_at = oracle_.now() + span();
+  if (prng_.Chance(1, 3)) wait.wake_in = span();
+  suspend->wait = wait;
+}
+
 Arrival RandomWorkflows::ArrivalOf(const Job& entry) {
   Arrival arrival = {.entry = {entry.id, entry.due}};
   if (entry.travel == Travel::kResult) {

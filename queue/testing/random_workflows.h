@@ -31,6 +31,8 @@ class RandomWorkflows {
   CommandBody Draw();
   // Adds steps and results to a command that was drawn elsewhere.
   void AddTo(CommandBody* body);
+  // The same for all that needs kLevelOfWaits.
+  void AddWaitsTo(CommandBody* body);
   // REQUIRES: the outbox entry is in a lane for children or results.
   Arrival ArrivalOf(const Job& entry);
 
@@ -47,6 +49,7 @@ class RandomWorkflows {
 
   CommandBody Work();
   CompleteCommand Suspend(const Job& job);
+  void AddWait(const Job& job, CompleteCommand* suspend);
   CommandBody Disturb();
   CommandBody CancelChildren();
   CommandBody DeliverForeign();

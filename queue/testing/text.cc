@@ -54,7 +54,8 @@ const char* const kCodeTexts[] = {"ok",
                                   "too_many_overrides",
                                   "too_many_steps",
                                   "child_would_deadlock",
-                                  "warning_rejected"};
+                                  "warning_rejected",
+                                  "too_many_messages"};
 const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter", "result", "ending"};
 const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
 const char* const kWhyTexts[] = {"expired",       "deleted", "purged",
@@ -83,6 +84,9 @@ void AppendKinship(std::ostringstream& out, const Job& job) {
   if (kin.steps != 0) out << " steps=" << kin.steps << " step_bytes=" << kin.step_bytes;
   if (kin.open_children != 0) out << " open_children=" << kin.open_children;
   if (kin.has_strays != 0) out << " has_strays";
+  if (job.flow.is_suspended != 0) out << " wake_after=" << RowsUntilWake(job);
+  if (job.flow.needs_waits != 0) out << " needs_waits";
+  if (job.flow.resends_children != 0) out << " resends_children";
 }
 
 bool ShowsState(const CommandBody& body, const ItemOutcome& item) {
@@ -327,6 +331,8 @@ std::string QueueText(const QueueRecord& queue) {
   if (flow.waiting_letters != 0) out << " waiting_letters=" << flow.waiting_letters;
   if (flow.oversized_bytes != 0) out << " oversized_bytes=" << flow.oversized_bytes;
   if (flow.suspended != 0) out << " suspended=" << flow.suspended;
+  if (flow.timed != 0) out << " timed=" << flow.timed;
+  if (flow.set_aside != 0) out << " set_aside=" << flow.set_aside;
   if (queue.held_until != LogTime()) out << " held_until=" << TimeText(queue.held_until);
   if (queue.push != nullptr) out << " push=" << queue.push->version << ":" << queue.push->settings;
   if (queue.has_options) out << "\n " << OptionsText(queue.options, kFirstLevelOptionFields);
@@ -360,7 +366,13 @@ std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail 
   out << CodeText(outcome.code);
   if (outcome.replayed) out << " replayed";
   const bool moved_jobs = ShowsCount(body) && outcome.items.empty() && outcome.grants.empty();
-  if (moved_jobs && outcome.code == OutcomeCode::kOk) out << " count=" << outcome.number.Text();
+  if (std::holds_alternative<KickCommand>(body) && outcome.number.sleepers() != 0) {
+    out << " count=" << outcome.number.jobs() << " sleepers=" << outcome.number.sleepers();
+  } else if (moved_jobs && outcome.code == OutcomeCode::kOk) {
+    out << " count=" << outcome.number.Text();
+  } else if (std::holds_alternative<CompleteCommand>(body) && outcome.number.steps() != 0) {
+    out << " steps=" << outcome.number.steps();
+  }
   if (std::holds_alternative<DeliverCommand>(body))
     out << " transfer=" << outcome.number.transfer();
   const auto* enqueue = std::get_if<EnqueueCommand>(&body);

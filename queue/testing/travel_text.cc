@@ -12,6 +12,7 @@
 
 #include "base/types.h"
 #include "queue/model/command.h"
+#include "queue/model/workflow.h"
 #include "queue/testing/command_words.h"
 #include "queue/testing/history_text.h"
 #include "queue/testing/text.h"
@@ -36,12 +37,39 @@ void ReadFlagWord(const Flags& flags, CommandWords* words, Enum* value) {
   }
 }
 
+std::string WaitWords(const std::optional<SuspensionWait>& wait) {
+  if (!wait.has_value()) return "";
+  return " open=" + std::to_string(wait->open_children) +
+         WordIf(wait->resent != 0, "resent", std::to_string(wait->resent)) +
+         WordIf(wait->wake_after != 0, "wake_after", std::to_string(wait->wake_after)) +
+         WordIf(wait->wake_at != LogTime(), "wake_at", TimeText(wait->wake_at)) +
+         WordIf(wait->wake_in.has_value(), "wake_in",
+                DurationText(wait->wake_in.value_or(LogDuration())));
+}
+std::optional<SuspensionWait> ReadWaitWords(CommandWords* words) {
+  const std::optional<uint32_t> open = words->OptionalNumber("open");
+  if (!open.has_value()) return std::nullopt;
+  return SuspensionWait{*open, words->OptionalNumber("resent").value_or(0),
+                        words->OptionalNumber("wake_after").value_or(0), words->Time("wake_at"),
+                        words->OptionalDuration("wake_in")};
+}
+
+// A step that begins with a StepKind has `^` and a letter for it: ^A is kValue.
+std::string StepWord(std::string_view step) {
+  if (step.empty() || KindOfStep(step) > kLastStepKind) return std::string(step);
+  return std::string{'^', static_cast<char>('@' + step[0])}.append(step.substr(1));
+}
+std::string_view StepOfWord(const std::string& word) {
+  if (word.size() < 2 || word[0] != '^') return Intern(word);
+  return Intern(std::string(1, static_cast<char>(word[1] - '@')).append(word, 2));
+}
+
 // STEP/STEP*TIMES/...
 std::string StepWords(const std::vector<std::string_view>& steps) {
   std::string text;
   for (size_t first = 0, end = 0; first < steps.size(); first = end) {
     while (end < steps.size() && steps[end] == steps[first]) ++end;
-    text += (first == 0 ? " steps=" : "/") + std::string(steps[first]);
+    text += (first == 0 ? " steps=" : "/") + StepWord(steps[first]);
     if (end > first + 1) text += "*" + std::to_string(end - first);
   }
   return text;
@@ -51,7 +79,7 @@ std::vector<std::string_view> ReadStepWords(CommandWords* words) {
   for (const std::string& text : SplitWords(words->Named("steps").value_or(""), '/')) {
     std::vector<std::string> parts = SplitWords(text, '*');
     parts.resize(2, "1");
-    steps.insert(steps.end(), words->ToNumber(parts[1]), Intern(parts[0]));
+    steps.insert(steps.end(), words->ToNumber(parts[1]), StepOfWord(parts[0]));
   }
   return steps;
 }
@@ -115,7 +143,7 @@ Arrival ReadArrival(CommandWords* words) {
 AcknowledgeCommand::Receipt ReadReceipt(CommandWords* words) {
   const OutboxEntryRef entry = ReadOutboxEntryRef(words);
   const std::string word = words->Next();
-  for (int i = 0; i <= static_cast<int>(OutcomeCode::kWarningRejected); ++i) {
+  for (int i = 0; i <= static_cast<int>(OutcomeCode::kTooManyMessages); ++i) {
     const auto code = static_cast<OutcomeCode>(i);
     if (word == CodeText(code)) return {entry, code};
   }
@@ -163,6 +191,8 @@ CompleteCommand ReadComplete(std::string_view line, CommandWords* words) {
   if (!leases.empty()) c.held = leases.front();
   ReadFlagWord(kCompleteModeWords, words, &c.mode);
   c.steps = ReadStepWords(words);
+  c.wait = ReadWaitWords(words);
+  c.progress = ReadProgressWords(words);
   c.seen_steps = words->OptionalNumber("seen").value_or(0);
   c.delay = words->OptionalDuration("delay");
   c.failure = ReadFailureWords(words);
@@ -241,6 +271,7 @@ std::string TravelText(const CompleteCommand& c) {
   return "complete " + std::to_string(c.held.job.value()) + "/" +
          std::to_string(c.held.token.value()) + FlagWord(kCompleteModeWords, c.mode) +
          StepWords(c.steps) + WordIf(c.seen_steps != 0, "seen", std::to_string(c.seen_steps)) +
+         WaitWords(c.wait) + ProgressWords(c.progress) +
          WordIf(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration()))) +
          (c.result == ResultView() ? "" : ResultWords({c.result})) +
          WordIf(!c.worker.empty(), "by", std::string(c.worker)) + FailureWords(c.failure) +

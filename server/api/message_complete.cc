@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/types.h"
 #include "queue/model/outcome.h"
+#include "queue/model/workflow.h"
 #include "server/api/message_enqueue.h"
 #include "server/api/message_failure.h"
 #include "server/api/message_note.h"
@@ -58,6 +59,31 @@ Violation ReadCompleteMode(const v1::CompleteRequest& request, CompleteCommand* 
   return CheckSpan("delay", request.delay(), kDelayRange, &out->delay.emplace());
 }
 
+// REQUIRES: `out` has its mode.
+Violation ReadWaitAndProgress(const v1::CompleteRequest& request, CompleteCommand* out) {
+  if (out->mode != CompleteMode::kSuspend && (request.has_wait() || request.has_progress())) {
+    return MakeViolation(request.has_wait() ? "wait" : "progress",
+                         "requires the mode COMPLETE_MODE_SUSPEND");
+  }
+  if (request.has_progress()) {
+    if (auto violation = CheckProgress(request.progress(), &out->progress.emplace()))
+      return violation;
+  }
+  if (!request.has_wait()) {
+    if (request.cancel().empty()) return nullptr;
+    return MakeViolation("cancel", "requires a wait");
+  }
+  if (request.has_delay()) return MakeViolation("delay", "cannot be combined with a wait");
+  const v1::Wait& wait = request.wait();
+  out->wait = SuspensionWait{.open_children = wait.open_children(),
+                             .wake_after = wait.wake_after(),
+                             .wake_at = LogTime::FromMicros(wait.wake_at_micros())};
+  if (auto violation = CheckAtMost("wait.open_children", wait.open_children(), kChildrenMax)) {
+    return violation;
+  }
+  return CheckAtMost("wait.wake_after", wait.wake_after(), kStepRowsMax);
+}
+
 // REQUIRES: `out` has its lease and its mode.
 Violation ReadStepsAndChildren(const v1::CompleteRequest& request, size_t body_bytes_max,
                                EncodedParts* parts, CompleteCommand* out) {
@@ -65,6 +91,17 @@ Violation ReadStepsAndChildren(const v1::CompleteRequest& request, size_t body_b
     return MakeViolation("steps", "cannot be combined with the mode COMPLETE_MODE_DELETE");
   }
   if (Violation violation = ReadSteps(request.steps(), parts, out)) return violation;
+  if (IsRestart(*out) && (request.has_wait() || !request.children().empty())) {
+    return MakeViolation("steps", "begins with a restart, which excludes wait and children");
+  }
+  if (request.has_unread_messages()) {
+    if (out->mode != CompleteMode::kDelete && out->mode != CompleteMode::kSuspend) {
+      return MakeViolation("unread_messages",
+                           "requires the mode COMPLETE_MODE_DELETE or COMPLETE_MODE_SUSPEND");
+    }
+    out->unread = request.unread_messages();
+    out->seen_steps = request.seen_steps();
+  }
   if (out->mode != CompleteMode::kSuspend) {
     if (request.children().empty()) return nullptr;
     return MakeViolation("children", "requires the mode COMPLETE_MODE_SUSPEND");
@@ -73,7 +110,10 @@ Violation ReadStepsAndChildren(const v1::CompleteRequest& request, size_t body_b
     return MakeViolation("follow_ups", "cannot be combined with the mode COMPLETE_MODE_SUSPEND");
   }
   out->seen_steps = request.seen_steps();
-  return ReadChildren(request.children(), body_bytes_max, parts, out);
+  if (Violation violation = ReadChildren(request.children(), body_bytes_max, parts, out)) {
+    return violation;
+  }
+  return ReadCancels(request.cancel(), parts, out);
 }
 
 }  // namespace
@@ -86,6 +126,7 @@ Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max, E
   }
   if (Violation violation = ReadCompletedLease(request, &command)) return violation;
   if (Violation violation = ReadCompleteMode(request, &command)) return violation;
+  if (Violation violation = ReadWaitAndProgress(request, &command)) return violation;
   if (Violation violation = ReadStepsAndChildren(request, body_bytes_max, parts, &command)) {
     return violation;
   }
@@ -109,15 +150,22 @@ Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max, E
   return nullptr;
 }
 
-Violation ToCommand(const v1::AddStepsRequest& request, EncodedParts* parts, Command* out) {
+Violation ToCommand(const v1::AddStepsRequest& request, size_t body_bytes_max, EncodedParts* parts,
+                    Command* out) {
   auto& command = out->body.emplace<CompleteCommand>();
   command.mode = CompleteMode::kContinue;
   if (Violation violation = ReadRequestIdentity("AddSteps", "", request, &out->request)) {
     return violation;
   }
   if (Violation violation = ReadCompletedLease(request, &command)) return violation;
-  if (request.steps().empty()) return MakeViolation("steps", "must not be empty");
-  return ReadSteps(request.steps(), parts, &command);
+  if (request.steps().empty() && request.children().empty() && request.cancel().empty()) {
+    return MakeViolation("steps", "must not be empty");
+  }
+  if (Violation violation = ReadSteps(request.steps(), parts, &command)) return violation;
+  if (Violation violation = ReadChildren(request.children(), body_bytes_max, parts, &command)) {
+    return violation;
+  }
+  return ReadCancels(request.cancel(), parts, &command);
 }
 
 SettleKind SettleKindOf(v1::CompleteMode mode) {

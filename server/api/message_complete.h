@@ -21,7 +21,8 @@ namespace holdfast {
 // Both make a CompleteCommand, which points into `request` and into `parts`.
 Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max, EncodedParts* parts,
                     Command* out);
-Violation ToCommand(const v1::AddStepsRequest& request, EncodedParts* parts, Command* out);
+Violation ToCommand(const v1::AddStepsRequest& request, size_t body_bytes_max, EncodedParts* parts,
+                    Command* out);
 
 // The settlement that ends a lease in the same way.
 SettleKind SettleKindOf(v1::CompleteMode mode);

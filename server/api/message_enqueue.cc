@@ -48,19 +48,6 @@ Violation CheckUniqueness(const v1::JobSpec& job, JobSpec* spec) {
   return nullptr;
 }
 
-Violation CheckRunAt(const google::protobuf::Timestamp& time, LogDuration* delay) {
-  if (time.nanos() < 0 || time.nanos() > 999'999'999) {
-    return MakeViolation("run_at", absl::StrCat("has ", time.nanos(), " ns, outside of 0..1s"));
-  }
-  const absl::Duration ahead = std::max(TimeUntil(time), absl::ZeroDuration());
-  if (ahead > absl::Microseconds(kDelayRange.max.micros())) {
-    return MakeViolation(
-        "run_at", absl::StrCat("is ", ahead / absl::Hours(24), " days from now, more than 3650"));
-  }
-  *delay = LogDuration::Micros(absl::ToInt64Microseconds(absl::Ceil(ahead, absl::Microseconds(1))));
-  return nullptr;
-}
-
 Violation CheckSimpleJobFields(const v1::JobSpec& job, JobSpec* spec) {
   // Generated from queue/model/job_fields.toml (checks). Do not edit.
   spec->priority = job.has_priority() ? job.priority() : 1024;
@@ -192,6 +179,19 @@ Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
   const bool is_plain = job.dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED &&
                         job.on_repeat() == v1::ON_REPEAT_UNSPECIFIED;
   return is_plain ? nullptr : CheckUniqueness(job, spec);
+}
+
+Violation CheckRunAt(const google::protobuf::Timestamp& time, LogDuration* delay) {
+  if (time.nanos() < 0 || time.nanos() > 999'999'999) {
+    return MakeViolation("run_at", absl::StrCat("has ", time.nanos(), " ns, outside of 0..1s"));
+  }
+  const absl::Duration ahead = std::max(TimeUntil(time), absl::ZeroDuration());
+  if (ahead > absl::Microseconds(kDelayRange.max.micros())) {
+    return MakeViolation(
+        "run_at", absl::StrCat("is ", ahead / absl::Hours(24), " days from now, more than 3650"));
+  }
+  *delay = LogDuration::Micros(absl::ToInt64Microseconds(absl::Ceil(ahead, absl::Microseconds(1))));
+  return nullptr;
 }
 
 Violation CheckJobWithEnvelope(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,

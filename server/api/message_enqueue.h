@@ -52,6 +52,9 @@ struct AcknowledgedMessage {
 void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResult& result,
                            std::string* out);
 
+// The delay until a JobSpec.run_at, by this node's wall clock.
+Violation CheckRunAt(const google::protobuf::Timestamp& time, LogDuration* delay);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_API_MESSAGE_ENQUEUE_H_

@@ -127,7 +127,7 @@ void FillStateTimes(const Job& job, LogTime now, LogDuration shift, v1::Job* out
     case JobState::kReady:
       break;
     case JobState::kDelayed:
-      FillTime(job.due, shift, out->mutable_ready_time());
+      if (!IsSetAside(job)) FillTime(job.due, shift, out->mutable_ready_time());
       break;
     case JobState::kReserved:
       out->mutable_lease()->set_job_id(job.id.value());
@@ -164,8 +164,14 @@ bool IsPlainGrant(const Grant& grant, const PayloadView& payload) {
 void FillKinship(const Job& job, LogDuration shift, v1::Job* out) {
   out->set_step_count(job.kin.steps);
   out->set_open_children(job.kin.open_children);
+  out->set_unread_messages(job.flow.unread_messages);
   out->set_parent_id(ParentOf(job).value());
   if (IsSuspended(job)) FillTime(SuspendedSince(job), shift, out->mutable_suspend_time());
+  if (HasWakeTime(job)) FillTime(job.due, shift, out->mutable_wake_time());
+  out->set_wake_after(RowsUntilWake(job));
+  out->set_needs_waits(job.flow.needs_waits != 0);
+  out->set_set_aside(IsSetAside(job));
+  out->set_resend_children(job.flow.resends_children != 0);
 }
 
 // Must match FillGrant.
@@ -206,6 +212,7 @@ void AppendPlainGrant(int field, const Grant& grant, const PayloadView& payload,
   fields.Text(v1::Job::kBatchFieldNumber, grant.batch);
   fields.Number(v1::Job::kKeepsRecordFieldNumber, job.started != LogTime() ? 1 : 0);
   fields.Number(v1::Job::kCancelRequestedFieldNumber, job.is_cancelled ? 1 : 0);
+  fields.Number(v1::Job::kAllowsWaitsFieldNumber, grant.allows_waits ? 1 : 0);
   const std::string_view bytes = fields.bytes();
   AppendFieldStart(field, bytes.size() + payload.body.size(), out);
   out->append(bytes.substr(0, before_body)).append(payload.body).append(bytes.substr(before_body));
@@ -245,6 +252,9 @@ absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime no
                        LogDuration shift, v1::Job* out) {
   if (!grant.batch.empty()) out->set_batch(grant.batch);
   if (grant.job.started != LogTime() || IsChild(grant.job)) out->set_keeps_record(true);
+  // A job that needs waits proves the level, even if this node has not learned of it yet.
+  out->set_allows_waits(grant.allows_waits || grant.job.flow.needs_waits != 0);
+  if (grant.job.kin.steps != 0) out->set_log_micros(StartOfLease(grant.job).micros());
   return FillJob(grant.job, grant.queue, payload, JobParts::kHandOut, now, shift, out);
 }
 
@@ -258,6 +268,9 @@ absl::Status AppendGrant(int field, const Grant& grant, const PayloadRef& payloa
   StackArena arena;
   auto* const job = arena.New<v1::Job>();
   absl::Status status = FillGrant(grant, payload, now, shift, job);
+  if (!step_rows.empty()) {
+    job->set_steps_offset(grant.job.kin.steps - static_cast<uint32_t>(step_rows.size()));
+  }
   for (const std::string& row : step_rows) {
     status.Update(FillStep(row, SIZE_MAX, shift, job->add_steps()));
   }
@@ -315,8 +328,10 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   counts->set_total_failed(record.total_failed);
   counts->set_total_buried(record.total_buried);
   counts->set_total_expired(record.flow->total_expired);
+  counts->set_total_unread_messages(record.flow->total_unread_messages);
   counts->set_waiting_dead_letters(record.flow->waiting_letters);
   counts->set_suspended(record.flow->suspended);
+  counts->set_set_aside(record.flow->set_aside);
   counts->set_groups(record.groups->groups);
   counts->set_waiting_groups(WaitingGroups(*record.groups));
   counts->set_stopped_groups(record.groups->waiting[static_cast<size_t>(GroupWait::kBuried)]);

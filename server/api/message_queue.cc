@@ -107,6 +107,7 @@ Violation ToCommand(const v1::KickRequest& request, Command* out) {
     return MakeViolation("max_jobs", absl::StrCat(request.max_jobs(), " is outside of 1..", max));
   }
   command.bound = std::min(request.max_jobs(), kKickMax);
+  command.takes_sleepers = request.include_sleeping();
   switch (request.from()) {
     case v1::KICK_FROM_UNSPECIFIED:
     case v1::KICK_FROM_BURIED_ELSE_DELAYED:

@@ -23,12 +23,14 @@ using EncodedParts = std::deque<std::string>;
 
 Violation CheckStepName(std::string_view field, std::string_view name);
 
-// Both append to the command's lists, and keep the bytes in `parts`. ReadChildren adds a step for
-// each new child. REQUIRES of it: the command has its lease.
+// These append to the command's lists, and keep the bytes in `parts`. ReadChildren adds a step for
+// each new child. REQUIRES: the command has its lease, its mode and its wait. Cancels come last.
 Violation ReadSteps(const google::protobuf::RepeatedPtrField<v1::Step>& steps, EncodedParts* parts,
                     CompleteCommand* out);
 Violation ReadChildren(const google::protobuf::RepeatedPtrField<v1::Child>& children,
                        size_t body_bytes_max, EncodedParts* parts, CompleteCommand* out);
+Violation ReadCancels(const google::protobuf::RepeatedPtrField<v1::ChildRef>& children,
+                      EncodedParts* parts, CompleteCommand* out);
 
 // The command points into `request`. With a key, it has no job yet.
 Violation ToCommand(const v1::FinishJobRequest& request, Command* out);

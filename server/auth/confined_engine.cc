@@ -134,9 +134,12 @@ std::optional<Excess> ConfinedEngine::CountWorkflow(const CompleteCommand& comma
 
 bool ConfinedEngine::AdmitTargets(const CommandBody& body, ExecuteDone* done) const {
   if (const auto* const complete = std::get_if<CompleteCommand>(&body)) {
-    return std::ranges::all_of(complete->follow_ups, [&](const AddressedJob& job) {
-      return AdmitTarget(job.queue, done);
-    });
+    const auto admit = [&](std::string_view queue) { return AdmitTarget(queue, done); };
+    const auto admit_step = [&](std::string_view step) {
+      return KindOfStep(step) != StepKind::kOnAbort || admit(DecodeStep(step).value().queue);
+    };
+    return std::ranges::all_of(complete->follow_ups, admit, &AddressedJob::queue) &&
+           std::ranges::all_of(complete->steps, admit_step);
   }
   if (const auto* const configure = std::get_if<ConfigureQueueCommand>(&body)) {
     return AdmitConfiguration(*configure, done);
@@ -211,9 +214,21 @@ void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey
   }
   const auto* const complete = std::get_if<CompleteCommand>(&command.body);
   if (complete != nullptr && caller().limits().limits_storage() &&
-      (complete->mode == CompleteMode::kSuspend || BytesOfValues(complete->steps) > 0)) {
+      (complete->mode == CompleteMode::kSuspend ||
+       (complete->mode == CompleteMode::kContinue && !complete->follow_ups.empty()) ||
+       BytesOfValues(complete->steps) > 0)) {
     if (const auto full = CountWorkflow(*complete, &done))
       return std::move(done)(Refuse(*full, ""));
+    return options_.engine->Execute(confined, std::move(done), client);
+  }
+  if (const auto* const send = std::get_if<SendCommand>(&command.body);
+      send != nullptr && caller().limits().limits_storage()) {
+    // Like a step, a message may use twice the limits: its job may need it to end and make room.
+    const StoredAmount extra = {caller().limits().stored_jobs, caller().limits().stored_bytes};
+    const auto full =
+        CountJobs({.jobs = added.count, .bytes = added.bytes + CountedBytesOfStep(send->step)},
+                  &done, added.count == 0 ? extra : StoredAmount());
+    if (full.has_value()) return std::move(done)(Refuse(*full, send->queue));
     return options_.engine->Execute(confined, std::move(done), client);
   }
   if (added.count == 0 || !caller().limits().limits_storage()) {

@@ -2,6 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -72,6 +74,13 @@ void WarnWhenMoved(const std::string& advertised, ServedMember* member) {
       });
 }
 
+// Each hand-out reads the level, which must not take the membership's lock.
+std::shared_ptr<const std::atomic<uint32_t>> FollowLevel(Membership* membership) {
+  auto level = std::make_shared<std::atomic<uint32_t>>(0);
+  membership->Observe([level](const Membership::View& view) { *level = view->level.value(); });
+  return level;
+}
+
 }  // namespace
 
 absl::Status StartServices(const ServeConfig& config, const PortCallbacks& ports,
@@ -136,6 +145,7 @@ absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedPorts*
   grpc.guard = ports->process.auth->guard();
   grpc.workers = &ports->process.workers;
   grpc.inspector = ports->services.manager->inspector();
+  grpc.level = FollowLevel(ports->member.membership.get());
   if (!config.advertise_client.empty()) {
     grpc.leaders = {.cluster_id = identity.cluster.cluster_id,
                     .shards = identity.cluster.shards,

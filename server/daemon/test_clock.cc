@@ -65,10 +65,11 @@ void TestClock::LookAtQueue(const QueueRecord& queue, LogTime now, Look* look) {
   look->progress.left += waiting + count(JobState::kReserved);
   look->progress.buried += count(JobState::kBuried);
   if (count(JobState::kReserved) > 0) look->needs_worker = true;
-  // Time does not end a suspension, so the test can answer an approval first.
+  // Only a timer ends a suspension, so the test can answer an approval first.
   const bool ends_by_time =
       queue.deadline < now + LogDuration::Micros(kSuspensionSpan.micros() / 4 * 3);
-  if (waiting > queue.flow->suspended && queue.paused_until != LogTime::Never() && ends_by_time) {
+  const uint64_t untimed = queue.flow->suspended - queue.flow->timed + queue.flow->set_aside;
+  if (waiting > untimed && queue.paused_until != LogTime::Never() && ends_by_time) {
     look->until_deadline = std::min(look->until_deadline, std::max(queue.deadline, now) - now);
   }
 }

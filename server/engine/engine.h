@@ -104,6 +104,7 @@ struct ReserveRequest {
   QueueRevision revision = {};
   bool notes_start = false;  // as in a ReserveCommand
   uint32_t turn = 0;         // the same; the router sets it
+  bool knows_waits = false;  // the same
 };
 
 // Its views point into `request`. `level`: that of the shard.
@@ -115,6 +116,7 @@ inline ReserveCommand ReserveCommandOf(const ReserveRequest& request, FeatureLev
                             .revision = request.revision,
                             .notes_start = request.notes_start};
   if (request.queues.size() > 1 && level >= kLevelOfQueueTurns) reserve.turn = request.turn;
+  reserve.knows_waits = request.knows_waits && level >= kLevelOfWaits;
   reserve.queues.assign(request.queues.begin(), request.queues.end());
   return reserve;
 }

@@ -65,7 +65,7 @@ def each(fields: Fields, **templates: str) -> list[str]:
     return [fill(field, templates) for field in fields]
 
 
-@region("queue/model/command.h", "members")
+@region("queue/model/job_spec.h", "members")
 def members(fields: Fields) -> list[str]:
     return each(pick(fields, SIMPLE, FIRST_FIELDS + " max_delay"),
                 duration="// {doc}\nLogDuration {n} = {{}};", count="// {doc}\nuint32_t {n} = 0;",

@@ -33,8 +33,7 @@ using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> ==
-              static_cast<size_t>(CommandKind::kCancelChildren));
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kSend));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 
@@ -201,6 +200,8 @@ bool ReadJobs(ByteReader* in, absl::InlinedVector<JobId, 1>* jobs) {
 }
 
 // --- Bodies. An enqueue's is EnqueueEncoder's and ReadEnqueue's.
+constexpr uint8_t kReserveKnowsWaits = 128;
+
 void PutBody(std::string* out, const ReserveCommand& body) {
   CHECK_LE(body.queues.size(), kQueuesPerReserveMax);
   Put(out, uint64_t{body.max});
@@ -208,8 +209,9 @@ void PutBody(std::string* out, const ReserveCommand& body) {
   Put(out, body.lease);
   Put(out, body.queues.size());
   for (const std::string_view queue : body.queues) PutBytes(out, queue);
-  if (!body.notes_start && body.revision == QueueRevision() && body.turn == 0) return;
-  PutFixed8(out, body.notes_start ? 1 : 0);  // neither is a level
+  const int flags = (body.notes_start ? 1 : 0) | (body.knows_waits ? kReserveKnowsWaits : 0);
+  if (flags == 0 && body.revision == QueueRevision() && body.turn == 0) return;
+  PutFixed8(out, static_cast<uint8_t>(flags));  // none of its values is a level
   Put(out, body.revision);
   if (body.turn == 0) return;
   PutFixed8(out, 0);
@@ -226,11 +228,12 @@ bool ReadBody(ByteReader* in, ReserveCommand* body) {
     if (!in->Bytes(&queue)) return false;
   }
   if (in->remaining() == 0) return true;
-  uint8_t notes_start = 0;
-  if (!ReadFlags(in, 1, &notes_start)) return false;
-  body->notes_start = notes_start != 0;
+  uint8_t flags = 0;
+  if (!ReadFlags(in, 1 | kReserveKnowsWaits, &flags)) return false;
+  body->notes_start = (flags & 1) != 0;
+  body->knows_waits = (flags & kReserveKnowsWaits) != 0;
   if (!Read(in, &body->revision)) return false;
-  if (in->remaining() == 0) return body->notes_start || body->revision != QueueRevision();
+  if (in->remaining() == 0) return flags != 0 || body->revision != QueueRevision();
   uint8_t zero = 0;
   return ReadFlags(in, 0, &zero) && Read(in, &body->turn) && body->turn != 0;
 }
@@ -337,14 +340,25 @@ void PutBody(std::string* out, const KickCommand& body) {
   PutBytes(out, body.queue);
   Put(out, uint64_t{body.bound});
   PutEnum(out, body.from);
+  if (body.takes_sleepers) PutFixed8(out, 0);  // 0 is no level
 }
 bool ReadBody(ByteReader* in, KickCommand* body) {
-  return in->Bytes(&body->queue) && Read(in, &body->bound) &&
-         ReadEnum(in, KickFrom::kDelayed, &body->from);
+  if (!in->Bytes(&body->queue) || !Read(in, &body->bound) ||
+      !ReadEnum(in, KickFrom::kDelayed, &body->from)) {
+    return false;
+  }
+  body->takes_sleepers = in->remaining() > 0;
+  uint8_t zero = 0;
+  return !body->takes_sleepers || ReadFlags(in, 0, &zero);
 }
 
-void PutBody(std::string* out, const KickJobsCommand& body) { PutJobs(out, body.jobs); }
-bool ReadBody(ByteReader* in, KickJobsCommand* body) { return ReadJobs(in, &body->jobs); }
+void PutBody(std::string* out, const KickJobsCommand& body) {
+  PutJobs(out, body.jobs);
+  PutKickedSteps(out, body);
+}
+bool ReadBody(ByteReader* in, KickJobsCommand* body) {
+  return ReadJobs(in, &body->jobs) && ReadKickedSteps(in, body);
+}
 
 void PutBody(std::string* out, const DiscardCommand& body) {
   PutBytes(out, body.queue);

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string_view>
 #include <utility>
 #include <variant>
 
 #include "queue/model/command_traits.h"
 #include "queue/model/option_table.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/naming_key_levels.h"
@@ -29,11 +31,22 @@ FeatureLevel LevelOfBody(const EnqueueCommand& body) {
   return level;
 }
 FeatureLevel LevelOfBody(const ReserveCommand& body) {
+  if (body.knows_waits) return kLevelOfWaits;
   if (body.turn != 0) return kLevelOfQueueTurns;
   if (body.notes_start) return kLevelOfLateLeases;
   return body.revision != QueueRevision() ? kLevelOfRevisions : kFirstLevel;
 }
+FeatureLevel LevelOfBody(const KickCommand& body) {
+  return body.takes_sleepers ? kLevelOfWaits : kFirstLevel;
+}
+bool IsStepOfWaits(std::string_view step) { return KindOfStep(step) > StepKind::kReset; }
 FeatureLevel LevelOfBody(const CompleteCommand& body) {
+  if (body.unread.has_value()) return kLevelOfWaits;
+  if (body.wait.has_value() || body.progress.has_value() ||
+      std::ranges::any_of(body.steps, IsStepOfWaits) ||
+      (body.mode == CompleteMode::kContinue && !body.follow_ups.empty())) {
+    return kLevelOfWaits;
+  }
   if (std::ranges::any_of(body.follow_ups, HasNamingKey)) return kLevelOfNamingKeys;
   if (body.mode >= CompleteMode::kSuspend || !body.steps.empty() || body.seen_steps != 0 ||
       body.result.only_for_parent) {
@@ -54,6 +67,11 @@ FeatureLevel LevelOfBody(const MoveCommand& body) {
   return body.as_letters ? kLevelOfDraining : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const DeliverCommand& body) {
+  const auto has_kept_steps = [](const Arrival& each) {
+    return each.kept_bytes.has_value() || !each.inherited.empty();
+  };
+  if (std::ranges::any_of(body.arrivals, has_kept_steps)) return kLevelOfWaits;
+  if (std::ranges::any_of(body.arrivals, IsStepOfWaits, &Arrival::step)) return kLevelOfWaits;
   if (std::ranges::any_of(body.arrivals, HasNamingKey, &Arrival::job)) return kLevelOfNamingKeys;
   const auto is_for_pushes = [](const Arrival& each) {
     return HasPushReceipts(each.job.payload) || HasInheritedTtlMark(each.job.payload);
@@ -64,6 +82,14 @@ FeatureLevel LevelOfBody(const DeliverCommand& body) {
   };
   if (std::ranges::any_of(body.arrivals, is_of_workflow)) return kLevelOfWorkflows;
   return std::ranges::any_of(body.arrivals, &Arrival::is_retry) ? kLevelOfDraining : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const KickJobsCommand& body) {
+  return body.steps.empty() ? kFirstLevel : kLevelOfWaits;
+}
+FeatureLevel LevelOfBody(const CancelChildrenCommand& body) {
+  const bool has_cleanup =
+      std::ranges::count(body.follow_ups, JobRole::kPlain, &AddressedJob::role) > 0;
+  return has_cleanup || !body.waits.empty() ? kLevelOfWaits : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const TickCommand& body) {
   return body.job.has_value() ? LevelOfJobSpec(*body.job) : kFirstLevel;
@@ -162,6 +188,7 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
     for (ResultView& result : done->results) DropResultForParent(level, &result);
   } else if (auto* complete = std::get_if<CompleteCommand>(body)) {
     DropResultForParent(level, &complete->result);
+    if (level < kLevelOfWaits) complete->progress.reset();
   } else if (auto* pushed = std::get_if<SettlePushCommand>(body)) {
     DropResultForParent(level, &pushed->result);
   } else if (auto* by_id = std::get_if<DeleteJobCommand>(body)) {
@@ -170,6 +197,9 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
     if (level < kLevelOfHistory) touch->progress.reset();
   } else if (auto* reserve = std::get_if<ReserveCommand>(body)) {
     if (level < kLevelOfQueueTurns) reserve->turn = 0;
+    if (level < kLevelOfWaits) reserve->knows_waits = false;
+  } else if (auto* kick = std::get_if<KickCommand>(body)) {
+    if (level < kLevelOfWaits) kick->takes_sleepers = false;
   } else if (auto* move = std::get_if<MoveCommand>(body)) {
     for (MoveCommand::Move& each : move->moves) {
       if (level < kLevelOfPushReceipts) each = {.job = each.job, .target = each.target};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,11 +42,15 @@ constexpr uint8_t kCompleteHasDelay = 1;
 constexpr uint8_t kCompleteHasFailure = 2;
 constexpr uint8_t kCompleteHasReport = 4;
 constexpr uint8_t kCompleteHasSteps = 8;
+constexpr uint8_t kCompleteHasWait = 16;
+constexpr uint8_t kCompleteHasProgress = 32;
+constexpr uint8_t kCompleteHasUnread = 64;
 constexpr uint8_t kArrivalIsLetter = 1;
 constexpr uint8_t kArrivalNeedsQueue = 2;
 constexpr uint8_t kArrivalIsRetry = 4;
 constexpr uint8_t kArrivalHasDepth = 8;
 constexpr uint8_t kArrivalIsResult = 16;  // excludes the other flags
+constexpr uint8_t kArrivalInherits = 32;
 constexpr uint8_t kPushIsUnsent = 1;
 constexpr uint8_t kPushHasNext = 2;
 constexpr uint8_t kMoveStateBits = 3;
@@ -62,12 +67,51 @@ bool HasCompleteSteps(const CompleteCommand& body) {
   return !body.steps.empty() || body.seen_steps != 0;
 }
 
+void PutSuspensionWait(std::string* out, const SuspensionWait& wait) {
+  PutEach(out, uint64_t{wait.open_children}, uint64_t{wait.resent}, uint64_t{wait.wake_after},
+          wait.wake_at);
+  PutFixed8(out, wait.wake_in.has_value() ? 1 : 0);
+  if (wait.wake_in.has_value()) Put(out, *wait.wake_in);
+}
+bool ReadSuspensionWait(ByteReader* in, SuspensionWait* wait) {
+  uint8_t has_span = 0;
+  return ReadEach(in, &wait->open_children, &wait->resent, &wait->wake_after, &wait->wake_at) &&
+         ReadFlags(in, 1, &has_span) && (has_span == 0 || Read(in, &wait->wake_in.emplace()));
+}
+
 void PutListItem(std::string* out, std::string_view step) {
   CHECK(DecodeStep(step).ok());
   PutBytes(out, step);
 }
 bool ReadListItem(ByteReader* in, std::string_view* step) {
   return in->Bytes(step) && DecodeStep(*step).ok();
+}
+
+void PutListItem(std::string* out, const StepRow& row) {
+  Put(out, row.time);
+  PutListItem(out, std::string_view(row.step));
+}
+bool ReadListItem(ByteReader* in, StepRow* row) {
+  std::string_view step;
+  if (!Read(in, &row->time) || !ReadListItem(in, &step)) return false;
+  row->step = step;
+  return true;
+}
+
+void PutListItem(std::string* out, const CancelChildrenCommand::Wait& wait) {
+  PutEach(out, wait.parent, uint64_t{wait.seen_steps}, uint64_t{wait.open_children});
+}
+bool ReadListItem(ByteReader* in, CancelChildrenCommand::Wait* wait) {
+  return ReadEach(in, &wait->parent, &wait->seen_steps, &wait->open_children);
+}
+
+bool ReadArrivingEnd(ByteReader* in, Arrival* arrival) {
+  if (!in->Bytes(&arrival->step)) return false;
+  const absl::StatusOr<StepView> end = DecodeStep(arrival->step);
+  if (!end.ok()) return false;
+  const std::optional<std::string_view>& kept = end->kept;
+  if (kept.has_value()) arrival->kept_bytes = static_cast<uint32_t>(kept->size());
+  return true;
 }
 
 void PutListItem(std::string* out, const AddressedJob& job) {
@@ -139,30 +183,50 @@ void PutListItem(std::string* out, const Arrival& arrival) {
   }
   PutFixed8(out, static_cast<uint8_t>(
                      (arrival.depth == 0 ? 0 : kArrivalHasDepth) |
+                     (arrival.inherited.empty() ? 0 : kArrivalInherits) |
                      (arrival.is_letter ? kArrivalIsLetter : 0) |
                      (arrival.is_retry ? kArrivalIsRetry : 0) |
                      (arrival.existence == Existence::kRequire ? kArrivalNeedsQueue : 0)));
   if (arrival.depth != 0) Put(out, uint64_t{arrival.depth});
+  if (!arrival.inherited.empty()) PutItemList(out, arrival.inherited, kArrivedStepRowsMax);
   PutItemList(out, arrival.failures, kFailureSlots);
   PutListItem(out, arrival.job);
 }
 bool ReadListItem(ByteReader* in, Arrival* arrival) {
   uint8_t flags = 0;
   if (!ReadEach(in, &arrival->entry.job, &arrival->entry.departure, &arrival->batch) ||
-      !in->Fixed8(&flags) || flags > kArrivalIsResult) {
+      !in->Fixed8(&flags) ||
+      (flags != kArrivalIsResult && (flags & ~kArrivalInherits) >= kArrivalIsResult)) {
     return false;
   }
   if (flags == kArrivalIsResult) {
-    return Read(in, &arrival->parent) && arrival->parent != JobId() &&
-           ReadListItem(in, &arrival->step);
+    return Read(in, &arrival->parent) && arrival->parent != JobId() && ReadArrivingEnd(in, arrival);
   }
   if ((flags & kArrivalHasDepth) != 0 && (!Read(in, &arrival->depth) || arrival->depth == 0)) {
+    return false;
+  }
+  if ((flags & kArrivalInherits) != 0 &&
+      (!ReadItemList(in, kArrivedStepRowsMax, &arrival->inherited) || arrival->inherited.empty())) {
     return false;
   }
   arrival->is_letter = (flags & kArrivalIsLetter) != 0;
   arrival->is_retry = (flags & kArrivalIsRetry) != 0;
   if ((flags & kArrivalNeedsQueue) != 0) arrival->existence = Existence::kRequire;
   return ReadItemList(in, kFailureSlots, &arrival->failures) && ReadListItem(in, &arrival->job);
+}
+
+// A list at the end of a command, unless it is empty. The 0 before it is no level.
+template <class Item>
+void PutFinalList(std::string* out, const std::vector<Item>& items) {
+  if (items.empty()) return;
+  PutFixed8(out, 0);
+  PutItemList(out, items, kItemsPerCommandMax);
+}
+template <class Item>
+bool ReadFinalList(ByteReader* in, std::vector<Item>* items) {
+  uint8_t zero = 0;
+  return in->remaining() == 0 || (ReadFlags(in, 0, &zero) &&
+                                  ReadItemList(in, kItemsPerCommandMax, items) && !items->empty());
 }
 
 bool ReadShardNumber(ByteReader* in, ShardId* shard) {
@@ -221,6 +285,9 @@ void PutBody(std::string* out, const CompleteCommand& body) {
   PutFixed8(out, static_cast<uint8_t>((body.delay.has_value() ? kCompleteHasDelay : 0) |
                                       (body.failure.empty() ? 0 : kCompleteHasFailure) |
                                       (HasCompleteSteps(body) ? kCompleteHasSteps : 0) |
+                                      (body.wait.has_value() ? kCompleteHasWait : 0) |
+                                      (body.progress.has_value() ? kCompleteHasProgress : 0) |
+                                      (body.unread.has_value() ? kCompleteHasUnread : 0) |
                                       (HasCompleteReport(body) ? kCompleteHasReport : 0)));
   if (body.delay.has_value()) Put(out, *body.delay);
   if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
@@ -232,13 +299,16 @@ void PutBody(std::string* out, const CompleteCommand& body) {
     Put(out, uint64_t{body.seen_steps});
     PutItemList(out, body.steps, kStepRowsMax);
   }
+  if (body.wait.has_value()) PutSuspensionWait(out, *body.wait);
+  if (body.progress.has_value()) PutTouchProgress(out, *body.progress);
+  if (body.unread.has_value()) Put(out, uint64_t{*body.unread});
   PutItemList(out, body.follow_ups, kFollowUpsMax);
 }
 bool ReadBody(ByteReader* in, CompleteCommand* body) {
   uint8_t flags = 0;
   return ReadEach(in, &body->held.job, &body->held.token) &&
          ReadEnum(in, CompleteMode::kContinue, &body->mode) &&
-         ReadFlags(in, 2 * kCompleteHasSteps - 1, &flags) &&
+         ReadFlags(in, 2 * kCompleteHasUnread - 1, &flags) &&
          ((flags & kCompleteHasDelay) == 0 || Read(in, &body->delay.emplace())) &&
          ((flags & kCompleteHasFailure) == 0 ||
           (field_codec::ReadFailureText(in, &body->failure) && !body->failure.empty())) &&
@@ -248,6 +318,10 @@ bool ReadBody(ByteReader* in, CompleteCommand* body) {
          ((flags & kCompleteHasSteps) == 0 ||
           (Read(in, &body->seen_steps) && ReadItemList(in, kStepRowsMax, &body->steps) &&
            HasCompleteSteps(*body))) &&
+         ((flags & kCompleteHasWait) == 0 || ReadSuspensionWait(in, &body->wait.emplace())) &&
+         ((flags & kCompleteHasProgress) == 0 ||
+          ReadTouchProgress(in, &body->progress.emplace())) &&
+         ((flags & kCompleteHasUnread) == 0 || Read(in, &body->unread.emplace())) &&
          ReadItemList(in, kFollowUpsMax, &body->follow_ups);
 }
 
@@ -363,13 +437,34 @@ void PutBody(std::string* out, const CancelChildrenCommand& body) {
   Put(out, body.parents.size());
   for (const JobId parent : body.parents) Put(out, parent);
   PutItemList(out, body.follow_ups, kFollowUpsMax);
+  PutFinalList(out, body.waits);
 }
 bool ReadBody(ByteReader* in, CancelChildrenCommand* body) {
   uint64_t count = 0;
   if (!field_codec::ReadCount(in, kItemsPerCommandMax, 1, &count)) return false;
   body->parents.resize(count);
   return std::ranges::all_of(body->parents, [in](JobId& parent) { return Read(in, &parent); }) &&
-         ReadItemList(in, kFollowUpsMax, &body->follow_ups);
+         ReadItemList(in, kFollowUpsMax, &body->follow_ups) && ReadFinalList(in, &body->waits);
+}
+
+void PutBody(std::string* out, const SendCommand& body) {
+  Put(out, body.job);
+  PutBytes(out, body.queue);
+  PutBytes(out, body.key);
+  PutListItem(out, body.step);
+  PutItemList(out, body.follow_ups, 1);
+}
+bool ReadBody(ByteReader* in, SendCommand* body) {
+  return Read(in, &body->job) && in->Bytes(&body->queue) && in->Bytes(&body->key) &&
+         ReadListItem(in, &body->step) && ReadItemList(in, 1, &body->follow_ups);
+}
+
+void PutKickedSteps(std::string* out, const KickJobsCommand& body) {
+  PutFinalList(out, body.steps);
+  if (!body.steps.empty()) Put(out, body.token);
+}
+bool ReadKickedSteps(ByteReader* in, KickJobsCommand* body) {
+  return ReadFinalList(in, &body->steps) && (body->steps.empty() || Read(in, &body->token));
 }
 
 }  // namespace holdfast

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/coding.h"
+#include "base/mutant.h"
 #include "queue/model/batch_record.h"
 #include "queue/model/records.h"
 #include "server/engine/codec/field_codec.h"
@@ -20,18 +21,28 @@ using field_codec::ReadEnum;
 constexpr uint8_t kBatchIsCancelled = 1;
 constexpr uint8_t kBatchIsStrict = 2;
 constexpr uint8_t kBatchHasTies = 4;
+// In the byte after a job's kinship, whose lowest bit belongs to its Travel.
+constexpr uint8_t kHasFlowMarks = 2;
 
 char* WriteKinship(char* out, const Job& job) {
   out = field_codec::WriteVarint(out, PackKinship(job.kin));
-  *out++ = static_cast<char>(static_cast<int>(job.travel) >> kTravelBits);
-  return out;
+  *out++ = static_cast<char>(static_cast<int>(job.travel) >> kTravelBits |
+                             (job.flow.empty() ? 0 : kHasFlowMarks));
+  return job.flow.empty() ? out : field_codec::WriteVarint(out, PackFlowMarks(job.flow));
 }
 bool ReadKinship(ByteReader* in, Job* job) {
   uint64_t kin = 0;
   uint8_t high = 0;
-  if (!field_codec::Read(in, &kin) || !field_codec::ReadFlags(in, 1, &high)) return false;
+  if (!field_codec::Read(in, &kin) || !field_codec::ReadFlags(in, 1 | kHasFlowMarks, &high))
+    return false;
+  if ((high & kHasFlowMarks) != 0) {
+    uint32_t marks = 0;
+    if (!field_codec::Read(in, &marks) || marks == 0 || marks > UINT16_MAX) return false;
+    job->flow = UnpackFlowMarks(marks);
+    if (MutantIs(Mutant::kWaitBitsNotStored)) job->flow.needs_waits = 0;
+  }
   job->kin = UnpackKinship(kin);
-  job->travel = static_cast<Travel>(static_cast<int>(job->travel) | high << kTravelBits);
+  job->travel = static_cast<Travel>(static_cast<int>(job->travel) | (high & 1) << kTravelBits);
   return job->travel <= Travel::kEnding;
 }
 
@@ -42,6 +53,14 @@ void PutQueueFlow(std::string* out, const QueueFlow& flow) {
 bool ReadQueueFlow(ByteReader* in, QueueFlow* flow) {
   return ReadEach(in, &flow->total_expired, &flow->waiting_letters, &flow->oversized_bytes,
                   &flow->fence, &flow->suspended);
+}
+
+void PutWaitCounts(std::string* out, const QueueFlow& flow) {
+  PutEach(out, flow.timed, flow.set_aside, flow.total_unread_messages);
+}
+bool ReadWaitCounts(ByteReader* in, QueueFlow* flow) {
+  return ReadEach(in, &flow->timed, &flow->set_aside, &flow->total_unread_messages) &&
+         flow->has_wait_counts();
 }
 
 void PutLaneState(std::string* out, const LaneState& lane) {

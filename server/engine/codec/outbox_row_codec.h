@@ -21,6 +21,9 @@ bool ReadKinship(ByteReader* in, Job* job);
 
 void PutQueueFlow(std::string* out, const QueueFlow& flow);
 bool ReadQueueFlow(ByteReader* in, QueueFlow* flow);
+// The end of a queue's row, if its flow has_wait_counts().
+void PutWaitCounts(std::string* out, const QueueFlow& flow);
+bool ReadWaitCounts(ByteReader* in, QueueFlow* flow);
 void PutLaneState(std::string* out, const LaneState& lane);
 bool ReadLaneState(ByteReader* in, LaneState* lane);
 

@@ -121,6 +121,13 @@ bool ReadTally(ByteReader* in, FailureTally* tally) {
   return true;
 }
 
+bool ReadKeyScope(ByteReader* in, Job* job) {
+  DedupScope scope = DedupScope::kWindow;
+  if (!field_codec::ReadEnum(in, DedupScope::kNaming, &scope)) return false;
+  job->key_scope = scope;
+  return true;
+}
+
 bool ReadTravel(ByteReader* in, Job* job) {
   uint8_t flags = 0;
   uint64_t part_of = 0;
@@ -154,7 +161,7 @@ char* WriteHistoryFields(char* out, const Job& job) {
 
 // The oldest version that can hold the job.
 uint8_t RowVersionOf(const Job& job) {
-  if (!job.kin.empty()) return kJobRowVersion9;
+  if (!job.kin.empty() || !job.flow.empty()) return kJobRowVersion9;
   if (HasHistoryFields(job)) return kJobRowVersion8;
   if (!job.part_of.none() || IsOutboxEntry(job) || MarksOf(job) != 0) return kJobRowVersion7;
   if (HasGroup(job)) return kJobRowVersion6;
@@ -194,8 +201,7 @@ bool ReadJob(ByteReader* in, Job* job) {
          field(kCurrentLease, &job->current_lease) &&
          (version < kJobRowVersion2 || ReadLosses(in, job)) &&
          (version < kJobRowVersion3 || ReadTally(in, &job->failure_records)) &&
-         (version < kJobRowVersion4 ||
-          field_codec::ReadEnum(in, DedupScope::kNaming, &job->key_scope)) &&
+         (version < kJobRowVersion4 || ReadKeyScope(in, job)) &&
          (version < kJobRowVersion5 || Read(in, &job->charged)) &&
          (version < kJobRowVersion6 || Read(in, &job->group)) &&
          (version < kJobRowVersion7 || ReadTravel(in, job)) &&
@@ -298,9 +304,11 @@ bool ReadQueue(ByteReader* in, QueueRecord* record) {
          ((flags & kHasPushRow) == 0 || ReadPushRow(in, &record->push)) &&
          ((flags & kHasChangeMarks) == 0 ||
           (ReadEach(in, &record->changed, &record->keys_from) && HasChangeMarks(*record))) &&
-         ((flags & kHasFlow) == 0 ||
-          (ReadQueueFlow(in, &record->flow.Mutable()) && HasFlow(*record))) &&
-         (version == kRowVersion || ReadRetiming(in, &record->retiming.Mutable())) && in->Done();
+         ((flags & kHasFlow) == 0 || ReadQueueFlow(in, &record->flow.Mutable())) &&
+         (version == kRowVersion || ReadRetiming(in, &record->retiming.Mutable())) &&
+         ((flags & kHasFlow) == 0 || in->remaining() == 0 ||
+          ReadWaitCounts(in, &record->flow.Mutable())) &&
+         ((flags & kHasFlow) != 0) == HasFlow(*record) && in->Done();
 }
 
 // --- Small rows.
@@ -696,6 +704,7 @@ std::string EncodeQueueRow(const QueueRecord& record) {
   if (HasChangeMarks(record)) PutEach(&out, record.changed, record.keys_from);
   if (HasFlow(record)) PutQueueFlow(&out, *record.flow);
   if (!record.retiming.empty()) PutRetiming(&out, *record.retiming);
+  if (record.flow->has_wait_counts()) PutWaitCounts(&out, *record.flow);
   return out;
 }
 

@@ -47,7 +47,7 @@ struct AppliedRow {
 };
 
 // --- Jobs.
-inline constexpr size_t kJobRowBytesMax = 288;
+inline constexpr size_t kJobRowBytesMax = 296;
 // Writes the row to `out`, which has room for kJobRowBytesMax bytes; returns its size.
 size_t WriteJobRow(const Job& job, char* out);
 std::string EncodeJobRow(const Job& job);

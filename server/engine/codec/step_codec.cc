@@ -1,5 +1,6 @@
 #include "server/engine/codec/step_codec.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -11,6 +12,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "queue/model/command.h"
+#include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/note_codec.h"
 
@@ -18,6 +20,7 @@ namespace holdfast {
 namespace {
 
 constexpr uint8_t kStepRowVersion = 1;
+constexpr uint8_t kKeptStepsMark = 1;
 constexpr size_t kStepRowHeadBytes = 1 + sizeof(uint64_t);
 
 bool IsEndingOfStep(Ending ending) {
@@ -29,13 +32,70 @@ bool ReadStepResult(ByteReader* in, ResultView* result) {
   return ReadJobResult(in, result) && !result->only_for_parent;
 }
 
+// The rows are the rest of the step, so that the machine can cut them off.
+bool ReadKeptSteps(ByteReader* in, StepView* step) {
+  if (in->remaining() == 0) return true;
+  uint8_t mark = 0;
+  return step->ending != Ending::kDone && in->Fixed8(&mark) && mark == kKeptStepsMark &&
+         in->Skip(in->remaining(), &step->kept.emplace());
+}
+
+bool ReadMessageId(ByteReader* in, std::string_view* id) {
+  return in->Bytes(id) && id->size() <= kMessageIdBytesMax;
+}
+
+bool ReadRestartStep(ByteReader* in, StepView* step) {
+  uint64_t count = 0;
+  if (!ReadStepResult(in, &step->result) || !field_codec::Read(in, &step->restarts) ||
+      !field_codec::ReadCount(in, kReceivedIdsMax, 1, &count)) {
+    return false;
+  }
+  step->received_ids.resize(count);
+  return std::ranges::all_of(step->received_ids,
+                             [in](std::string_view& id) { return ReadMessageId(in, &id); });
+}
+
+bool ReadOnAbortStep(ByteReader* in, StepView* step) {
+  if (!in->Bytes(&step->digest) || step->digest.size() > kStepDigestBytesMax ||
+      !in->Bytes(&step->cleanup) || step->cleanup.size() > kCleanupBytesMax) {
+    return false;
+  }
+  const absl::StatusOr<AddressedJob> job = DecodeAddressedJob(step->cleanup);
+  if (!job.ok() || job->role != JobRole::kPlain) return false;
+  step->queue = job->queue;
+  return true;
+}
+
+// What follows the fields that several kinds share.
+void PutStepTail(std::string* out, const StepView& step) {
+  if (step.kind == StepKind::kEnd && step.kept.has_value()) {
+    PutFixed8(out, kKeptStepsMark);
+    out->append(*step.kept);
+  } else if (step.kind == StepKind::kMessage) {
+    PutBytes(out, step.message_id);
+  } else if (step.kind == StepKind::kRestart) {
+    field_codec::PutEach(out, uint64_t{step.restarts}, uint64_t{step.received_ids.size()});
+    for (const std::string_view id : step.received_ids) PutBytes(out, id);
+  } else if (step.kind == StepKind::kOnAbort) {
+    PutBytes(out, step.digest);
+    PutBytes(out, step.cleanup);
+  }
+}
+
 bool ReadStep(ByteReader* in, StepView* step) {
-  if (!field_codec::ReadEnum(in, StepKind::kReset, &step->kind) || !in->Bytes(&step->name) ||
+  if (!field_codec::ReadEnum(in, kLastStepKind, &step->kind) || !in->Bytes(&step->name) ||
       step->name.empty() || step->name.size() > kStepNameBytesMax) {
     return false;
   }
   switch (step->kind) {
+    case StepKind::kError:
+    case StepKind::kAttempt:
+      return ReadStepResult(in, &step->result) && field_codec::ReadFailureText(in, &step->failure);
     case StepKind::kValue:
+    case StepKind::kFired:
+    case StepKind::kChoice:
+    case StepKind::kCancel:
+    case StepKind::kNote:
       return ReadStepResult(in, &step->result);
     case StepKind::kCall:
       return in->Bytes(&step->queue) && IsValidQueueName(step->queue) && in->Bytes(&step->digest) &&
@@ -44,8 +104,15 @@ bool ReadStep(ByteReader* in, StepView* step) {
       return field_codec::Read(in, &step->child) &&
              field_codec::ReadEnum(in, Ending::kFailed, &step->ending) &&
              IsEndingOfStep(step->ending) && ReadStepResult(in, &step->result) &&
-             field_codec::ReadFailureText(in, &step->failure);
+             field_codec::ReadFailureText(in, &step->failure) && ReadKeptSteps(in, step);
+    case StepKind::kMessage:
+      return ReadStepResult(in, &step->result) && ReadMessageId(in, &step->message_id);
+    case StepKind::kRestart:
+      return ReadRestartStep(in, step);
+    case StepKind::kOnAbort:
+      return ReadOnAbortStep(in, step);
     case StepKind::kSleep:
+    case StepKind::kTimer:
       return field_codec::Read(in, &step->delay);
     case StepKind::kReset:
       return true;
@@ -67,11 +134,13 @@ std::string EncodeStep(const StepView& step) {
     field_codec::PutEnum(&out, step.ending);
     PutJobResult(&out, step.result);
     field_codec::PutFailureText(&out, step.failure);
-  } else if (step.kind == StepKind::kValue) {
+  } else if (HasStepResult(step.kind)) {
     PutJobResult(&out, step.result);
-  } else if (step.kind == StepKind::kSleep) {
+    if (HasStepFailure(step.kind)) field_codec::PutFailureText(&out, step.failure);
+  } else if (step.kind == StepKind::kSleep || step.kind == StepKind::kTimer) {
     field_codec::Put(&out, step.delay);
   }
+  PutStepTail(&out, step);
   CHECK(DecodeStep(out).ok());
   return out;
 }
@@ -110,7 +179,8 @@ absl::StatusOr<StepView> DecodeStepRow(std::string_view row) {
 size_t BytesOfValues(const std::vector<std::string_view>& steps) {
   size_t bytes = 0;
   for (const std::string_view step : steps) {
-    if (step.starts_with(static_cast<char>(StepKind::kValue))) bytes += step.size();
+    const StepKind kind = KindOfStep(step);
+    if (HasStepResult(kind) || kind == StepKind::kOnAbort) bytes += step.size();
   }
   return bytes;
 }

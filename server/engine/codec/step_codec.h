@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,22 +22,37 @@
 namespace holdfast {
 
 inline constexpr size_t kStepDigestBytesMax = 64;
+inline constexpr size_t kMessageIdBytesMax = 200;
+inline constexpr size_t kReceivedIdsMax = 1000;
+inline constexpr size_t kCleanupBytesMax = 64 << 10;
 
-// The numbers are stored.
-enum class StepKind : uint8_t { kValue = 1, kCall = 2, kEnd = 3, kSleep = 4, kReset = 5 };
+constexpr bool HasStepResult(StepKind kind) {
+  return kind != StepKind::kCall && kind != StepKind::kSleep && kind != StepKind::kReset &&
+         kind != StepKind::kTimer && kind != StepKind::kOnAbort;
+}
+constexpr bool HasStepFailure(StepKind kind) {
+  return kind == StepKind::kEnd || kind == StepKind::kError || kind == StepKind::kAttempt;
+}
 
 // A field counts only with the kinds that its comment names.
 struct StepView {
   StepKind kind = StepKind::kValue;
-  std::string_view name = {};     // 1 to kStepNameBytesMax bytes
-  ResultView result = {};         // kValue, kEnd
-  std::string_view queue = {};    // kCall: a valid name
-  std::string_view digest = {};   // kCall
-  JobId child = {};               // kEnd
-  Ending ending = Ending::kNone;  // kEnd: kDone, kCancelled, kExpired or kFailed
-  FailureText failure = {};       // kEnd
-  LogDuration delay = {};         // kSleep
-  LogTime time = {};              // only from DecodeStepRow
+  std::string_view name = {};                       // 1 to kStepNameBytesMax bytes
+  ResultView result = {};                           // if HasStepResult
+  std::string_view queue = {};                      // kCall: a valid name
+  std::string_view digest = {};                     // kCall
+  JobId child = {};                                 // kEnd
+  Ending ending = Ending::kNone;                    // kEnd: kDone, kCancelled, kExpired or kFailed
+  FailureText failure = {};                         // if HasStepFailure
+  LogDuration delay = {};                           // kSleep, kTimer
+  LogTime time = {};                                // only from DecodeStepRow
+  std::string_view message_id = {};                 // kMessage
+  uint32_t restarts = 0;                            // kRestart
+  std::vector<std::string_view> received_ids = {};  // kRestart
+  // kOnAbort, which also has a digest: an encoded AddressedJob. Decoding sets `queue` from it.
+  std::string_view cleanup = {};
+  // kEnd: the child's rows, each after its length. Empty: they were too large to keep.
+  std::optional<std::string_view> kept = std::nullopt;
 
   bool operator==(const StepView&) const = default;
 };
@@ -47,7 +63,7 @@ std::string EncodeStep(const StepView& step);
 absl::StatusOr<StepView> DecodeStep(std::string_view bytes);
 absl::StatusOr<StepView> DecodeStepRow(std::string_view row);
 std::string EncodeStepRow(const StepRow& row);
-// Of the encoded steps of StepKind::kValue. The other kinds that a worker adds are short.
+// Of the encoded steps that can carry data. Calls, sleeps, resets and timers are short.
 size_t BytesOfValues(const std::vector<std::string_view>& steps);
 // The encoded step within a row. REQUIRES: the row decodes.
 std::string_view StepOfRow(std::string_view row);

@@ -630,6 +630,7 @@ void LeaderClient::WaitForOffer(ReserveId id) {
   offer->request.max = waiter.request.max;
   offer->request.wait = waiter.request.wait;
   offer->request.client = waiter.request.client;
+  offer->request.knows_waits = waiter.request.knows_waits;
   offer->deadline_micros = waiter.deadline_micros;
   offer->offer_only = true;
   offer->done = [this, id](ExecuteResult result) { OfferCame(id, std::move(result)); };

@@ -157,6 +157,10 @@ void MultiReserve::Ask(Patience patience) {
 }
 
 void MultiReserve::ProspectCame(size_t part, absl::StatusOr<Prospect> prospect) {
+  // The shard would lease only these jobs, and they come first.
+  if (prospect.ok() && prospect->set_aside > 0 && request_.knows_waits) {
+    prospect->offer.heads.assign(prospect->set_aside, Offer::Head());
+  }
   progress_[part].is_asked = false;
   if (prospect.ok()) {
     progress_[part].prospect = *std::move(prospect);

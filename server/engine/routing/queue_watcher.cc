@@ -29,7 +29,14 @@ void QueueWatcher::Park(WaiterPtr waiter) {
   }
   for (const std::string& queue : waiter->request.queues) {
     // No job can have such a queue, and the leader would refuse the whole request.
-    if (queue.size() <= kQueueNameBytesMax) Want(queue, watches_[queue]);
+    if (queue.size() > kQueueNameBytesMax) continue;
+    Watch& watch = watches_[queue];
+    if (waiter->request.knows_waits && std::exchange(watch.declines_set_aside, false) &&
+        std::exchange(watch.is_armed, false)) {
+      --armed_;
+      dropped_.push_back(queue);
+    }
+    Want(queue, watch);
   }
   // Ids rise, so a reserve that was woken for nothing returns to its place.
   waiter->turn = waiter->id.value();
@@ -156,6 +163,13 @@ void QueueWatcher::Offered(const WatchedQueue& offer, uint64_t sequence) {
     }
     return;
   }
+  if (offer.set_aside) {
+    it->second.declines_set_aside = true;
+    for (WaiterPtr& waiter : table->TakeForSetAside(offer.queue, offer.jobs)) {
+      Answer(std::move(waiter), ExecuteResult());
+    }
+    return;
+  }
   for (uint32_t jobs = offer.jobs; jobs > 0;) {
     WaiterPtr waiter = table->TakeForOffer(offer.queue);
     if (waiter == nullptr) break;
@@ -187,11 +201,11 @@ void QueueWatcher::Flush() {
   // The leader may have forgotten a node that has not polled.
   if (polls_ == 0 && armed_ == 0 && dropped_.empty()) BeginEpoch();
   std::vector<WatchedQueue> changes;
-  const auto add = [&](const std::string& queue, size_t jobs) {
-    changes.push_back({.queue = queue, .jobs = static_cast<uint32_t>(jobs)});
+  const auto add = [&](WatchedQueue change) {
+    changes.push_back(std::move(change));
     if (changes.size() == kQueuesPerWatchMessageMax) Send(std::exchange(changes, {}));
   };
-  for (const std::string& queue : std::exchange(dropped_, {})) add(queue, 0);
+  for (const std::string& queue : std::exchange(dropped_, {})) add({.queue = queue});
   for (const std::string& queue : std::exchange(wanted_, {})) {
     const size_t waiters = WaitersFor(queue);
     if (waiters == 0) continue;  // it is in left_
@@ -199,7 +213,7 @@ void QueueWatcher::Flush() {
     watch.is_armed = true;
     watch.sequence = next_sequence_;
     ++armed_;
-    add(queue, waiters);
+    add({queue, static_cast<uint32_t>(waiters), watch.declines_set_aside});
   }
   if (!changes.empty() || (polls_ == 0 && armed_ > 0)) Send(std::move(changes));
 }

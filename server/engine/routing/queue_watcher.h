@@ -82,6 +82,7 @@ class QueueWatcher {
     bool is_armed = false;
     uint64_t sequence = 0;  // of the request that armed it
     uint32_t misses = 0;
+    bool declines_set_aside = false;  // such jobs were offered, and no waiter has knows_waits
   };
 
   void Want(const std::string& queue, const Watch& watch);

@@ -34,6 +34,13 @@ uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime a
                             HandOutRoom(*record, std::max(at, machine.now())));
 }
 
+uint64_t SetAsideJobs(const Machine& machine, std::string_view queue, LogTime at) {
+  const QueueRecord* const record = machine.FindQueue(queue);
+  if (record == nullptr || record->flow->set_aside == 0) return 0;
+  return std::min<uint64_t>(record->flow->set_aside,
+                            HandOutRoom(*record, std::max(at, machine.now())));
+}
+
 bool MayFindJob(const Machine& machine, std::string_view queue) {
   return AvailableJobs(machine, queue) > 0;
 }

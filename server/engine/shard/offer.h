@@ -42,14 +42,17 @@ Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, u
 uint64_t LeaseRoom(const Machine& machine, std::string_view queue);
 // How many jobs of the queue could be handed out now, or `at` a later time.
 uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime at = LogTime());
+// The same for the further jobs that only a reserve with knows_waits could get.
+uint64_t SetAsideJobs(const Machine& machine, std::string_view queue, LogTime at = LogTime());
 
 // False: a reserve of this queue would find nothing ready.
 bool MayFindJob(const Machine& machine, std::string_view queue);
-// The same for several queues, a range of strings.
-template <class Queues>
-bool MayFindJobIn(const Machine& machine, const Queues& queues) {
-  return std::any_of(queues.begin(), queues.end(),
-                     [&machine](const auto& queue) { return MayFindJob(machine, queue); });
+// The same for a whole reserve, as a request or a command.
+template <class Reserve>
+bool MayFindJobFor(const Machine& machine, const Reserve& reserve) {
+  return std::any_of(reserve.queues.begin(), reserve.queues.end(), [&](const auto& queue) {
+    return MayFindJob(machine, queue) || (reserve.knows_waits && SetAsideJobs(machine, queue) > 0);
+  });
 }
 
 // True if a reserve, as a request or a command, would be refused with kQueueChanged.

@@ -78,8 +78,10 @@ void Proposer::ForgetReserves(const InFlight& entry) {
 
 void Proposer::AddReserve(WaiterPtr waiter) {
   const ReserveRequest& request = waiter->request;
+  // A reserve may wait through an upgrade. Shard::Reserve has cleared a turn that the level lacks.
+  const FeatureLevel level = std::max(level_, kLevelOfQueueTurns);
   commands_.push_back(
-      EncodeCommand({.request = request.request, .body = ReserveCommandOf(request, kNewestLevel)}));
+      EncodeCommand({.request = request.request, .body = ReserveCommandOf(request, level)}));
   if (!LogsRequestSlots()) DropRequestSlot(&commands_.back());
   bytes_ += EntryCost(commands_.back().size());
   slots_.push_back({.done = nullptr, .permit = {}, .waiter = std::move(waiter)});

@@ -31,7 +31,7 @@ constexpr int64_t kRefusedRetryMicros = 100'000;
 // a revision that differs, because this replica may be behind.
 bool MayGrant(const Machine& machine, const ReserveRequest& request) {
   return request.request.has_session() || machine.Remembers(request.request) ||
-         MayFindJobIn(machine, request.queues) || HasStaleRevision(machine, request);
+         MayFindJobFor(machine, request) || HasStaleRevision(machine, request);
 }
 
 // The mutant: a delete is answered before it is agreed on.
@@ -208,7 +208,7 @@ void Shard::Reserve(WaiterPtr waiter) {
 }
 
 void Shard::WaitForOffer(WaiterPtr waiter) {
-  if (MayFindJobIn(*machine_, waiter->request.queues)) {
+  if (MayFindJobFor(*machine_, waiter->request)) {
     return std::move(waiter->done)(ExecuteResult());
   }
   if (!waiting_.MayWait(*waiter)) {

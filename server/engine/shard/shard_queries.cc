@@ -152,10 +152,14 @@ void ShardQueries::AskProspect(ProspectQuery query, ProspectDone done) {
   };
   const bool takes_turns =
       machine_->level() >= kLevelOfQueueTurns && std::ranges::any_of(query.queues, wants_turns);
-  OfferDone answer = [this, request = query.request, takes_turns,
+  OfferDone answer = [this, request = query.request, takes_turns, queues = query.queues,
+                      max = query.max,
                       done = std::move(done)](absl::StatusOr<Offer> offer) mutable {
     if (!offer.ok()) return std::move(done)(offer.status());
-    std::move(done)(Prospect{*std::move(offer), machine_->Remembers(request), takes_turns});
+    uint64_t set_aside = 0;
+    for (const std::string& queue : queues) set_aside += SetAsideJobs(*machine_, queue);
+    std::move(done)(Prospect{*std::move(offer), machine_->Remembers(request), takes_turns,
+                             static_cast<uint32_t>(std::min<uint64_t>(set_aside, max))});
   };
   if (parts_.leadership->leading()) {
     return LoadOffer(std::move(query.queues), query.max, kLoadsForTurnMax, std::move(answer));

@@ -40,6 +40,7 @@ struct Prospect {
   Offer offer = {};
   bool remembers = false;    // the outcome of the request
   bool takes_turns = false;  // a queue has groups, or its next job has gone to the back
+  uint32_t set_aside = 0;    // further jobs for a reserve with knows_waits; at most `max`
 };
 using ProspectDone = absl::AnyInvocable<void(absl::StatusOr<Prospect>) &&>;
 

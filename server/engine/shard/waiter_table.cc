@@ -1,5 +1,6 @@
 #include "server/engine/shard/waiter_table.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -12,6 +13,7 @@ void WaiterTable::Park(WaiterPtr waiter) {
   if (waiter->turn == 0) waiter->turn = ++turns_;
   waiter->parked = true;
   if (waiter->from_peer && waiter->offer_only) ++watches_;
+  if (waiter->request.knows_waits) ++knowing_waits_;
   for (const std::string& queue : waiter->request.queues) {
     ListsOf(*waiter)[queue].insert({waiter->turn, waiter->id});
   }
@@ -40,6 +42,7 @@ WaiterPtr WaiterTable::Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator 
   }
   waiter->parked = false;
   if (waiter->from_peer && waiter->offer_only) --watches_;
+  if (waiter->request.knows_waits) --knowing_waits_;
   return waiter;
 }
 
@@ -54,6 +57,24 @@ WaiterPtr WaiterTable::TakeFirst(const Lists& lists, std::string_view queue) {
   const auto list = lists.find(queue);
   if (list == lists.end()) return nullptr;
   return Take(waiters_.find(list->second.begin()->id));
+}
+
+std::vector<WaiterPtr> WaiterTable::TakeForSetAside(std::string_view queue, uint64_t jobs) {
+  std::vector<ReserveId> ids;
+  for (const Lists* lists : {&for_offers_, &for_grants_}) {
+    const auto list = lists->find(queue);
+    if (list == lists->end()) continue;
+    for (auto turn = list->second.begin(); turn != list->second.end() && jobs > 0; ++turn) {
+      const Waiter& waiter = *waiters_.find(turn->id)->second;
+      if (!waiter.request.knows_waits) continue;
+      ids.push_back(turn->id);
+      if (!waiter.offer_only) jobs -= std::min<uint64_t>(jobs, waiter.request.max);
+    }
+  }
+  std::vector<WaiterPtr> taken;
+  taken.reserve(ids.size());
+  for (const ReserveId id : ids) taken.push_back(Remove(id));
+  return taken;
 }
 
 size_t WaiterTable::CountFor(std::string_view queue) const {

@@ -61,6 +61,8 @@ class WaiterTable {
   WaiterPtr TakeNext(std::string_view queue) {
     return TakeFirst(IsOfferNext(queue) ? for_offers_ : for_grants_, queue);
   }
+  // Those with knows_waits: all that wait for an offer, and others until they want `jobs` jobs.
+  std::vector<WaiterPtr> TakeForSetAside(std::string_view queue, uint64_t jobs);
   // That one by its id; nullptr if it is not parked.
   WaiterPtr Remove(ReserveId id);
   // One whose deadline has come; nullptr if there is none.
@@ -78,6 +80,7 @@ class WaiterTable {
   size_t CountFor(ClientKey client) const;
   size_t size() const { return waiters_.size(); }
   bool has_watches() const { return watches_ > 0; }
+  bool any_knows_waits() const { return knowing_waits_ > 0; }
 
  private:
   struct Deadline {
@@ -105,6 +108,7 @@ class WaiterTable {
   absl::btree_set<Deadline> deadlines_;
   uint64_t turns_ = 0;
   size_t watches_ = 0;
+  size_t knowing_waits_ = 0;
 };
 
 }  // namespace holdfast

@@ -75,6 +75,9 @@ void WaitingReserves::Wake(Machine* machine, Proposer* proposer, int64_t now_mic
   queues.insert(queues.end(), passed_on_.begin(), passed_on_.end());
   passed_on_.clear();
   for (const std::string& queue : queues) {
+    if (table_.any_knows_waits()) {
+      WakeForSetAside(queue, SetAsideJobs(*machine, queue, log_now), proposer);
+    }
     uint64_t jobs = AvailableJobs(*machine, queue, log_now);
     if (table_.has_watches()) {
       proposer_ = proposer;
@@ -86,6 +89,18 @@ void WaitingReserves::Wake(Machine* machine, Proposer* proposer, int64_t now_mic
       WaiterPtr waiter = table_.TakeForGrant(queue);
       if (waiter == nullptr) break;
       jobs -= std::min<uint64_t>(jobs, waiter->request.max);
+      proposer->Try(std::move(waiter));
+    }
+  }
+}
+
+// Such jobs are rare. So all waiters get the offer at once, and it needs no repeat.
+void WaitingReserves::WakeForSetAside(const std::string& queue, uint64_t jobs, Proposer* proposer) {
+  if (jobs == 0) return;
+  for (WaiterPtr& waiter : table_.TakeForSetAside(queue, jobs)) {
+    if (waiter->offer_only) {
+      std::move(waiter->done)(ExecuteResult());
+    } else {
       proposer->Try(std::move(waiter));
     }
   }

@@ -80,6 +80,7 @@ class WaitingReserves {
     size_t spare = 0;
   };
   void MakeOffers(const std::string& queue, Offers offers, int64_t now_micros);
+  void WakeForSetAside(const std::string& queue, uint64_t jobs, Proposer* proposer);
   void WakeInTurn(const std::string& queue, Offers offers, int64_t now_micros);
 
   const size_t waiters_max_;

@@ -15,6 +15,7 @@
 #include "server/engine/codec/push_receipts.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
+#include "server/engine/codec/step_codec.h"
 
 namespace holdfast {
 namespace {
@@ -38,6 +39,31 @@ std::string GoldenDeliveryWith(std::string_view provenance) {
   const std::string letter = EncodeAddressedJob("dead", JobSpec(), payload);
   const Arrival arrival = {.job = *DecodeAddressedJob(letter)};
   return EncodeCommand({{}, DeliverCommand{ShardId(2), ShardId(3), 300, {arrival}}});
+}
+
+void AddGoldenWaitCommands(GoldenLines* lines) {
+  const auto add = [lines](const std::string& name, CommandBody body) {
+    lines->emplace_back("command." + name, EncodeCommand({{}, std::move(body)}));
+  };
+  add("reserve_knowing_waits",
+      ReserveCommand{.queues = {"mail"}, .holder = {}, .lease = {}, .knows_waits = true});
+  add("kick_sleepers", KickCommand{.queue = "mail", .bound = 9, .takes_sleepers = true});
+  const SuspensionWait wait = {3, 2, 1, LogTime::FromMicros(300), LogDuration::Seconds(1)};
+  add("complete_wait", CompleteCommand{.mode = CompleteMode::kSuspend, .wait = wait});
+  add("complete_progress",
+      CompleteCommand{.mode = CompleteMode::kSuspend, .progress = ProgressView{500, "half"}});
+  const std::string cancel = EncodeChild(JobRole::kCancel, "q", JobId(35), "a");
+  add("continue_cancel", CompleteCommand{.mode = CompleteMode::kContinue,
+                                         .follow_ups = {*DecodeAddressedJob(cancel)}});
+  for (int kind = 6; kind <= 12; ++kind) {
+    const std::string step = EncodeStep({.kind = static_cast<StepKind>(kind),
+                                         .name = "a",
+                                         .result = {ResultKind::kText, "v"},
+                                         .failure = {.type = "E"},
+                                         .delay = LogDuration::Seconds(1)});
+    add("step_of_kind_" + std::to_string(kind),
+        CompleteCommand{.mode = CompleteMode::kContinue, .steps = {step}});
+  }
 }
 
 }  // namespace
@@ -92,16 +118,25 @@ GoldenLines GoldenLevel8Commands() {
   lines.emplace_back("command.move_statuses", EncodeCommand({{}, move}));
   lines.emplace_back("command.deliver_receipt", GoldenDeliveryWith(GoldenReceiptProvenance()));
   lines.emplace_back("command.deliver_inherited_ttl", GoldenDeliveryWith(GoldenInheritedTtl({})));
+  AddGoldenWaitCommands(&lines);
   return lines;
 }
 
 GoldenLines GoldenLevel8Rows(const Job& plain) {
+  Job marked = plain;
+  marked.flow = {
+      .is_suspended = 1, .resends_children = 1, .has_kept_steps = 1, .unread_messages = 3};
+  QueueRecord queue;
+  queue.name = "mail";
+  queue.flow.Mutable() = {.suspended = 4, .timed = 3, .set_aside = 2, .total_unread_messages = 1};
   Job named = plain;
   named.key_scope = DedupScope::kNaming;
   const DedupRecord key = {QueueId(2), "order-7", JobId(35), LogTime::Never(),
                            LogTime::FromMicros(1'764'000'000'000'000)};
   return {
       {"provenance.inherited_ttl", GoldenInheritedTtl({.predecessor = JobId(35)})},
+      {"row.job_flow_marks", EncodeJobRow(marked)},
+      {"row.queue_wait_counts", EncodeQueueRow(queue)},
       {"row.job_named", EncodeJobRow(named)},
       {"row.dedup_naming", EncodeDedupRow(key)},
       {"row.dedup_index_naming", EncodeDedupIndexRow(key.key, key.window_end)},

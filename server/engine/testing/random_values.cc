@@ -97,6 +97,7 @@ Job RandomValues::AnyJob(JobId id) {
   if (prng_.Chance(1, 8)) job.started = Time();
   if (prng_.Chance(7, 8)) return job;
   job.kin = UnpackKinship(Number() | uint64_t{1} << prng_.Below(64));
+  if (prng_.Chance(1, 2)) job.flow = UnpackFlowMarks(Number32());
   job.travel = static_cast<Travel>(prng_.Below(6));
   if (prng_.Chance(1, 2)) job.ending = prng_.Chance(1, 2) ? Ending::kPurged : Ending::kFailed;
   return job;
@@ -177,7 +178,8 @@ QueueRecord RandomValues::Queue() {
   if (prng_.Chance(1, 3)) record.changed = Time();
   if (prng_.Chance(1, 3)) record.keys_from = JobId(Number());
   if (prng_.Chance(1, 3))
-    record.flow.Mutable() = {Number(), Number(), Number(), Number(), Number()};
+    record.flow.Mutable() = {Number(), Number(), Number(), Number(), Number() / 2};
+  if (prng_.Chance(1, 8)) record.flow.Mutable() = {0, 0, 0, 0, 0, Number() | 1, Number(), Number()};
   if (prng_.Chance(1, 4)) {
     record.retiming.Mutable() = {JobId(Number()),
                                  Duration(),
@@ -586,6 +588,7 @@ CommandBody RandomValues::Body(size_t kind) {
       for (uint64_t i = prng_.Below(4); i > 0; --i) reserve.queues.push_back(name());
       if (prng_.Chance(1, 16)) reserve.revision = QueueRevision(Number());
       reserve.notes_start = prng_.Chance(1, 4);
+      reserve.knows_waits = prng_.Chance(1, 4);
       if (prng_.Chance(1, 4)) reserve.turn = Number32();
       return reserve;
     }
@@ -604,7 +607,8 @@ CommandBody RandomValues::Body(size_t kind) {
     case 8:
       return ReturnUndeliveredCommand{Leases()};
     case 9:
-      return KickCommand{name(), Number32(), static_cast<KickFrom>(prng_.Below(3))};
+      return KickCommand{name(), Number32(), static_cast<KickFrom>(prng_.Below(3)),
+                         prng_.Chance(1, 4)};
     case 10:
       return KickJobsCommand{Jobs()};
     case 11:

@@ -30,12 +30,12 @@ auto Fields(const JobSpec& v) {
   // End of generated code.
 }
 auto Fields(const Job& v) {
-  return std::tie(v.id, v.queue, v.state, v.buried_reason, v.priority, v.epoch, v.due, v.created,
-                  v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
-                  v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
-                  v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope,
-                  v.charged, v.group, v.travel, v.part_of, v.note_bytes, v.first_started, v.started,
-                  v.kin);
+  return std::tuple(v.id, v.queue, v.state, v.flow, v.buried_reason, v.priority, v.epoch, v.due,
+                    v.created, v.expires, v.lease, v.delay, v.token, v.attempts, v.failures,
+                    v.reserves, v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes,
+                    v.payload_digest, v.holder, v.current_lease, v.losses, v.last_try,
+                    v.failure_records, v.key_scope, v.charged, v.group, v.travel, v.part_of,
+                    v.note_bytes, v.first_started, v.started, v.kin);
 }
 auto Fields(const ItemOutcome& v) {
   return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known,
@@ -93,7 +93,8 @@ bool SameBody(const EnqueueCommand& a, const EnqueueCommand& b) {
 }
 bool SameBody(const ReserveCommand& a, const ReserveCommand& b) {
   return a.queues == b.queues && a.revision == b.revision && a.notes_start == b.notes_start &&
-         a.max == b.max && a.holder == b.holder && a.lease == b.lease && a.turn == b.turn;
+         a.max == b.max && a.holder == b.holder && a.lease == b.lease && a.turn == b.turn &&
+         a.knows_waits == b.knows_waits;
 }
 bool SameBody(const ReserveJobCommand& a, const ReserveJobCommand& b) {
   return a.job == b.job && a.holder == b.holder && a.lease == b.lease;
@@ -122,7 +123,8 @@ bool SameBody(const ReturnUndeliveredCommand& a, const ReturnUndeliveredCommand&
   return SameLists(a.leases, b.leases);
 }
 bool SameBody(const KickCommand& a, const KickCommand& b) {
-  return a.queue == b.queue && a.bound == b.bound && a.from == b.from;
+  return a.queue == b.queue && a.bound == b.bound && a.from == b.from &&
+         a.takes_sleepers == b.takes_sleepers;
 }
 bool SameBody(const KickJobsCommand& a, const KickJobsCommand& b) { return a.jobs == b.jobs; }
 bool SameBody(const PauseQueueCommand& a, const PauseQueueCommand& b) {
@@ -181,7 +183,8 @@ bool SameBody(const TickCommand& a, const TickCommand& b) {
 bool SameBody(const CompleteCommand& a, const CompleteCommand& b) {
   return SameFields(a.held, b.held) && a.mode == b.mode && a.delay == b.delay &&
          a.failure == b.failure && SameLists(a.follow_ups, b.follow_ups) && a.result == b.result &&
-         a.worker == b.worker && a.steps == b.steps && a.seen_steps == b.seen_steps;
+         a.worker == b.worker && a.steps == b.steps && a.seen_steps == b.seen_steps &&
+         a.wait == b.wait && a.progress == b.progress;
 }
 bool SameBody(const CancelChildrenCommand& a, const CancelChildrenCommand& b) {
   return a.parents == b.parents && SameLists(a.follow_ups, b.follow_ups);

@@ -76,18 +76,18 @@ std::string_view RandomValues::StepName() {
 StepView RandomValues::AnyStep() {
   constexpr std::array kEndings = {Ending::kDone, Ending::kCancelled, Ending::kExpired,
                                    Ending::kFailed};
-  StepView step = {.kind = static_cast<StepKind>(prng_.Between(1, 5)), .name = StepName()};
-  if (step.kind == StepKind::kValue || step.kind == StepKind::kEnd) step.result = AnyResult();
+  StepView step = {.kind = static_cast<StepKind>(prng_.Between(1, 12)), .name = StepName()};
+  if (HasStepResult(step.kind)) step.result = AnyResult();
   step.result.only_for_parent = false;
-  if (step.kind == StepKind::kSleep) step.delay = Duration();
+  if (step.kind == StepKind::kSleep || step.kind == StepKind::kTimer) step.delay = Duration();
   if (step.kind == StepKind::kCall) {
     step.queue = ValidName();
     step.digest = Bytes(kStepDigestBytesMax);
   } else if (step.kind == StepKind::kEnd) {
     step.child = JobId(Number());
     step.ending = kEndings.at(prng_.Below(kEndings.size()));
-    step.failure = {Bytes(2), Bytes(2), Bytes(2), Bytes(2)};
   }
+  if (HasStepFailure(step.kind)) step.failure = {Bytes(2), Bytes(2), Bytes(2), Bytes(2)};
   return step;
 }
 
@@ -157,6 +157,11 @@ CompleteCommand RandomValues::Complete() {
   if (prng_.Chance(1, 2)) complete.worker = Bytes(20);
   if (prng_.Chance(2, 3)) return complete;
   complete.seen_steps = Number32();
+  if (prng_.Chance(1, 3)) complete.progress = ProgressView{500, Bytes(9)};
+  if (prng_.Chance(1, 2)) {
+    complete.wait = SuspensionWait{Number32(), Number32(), Number32(), Time()};
+    if (prng_.Chance(1, 2)) complete.wait->wake_in = Duration();
+  }
   for (uint64_t i = prng_.Below(4); i > 0; --i) complete.steps.push_back(EncodedStep());
   for (uint64_t i = prng_.Below(3); i > 0; --i) complete.follow_ups.push_back(ChildOrCancel());
   return complete;

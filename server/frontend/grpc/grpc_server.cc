@@ -62,7 +62,8 @@ GrpcServer::GrpcServer(const GrpcServerOptions& options, Engine* engine)
                 .gate = &gate_,
                 .body_bytes_max = options.body_bytes_max,
                 .workers = options.workers,
-                .inspector = options.inspector}),
+                .inspector = options.inspector,
+                .level = options_.level.get()}),
       admin_([this] { return Info(); }, engine) {
   service_.ReuseResponses();
   table_.Add(&service_);

@@ -16,6 +16,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -61,6 +62,7 @@ struct GrpcServerOptions {
   rpc::Guard* guard = nullptr;
   WorkerRegistry* workers = nullptr;
   Inspector* inspector = nullptr;
+  std::shared_ptr<const std::atomic<uint32_t>> level = nullptr;  // as in CallEnvironment
   // Without its `address_of`, responses name no leaders.
   LeaderDirectory leaders = {};
 };

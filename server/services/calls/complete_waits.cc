@@ -44,7 +44,7 @@ std::vector<std::string> FirstTargetsOf(const CompleteCommand& command) {
   std::vector<std::string> targets;
   for (const AddressedJob& job : command.follow_ups) {
     std::string target =
-        command.mode == CompleteMode::kSuspend ? ChildrenTarget(job.queue) : std::string(job.queue);
+        job.role != JobRole::kPlain ? ChildrenTarget(job.queue) : std::string(job.queue);
     if (std::ranges::count(targets, target) == 0) targets.push_back(std::move(target));
     if (targets.size() == kCompleteTargetsMax) break;
   }

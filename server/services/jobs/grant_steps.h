@@ -1,6 +1,7 @@
 // Reads the steps of the jobs in a hand-out, which saves the worker a ListSteps call for each.
 //
-// This is only a shortcut. A job gets no rows if they are many, or if the read fails.
+// This is only a shortcut. A job gets no rows if they are many, or if the read fails. With
+// Grant::allows_waits it gets the last ones instead, because its worker may have cached the others.
 
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_GRANT_STEPS_H_
 #define HOLDFAST_SERVER_SERVICES_JOBS_GRANT_STEPS_H_
@@ -16,9 +17,10 @@
 namespace holdfast {
 
 inline constexpr uint32_t kGrantStepBytesMax = 8 << 10;  // of one job, as Kinship counts them
+inline constexpr uint32_t kLastGrantStepsMax = 8;
 inline constexpr size_t kHandOutStepBytesMax = 1 << 20;
 
-// For each grant all its encoded rows, or none. Empty if no grant has any.
+// For each grant its last encoded rows, or none. Empty if no grant has any.
 using GrantSteps = std::vector<std::vector<std::string>>;
 using GrantStepsDone = absl::AnyInvocable<void(ExecuteResult&&, GrantSteps) &&>;
 

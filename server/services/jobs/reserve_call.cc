@@ -48,6 +48,7 @@ Violation ToRequest(const v1::ReserveRequest& message, ReserveRequest* out) {
     return MakeViolation("expected_revision", "requires a single queue");
   }
   out->notes_start = message.note_start() && !message.give_back();
+  out->knows_waits = message.knows_waits();
   out->give_back = message.give_back();
   if (out->give_back && message.request_id().empty()) {
     return MakeViolation("give_back", "requires a request_id");
@@ -90,6 +91,7 @@ void ReserveCall::Start(const CallEnvironment& environment, Engine* engine, rpc:
 void ReserveCall::Begin(ReserveRequest&& request) {
   identity_ = request.request;
   notes_start_ = request.notes_start;
+  knows_waits_ = request.knows_waits;
   if (request.wait > absl::ZeroDuration()) waits_until_ = MonotonicTime::Now() + request.wait;
   const ReserveId id = engine_->Reserve(
       std::move(request), [this](ExecuteResult&& result) { Answered(std::move(result)); });
@@ -145,6 +147,7 @@ absl::Status ReserveCall::TellGrants(ExecuteResult* result) {
     bytes += result->payloads[count].bytes.size();
     if (count > 0 && bytes > kPayloadBytesMax) break;
     v1::Job* const job = response_->add_jobs();
+    grants[count].allows_waits = knows_waits_ && environment_.AllowsWaits();
     status = FillGrant(grants[count], result->payloads[count], result->TimeOf(count), shift, job);
     if (notes_start_) FillStartTimes(grants[count].job, shift, job);
   }

@@ -56,6 +56,7 @@ class ReserveCall final : private rpc::Observer, private LastingCall {
   // Set before the engine is asked.
   RequestIdentity identity_;
   bool notes_start_ = false;
+  bool knows_waits_ = false;
   MonotonicTime waits_until_;                 // in the past if the call does not wait
   std::unique_ptr<WorkerPresence> presence_;  // nullptr: the worker is anonymous
 

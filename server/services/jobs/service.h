@@ -3,7 +3,8 @@
 //
 // No thread ever waits: a call's answer is sent from the engine's callback. Methods are in files
 // by duty: service.cc (Reserve and the streams), service_enqueue.cc, service_settle.cc,
-// service_inspect.cc, service_queues.cc, service_batches.cc, service_rerun.cc, wait_call.cc.
+// service_inspect.cc, service_queues.cc, service_batches.cc, service_rerun.cc,
+// service_workflows.cc, wait_call.cc.
 //
 // Thread-safety: thread-safe (every loop calls it). Ownership: engine and registry
 // must outlive it.
@@ -11,7 +12,9 @@
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_SERVICE_H_
 #define HOLDFAST_SERVER_SERVICES_JOBS_SERVICE_H_
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 
 #include "proto/holdfast/v1/holdfast.pb.h"
@@ -35,10 +38,14 @@ struct CallEnvironment {
   size_t body_bytes_max = 1 << 20;
   WorkerRegistry* workers = nullptr;  // may be nullptr
   Inspector* inspector = nullptr;     // may be nullptr
+  // The feature level of the cluster. nullptr: the newest.
+  const std::atomic<uint32_t>* level = nullptr;
   WallShift wall_shift = engine == nullptr ? WallShift() : engine->Info().wall_shift;
   // HoldfastService sets these for its calls.
   FollowUpWarnings* follow_ups = nullptr;
   const RecentCancels* cancels = nullptr;
+
+  bool AllowsWaits() const { return level == nullptr || *level >= kLevelOfWaits.value(); }
 };
 
 class HoldfastService final : public rpc::Service {
@@ -55,6 +62,7 @@ class HoldfastService final : public rpc::Service {
   void AddSteps(rpc::Call*, const v1::AddStepsRequest*, v1::AddStepsResponse*);
   void ListSteps(rpc::Call*, const v1::ListStepsRequest*, v1::ListStepsResponse*);
   void FinishJob(rpc::Call*, const v1::FinishJobRequest*, v1::FinishJobResponse*);
+  void SendMessage(rpc::Call*, const v1::SendMessageRequest*, v1::SendMessageResponse*);
   void Kick(rpc::Call*, const v1::KickRequest*, v1::KickResponse*);
   void KickJobs(rpc::Call*, const v1::KickJobsRequest*, v1::KickJobsResponse*);
   void Peek(rpc::Call*, const v1::PeekRequest*, v1::PeekResponse*);
@@ -83,6 +91,8 @@ class HoldfastService final : public rpc::Service {
   Engine* EngineOf(rpc::Call* call) const;
   // environment_ with that engine.
   CallEnvironment EnvironmentOf(rpc::Call* call) const;
+  // KickJobs with steps.
+  void KickSteps(rpc::Call*, const v1::KickJobsRequest*, v1::KickJobsResponse*);
 
   const CallEnvironment environment_;
   const std::shared_ptr<FollowUpWarnings> follow_ups_;

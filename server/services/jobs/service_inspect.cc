@@ -140,6 +140,7 @@ void HoldfastService::ListSteps(rpc::Call* call, const v1::ListStepsRequest* req
                               shift = environment_.wall_shift.Now()](const StepListResult& result) {
     if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
     response->set_step_count(result.jobs.front().job.kin.steps);
+    response->set_log_micros(result.now.micros());
     for (const std::string& row : result.step_rows) {
       const absl::Status status = FillStep(row, bytes_max, shift, response->add_steps());
       if (!status.ok()) return call->Finish(FailureOf(status).ToGrpc());

@@ -25,6 +25,8 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
       return;
     }
     response->set_kicked_jobs(response->kicked_jobs() + result.outcome.number.jobs());
+    // Each step passes the sleepers of the steps before it again.
+    response->set_skipped_sleeping(result.outcome.number.sleepers());
     response->set_replayed(result.outcome.replayed);
     FillWarnings(result.outcome.warnings, response->mutable_warnings());
     if (response->kicked_jobs() == 0 && request->from() != v1::KICK_FROM_DELAYED) {

@@ -64,6 +64,8 @@ void CompleteUnary(const CallEnvironment& environment, rpc::Call* call, const Co
         FillLeaseResults(kind, result, shift, response->mutable_results());
         if constexpr (std::is_same_v<Response, v1::CompleteResponse>) {
           FillWarnings(result.outcome.warnings, response->mutable_warnings());
+        } else {
+          response->set_step_count(result.outcome.number.steps());
         }
         response->set_replayed(result.outcome.replayed);
         call->Finish(grpc::Status::OK);
@@ -129,36 +131,16 @@ void HoldfastService::AddSteps(rpc::Call* call, const v1::AddStepsRequest* reque
                                v1::AddStepsResponse* response) {
   Command command;
   EncodedParts parts;
-  if (const Violation violation = ToCommand(*request, &parts, &command)) {
+  if (const Violation violation =
+          ToCommand(*request, environment_.body_bytes_max, &parts, &command)) {
     return Refuse(call, *violation);
   }
   CompleteUnary(EnvironmentOf(call), call, command, SettleKind::kTouch, response);
 }
 
-void HoldfastService::FinishJob(rpc::Call* call, const v1::FinishJobRequest* request,
-                                v1::FinishJobResponse* response) {
-  Command command;
-  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
-  const auto answer = [call, request, response](const ExecuteResult& result) {
-    if (const auto failure = WholeFailure(result, 1)) return call->Finish(failure->ToGrpc());
-    const ItemOutcome& item = result.outcome.items.front();
-    if (item.code != OutcomeCode::kOk) {
-      const bool lacks_key = item.code == OutcomeCode::kJobNotFound && request->has_key();
-      Failure failure = lacks_key ? UnknownKeyFailure(request->key()) : FailureOf(item.code);
-      failure.replayed = result.outcome.replayed;
-      return call->Finish(failure.ToGrpc());
-    }
-    response->set_job_id(item.job.value());
-    response->set_replayed(result.outcome.replayed);
-    call->Finish(grpc::Status::OK);
-  };
-  if (!request->has_key()) return EngineOf(call)->Execute(command, answer, ClientOf(call));
-  DeleteByKey(EngineOf(call), {"FinishJob", &request->key(), request->request_id()},
-              std::move(command), answer, ClientOf(call));
-}
-
 void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* request,
                                v1::KickJobsResponse* response) {
+  if (!request->steps().empty()) return KickSteps(call, request, response);
   return ActOnJobs(EngineOf(call), call, *request, response);
 }
 

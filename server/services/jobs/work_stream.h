@@ -155,6 +155,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   // Set by the subscription, before the first reserve; constant from then on.
   std::vector<std::string> queues_;
   LogDuration lease_;
+  bool knows_waits_ = false;
   Holder holder_;
   LeasesAtClose at_close_ = LeasesAtClose::kExpire;
   uint32_t held_jobs_max_ = 0;  // 0: the worker gives credits

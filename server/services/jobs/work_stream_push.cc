@@ -63,13 +63,17 @@ void WorkStreamCall::Reserve(uint64_t number, uint32_t max) {
                          .holder = holder_,
                          .lease = lease_,
                          .request = {},
-                         .client = ClientOf(call_)};
+                         .client = ClientOf(call_),
+                         .knows_waits = knows_waits_};
   {
     absl::MutexLock lock(&mutex_);
     request.queues = wanted_queues_;
   }
   const ReserveId id =
       environment_.engine->Reserve(std::move(request), [this, number](ExecuteResult&& result) {
+        if (knows_waits_ && environment_.AllowsWaits()) {
+          for (Grant& grant : result.outcome.grants) grant.allows_waits = true;
+        }
         if (!HasStepsToSend(result)) return Reserved(number, std::move(result), {});
         ReadGrantSteps(environment_.engine, std::move(result),
                        [this, number](ExecuteResult&& same, GrantSteps steps) {

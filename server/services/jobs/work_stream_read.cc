@@ -142,6 +142,7 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   if (auto violation = CheckQueueNames("subscribe.queues", message.queues(), &queues_)) {
     return violation;
   }
+  knows_waits_ = message.knows_waits();
   if (auto violation = CheckSpan("subscribe.lease", message.lease(), kLeaseRange, &lease_)) {
     return violation;
   }

@@ -188,6 +188,9 @@ const (
 	// FAILED_PRECONDITION. The call would get a warning that its client rejects. Nothing was done.
 	// ErrorInfo.metadata has the code under "warning". Follow the message, or silence that code.
 	ErrorReason_WARNING_REJECTED ErrorReason = 48
+	// RESOURCE_EXHAUSTED. The job has 1000 unread messages, or its steps have no room for this one.
+	// Nothing was done. Send it again after the job has received some, or has restarted.
+	ErrorReason_TOO_MANY_MESSAGES ErrorReason = 49
 )
 
 // Enum value maps for ErrorReason.
@@ -242,6 +245,7 @@ var (
 		46: "TOO_MANY_STEPS",
 		47: "CHILD_WOULD_DEADLOCK",
 		48: "WARNING_REJECTED",
+		49: "TOO_MANY_MESSAGES",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED": 0,
@@ -293,6 +297,7 @@ var (
 		"TOO_MANY_STEPS":           46,
 		"CHILD_WOULD_DEADLOCK":     47,
 		"WARNING_REJECTED":         48,
+		"TOO_MANY_MESSAGES":        49,
 	}
 )
 
@@ -327,7 +332,7 @@ var File_holdfast_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\x9a\b\n" +
+	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\xb1\b\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rINVALID_FIELD\x10\x01\x12\x11\n" +
@@ -379,7 +384,8 @@ const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\x12TOO_MANY_OVERRIDES\x10-\x12\x12\n" +
 	"\x0eTOO_MANY_STEPS\x10.\x12\x18\n" +
 	"\x14CHILD_WOULD_DEADLOCK\x10/\x12\x14\n" +
-	"\x10WARNING_REJECTED\x100BP\n" +
+	"\x10WARNING_REJECTED\x100\x12\x15\n" +
+	"\x11TOO_MANY_MESSAGES\x101BP\n" +
 	"\x0eio.holdfast.v1B\x10ErrorReasonProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
 var (

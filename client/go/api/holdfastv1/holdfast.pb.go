@@ -261,8 +261,10 @@ type ReserveRequest struct {
 	NoteStart bool `protobuf:"varint,10,opt,name=note_start,json=noteStart,proto3" json:"note_start,omitempty"`
 	// As in EnqueueRequest. Set it in a give_back as in its call. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,11,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// As in Subscribe. Default: false.
+	KnowsWaits    bool `protobuf:"varint,12,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReserveRequest) Reset() {
@@ -372,6 +374,13 @@ func (x *ReserveRequest) GetRequestIdInSlot() bool {
 	return false
 }
 
+func (x *ReserveRequest) GetKnowsWaits() bool {
+	if x != nil {
+		return x.KnowsWaits
+	}
+	return false
+}
+
 // From Reserve.
 type ReserveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -443,8 +452,11 @@ type KickRequest struct {
 	RequestId string `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,5,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// True: also ends the sleeps of workflows, as any kick does below feature level 8. Default:
+	// false.
+	IncludeSleeping bool `protobuf:"varint,6,opt,name=include_sleeping,json=includeSleeping,proto3" json:"include_sleeping,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *KickRequest) Reset() {
@@ -512,6 +524,13 @@ func (x *KickRequest) GetRequestIdLifetime() *durationpb.Duration {
 	return nil
 }
 
+func (x *KickRequest) GetIncludeSleeping() bool {
+	if x != nil {
+		return x.IncludeSleeping
+	}
+	return false
+}
+
 // From Kick.
 type KickResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -520,9 +539,12 @@ type KickResponse struct {
 	// True if this is the remembered answer to an earlier call with the same request_id.
 	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	// Warnings about this call. Set by the server. Empty: none.
-	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Warnings []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The workflows that it skipped because they sleep or wait for a timer. It stops at the 10000th,
+	// so later jobs then remain delayed too.
+	SkippedSleeping uint32 `protobuf:"varint,4,opt,name=skipped_sleeping,json=skippedSleeping,proto3" json:"skipped_sleeping,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *KickResponse) Reset() {
@@ -576,6 +598,13 @@ func (x *KickResponse) GetWarnings() []*CallWarning {
 	return nil
 }
 
+func (x *KickResponse) GetSkippedSleeping() uint32 {
+	if x != nil {
+		return x.SkippedSleeping
+	}
+	return 0
+}
+
 // For KickJobs.
 type KickJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -585,8 +614,12 @@ type KickJobsRequest struct {
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,3,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Only with one job: failed steps or calls that run again, although the handler has acted on
+	// their failure. "CALL/STEP" names a step of a failed child. A name that has never failed is
+	// rejected. 0..100. Requires feature level 8.
+	Steps         []string `protobuf:"bytes,4,rep,name=steps,proto3" json:"steps,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *KickJobsRequest) Reset() {
@@ -636,6 +669,13 @@ func (x *KickJobsRequest) GetRequestId() string {
 func (x *KickJobsRequest) GetRequestIdLifetime() *durationpb.Duration {
 	if x != nil {
 		return x.RequestIdLifetime
+	}
+	return nil
+}
+
+func (x *KickJobsRequest) GetSteps() []string {
+	if x != nil {
+		return x.Steps
 	}
 	return nil
 }
@@ -2571,7 +2611,7 @@ var File_holdfast_v1_holdfast_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\n" +
-	"\x1aholdfast/v1/holdfast.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x17google/rpc/status.proto\x1a\x19holdfast/v1/enqueue.proto\x1a\x15holdfast/v1/job.proto\x1a\x17holdfast/v1/queue.proto\x1a\x18holdfast/v1/settle.proto\x1a\x16holdfast/v1/work.proto\"\xd8\x03\n" +
+	"\x1aholdfast/v1/holdfast.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x17google/rpc/status.proto\x1a\x19holdfast/v1/enqueue.proto\x1a\x15holdfast/v1/job.proto\x1a\x17holdfast/v1/queue.proto\x1a\x18holdfast/v1/settle.proto\x1a\x16holdfast/v1/work.proto\"\xf9\x03\n" +
 	"\x0eReserveRequest\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x19\n" +
 	"\bmax_jobs\x18\x02 \x01(\rR\amaxJobs\x12-\n" +
@@ -2586,27 +2626,32 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\n" +
 	"note_start\x18\n" +
 	" \x01(\bR\tnoteStart\x12+\n" +
-	"\x12request_id_in_slot\x18\v \x01(\bR\x0frequestIdInSlot\"S\n" +
+	"\x12request_id_in_slot\x18\v \x01(\bR\x0frequestIdInSlot\x12\x1f\n" +
+	"\vknows_waits\x18\f \x01(\bR\n" +
+	"knowsWaits\"S\n" +
 	"\x0fReserveResponse\x12$\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x10.holdfast.v1.JobR\x04jobs\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xd3\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xfe\x01\n" +
 	"\vKickRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x19\n" +
 	"\bmax_jobs\x18\x02 \x01(\rR\amaxJobs\x12)\n" +
 	"\x04from\x18\x03 \x01(\x0e2\x15.holdfast.v1.KickFromR\x04from\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\x81\x01\n" +
+	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12)\n" +
+	"\x10include_sleeping\x18\x06 \x01(\bR\x0fincludeSleeping\"\xac\x01\n" +
 	"\fKickResponse\x12\x1f\n" +
 	"\vkicked_jobs\x18\x01 \x01(\x04R\n" +
 	"kickedJobs\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
-	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\x94\x01\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x12)\n" +
+	"\x10skipped_sleeping\x18\x04 \x01(\rR\x0fskippedSleeping\"\xaa\x01\n" +
 	"\x0fKickJobsRequest\x12\x17\n" +
 	"\ajob_ids\x18\x01 \x03(\x04R\x06jobIds\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\x96\x01\n" +
+	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12\x14\n" +
+	"\x05steps\x18\x04 \x03(\tR\x05steps\"\x96\x01\n" +
 	"\x10KickJobsResponse\x120\n" +
 	"\aresults\x18\x01 \x03(\v2\x16.holdfast.v1.JobResultR\aresults\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
@@ -2755,7 +2800,7 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x0fQUEUE_ORDER_AGE\x10\x04\x12\x16\n" +
 	"\x12QUEUE_ORDER_BURIED\x10\x05\x12\x18\n" +
 	"\x14QUEUE_ORDER_FAILURES\x10\x06\x12\x1a\n" +
-	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\x85\x13\n" +
+	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\xd7\x13\n" +
 	"\bHoldfast\x12D\n" +
 	"\aEnqueue\x12\x1b.holdfast.v1.EnqueueRequest\x1a\x1c.holdfast.v1.EnqueueResponse\x12D\n" +
 	"\aReserve\x12\x1b.holdfast.v1.ReserveRequest\x1a\x1c.holdfast.v1.ReserveResponse\x12A\n" +
@@ -2766,7 +2811,8 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\bComplete\x12\x1c.holdfast.v1.CompleteRequest\x1a\x1d.holdfast.v1.CompleteResponse\x12G\n" +
 	"\bAddSteps\x12\x1c.holdfast.v1.AddStepsRequest\x1a\x1d.holdfast.v1.AddStepsResponse\x12J\n" +
 	"\tListSteps\x12\x1d.holdfast.v1.ListStepsRequest\x1a\x1e.holdfast.v1.ListStepsResponse\x12J\n" +
-	"\tFinishJob\x12\x1d.holdfast.v1.FinishJobRequest\x1a\x1e.holdfast.v1.FinishJobResponse\x12;\n" +
+	"\tFinishJob\x12\x1d.holdfast.v1.FinishJobRequest\x1a\x1e.holdfast.v1.FinishJobResponse\x12P\n" +
+	"\vSendMessage\x12\x1f.holdfast.v1.SendMessageRequest\x1a .holdfast.v1.SendMessageResponse\x12;\n" +
 	"\x04Kick\x12\x18.holdfast.v1.KickRequest\x1a\x19.holdfast.v1.KickResponse\x12G\n" +
 	"\bKickJobs\x12\x1c.holdfast.v1.KickJobsRequest\x1a\x1d.holdfast.v1.KickJobsResponse\x12;\n" +
 	"\x04Peek\x12\x18.holdfast.v1.PeekRequest\x1a\x19.holdfast.v1.PeekResponse\x12G\n" +
@@ -2869,28 +2915,30 @@ var file_holdfast_v1_holdfast_proto_goTypes = []any{
 	(*AddStepsRequest)(nil),            // 53: holdfast.v1.AddStepsRequest
 	(*ListStepsRequest)(nil),           // 54: holdfast.v1.ListStepsRequest
 	(*FinishJobRequest)(nil),           // 55: holdfast.v1.FinishJobRequest
-	(*WaitForJobRequest)(nil),          // 56: holdfast.v1.WaitForJobRequest
-	(*RerunJobRequest)(nil),            // 57: holdfast.v1.RerunJobRequest
-	(*ListGroupsRequest)(nil),          // 58: holdfast.v1.ListGroupsRequest
-	(*UpdateGroupRequest)(nil),         // 59: holdfast.v1.UpdateGroupRequest
-	(*EnqueueStreamRequest)(nil),       // 60: holdfast.v1.EnqueueStreamRequest
-	(*WorkRequest)(nil),                // 61: holdfast.v1.WorkRequest
-	(*EnqueueResponse)(nil),            // 62: holdfast.v1.EnqueueResponse
-	(*DeleteResponse)(nil),             // 63: holdfast.v1.DeleteResponse
-	(*ReleaseResponse)(nil),            // 64: holdfast.v1.ReleaseResponse
-	(*TouchResponse)(nil),              // 65: holdfast.v1.TouchResponse
-	(*BuryResponse)(nil),               // 66: holdfast.v1.BuryResponse
-	(*CompleteResponse)(nil),           // 67: holdfast.v1.CompleteResponse
-	(*AddStepsResponse)(nil),           // 68: holdfast.v1.AddStepsResponse
-	(*ListStepsResponse)(nil),          // 69: holdfast.v1.ListStepsResponse
-	(*FinishJobResponse)(nil),          // 70: holdfast.v1.FinishJobResponse
-	(*WaitForJobResponse)(nil),         // 71: holdfast.v1.WaitForJobResponse
-	(*RerunJobResponse)(nil),           // 72: holdfast.v1.RerunJobResponse
-	(*ListGroupsResponse)(nil),         // 73: holdfast.v1.ListGroupsResponse
-	(*JobGroup)(nil),                   // 74: holdfast.v1.JobGroup
-	(*QueueDefaults)(nil),              // 75: holdfast.v1.QueueDefaults
-	(*EnqueueStreamResponse)(nil),      // 76: holdfast.v1.EnqueueStreamResponse
-	(*WorkResponse)(nil),               // 77: holdfast.v1.WorkResponse
+	(*SendMessageRequest)(nil),         // 56: holdfast.v1.SendMessageRequest
+	(*WaitForJobRequest)(nil),          // 57: holdfast.v1.WaitForJobRequest
+	(*RerunJobRequest)(nil),            // 58: holdfast.v1.RerunJobRequest
+	(*ListGroupsRequest)(nil),          // 59: holdfast.v1.ListGroupsRequest
+	(*UpdateGroupRequest)(nil),         // 60: holdfast.v1.UpdateGroupRequest
+	(*EnqueueStreamRequest)(nil),       // 61: holdfast.v1.EnqueueStreamRequest
+	(*WorkRequest)(nil),                // 62: holdfast.v1.WorkRequest
+	(*EnqueueResponse)(nil),            // 63: holdfast.v1.EnqueueResponse
+	(*DeleteResponse)(nil),             // 64: holdfast.v1.DeleteResponse
+	(*ReleaseResponse)(nil),            // 65: holdfast.v1.ReleaseResponse
+	(*TouchResponse)(nil),              // 66: holdfast.v1.TouchResponse
+	(*BuryResponse)(nil),               // 67: holdfast.v1.BuryResponse
+	(*CompleteResponse)(nil),           // 68: holdfast.v1.CompleteResponse
+	(*AddStepsResponse)(nil),           // 69: holdfast.v1.AddStepsResponse
+	(*ListStepsResponse)(nil),          // 70: holdfast.v1.ListStepsResponse
+	(*FinishJobResponse)(nil),          // 71: holdfast.v1.FinishJobResponse
+	(*SendMessageResponse)(nil),        // 72: holdfast.v1.SendMessageResponse
+	(*WaitForJobResponse)(nil),         // 73: holdfast.v1.WaitForJobResponse
+	(*RerunJobResponse)(nil),           // 74: holdfast.v1.RerunJobResponse
+	(*ListGroupsResponse)(nil),         // 75: holdfast.v1.ListGroupsResponse
+	(*JobGroup)(nil),                   // 76: holdfast.v1.JobGroup
+	(*QueueDefaults)(nil),              // 77: holdfast.v1.QueueDefaults
+	(*EnqueueStreamResponse)(nil),      // 78: holdfast.v1.EnqueueStreamResponse
+	(*WorkResponse)(nil),               // 79: holdfast.v1.WorkResponse
 }
 var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	34, // 0: holdfast.v1.ReserveRequest.wait:type_name -> google.protobuf.Duration
@@ -2941,64 +2989,66 @@ var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	53, // 45: holdfast.v1.Holdfast.AddSteps:input_type -> holdfast.v1.AddStepsRequest
 	54, // 46: holdfast.v1.Holdfast.ListSteps:input_type -> holdfast.v1.ListStepsRequest
 	55, // 47: holdfast.v1.Holdfast.FinishJob:input_type -> holdfast.v1.FinishJobRequest
-	4,  // 48: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
-	6,  // 49: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
-	9,  // 50: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
-	12, // 51: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
-	56, // 52: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
-	57, // 53: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
-	14, // 54: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
-	16, // 55: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
-	18, // 56: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
-	20, // 57: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
-	22, // 58: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
-	23, // 59: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
-	26, // 60: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
-	58, // 61: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
-	59, // 62: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
-	30, // 63: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
-	31, // 64: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
-	33, // 65: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
-	28, // 66: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
-	24, // 67: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
-	25, // 68: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
-	60, // 69: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
-	61, // 70: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
-	62, // 71: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
-	3,  // 72: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
-	63, // 73: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
-	64, // 74: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
-	65, // 75: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
-	66, // 76: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
-	67, // 77: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
-	68, // 78: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
-	69, // 79: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
-	70, // 80: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
-	5,  // 81: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
-	7,  // 82: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
-	11, // 83: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
-	13, // 84: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
-	71, // 85: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
-	72, // 86: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
-	15, // 87: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
-	17, // 88: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
-	19, // 89: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
-	21, // 90: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
-	43, // 91: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
-	43, // 92: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
-	27, // 93: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
-	73, // 94: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
-	74, // 95: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
-	46, // 96: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
-	32, // 97: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
-	46, // 98: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
-	29, // 99: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
-	75, // 100: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	75, // 101: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	76, // 102: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
-	77, // 103: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
-	71, // [71:104] is the sub-list for method output_type
-	38, // [38:71] is the sub-list for method input_type
+	56, // 48: holdfast.v1.Holdfast.SendMessage:input_type -> holdfast.v1.SendMessageRequest
+	4,  // 49: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
+	6,  // 50: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
+	9,  // 51: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
+	12, // 52: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
+	57, // 53: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
+	58, // 54: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
+	14, // 55: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
+	16, // 56: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
+	18, // 57: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
+	20, // 58: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
+	22, // 59: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
+	23, // 60: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
+	26, // 61: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
+	59, // 62: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
+	60, // 63: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
+	30, // 64: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
+	31, // 65: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
+	33, // 66: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
+	28, // 67: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
+	24, // 68: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
+	25, // 69: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
+	61, // 70: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
+	62, // 71: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
+	63, // 72: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
+	3,  // 73: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
+	64, // 74: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
+	65, // 75: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
+	66, // 76: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
+	67, // 77: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
+	68, // 78: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
+	69, // 79: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
+	70, // 80: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
+	71, // 81: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
+	72, // 82: holdfast.v1.Holdfast.SendMessage:output_type -> holdfast.v1.SendMessageResponse
+	5,  // 83: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
+	7,  // 84: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
+	11, // 85: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
+	13, // 86: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
+	73, // 87: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
+	74, // 88: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
+	15, // 89: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
+	17, // 90: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
+	19, // 91: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
+	21, // 92: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
+	43, // 93: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
+	43, // 94: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
+	27, // 95: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
+	75, // 96: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
+	76, // 97: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
+	46, // 98: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
+	32, // 99: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
+	46, // 100: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
+	29, // 101: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
+	77, // 102: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	77, // 103: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	78, // 104: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
+	79, // 105: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
+	72, // [72:106] is the sub-list for method output_type
+	38, // [38:72] is the sub-list for method input_type
 	38, // [38:38] is the sub-list for extension type_name
 	38, // [38:38] is the sub-list for extension extendee
 	0,  // [0:38] is the sub-list for field type_name

@@ -96,6 +96,7 @@ const (
 	Holdfast_AddSteps_FullMethodName            = "/holdfast.v1.Holdfast/AddSteps"
 	Holdfast_ListSteps_FullMethodName           = "/holdfast.v1.Holdfast/ListSteps"
 	Holdfast_FinishJob_FullMethodName           = "/holdfast.v1.Holdfast/FinishJob"
+	Holdfast_SendMessage_FullMethodName         = "/holdfast.v1.Holdfast/SendMessage"
 	Holdfast_Kick_FullMethodName                = "/holdfast.v1.Holdfast/Kick"
 	Holdfast_KickJobs_FullMethodName            = "/holdfast.v1.Holdfast/KickJobs"
 	Holdfast_Peek_FullMethodName                = "/holdfast.v1.Holdfast/Peek"
@@ -193,11 +194,17 @@ type HoldfastClient interface {
 	// Options: permission=any read_only
 	ListSteps(ctx context.Context, in *ListStepsRequest, opts ...grpc.CallOption) (*ListStepsResponse, error)
 	// Finishes a job as done without a lease, for example to answer an approval. Requires feature
-	// level 7. Further codes: NOT_FOUND with JOB_NOT_FOUND, also if a child has not arrived yet, and
-	// FAILED_PRECONDITION with JOB_RESERVED. Idempotency: with a request_id. Without one, a repeat
-	// returns JOB_NOT_FOUND.
+	// level 7. Waits up to 5 s for a child that is on its way to its queue. Further codes: NOT_FOUND
+	// with JOB_NOT_FOUND, also if a child has not arrived yet, and FAILED_PRECONDITION with
+	// JOB_RESERVED. Idempotency: with a request_id. Without one, a repeat returns JOB_NOT_FOUND.
 	// Options: permission=work
 	FinishJob(ctx context.Context, in *FinishJobRequest, opts ...grpc.CallOption) (*FinishJobResponse, error)
+	// Appends a message to a job's steps, where it waits until the handler receives it. Requires
+	// feature level 8. Further codes: NOT_FOUND with JOB_NOT_FOUND, RESOURCE_EXHAUSTED with
+	// TOO_MANY_MESSAGES, and with or_enqueue those of Enqueue. Idempotency: with a request_id.
+	// Without one, a repeat is stored again, and the handler skips it if it has a message_id.
+	// Options: permission=enqueue
+	SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error)
 	// Makes buried or delayed jobs of a queue ready: oldest buried or soonest due first. Further
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat
 	// kicks more jobs. Suspended jobs are skipped; KickJobs makes them ready.
@@ -430,6 +437,16 @@ func (c *holdfastClient) FinishJob(ctx context.Context, in *FinishJobRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FinishJobResponse)
 	err := c.cc.Invoke(ctx, Holdfast_FinishJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *holdfastClient) SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SendMessageResponse)
+	err := c.cc.Invoke(ctx, Holdfast_SendMessage_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -744,11 +761,17 @@ type HoldfastServer interface {
 	// Options: permission=any read_only
 	ListSteps(context.Context, *ListStepsRequest) (*ListStepsResponse, error)
 	// Finishes a job as done without a lease, for example to answer an approval. Requires feature
-	// level 7. Further codes: NOT_FOUND with JOB_NOT_FOUND, also if a child has not arrived yet, and
-	// FAILED_PRECONDITION with JOB_RESERVED. Idempotency: with a request_id. Without one, a repeat
-	// returns JOB_NOT_FOUND.
+	// level 7. Waits up to 5 s for a child that is on its way to its queue. Further codes: NOT_FOUND
+	// with JOB_NOT_FOUND, also if a child has not arrived yet, and FAILED_PRECONDITION with
+	// JOB_RESERVED. Idempotency: with a request_id. Without one, a repeat returns JOB_NOT_FOUND.
 	// Options: permission=work
 	FinishJob(context.Context, *FinishJobRequest) (*FinishJobResponse, error)
+	// Appends a message to a job's steps, where it waits until the handler receives it. Requires
+	// feature level 8. Further codes: NOT_FOUND with JOB_NOT_FOUND, RESOURCE_EXHAUSTED with
+	// TOO_MANY_MESSAGES, and with or_enqueue those of Enqueue. Idempotency: with a request_id.
+	// Without one, a repeat is stored again, and the handler skips it if it has a message_id.
+	// Options: permission=enqueue
+	SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error)
 	// Makes buried or delayed jobs of a queue ready: oldest buried or soonest due first. Further
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat
 	// kicks more jobs. Suspended jobs are skipped; KickJobs makes them ready.
@@ -916,6 +939,9 @@ func (UnimplementedHoldfastServer) ListSteps(context.Context, *ListStepsRequest)
 }
 func (UnimplementedHoldfastServer) FinishJob(context.Context, *FinishJobRequest) (*FinishJobResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FinishJob not implemented")
+}
+func (UnimplementedHoldfastServer) SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SendMessage not implemented")
 }
 func (UnimplementedHoldfastServer) Kick(context.Context, *KickRequest) (*KickResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Kick not implemented")
@@ -1183,6 +1209,24 @@ func _Holdfast_FinishJob_Handler(srv interface{}, ctx context.Context, dec func(
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(HoldfastServer).FinishJob(ctx, req.(*FinishJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Holdfast_SendMessage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SendMessageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).SendMessage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_SendMessage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).SendMessage(ctx, req.(*SendMessageRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1625,6 +1669,10 @@ var Holdfast_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "FinishJob",
 			Handler:    _Holdfast_FinishJob_Handler,
+		},
+		{
+			MethodName: "SendMessage",
+			Handler:    _Holdfast_SendMessage_Handler,
 		},
 		{
 			MethodName: "Kick",

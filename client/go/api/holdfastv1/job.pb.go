@@ -208,7 +208,8 @@ func (JobView) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
 }
 
-// The kind of event that a row records for a step. Skip rows of unknown kinds.
+// The kind of event that a row records for a step. Skip rows of unknown kinds. Those after RESET
+// require feature level 8, and all of those but NOTE and MESSAGE set Job.needs_waits.
 type StepKind int32
 
 const (
@@ -224,17 +225,48 @@ const (
 	StepKind_STEP_KIND_SLEEP StepKind = 4
 	// The earlier rows with this name no longer count, so the step runs again.
 	StepKind_STEP_KIND_RESET StepKind = 5
+	// The step failed, and the handler went on. `result` lets a replay rebuild the error.
+	StepKind_STEP_KIND_ERROR StepKind = 6
+	// A timer began, and is due at `due_micros`.
+	StepKind_STEP_KIND_TIMER StepKind = 7
+	// The worker has found the timer due.
+	StepKind_STEP_KIND_FIRED StepKind = 8
+	// `result` is a decision that a replay must repeat, such as the winner of a race.
+	StepKind_STEP_KIND_CHOICE StepKind = 9
+	// The handler has cancelled the step. To cancel its child, see CompleteRequest.cancel.
+	StepKind_STEP_KIND_CANCEL StepKind = 10
+	// One try of the step failed, and the handler did not see that.
+	StepKind_STEP_KIND_ATTEMPT StepKind = 11
+	// Describes the job, and decides no step. The note "receives" has the names of the messages that
+	// the job awaits, one on each line.
+	StepKind_STEP_KIND_NOTE StepKind = 12
+	// A message has arrived, and `result` is its data.
+	StepKind_STEP_KIND_MESSAGE StepKind = 13
+	// The job has dropped its earlier rows, and `result` is its new data.
+	StepKind_STEP_KIND_RESTART StepKind = 14
+	// Names the job to enqueue if this one does not end as done.
+	StepKind_STEP_KIND_ON_ABORT StepKind = 15
 )
 
 // Enum value maps for StepKind.
 var (
 	StepKind_name = map[int32]string{
-		0: "STEP_KIND_UNSPECIFIED",
-		1: "STEP_KIND_VALUE",
-		2: "STEP_KIND_CALL",
-		3: "STEP_KIND_END",
-		4: "STEP_KIND_SLEEP",
-		5: "STEP_KIND_RESET",
+		0:  "STEP_KIND_UNSPECIFIED",
+		1:  "STEP_KIND_VALUE",
+		2:  "STEP_KIND_CALL",
+		3:  "STEP_KIND_END",
+		4:  "STEP_KIND_SLEEP",
+		5:  "STEP_KIND_RESET",
+		6:  "STEP_KIND_ERROR",
+		7:  "STEP_KIND_TIMER",
+		8:  "STEP_KIND_FIRED",
+		9:  "STEP_KIND_CHOICE",
+		10: "STEP_KIND_CANCEL",
+		11: "STEP_KIND_ATTEMPT",
+		12: "STEP_KIND_NOTE",
+		13: "STEP_KIND_MESSAGE",
+		14: "STEP_KIND_RESTART",
+		15: "STEP_KIND_ON_ABORT",
 	}
 	StepKind_value = map[string]int32{
 		"STEP_KIND_UNSPECIFIED": 0,
@@ -243,6 +275,16 @@ var (
 		"STEP_KIND_END":         3,
 		"STEP_KIND_SLEEP":       4,
 		"STEP_KIND_RESET":       5,
+		"STEP_KIND_ERROR":       6,
+		"STEP_KIND_TIMER":       7,
+		"STEP_KIND_FIRED":       8,
+		"STEP_KIND_CHOICE":      9,
+		"STEP_KIND_CANCEL":      10,
+		"STEP_KIND_ATTEMPT":     11,
+		"STEP_KIND_NOTE":        12,
+		"STEP_KIND_MESSAGE":     13,
+		"STEP_KIND_RESTART":     14,
+		"STEP_KIND_ON_ABORT":    15,
 	}
 )
 
@@ -962,7 +1004,7 @@ type Job struct {
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,10,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// When it was enqueued.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// When it becomes ready. Set while DELAYED, unset otherwise.
+	// When it becomes ready. Set while DELAYED, unless it is set_aside. Unset otherwise.
 	ReadyTime *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=ready_time,json=readyTime,proto3" json:"ready_time,omitempty"`
 	// When its ttl ends. Unset: never.
 	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
@@ -1035,17 +1077,40 @@ type Job struct {
 	StepCount uint32 `protobuf:"varint,37,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
 	// Its children that have not ended yet. 0..1000.
 	OpenChildren uint32 `protobuf:"varint,38,opt,name=open_children,json=openChildren,proto3" json:"open_children,omitempty"`
-	// Since when it has waited for children, DELAYED for 20 years. Unset: it is not suspended.
+	// Since when it has waited for children, timers or messages. It is DELAYED until wake_time, or
+	// else for 20 years. Unset: it is not suspended.
 	SuspendTime *timestamppb.Timestamp `protobuf:"bytes,39,opt,name=suspend_time,json=suspendTime,proto3" json:"suspend_time,omitempty"`
 	// The job that waits for this child. 0: it is no child.
 	ParentId uint64 `protobuf:"varint,40,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
 	// The name of the parent's step. Empty: it is no child, or JOB_VIEW_BASIC.
 	Step string `protobuf:"bytes,41,opt,name=step,proto3" json:"step,omitempty"`
-	// All its rows of steps, or none. Only Work sets them, and only if they are small. If they are
-	// missing although `step_count` is not 0, call ListSteps.
-	Steps         []*Step `protobuf:"bytes,42,rep,name=steps,proto3" json:"steps,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Its rows of steps from steps_offset on, or none. Only Work sets them, and only if they are
+	// small. If there are fewer than `step_count`, call ListSteps.
+	Steps []*Step `protobuf:"bytes,42,rep,name=steps,proto3" json:"steps,omitempty"`
+	// The number of rows before `steps`. Always 0 without Subscribe.knows_waits.
+	StepsOffset uint32 `protobuf:"varint,43,opt,name=steps_offset,json=stepsOffset,proto3" json:"steps_offset,omitempty"`
+	// Only in Reserve and Work, with knows_waits. True: the cluster has feature level 8, so the
+	// worker may use CompleteRequest.wait and every StepKind.
+	AllowsWaits bool `protobuf:"varint,44,opt,name=allows_waits,json=allowsWaits,proto3" json:"allows_waits,omitempty"`
+	// The time of this hand-out, as in Step.log_micros. Set in Reserve and Work if it has steps.
+	LogMicros uint64 `protobuf:"varint,45,opt,name=log_micros,json=logMicros,proto3" json:"log_micros,omitempty"`
+	// True: it has used something that an older library would ignore, so it is handed out only to
+	// workers with knows_waits.
+	NeedsWaits bool `protobuf:"varint,46,opt,name=needs_waits,json=needsWaits,proto3" json:"needs_waits,omitempty"`
+	// True: another worker has asked for it, so it is DELAYED until one with knows_waits asks.
+	SetAside bool `protobuf:"varint,47,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"`
+	// True: it was kicked with open children, which may be lost. Its next suspension should list
+	// them, with Child.resend.
+	ResendChildren bool `protobuf:"varint,48,opt,name=resend_children,json=resendChildren,proto3" json:"resend_children,omitempty"`
+	// When its suspension ends at the latest. Unset: it is not suspended, or waits for no timer.
+	WakeTime *timestamppb.Timestamp `protobuf:"bytes,49,opt,name=wake_time,json=wakeTime,proto3" json:"wake_time,omitempty"`
+	// While it is suspended: it wakes after this many more END or MESSAGE rows. 0: when its last
+	// child ends.
+	WakeAfter uint32 `protobuf:"varint,50,opt,name=wake_after,json=wakeAfter,proto3" json:"wake_after,omitempty"`
+	// The messages that its handler has not received, as far as a worker has reported that. 0..1000.
+	UnreadMessages uint32 `protobuf:"varint,51,opt,name=unread_messages,json=unreadMessages,proto3" json:"unread_messages,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -1372,17 +1437,81 @@ func (x *Job) GetSteps() []*Step {
 	return nil
 }
 
+func (x *Job) GetStepsOffset() uint32 {
+	if x != nil {
+		return x.StepsOffset
+	}
+	return 0
+}
+
+func (x *Job) GetAllowsWaits() bool {
+	if x != nil {
+		return x.AllowsWaits
+	}
+	return false
+}
+
+func (x *Job) GetLogMicros() uint64 {
+	if x != nil {
+		return x.LogMicros
+	}
+	return 0
+}
+
+func (x *Job) GetNeedsWaits() bool {
+	if x != nil {
+		return x.NeedsWaits
+	}
+	return false
+}
+
+func (x *Job) GetSetAside() bool {
+	if x != nil {
+		return x.SetAside
+	}
+	return false
+}
+
+func (x *Job) GetResendChildren() bool {
+	if x != nil {
+		return x.ResendChildren
+	}
+	return false
+}
+
+func (x *Job) GetWakeTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.WakeTime
+	}
+	return nil
+}
+
+func (x *Job) GetWakeAfter() uint32 {
+	if x != nil {
+		return x.WakeAfter
+	}
+	return 0
+}
+
+func (x *Job) GetUnreadMessages() uint32 {
+	if x != nil {
+		return x.UnreadMessages
+	}
+	return 0
+}
+
 // One row of a job's steps. The first VALUE, END or SLEEP of a name decides the step, until a
-// RESET. A worker sets only kind, name, result and delay.
+// RESET. The server does not interpret the rows.
 type Step struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The event that this row records. Required.
 	Kind StepKind `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.StepKind" json:"kind,omitempty"`
 	// The step's name. 1..200 bytes without control characters. Required.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// With VALUE and END. A VALUE above 256 KiB is refused. Unset: there is none.
+	// Not with CALL, SLEEP, RESET and TIMER. A worker's result above 256 KiB is refused.
+	// Unset: there is none.
 	Result *WorkResult `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
-	// With SLEEP, for people. 0..3650 days.
+	// With SLEEP, for people. With TIMER: how long it runs once it is stored. 0..3650 days.
 	Delay *durationpb.Duration `protobuf:"bytes,4,opt,name=delay,proto3" json:"delay,omitempty"`
 	// When the row was stored. Set by the server.
 	Time *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=time,proto3" json:"time,omitempty"`
@@ -1394,8 +1523,28 @@ type Step struct {
 	ChildId uint64 `protobuf:"varint,8,opt,name=child_id,json=childId,proto3" json:"child_id,omitempty"`
 	// With END: DONE, FAILED, EXPIRED, or CANCELLED, which includes a purge. Set by the server.
 	Outcome JobOutcome `protobuf:"varint,9,opt,name=outcome,proto3,enum=holdfast.v1.JobOutcome" json:"outcome,omitempty"`
-	// With END, unless the child is done: its newest failure. Unset: it had none.
-	Failure       *FailureReport `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`
+	// With END, unless the child is done: its newest failure. With a failed step: its error, for
+	// people. Unset: none.
+	Failure *FailureReport `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`
+	// With TIMER: when it is due. A worker may set it instead of `delay`, as JobSpec.run_at.
+	DueTime *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=due_time,json=dueTime,proto3" json:"due_time,omitempty"`
+	// When the row was stored, in microseconds of its shard's log time. Unlike `time`, it never
+	// changes with a wall clock. Set by the server, from version 0.4.0 on.
+	LogMicros uint64 `protobuf:"varint,12,opt,name=log_micros,json=logMicros,proto3" json:"log_micros,omitempty"`
+	// With TIMER: when it is due, as in log_micros. Set by the server.
+	DueMicros uint64 `protobuf:"varint,13,opt,name=due_micros,json=dueMicros,proto3" json:"due_micros,omitempty"`
+	// With MESSAGE: SendMessageRequest.message_id. Skip the row if an earlier one has this id, here
+	// or in received_ids. Empty: none.
+	MessageId string `protobuf:"bytes,14,opt,name=message_id,json=messageId,proto3" json:"message_id,omitempty"`
+	// With RESTART: how often the job has restarted, including this time. > 0.
+	Restarts uint32 `protobuf:"varint,15,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	// With RESTART: the ids of the latest messages that the job has received. 0..1000.
+	ReceivedIds []string `protobuf:"bytes,16,rep,name=received_ids,json=receivedIds,proto3" json:"received_ids,omitempty"`
+	// Required with ON_ABORT: the job to enqueue, at most 64 KiB. A worker may also set `digest`.
+	// Responses have only that and `queue`.
+	OnAbort *FollowUp `protobuf:"bytes,17,opt,name=on_abort,json=onAbort,proto3" json:"on_abort,omitempty"`
+	// With END: the child's steps were too large to keep, so a repeat starts over. Set by the server.
+	StepsDropped  bool `protobuf:"varint,18,opt,name=steps_dropped,json=stepsDropped,proto3" json:"steps_dropped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1498,6 +1647,62 @@ func (x *Step) GetFailure() *FailureReport {
 		return x.Failure
 	}
 	return nil
+}
+
+func (x *Step) GetDueTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.DueTime
+	}
+	return nil
+}
+
+func (x *Step) GetLogMicros() uint64 {
+	if x != nil {
+		return x.LogMicros
+	}
+	return 0
+}
+
+func (x *Step) GetDueMicros() uint64 {
+	if x != nil {
+		return x.DueMicros
+	}
+	return 0
+}
+
+func (x *Step) GetMessageId() string {
+	if x != nil {
+		return x.MessageId
+	}
+	return ""
+}
+
+func (x *Step) GetRestarts() uint32 {
+	if x != nil {
+		return x.Restarts
+	}
+	return 0
+}
+
+func (x *Step) GetReceivedIds() []string {
+	if x != nil {
+		return x.ReceivedIds
+	}
+	return nil
+}
+
+func (x *Step) GetOnAbort() *FollowUp {
+	if x != nil {
+		return x.OnAbort
+	}
+	return nil
+}
+
+func (x *Step) GetStepsDropped() bool {
+	if x != nil {
+		return x.StepsDropped
+	}
+	return false
 }
 
 // How far a worker has come with a job.
@@ -2321,7 +2526,7 @@ type JobFilter struct {
 	Batch string `protobuf:"bytes,10,opt,name=batch,proto3" json:"batch,omitempty"`
 	// The job is among the follow-ups with this FollowUpsInQueue.selector. Empty: any.
 	Follows string `protobuf:"bytes,11,opt,name=follows,proto3" json:"follows,omitempty"`
-	// Only with JOB_STATE_DELAYED. True: the job waits for its children. Default: any.
+	// Only with JOB_STATE_DELAYED. True: the job has a Job.suspend_time. Default: any.
 	Suspended     bool `protobuf:"varint,12,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3110,7 +3315,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_priority\"\xb2\x0f\n" +
+	"\t_priority\"\xff\x11\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -3162,10 +3367,22 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\fsuspend_time\x18' \x01(\v2\x1a.google.protobuf.TimestampR\vsuspendTime\x12\x1b\n" +
 	"\tparent_id\x18( \x01(\x04R\bparentId\x12\x12\n" +
 	"\x04step\x18) \x01(\tR\x04step\x12'\n" +
-	"\x05steps\x18* \x03(\v2\x11.holdfast.v1.StepR\x05steps\x1a=\n" +
+	"\x05steps\x18* \x03(\v2\x11.holdfast.v1.StepR\x05steps\x12!\n" +
+	"\fsteps_offset\x18+ \x01(\rR\vstepsOffset\x12!\n" +
+	"\fallows_waits\x18, \x01(\bR\vallowsWaits\x12\x1d\n" +
+	"\n" +
+	"log_micros\x18- \x01(\x04R\tlogMicros\x12\x1f\n" +
+	"\vneeds_waits\x18. \x01(\bR\n" +
+	"needsWaits\x12\x1b\n" +
+	"\tset_aside\x18/ \x01(\bR\bsetAside\x12'\n" +
+	"\x0fresend_children\x180 \x01(\bR\x0eresendChildren\x127\n" +
+	"\twake_time\x181 \x01(\v2\x1a.google.protobuf.TimestampR\bwakeTime\x12\x1d\n" +
+	"\n" +
+	"wake_after\x182 \x01(\rR\twakeAfter\x12'\n" +
+	"\x0funread_messages\x183 \x01(\rR\x0eunreadMessages\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x89\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb3\x05\n" +
 	"\x04Step\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.holdfast.v1.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12/\n" +
@@ -3177,7 +3394,18 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\bchild_id\x18\b \x01(\x04R\achildId\x121\n" +
 	"\aoutcome\x18\t \x01(\x0e2\x17.holdfast.v1.JobOutcomeR\aoutcome\x124\n" +
 	"\afailure\x18\n" +
-	" \x01(\v2\x1a.holdfast.v1.FailureReportR\afailure\"\x99\x01\n" +
+	" \x01(\v2\x1a.holdfast.v1.FailureReportR\afailure\x125\n" +
+	"\bdue_time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\adueTime\x12\x1d\n" +
+	"\n" +
+	"log_micros\x18\f \x01(\x04R\tlogMicros\x12\x1d\n" +
+	"\n" +
+	"due_micros\x18\r \x01(\x04R\tdueMicros\x12\x1d\n" +
+	"\n" +
+	"message_id\x18\x0e \x01(\tR\tmessageId\x12\x1a\n" +
+	"\brestarts\x18\x0f \x01(\rR\brestarts\x12!\n" +
+	"\freceived_ids\x18\x10 \x03(\tR\vreceivedIds\x120\n" +
+	"\bon_abort\x18\x11 \x01(\v2\x15.holdfast.v1.FollowUpR\aonAbort\x12#\n" +
+	"\rsteps_dropped\x18\x12 \x01(\bR\fstepsDropped\"\x99\x01\n" +
 	"\vJobProgress\x12\x1f\n" +
 	"\bfraction\x18\x01 \x01(\x01H\x00R\bfraction\x88\x01\x01\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12.\n" +
@@ -3331,14 +3559,25 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aJobView\x12\x18\n" +
 	"\x14JOB_VIEW_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eJOB_VIEW_BASIC\x10\x01\x12\x11\n" +
-	"\rJOB_VIEW_FULL\x10\x02*\x8b\x01\n" +
+	"\rJOB_VIEW_FULL\x10\x02*\xe7\x02\n" +
 	"\bStepKind\x12\x19\n" +
 	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTEP_KIND_VALUE\x10\x01\x12\x12\n" +
 	"\x0eSTEP_KIND_CALL\x10\x02\x12\x11\n" +
 	"\rSTEP_KIND_END\x10\x03\x12\x13\n" +
 	"\x0fSTEP_KIND_SLEEP\x10\x04\x12\x13\n" +
-	"\x0fSTEP_KIND_RESET\x10\x05*\xa6\x01\n" +
+	"\x0fSTEP_KIND_RESET\x10\x05\x12\x13\n" +
+	"\x0fSTEP_KIND_ERROR\x10\x06\x12\x13\n" +
+	"\x0fSTEP_KIND_TIMER\x10\a\x12\x13\n" +
+	"\x0fSTEP_KIND_FIRED\x10\b\x12\x14\n" +
+	"\x10STEP_KIND_CHOICE\x10\t\x12\x14\n" +
+	"\x10STEP_KIND_CANCEL\x10\n" +
+	"\x12\x15\n" +
+	"\x11STEP_KIND_ATTEMPT\x10\v\x12\x12\n" +
+	"\x0eSTEP_KIND_NOTE\x10\f\x12\x15\n" +
+	"\x11STEP_KIND_MESSAGE\x10\r\x12\x15\n" +
+	"\x11STEP_KIND_RESTART\x10\x0e\x12\x16\n" +
+	"\x12STEP_KIND_ON_ABORT\x10\x0f*\xa6\x01\n" +
 	"\fResultFormat\x12\x1d\n" +
 	"\x19RESULT_FORMAT_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13RESULT_FORMAT_BYTES\x10\x01\x12\x16\n" +
@@ -3472,41 +3711,44 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	30, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
 	36, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
 	13, // 35: holdfast.v1.Job.steps:type_name -> holdfast.v1.Step
-	3,  // 36: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
-	15, // 37: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
-	35, // 38: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
-	36, // 39: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
-	5,  // 40: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
-	18, // 41: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
-	36, // 42: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
-	4,  // 43: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
-	5,  // 44: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	36, // 45: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
-	15, // 46: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	36, // 47: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
-	17, // 48: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
-	6,  // 49: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	36, // 50: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	36, // 51: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
-	22, // 52: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	34, // 53: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
-	5,  // 54: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	36, // 55: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	36, // 56: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
-	1,  // 57: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	36, // 58: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
-	11, // 59: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
-	26, // 60: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
-	26, // 61: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	35, // 62: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
-	9,  // 63: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	36, // 64: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	36, // 65: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
-	66, // [66:66] is the sub-list for method output_type
-	66, // [66:66] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	36, // 36: holdfast.v1.Job.wake_time:type_name -> google.protobuf.Timestamp
+	3,  // 37: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
+	15, // 38: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
+	35, // 39: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
+	36, // 40: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
+	5,  // 41: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
+	18, // 42: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
+	36, // 43: holdfast.v1.Step.due_time:type_name -> google.protobuf.Timestamp
+	26, // 44: holdfast.v1.Step.on_abort:type_name -> holdfast.v1.FollowUp
+	36, // 45: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	4,  // 46: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
+	5,  // 47: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
+	36, // 48: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	15, // 49: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
+	36, // 50: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	17, // 51: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
+	6,  // 52: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
+	36, // 53: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	36, // 54: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	22, // 55: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
+	34, // 56: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	5,  // 57: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
+	36, // 58: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	36, // 59: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	1,  // 60: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
+	36, // 61: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	11, // 62: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
+	26, // 63: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
+	26, // 64: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
+	35, // 65: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	9,  // 66: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
+	36, // 67: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	36, // 68: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	69, // [69:69] is the sub-list for method output_type
+	69, // [69:69] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }

@@ -897,9 +897,23 @@ type CompleteRequest struct {
 	Steps []*Step `protobuf:"bytes,12,rep,name=steps,proto3" json:"steps,omitempty"`
 	// Only with SUSPEND: how many rows of steps the worker has read or added. If the job has another
 	// number, nothing is added and the job becomes ready, so that a worker reads the rest.
-	SeenSteps     uint32 `protobuf:"varint,13,opt,name=seen_steps,json=seenSteps,proto3" json:"seen_steps,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	SeenSteps uint32 `protobuf:"varint,13,opt,name=seen_steps,json=seenSteps,proto3" json:"seen_steps,omitempty"`
+	// Only with SUSPEND, and not with `delay`. It changes two rules: `children` lists only the new
+	// ones, and everything is added even if the job has more rows than seen_steps. Unset: the job
+	// waits for all `children`. Requires feature level 8.
+	Wait *Wait `protobuf:"bytes,14,opt,name=wait,proto3" json:"wait,omitempty"`
+	// Only with `wait`: children to cancel, after `children` have been added. Each stays open until
+	// its END arrives. 0..1000. Sets Job.needs_waits.
+	Cancel []*ChildRef `protobuf:"bytes,15,rep,name=cancel,proto3" json:"cancel,omitempty"`
+	// Only with SUSPEND: replaces the job's progress. A cluster below feature level 8 drops it.
+	// Unset: unchanged.
+	Progress *JobProgress `protobuf:"bytes,16,opt,name=progress,proto3" json:"progress,omitempty"`
+	// Only with SUSPEND or DELETE: the messages among the first `seen_steps` rows that the handler
+	// has not received. With this, a DELETE of a job with more rows adds nothing and makes the job
+	// READY. Unset: the count stays, and a DELETE is not checked. Requires feature level 8.
+	UnreadMessages *uint32 `protobuf:"varint,17,opt,name=unread_messages,json=unreadMessages,proto3,oneof" json:"unread_messages,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CompleteRequest) Reset() {
@@ -1023,6 +1037,156 @@ func (x *CompleteRequest) GetSeenSteps() uint32 {
 	return 0
 }
 
+func (x *CompleteRequest) GetWait() *Wait {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *CompleteRequest) GetCancel() []*ChildRef {
+	if x != nil {
+		return x.Cancel
+	}
+	return nil
+}
+
+func (x *CompleteRequest) GetProgress() *JobProgress {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+func (x *CompleteRequest) GetUnreadMessages() uint32 {
+	if x != nil && x.UnreadMessages != nil {
+		return *x.UnreadMessages
+	}
+	return 0
+}
+
+// The events that end a suspension. The first one counts. A TIMER row in the same request is such
+// an event too. Any but the end of all children sets Job.needs_waits. Set by the worker.
+type Wait struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The calls without an END among the rows of seen_steps. 0..1000. With the new children, more
+	// than 1000 get TOO_MANY_STEPS.
+	OpenChildren uint32 `protobuf:"varint,1,opt,name=open_children,json=openChildren,proto3" json:"open_children,omitempty"`
+	// Wakes the job when this many END or MESSAGE rows have arrived beyond seen_steps. 0..20000.
+	// 0: when its last open child ends. Without a child or a time, it is then ready at once.
+	WakeAfter uint32 `protobuf:"varint,2,opt,name=wake_after,json=wakeAfter,proto3" json:"wake_after,omitempty"`
+	// Wakes the job at this Step.due_micros, but within 3650 days. 0: none.
+	WakeAtMicros  uint64 `protobuf:"varint,3,opt,name=wake_at_micros,json=wakeAtMicros,proto3" json:"wake_at_micros,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Wait) Reset() {
+	*x = Wait{}
+	mi := &file_holdfast_v1_settle_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Wait) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Wait) ProtoMessage() {}
+
+func (x *Wait) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_settle_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Wait.ProtoReflect.Descriptor instead.
+func (*Wait) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Wait) GetOpenChildren() uint32 {
+	if x != nil {
+		return x.OpenChildren
+	}
+	return 0
+}
+
+func (x *Wait) GetWakeAfter() uint32 {
+	if x != nil {
+		return x.WakeAfter
+	}
+	return 0
+}
+
+func (x *Wait) GetWakeAtMicros() uint64 {
+	if x != nil {
+		return x.WakeAtMicros
+	}
+	return 0
+}
+
+// Names a child of the leased job. Set by the worker.
+type ChildRef struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its Child.step. Required.
+	Step string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// Its queue. Required. The caller needs the permission to enqueue there.
+	Queue         string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChildRef) Reset() {
+	*x = ChildRef{}
+	mi := &file_holdfast_v1_settle_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChildRef) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChildRef) ProtoMessage() {}
+
+func (x *ChildRef) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_settle_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChildRef.ProtoReflect.Descriptor instead.
+func (*ChildRef) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ChildRef) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *ChildRef) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
 // From Complete.
 type CompleteResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1038,7 +1202,7 @@ type CompleteResponse struct {
 
 func (x *CompleteResponse) Reset() {
 	*x = CompleteResponse{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[10]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1050,7 +1214,7 @@ func (x *CompleteResponse) String() string {
 func (*CompleteResponse) ProtoMessage() {}
 
 func (x *CompleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[10]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1063,7 +1227,7 @@ func (x *CompleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteResponse.ProtoReflect.Descriptor instead.
 func (*CompleteResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CompleteResponse) GetResults() []*LeaseResult {
@@ -1110,7 +1274,7 @@ type Child struct {
 
 func (x *Child) Reset() {
 	*x = Child{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[11]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1122,7 +1286,7 @@ func (x *Child) String() string {
 func (*Child) ProtoMessage() {}
 
 func (x *Child) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[11]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1135,7 +1299,7 @@ func (x *Child) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Child.ProtoReflect.Descriptor instead.
 func (*Child) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Child) GetStep() string {
@@ -1185,7 +1349,8 @@ type AddStepsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The lease as it was handed out. Required.
 	Lease *Lease `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
-	// The rows to append. 1..10000. Required. On a full disk, more than 4 KiB get DISK_FULL.
+	// The rows to append. 0..10000. Required, unless there are children or cancels. On a full disk,
+	// more than 4 KiB get DISK_FULL.
 	Steps []*Step `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
 	// See holdfast.proto on request ids. Set by the client. Empty: none.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -1193,13 +1358,18 @@ type AddStepsRequest struct {
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,4,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
 	// As in EnqueueRequest. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,5,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// New children, which start while the job runs. Their CALL rows follow `steps`. 0..1000, none
+	// with `resend`. Sets Job.needs_waits. Requires feature level 8.
+	Children []*Child `protobuf:"bytes,6,rep,name=children,proto3" json:"children,omitempty"`
+	// As in CompleteRequest. 0..1000. Requires feature level 8.
+	Cancel        []*ChildRef `protobuf:"bytes,7,rep,name=cancel,proto3" json:"cancel,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AddStepsRequest) Reset() {
 	*x = AddStepsRequest{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[12]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1381,7 @@ func (x *AddStepsRequest) String() string {
 func (*AddStepsRequest) ProtoMessage() {}
 
 func (x *AddStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[12]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1394,7 @@ func (x *AddStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStepsRequest.ProtoReflect.Descriptor instead.
 func (*AddStepsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AddStepsRequest) GetLease() *Lease {
@@ -1262,20 +1432,37 @@ func (x *AddStepsRequest) GetRequestIdInSlot() bool {
 	return false
 }
 
+func (x *AddStepsRequest) GetChildren() []*Child {
+	if x != nil {
+		return x.Children
+	}
+	return nil
+}
+
+func (x *AddStepsRequest) GetCancel() []*ChildRef {
+	if x != nil {
+		return x.Cancel
+	}
+	return nil
+}
+
 // From AddSteps.
 type AddStepsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Exactly one, for the lease. If it has an error, nothing was stored.
 	Results []*LeaseResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// The job's rows, up to the last one of this call. If that is more than the worker expects,
+	// others have arrived before its own. 0 with an error, and below feature level 8.
+	StepCount     uint32 `protobuf:"varint,3,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AddStepsResponse) Reset() {
 	*x = AddStepsResponse{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[13]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1474,7 @@ func (x *AddStepsResponse) String() string {
 func (*AddStepsResponse) ProtoMessage() {}
 
 func (x *AddStepsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[13]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1487,7 @@ func (x *AddStepsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStepsResponse.ProtoReflect.Descriptor instead.
 func (*AddStepsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AddStepsResponse) GetResults() []*LeaseResult {
@@ -1315,6 +1502,13 @@ func (x *AddStepsResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *AddStepsResponse) GetStepCount() uint32 {
+	if x != nil {
+		return x.StepCount
+	}
+	return 0
 }
 
 // For ListSteps.
@@ -1335,7 +1529,7 @@ type ListStepsRequest struct {
 
 func (x *ListStepsRequest) Reset() {
 	*x = ListStepsRequest{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[14]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1541,7 @@ func (x *ListStepsRequest) String() string {
 func (*ListStepsRequest) ProtoMessage() {}
 
 func (x *ListStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[14]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1554,7 @@ func (x *ListStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepsRequest.ProtoReflect.Descriptor instead.
 func (*ListStepsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListStepsRequest) GetJobId() uint64 {
@@ -1397,14 +1591,16 @@ type ListStepsResponse struct {
 	// The rows from `offset` on: at most 1000 and about 3 MiB, but at least one if there is any.
 	Steps []*Step `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
 	// All rows that the job has. If that is more, call again with a higher offset.
-	StepCount     uint32 `protobuf:"varint,2,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	StepCount uint32 `protobuf:"varint,2,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	// The time of this read, as in Step.log_micros.
+	LogMicros     uint64 `protobuf:"varint,3,opt,name=log_micros,json=logMicros,proto3" json:"log_micros,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListStepsResponse) Reset() {
 	*x = ListStepsResponse{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[15]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1416,7 +1612,7 @@ func (x *ListStepsResponse) String() string {
 func (*ListStepsResponse) ProtoMessage() {}
 
 func (x *ListStepsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[15]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1429,7 +1625,7 @@ func (x *ListStepsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepsResponse.ProtoReflect.Descriptor instead.
 func (*ListStepsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListStepsResponse) GetSteps() []*Step {
@@ -1442,6 +1638,13 @@ func (x *ListStepsResponse) GetSteps() []*Step {
 func (x *ListStepsResponse) GetStepCount() uint32 {
 	if x != nil {
 		return x.StepCount
+	}
+	return 0
+}
+
+func (x *ListStepsResponse) GetLogMicros() uint64 {
+	if x != nil {
+		return x.LogMicros
 	}
 	return 0
 }
@@ -1465,7 +1668,7 @@ type FinishJobRequest struct {
 
 func (x *FinishJobRequest) Reset() {
 	*x = FinishJobRequest{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[16]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1477,7 +1680,7 @@ func (x *FinishJobRequest) String() string {
 func (*FinishJobRequest) ProtoMessage() {}
 
 func (x *FinishJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[16]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1490,7 +1693,7 @@ func (x *FinishJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishJobRequest.ProtoReflect.Descriptor instead.
 func (*FinishJobRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FinishJobRequest) GetJobId() uint64 {
@@ -1541,7 +1744,7 @@ type FinishJobResponse struct {
 
 func (x *FinishJobResponse) Reset() {
 	*x = FinishJobResponse{}
-	mi := &file_holdfast_v1_settle_proto_msgTypes[17]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1756,7 @@ func (x *FinishJobResponse) String() string {
 func (*FinishJobResponse) ProtoMessage() {}
 
 func (x *FinishJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_settle_proto_msgTypes[17]
+	mi := &file_holdfast_v1_settle_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1769,7 @@ func (x *FinishJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishJobResponse.ProtoReflect.Descriptor instead.
 func (*FinishJobResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FinishJobResponse) GetJobId() uint64 {
@@ -1577,6 +1780,180 @@ func (x *FinishJobResponse) GetJobId() uint64 {
 }
 
 func (x *FinishJobResponse) GetReplayed() bool {
+	if x != nil {
+		return x.Replayed
+	}
+	return false
+}
+
+// For SendMessage.
+type SendMessageRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job. Required, unless `key` is set.
+	JobId uint64 `protobuf:"varint,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// Names the job in place of job_id.
+	Key *JobKey `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The name that the handler receives. 1..200 bytes without control characters. Required.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// The message's content. At most 256 KiB. Unset: none.
+	Data *WorkResult `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	// The handler receives only the first message with this id. 0..200 bytes. Empty: none.
+	MessageId string `protobuf:"bytes,5,opt,name=message_id,json=messageId,proto3" json:"message_id,omitempty"`
+	// Only with key.dedup_key: if that key is free, this job takes it and gets the message. Its
+	// dedup_scope defaults to DONE, and it replaces no job. Unset: the job must exist.
+	OrEnqueue *JobSpec `protobuf:"bytes,6,opt,name=or_enqueue,json=orEnqueue,proto3" json:"or_enqueue,omitempty"`
+	// See holdfast.proto on request ids. Set by the client. Empty: none.
+	RequestId string `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
+	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,8,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *SendMessageRequest) Reset() {
+	*x = SendMessageRequest{}
+	mi := &file_holdfast_v1_settle_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SendMessageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SendMessageRequest) ProtoMessage() {}
+
+func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_settle_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
+func (*SendMessageRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *SendMessageRequest) GetJobId() uint64 {
+	if x != nil {
+		return x.JobId
+	}
+	return 0
+}
+
+func (x *SendMessageRequest) GetKey() *JobKey {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SendMessageRequest) GetData() *WorkResult {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetMessageId() string {
+	if x != nil {
+		return x.MessageId
+	}
+	return ""
+}
+
+func (x *SendMessageRequest) GetOrEnqueue() *JobSpec {
+	if x != nil {
+		return x.OrEnqueue
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *SendMessageRequest) GetRequestIdLifetime() *durationpb.Duration {
+	if x != nil {
+		return x.RequestIdLifetime
+	}
+	return nil
+}
+
+// From SendMessage.
+type SendMessageResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job that has the message.
+	JobId uint64 `protobuf:"varint,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// True if that job is the one from or_enqueue.
+	Enqueued bool `protobuf:"varint,2,opt,name=enqueued,proto3" json:"enqueued,omitempty"`
+	// True if this is the remembered answer to an earlier call with the same request_id.
+	Replayed      bool `protobuf:"varint,3,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SendMessageResponse) Reset() {
+	*x = SendMessageResponse{}
+	mi := &file_holdfast_v1_settle_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SendMessageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SendMessageResponse) ProtoMessage() {}
+
+func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_settle_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
+func (*SendMessageResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_settle_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *SendMessageResponse) GetJobId() uint64 {
+	if x != nil {
+		return x.JobId
+	}
+	return 0
+}
+
+func (x *SendMessageResponse) GetEnqueued() bool {
+	if x != nil {
+		return x.Enqueued
+	}
+	return false
+}
+
+func (x *SendMessageResponse) GetReplayed() bool {
 	if x != nil {
 		return x.Replayed
 	}
@@ -1649,7 +2026,7 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\n" +
 	"ready_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\treadyTime\x12B\n" +
 	"\x0flease_remaining\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x0eleaseRemaining\x12)\n" +
-	"\x10cancel_requested\x18\x06 \x01(\bR\x0fcancelRequested\"\xdf\x04\n" +
+	"\x10cancel_requested\x18\x06 \x01(\bR\x0fcancelRequested\"\xad\x06\n" +
 	"\x0fCompleteRequest\x12(\n" +
 	"\x05lease\x18\x01 \x01(\v2\x12.holdfast.v1.LeaseR\x05lease\x12-\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x19.holdfast.v1.CompleteModeR\x04mode\x124\n" +
@@ -1667,7 +2044,20 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\bchildren\x18\v \x03(\v2\x12.holdfast.v1.ChildR\bchildren\x12'\n" +
 	"\x05steps\x18\f \x03(\v2\x11.holdfast.v1.StepR\x05steps\x12\x1d\n" +
 	"\n" +
-	"seen_steps\x18\r \x01(\rR\tseenSteps\"\x98\x01\n" +
+	"seen_steps\x18\r \x01(\rR\tseenSteps\x12%\n" +
+	"\x04wait\x18\x0e \x01(\v2\x11.holdfast.v1.WaitR\x04wait\x12-\n" +
+	"\x06cancel\x18\x0f \x03(\v2\x15.holdfast.v1.ChildRefR\x06cancel\x124\n" +
+	"\bprogress\x18\x10 \x01(\v2\x18.holdfast.v1.JobProgressR\bprogress\x12,\n" +
+	"\x0funread_messages\x18\x11 \x01(\rH\x00R\x0eunreadMessages\x88\x01\x01B\x12\n" +
+	"\x10_unread_messages\"p\n" +
+	"\x04Wait\x12#\n" +
+	"\ropen_children\x18\x01 \x01(\rR\fopenChildren\x12\x1d\n" +
+	"\n" +
+	"wake_after\x18\x02 \x01(\rR\twakeAfter\x12$\n" +
+	"\x0ewake_at_micros\x18\x03 \x01(\x04R\fwakeAtMicros\"4\n" +
+	"\bChildRef\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x14\n" +
+	"\x05queue\x18\x02 \x01(\tR\x05queue\"\x98\x01\n" +
 	"\x10CompleteResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
@@ -1678,26 +2068,32 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x03job\x18\x03 \x01(\v2\x14.holdfast.v1.JobSpecR\x03job\x12\x16\n" +
 	"\x06digest\x18\x04 \x01(\tR\x06digest\x12\x16\n" +
 	"\x06resend\x18\x05 \x01(\bR\x06resend\x12&\n" +
-	"\x0fwait_on_failure\x18\x06 \x01(\bR\rwaitOnFailure\"\xfb\x01\n" +
+	"\x0fwait_on_failure\x18\x06 \x01(\bR\rwaitOnFailure\"\xda\x02\n" +
 	"\x0fAddStepsRequest\x12(\n" +
 	"\x05lease\x18\x01 \x01(\v2\x12.holdfast.v1.LeaseR\x05lease\x12'\n" +
 	"\x05steps\x18\x02 \x03(\v2\x11.holdfast.v1.StepR\x05steps\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12+\n" +
-	"\x12request_id_in_slot\x18\x05 \x01(\bR\x0frequestIdInSlot\"b\n" +
+	"\x12request_id_in_slot\x18\x05 \x01(\bR\x0frequestIdInSlot\x12.\n" +
+	"\bchildren\x18\x06 \x03(\v2\x12.holdfast.v1.ChildR\bchildren\x12-\n" +
+	"\x06cancel\x18\a \x03(\v2\x15.holdfast.v1.ChildRefR\x06cancel\"\x81\x01\n" +
 	"\x10AddStepsResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\x81\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x12\x1d\n" +
+	"\n" +
+	"step_count\x18\x03 \x01(\rR\tstepCount\"\x81\x01\n" +
 	"\x10ListStepsRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\rR\x06offset\x12(\n" +
 	"\x10result_bytes_max\x18\x03 \x01(\rR\x0eresultBytesMax\x12\x14\n" +
-	"\x05stale\x18\x04 \x01(\bR\x05stale\"[\n" +
+	"\x05stale\x18\x04 \x01(\bR\x05stale\"z\n" +
 	"\x11ListStepsResponse\x12'\n" +
 	"\x05steps\x18\x01 \x03(\v2\x11.holdfast.v1.StepR\x05steps\x12\x1d\n" +
 	"\n" +
-	"step_count\x18\x02 \x01(\rR\tstepCount\"\xeb\x01\n" +
+	"step_count\x18\x02 \x01(\rR\tstepCount\x12\x1d\n" +
+	"\n" +
+	"log_micros\x18\x03 \x01(\x04R\tlogMicros\"\xeb\x01\n" +
 	"\x10FinishJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12%\n" +
 	"\x03key\x18\x02 \x01(\v2\x13.holdfast.v1.JobKeyR\x03key\x12/\n" +
@@ -1707,7 +2103,23 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"F\n" +
 	"\x11FinishJobResponse\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed*[\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xd1\x02\n" +
+	"\x12SendMessageRequest\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12%\n" +
+	"\x03key\x18\x02 \x01(\v2\x13.holdfast.v1.JobKeyR\x03key\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12+\n" +
+	"\x04data\x18\x04 \x01(\v2\x17.holdfast.v1.WorkResultR\x04data\x12\x1d\n" +
+	"\n" +
+	"message_id\x18\x05 \x01(\tR\tmessageId\x123\n" +
+	"\n" +
+	"or_enqueue\x18\x06 \x01(\v2\x14.holdfast.v1.JobSpecR\torEnqueue\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\a \x01(\tR\trequestId\x12I\n" +
+	"\x13request_id_lifetime\x18\b \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"d\n" +
+	"\x13SendMessageResponse\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x1a\n" +
+	"\benqueued\x18\x02 \x01(\bR\benqueued\x12\x1a\n" +
+	"\breplayed\x18\x03 \x01(\bR\breplayed*[\n" +
 	"\vReleaseMode\x12\x1c\n" +
 	"\x18RELEASE_MODE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13RELEASE_MODE_RETURN\x10\x01\x12\x15\n" +
@@ -1733,7 +2145,7 @@ func file_holdfast_v1_settle_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_settle_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_settle_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_holdfast_v1_settle_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_holdfast_v1_settle_proto_goTypes = []any{
 	(ReleaseMode)(0),              // 0: holdfast.v1.ReleaseMode
 	(CompleteMode)(0),             // 1: holdfast.v1.CompleteMode
@@ -1747,79 +2159,92 @@ var file_holdfast_v1_settle_proto_goTypes = []any{
 	(*BuryResponse)(nil),          // 9: holdfast.v1.BuryResponse
 	(*LeaseResult)(nil),           // 10: holdfast.v1.LeaseResult
 	(*CompleteRequest)(nil),       // 11: holdfast.v1.CompleteRequest
-	(*CompleteResponse)(nil),      // 12: holdfast.v1.CompleteResponse
-	(*Child)(nil),                 // 13: holdfast.v1.Child
-	(*AddStepsRequest)(nil),       // 14: holdfast.v1.AddStepsRequest
-	(*AddStepsResponse)(nil),      // 15: holdfast.v1.AddStepsResponse
-	(*ListStepsRequest)(nil),      // 16: holdfast.v1.ListStepsRequest
-	(*ListStepsResponse)(nil),     // 17: holdfast.v1.ListStepsResponse
-	(*FinishJobRequest)(nil),      // 18: holdfast.v1.FinishJobRequest
-	(*FinishJobResponse)(nil),     // 19: holdfast.v1.FinishJobResponse
-	(*Lease)(nil),                 // 20: holdfast.v1.Lease
-	(*durationpb.Duration)(nil),   // 21: google.protobuf.Duration
-	(*WorkResult)(nil),            // 22: holdfast.v1.WorkResult
-	(*FailureReport)(nil),         // 23: holdfast.v1.FailureReport
-	(*JobProgress)(nil),           // 24: holdfast.v1.JobProgress
-	(*status.Status)(nil),         // 25: google.rpc.Status
-	(JobState)(0),                 // 26: holdfast.v1.JobState
-	(*timestamppb.Timestamp)(nil), // 27: google.protobuf.Timestamp
-	(*FollowUp)(nil),              // 28: holdfast.v1.FollowUp
-	(*Step)(nil),                  // 29: holdfast.v1.Step
-	(*CallWarning)(nil),           // 30: holdfast.v1.CallWarning
-	(*JobSpec)(nil),               // 31: holdfast.v1.JobSpec
-	(*JobKey)(nil),                // 32: holdfast.v1.JobKey
+	(*Wait)(nil),                  // 12: holdfast.v1.Wait
+	(*ChildRef)(nil),              // 13: holdfast.v1.ChildRef
+	(*CompleteResponse)(nil),      // 14: holdfast.v1.CompleteResponse
+	(*Child)(nil),                 // 15: holdfast.v1.Child
+	(*AddStepsRequest)(nil),       // 16: holdfast.v1.AddStepsRequest
+	(*AddStepsResponse)(nil),      // 17: holdfast.v1.AddStepsResponse
+	(*ListStepsRequest)(nil),      // 18: holdfast.v1.ListStepsRequest
+	(*ListStepsResponse)(nil),     // 19: holdfast.v1.ListStepsResponse
+	(*FinishJobRequest)(nil),      // 20: holdfast.v1.FinishJobRequest
+	(*FinishJobResponse)(nil),     // 21: holdfast.v1.FinishJobResponse
+	(*SendMessageRequest)(nil),    // 22: holdfast.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),   // 23: holdfast.v1.SendMessageResponse
+	(*Lease)(nil),                 // 24: holdfast.v1.Lease
+	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
+	(*WorkResult)(nil),            // 26: holdfast.v1.WorkResult
+	(*FailureReport)(nil),         // 27: holdfast.v1.FailureReport
+	(*JobProgress)(nil),           // 28: holdfast.v1.JobProgress
+	(*status.Status)(nil),         // 29: google.rpc.Status
+	(JobState)(0),                 // 30: holdfast.v1.JobState
+	(*timestamppb.Timestamp)(nil), // 31: google.protobuf.Timestamp
+	(*FollowUp)(nil),              // 32: holdfast.v1.FollowUp
+	(*Step)(nil),                  // 33: holdfast.v1.Step
+	(*CallWarning)(nil),           // 34: holdfast.v1.CallWarning
+	(*JobSpec)(nil),               // 35: holdfast.v1.JobSpec
+	(*JobKey)(nil),                // 36: holdfast.v1.JobKey
 }
 var file_holdfast_v1_settle_proto_depIdxs = []int32{
-	20, // 0: holdfast.v1.DeleteRequest.leases:type_name -> holdfast.v1.Lease
-	21, // 1: holdfast.v1.DeleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	22, // 2: holdfast.v1.DeleteRequest.results:type_name -> holdfast.v1.WorkResult
+	24, // 0: holdfast.v1.DeleteRequest.leases:type_name -> holdfast.v1.Lease
+	25, // 1: holdfast.v1.DeleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	26, // 2: holdfast.v1.DeleteRequest.results:type_name -> holdfast.v1.WorkResult
 	10, // 3: holdfast.v1.DeleteResponse.results:type_name -> holdfast.v1.LeaseResult
-	20, // 4: holdfast.v1.ReleaseRequest.leases:type_name -> holdfast.v1.Lease
+	24, // 4: holdfast.v1.ReleaseRequest.leases:type_name -> holdfast.v1.Lease
 	0,  // 5: holdfast.v1.ReleaseRequest.mode:type_name -> holdfast.v1.ReleaseMode
-	21, // 6: holdfast.v1.ReleaseRequest.delay:type_name -> google.protobuf.Duration
-	21, // 7: holdfast.v1.ReleaseRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	23, // 8: holdfast.v1.ReleaseRequest.failure:type_name -> holdfast.v1.FailureReport
-	21, // 9: holdfast.v1.ReleaseRequest.hold_queue:type_name -> google.protobuf.Duration
-	21, // 10: holdfast.v1.ReleaseRequest.hold_group:type_name -> google.protobuf.Duration
+	25, // 6: holdfast.v1.ReleaseRequest.delay:type_name -> google.protobuf.Duration
+	25, // 7: holdfast.v1.ReleaseRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	27, // 8: holdfast.v1.ReleaseRequest.failure:type_name -> holdfast.v1.FailureReport
+	25, // 9: holdfast.v1.ReleaseRequest.hold_queue:type_name -> google.protobuf.Duration
+	25, // 10: holdfast.v1.ReleaseRequest.hold_group:type_name -> google.protobuf.Duration
 	10, // 11: holdfast.v1.ReleaseResponse.results:type_name -> holdfast.v1.LeaseResult
-	20, // 12: holdfast.v1.TouchRequest.leases:type_name -> holdfast.v1.Lease
-	21, // 13: holdfast.v1.TouchRequest.lease:type_name -> google.protobuf.Duration
-	24, // 14: holdfast.v1.TouchRequest.progress:type_name -> holdfast.v1.JobProgress
+	24, // 12: holdfast.v1.TouchRequest.leases:type_name -> holdfast.v1.Lease
+	25, // 13: holdfast.v1.TouchRequest.lease:type_name -> google.protobuf.Duration
+	28, // 14: holdfast.v1.TouchRequest.progress:type_name -> holdfast.v1.JobProgress
 	10, // 15: holdfast.v1.TouchResponse.results:type_name -> holdfast.v1.LeaseResult
-	20, // 16: holdfast.v1.BuryRequest.leases:type_name -> holdfast.v1.Lease
-	21, // 17: holdfast.v1.BuryRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	23, // 18: holdfast.v1.BuryRequest.failure:type_name -> holdfast.v1.FailureReport
+	24, // 16: holdfast.v1.BuryRequest.leases:type_name -> holdfast.v1.Lease
+	25, // 17: holdfast.v1.BuryRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	27, // 18: holdfast.v1.BuryRequest.failure:type_name -> holdfast.v1.FailureReport
 	10, // 19: holdfast.v1.BuryResponse.results:type_name -> holdfast.v1.LeaseResult
-	25, // 20: holdfast.v1.LeaseResult.error:type_name -> google.rpc.Status
-	26, // 21: holdfast.v1.LeaseResult.state:type_name -> holdfast.v1.JobState
-	27, // 22: holdfast.v1.LeaseResult.lease_expire_time:type_name -> google.protobuf.Timestamp
-	27, // 23: holdfast.v1.LeaseResult.ready_time:type_name -> google.protobuf.Timestamp
-	21, // 24: holdfast.v1.LeaseResult.lease_remaining:type_name -> google.protobuf.Duration
-	20, // 25: holdfast.v1.CompleteRequest.lease:type_name -> holdfast.v1.Lease
+	29, // 20: holdfast.v1.LeaseResult.error:type_name -> google.rpc.Status
+	30, // 21: holdfast.v1.LeaseResult.state:type_name -> holdfast.v1.JobState
+	31, // 22: holdfast.v1.LeaseResult.lease_expire_time:type_name -> google.protobuf.Timestamp
+	31, // 23: holdfast.v1.LeaseResult.ready_time:type_name -> google.protobuf.Timestamp
+	25, // 24: holdfast.v1.LeaseResult.lease_remaining:type_name -> google.protobuf.Duration
+	24, // 25: holdfast.v1.CompleteRequest.lease:type_name -> holdfast.v1.Lease
 	1,  // 26: holdfast.v1.CompleteRequest.mode:type_name -> holdfast.v1.CompleteMode
-	28, // 27: holdfast.v1.CompleteRequest.follow_ups:type_name -> holdfast.v1.FollowUp
-	23, // 28: holdfast.v1.CompleteRequest.failure:type_name -> holdfast.v1.FailureReport
-	21, // 29: holdfast.v1.CompleteRequest.delay:type_name -> google.protobuf.Duration
-	21, // 30: holdfast.v1.CompleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	22, // 31: holdfast.v1.CompleteRequest.result:type_name -> holdfast.v1.WorkResult
-	13, // 32: holdfast.v1.CompleteRequest.children:type_name -> holdfast.v1.Child
-	29, // 33: holdfast.v1.CompleteRequest.steps:type_name -> holdfast.v1.Step
-	10, // 34: holdfast.v1.CompleteResponse.results:type_name -> holdfast.v1.LeaseResult
-	30, // 35: holdfast.v1.CompleteResponse.warnings:type_name -> holdfast.v1.CallWarning
-	31, // 36: holdfast.v1.Child.job:type_name -> holdfast.v1.JobSpec
-	20, // 37: holdfast.v1.AddStepsRequest.lease:type_name -> holdfast.v1.Lease
-	29, // 38: holdfast.v1.AddStepsRequest.steps:type_name -> holdfast.v1.Step
-	21, // 39: holdfast.v1.AddStepsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	10, // 40: holdfast.v1.AddStepsResponse.results:type_name -> holdfast.v1.LeaseResult
-	29, // 41: holdfast.v1.ListStepsResponse.steps:type_name -> holdfast.v1.Step
-	32, // 42: holdfast.v1.FinishJobRequest.key:type_name -> holdfast.v1.JobKey
-	22, // 43: holdfast.v1.FinishJobRequest.result:type_name -> holdfast.v1.WorkResult
-	21, // 44: holdfast.v1.FinishJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	45, // [45:45] is the sub-list for method output_type
-	45, // [45:45] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	32, // 27: holdfast.v1.CompleteRequest.follow_ups:type_name -> holdfast.v1.FollowUp
+	27, // 28: holdfast.v1.CompleteRequest.failure:type_name -> holdfast.v1.FailureReport
+	25, // 29: holdfast.v1.CompleteRequest.delay:type_name -> google.protobuf.Duration
+	25, // 30: holdfast.v1.CompleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	26, // 31: holdfast.v1.CompleteRequest.result:type_name -> holdfast.v1.WorkResult
+	15, // 32: holdfast.v1.CompleteRequest.children:type_name -> holdfast.v1.Child
+	33, // 33: holdfast.v1.CompleteRequest.steps:type_name -> holdfast.v1.Step
+	12, // 34: holdfast.v1.CompleteRequest.wait:type_name -> holdfast.v1.Wait
+	13, // 35: holdfast.v1.CompleteRequest.cancel:type_name -> holdfast.v1.ChildRef
+	28, // 36: holdfast.v1.CompleteRequest.progress:type_name -> holdfast.v1.JobProgress
+	10, // 37: holdfast.v1.CompleteResponse.results:type_name -> holdfast.v1.LeaseResult
+	34, // 38: holdfast.v1.CompleteResponse.warnings:type_name -> holdfast.v1.CallWarning
+	35, // 39: holdfast.v1.Child.job:type_name -> holdfast.v1.JobSpec
+	24, // 40: holdfast.v1.AddStepsRequest.lease:type_name -> holdfast.v1.Lease
+	33, // 41: holdfast.v1.AddStepsRequest.steps:type_name -> holdfast.v1.Step
+	25, // 42: holdfast.v1.AddStepsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	15, // 43: holdfast.v1.AddStepsRequest.children:type_name -> holdfast.v1.Child
+	13, // 44: holdfast.v1.AddStepsRequest.cancel:type_name -> holdfast.v1.ChildRef
+	10, // 45: holdfast.v1.AddStepsResponse.results:type_name -> holdfast.v1.LeaseResult
+	33, // 46: holdfast.v1.ListStepsResponse.steps:type_name -> holdfast.v1.Step
+	36, // 47: holdfast.v1.FinishJobRequest.key:type_name -> holdfast.v1.JobKey
+	26, // 48: holdfast.v1.FinishJobRequest.result:type_name -> holdfast.v1.WorkResult
+	25, // 49: holdfast.v1.FinishJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	36, // 50: holdfast.v1.SendMessageRequest.key:type_name -> holdfast.v1.JobKey
+	26, // 51: holdfast.v1.SendMessageRequest.data:type_name -> holdfast.v1.WorkResult
+	35, // 52: holdfast.v1.SendMessageRequest.or_enqueue:type_name -> holdfast.v1.JobSpec
+	25, // 53: holdfast.v1.SendMessageRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	54, // [54:54] is the sub-list for method output_type
+	54, // [54:54] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_settle_proto_init() }
@@ -1830,13 +2255,14 @@ func file_holdfast_v1_settle_proto_init() {
 	file_holdfast_v1_job_proto_init()
 	file_holdfast_v1_settle_proto_msgTypes[2].OneofWrappers = []any{}
 	file_holdfast_v1_settle_proto_msgTypes[6].OneofWrappers = []any{}
+	file_holdfast_v1_settle_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_settle_proto_rawDesc), len(file_holdfast_v1_settle_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   18,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -363,7 +363,10 @@ type Subscribe struct {
 	Worker *WorkerIdentity `protobuf:"bytes,6,opt,name=worker,proto3" json:"worker,omitempty"`
 	// By queue: the limit of attempts that the worker's user has set. The server uses it only for
 	// warnings, and only for subscribed queues that the caller may inspect. 0 or missing: none.
-	MaxAttempts   map[string]uint32 `protobuf:"bytes,7,rep,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	MaxAttempts map[string]uint32 `protobuf:"bytes,7,rep,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// True: the worker can replay every StepKind, so it also gets jobs with Job.needs_waits. See
+	// Job.allows_waits and Job.steps_offset. Default: false.
+	KnowsWaits    bool `protobuf:"varint,8,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -445,6 +448,13 @@ func (x *Subscribe) GetMaxAttempts() map[string]uint32 {
 		return x.MaxAttempts
 	}
 	return nil
+}
+
+func (x *Subscribe) GetKnowsWaits() bool {
+	if x != nil {
+		return x.KnowsWaits
+	}
+	return false
 }
 
 // The outcome of some jobs. It is the same for all jobs of one settlement.
@@ -965,7 +975,7 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\"S\n" +
 	"\fWorkerHealth\x12-\n" +
 	"\x12abandoned_handlers\x18\x01 \x01(\rR\x11abandonedHandlers\x12\x14\n" +
-	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"\x93\x03\n" +
+	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"\xb4\x03\n" +
 	"\tSubscribe\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x18\n" +
 	"\acredits\x18\x02 \x01(\rR\acredits\x12/\n" +
@@ -973,7 +983,9 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\ron_disconnect\x18\x04 \x01(\x0e2\x19.holdfast.v1.OnDisconnectR\fonDisconnect\x12\"\n" +
 	"\rmax_held_jobs\x18\x05 \x01(\rR\vmaxHeldJobs\x123\n" +
 	"\x06worker\x18\x06 \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\x06worker\x12J\n" +
-	"\fmax_attempts\x18\a \x03(\v2'.holdfast.v1.Subscribe.MaxAttemptsEntryR\vmaxAttempts\x1a>\n" +
+	"\fmax_attempts\x18\a \x03(\v2'.holdfast.v1.Subscribe.MaxAttemptsEntryR\vmaxAttempts\x12\x1f\n" +
+	"\vknows_waits\x18\b \x01(\bR\n" +
+	"knowsWaits\x1a>\n" +
 	"\x10MaxAttemptsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xeb\x02\n" +

@@ -146,7 +146,7 @@ const (
 	// Not an action.
 	TaskAction_TASK_ACTION_UNSPECIFIED TaskAction = 0
 	// Makes a buried or delayed job ready, as KickJobs does. It skips suspended jobs, unless the
-	// filter has `suspended`.
+	// filter has `suspended`, and sleeping workflows, unless job_ids names them.
 	TaskAction_TASK_ACTION_RETRY TaskAction = 1
 	// Takes the job out of its queue, unless a worker has it, and enqueues it exactly once in the
 	// target queue. There it has a new id and no failures. It keeps the body, attributes, group,
@@ -445,11 +445,12 @@ type Problem struct {
 	// queue_paused, queue_held, queue_groups_stopped, queue_groups_paused, queue_expiring,
 	// outbox_stuck, worker_stuck, worker_blocked, batch_open, subscriber_down, subscriber_held,
 	// subscriber_late, subscriber_unfinished, subscriber_paced, queue_unmatched, worker_on_topic,
-	// group_suspended, workflow_stranded or schedule_doubtful. For nodes: no_leader, member_lost,
-	// member_lagging, disk_full, disk_filling, disk_sick, data_damaged, slow_sync, link_broken,
-	// clock_offset, standby_unprotected, node_open, file_damaged or log_lines_dropped. For the
-	// cluster: one_disk, voters_split, standby_removed or token_expiring. For the placement of
-	// shards: last_replica, replicas_missing or zone_majority. More may be added.
+	// group_suspended, workflow_stranded, workers_too_old, queue_awaits_answers or schedule_doubtful.
+	// For nodes: no_leader, member_lost, member_lagging, disk_full, disk_filling, disk_sick,
+	// data_damaged, slow_sync, link_broken, clock_offset, standby_unprotected, node_open,
+	// file_damaged or log_lines_dropped. For the cluster: one_disk, voters_split, standby_removed or
+	// token_expiring. For the placement of shards: last_replica, replicas_missing or zone_majority.
+	// More may be added.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// How urgent it is.
 	Severity ProblemSeverity `protobuf:"varint,2,opt,name=severity,proto3,enum=holdfast.manage.v1.ProblemSeverity" json:"severity,omitempty"`
@@ -857,7 +858,9 @@ type Worker struct {
 	// Its handlers that did not stop when asked, as it last reported. 0: none, or it does not report.
 	AbandonedHandlers uint32 `protobuf:"varint,11,opt,name=abandoned_handlers,json=abandonedHandlers,proto3" json:"abandoned_handlers,omitempty"`
 	// Since when it has reported that it is stuck and should be restarted. Unset: it is not.
-	StuckTime     *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=stuck_time,json=stuckTime,proto3" json:"stuck_time,omitempty"`
+	StuckTime *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=stuck_time,json=stuckTime,proto3" json:"stuck_time,omitempty"`
+	// Whether it has set knows_waits, and so can run every workflow.
+	KnowsWaits    bool `protobuf:"varint,13,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -974,6 +977,13 @@ func (x *Worker) GetStuckTime() *timestamppb.Timestamp {
 		return x.StuckTime
 	}
 	return nil
+}
+
+func (x *Worker) GetKnowsWaits() bool {
+	if x != nil {
+		return x.KnowsWaits
+	}
+	return false
 }
 
 // For GroupFailures.
@@ -2395,7 +2405,7 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x13ListWorkersResponse\x124\n" +
 	"\aworkers\x18\x01 \x03(\v2\x1a.holdfast.manage.v1.WorkerR\aworkers\x12\x1c\n" +
 	"\ttruncated\x18\x02 \x01(\bR\ttruncated\x120\n" +
-	"\x14unreachable_node_ids\x18\x03 \x03(\x04R\x12unreachableNodeIds\"\xb5\x04\n" +
+	"\x14unreachable_node_ids\x18\x03 \x03(\x04R\x12unreachableNodeIds\"\xd6\x04\n" +
 	"\x06Worker\x127\n" +
 	"\bidentity\x18\x01 \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\bidentity\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x17\n" +
@@ -2410,7 +2420,9 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\bbusyTime\x12-\n" +
 	"\x12abandoned_handlers\x18\v \x01(\rR\x11abandonedHandlers\x129\n" +
 	"\n" +
-	"stuck_time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tstuckTimeB\f\n" +
+	"stuck_time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tstuckTime\x12\x1f\n" +
+	"\vknows_waits\x18\r \x01(\bR\n" +
+	"knowsWaitsB\f\n" +
 	"\n" +
 	"_held_jobs\"j\n" +
 	"\x14GroupFailuresRequest\x12\x14\n" +

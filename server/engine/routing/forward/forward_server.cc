@@ -49,6 +49,8 @@ bool AreWhole(const DecodedCommand& decoded) {
     return std::all_of(complete->follow_ups.begin(), complete->follow_ups.end(), IsWholeJob);
   } else if (const auto* pushed = std::get_if<SettlePushCommand>(&body)) {
     return std::all_of(pushed->follow_ups.begin(), pushed->follow_ups.end(), IsWholeJob);
+  } else if (const auto* send = std::get_if<SendCommand>(&body)) {
+    return std::all_of(send->follow_ups.begin(), send->follow_ups.end(), IsWholeJob);
   } else if (const auto* finish = std::get_if<FinishBatchCommand>(&body)) {
     return std::all_of(finish->follow_ups.begin(), finish->follow_ups.end(), IsWholeJob);
   } else if (const auto* deliver = std::get_if<DeliverCommand>(&body)) {
@@ -171,7 +173,7 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   const bool has_follow_up =
       enqueue != nullptr && enqueue->batch && enqueue->batch->has_follow_up();
   if (options_.gate != nullptr &&
-      (added_jobs > 0 || has_follow_up || AddsLongSteps(command.body))) {
+      (added_jobs > 0 || has_follow_up || StepsNeedRoom(command.body, *options_.gate))) {
     absl::Status full = enqueue != nullptr ? options_.gate->Check(options_.shard)
                                            : options_.gate->CheckStartedWork(options_.shard);
     if (!full.ok() && !PassesFullDisk(command.body, *options_.gate, shard_->machine())) {
@@ -186,7 +188,7 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   const auto* const reserve = std::get_if<ReserveCommand>(&command.body);
   // Most often nothing is ready, which takes no entry. Repeated it must be looked for in the log.
   const bool repeated = request.repeated || shard_->machine().Remembers(command.request);
-  if (reserve != nullptr && !repeated && !MayFindJobIn(shard_->machine(), reserve->queues) &&
+  if (reserve != nullptr && !repeated && !MayFindJobFor(shard_->machine(), *reserve) &&
       !HasStaleRevision(shard_->machine(), *reserve)) {
     return AnswerWithoutJobs(shard_, *reserve, std::move(done));
   }

@@ -38,7 +38,8 @@ inline bool IsPageLimit(uint32_t limit) { return limit >= 1 && limit <= kReadIte
 template <class Value>
 inline constexpr bool kIsRead = !std::is_const_v<std::remove_reference_t<Value>>;
 
-// Two flags in the place of the first. The second is of level 7, and an older node rejects it.
+// Two flags in the place of the first. The second is of a later level, and an older node rejects
+// it.
 template <class Flag, class Later>
 void FlagPair(auto& io, Flag& first, Later& later) {
   auto both = static_cast<uint8_t>((first ? 1 : 0) | (later ? 2 : 0));
@@ -173,7 +174,7 @@ void Fields(auto& io, Is<BatchOrParent> auto& value) {
 }
 
 void Fields(auto& io, Is<Job> auto& value) {
-  auto& [id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due,
+  auto& [id, queue, state, buried_reason, last_try, key_scope, flow, priority, epoch, losses, due,
          created, expires, lease, delay, token, attempts, failures, reserves, timeouts, releases,
          buries, kicks, payload_size_bytes, payload_digest, holder, current_lease, failure_records,
          travel, is_letter, awaits_outbox, is_oversized, is_cancelled, tie, has_own_ttl, charged,
@@ -187,16 +188,29 @@ void Fields(auto& io, Is<Job> auto& value) {
   uint64_t packed_kin = PackKinship(kin);
   auto marks = static_cast<uint8_t>(MarksOf(value) | (has_own_ttl ? kHasOwnTtl : 0) |
                                     (packed_kin == 0 ? 0 : kHasKinship));
-  io(id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due, created,
-     expires, lease, delay, token, attempts, failures, reserves, timeouts, releases, buries, kicks,
-     payload_size_bytes, payload_digest, holder, current_lease, failure_records, travel, marks,
-     charged, group, part_of, keep, end, note_bytes, first_started, started);
+  BuriedReason reason = buried_reason;
+  DedupScope scope = key_scope;
+  bool is_last_try = last_try;
+  uint32_t flow_marks = PackFlowMarks(flow);
+  bool has_flow = flow_marks != 0;
+  io(id, queue, state, reason);
+  FlagPair(io, is_last_try, has_flow);
+  if (has_flow) io(flow_marks);
+  io.Require(has_flow == (flow_marks != 0) && flow_marks <= UINT16_MAX);
+  io(scope, priority, epoch, losses, due, created, expires, lease, delay, token, attempts, failures,
+     reserves, timeouts, releases, buries, kicks, payload_size_bytes, payload_digest, holder,
+     current_lease, failure_records, travel, marks, charged, group, part_of, keep, end, note_bytes,
+     first_started, started);
   constexpr uint32_t kKeepBits = (1 << 24) - 1;
   if (marks >= kHasKinship) io(packed_kin);
   io.Require(keep <= kKeepBits && (end & 0xf) <= static_cast<int>(Ending::kFailed) &&
              (marks >= kHasKinship) == (packed_kin != 0));
   if constexpr (kIsRead<decltype(value)>) {
     kin = UnpackKinship(packed_kin);
+    flow = UnpackFlowMarks(flow_marks);
+    value.buried_reason = reason;
+    value.key_scope = scope;
+    value.last_try = is_last_try;
     SetMarks(marks & kMarksMax, &value);
     value.has_own_ttl = (marks & kHasOwnTtl) != 0;
     value.keep_seconds = keep & kKeepBits;
@@ -275,8 +289,15 @@ void Fields(auto& io, Is<HistoryTotals> auto& value) {
 }
 
 void Fields(auto& io, Is<QueueFlow> auto& value) {
-  auto& [total_expired, waiting_letters, oversized_bytes, fence, suspended] = value;
-  io(total_expired, waiting_letters, oversized_bytes, fence, suspended);
+  auto& [total_expired, waiting_letters, oversized_bytes, fence, suspended, timed, set_aside,
+         total_unread_messages] = value;
+  // No count reaches this bit, and it is set only from level 8 on.
+  constexpr uint64_t kHasWaitCounts = uint64_t{1} << 63;
+  uint64_t marked = suspended | (value.has_wait_counts() ? kHasWaitCounts : 0);
+  io(total_expired, waiting_letters, oversized_bytes, fence, marked);
+  if (marked >= kHasWaitCounts) io(timed, set_aside, total_unread_messages);
+  io.Require((marked >= kHasWaitCounts) == value.has_wait_counts());
+  if constexpr (kIsRead<decltype(value)>) suspended = marked % kHasWaitCounts;
 }
 void Fields(auto& io, Is<Retiming> auto& value) {
   auto& [ttl_end, ttl, known_ttl, known_since, delay_end, delay, earlier_delay, delay_changed,
@@ -455,9 +476,12 @@ void Fields(auto& io, Is<Offer> auto& value) {
 }
 
 void Fields(auto& io, Is<Prospect> auto& value) {
-  auto& [offer, remembers, takes_turns] = value;
+  auto& [offer, remembers, takes_turns, set_aside] = value;
   io(offer);
   FlagPair(io, remembers, takes_turns);
+  if (!io.Continues(set_aside != 0)) return;
+  io(set_aside);
+  io.Require(set_aside != 0 && set_aside <= kItemsPerCommandMax);
 }
 
 // --- Waits.

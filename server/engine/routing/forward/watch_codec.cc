@@ -13,6 +13,7 @@ namespace holdfast {
 namespace {
 
 constexpr uint8_t kWatchEnded = 1;
+constexpr uint64_t kWatchSetAside = uint64_t{1} << 32;  // added to a number of jobs
 constexpr size_t kNoticedLeaseBytesMin = 5;
 
 void PutWatchedQueues(std::string* out, const std::vector<WatchedQueue>& queues) {
@@ -20,7 +21,7 @@ void PutWatchedQueues(std::string* out, const std::vector<WatchedQueue>& queues)
   PutVarint(out, queues.size());
   for (const WatchedQueue& each : queues) {
     PutBytes(out, each.queue);
-    PutVarint(out, each.jobs);
+    PutVarint(out, each.jobs + (each.set_aside ? kWatchSetAside : 0));
   }
 }
 
@@ -30,10 +31,12 @@ bool ReadWatchedQueues(ByteReader* in, std::vector<WatchedQueue>* queues) {
   queues->resize(count);
   for (WatchedQueue& each : *queues) {
     std::string_view name;
-    if (!in->Bytes(&name) || name.size() > kQueueNameBytesMax || !in->Varint32(&each.jobs)) {
+    uint64_t jobs = 0;
+    if (!in->Bytes(&name) || name.size() > kQueueNameBytesMax || !in->Varint(&jobs) ||
+        jobs >= 2 * kWatchSetAside) {
       return false;
     }
-    each.queue = name;
+    each = {std::string(name), static_cast<uint32_t>(jobs), jobs >= kWatchSetAside};
   }
   return true;
 }

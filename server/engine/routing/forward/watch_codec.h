@@ -24,6 +24,9 @@ inline constexpr size_t kLeasesPerNoticeMax = 4096;
 struct WatchedQueue {
   std::string queue = {};  // at most kQueueNameBytesMax
   uint32_t jobs = 0;
+  // In an offer: the jobs are set aside (queue/model/workflow.h). In a change, and only after such
+  // an offer: the node has no reserve for those.
+  bool set_aside = false;
 
   bool operator==(const WatchedQueue&) const = default;
 };

@@ -59,7 +59,7 @@ void WatchServer::Change(NodeId node, Watcher* watcher, const WatchedQueue& chan
       .total = static_cast<int64_t>(watches_->load(std::memory_order_relaxed)) + 1,
       .own = static_cast<int64_t>(own) + 1};
   if (!IsFairShare(use, int64_t{kWatchesMax})) {
-    watcher->offers[change.queue] = 0;
+    watcher->offers[change.queue] = {};
     // Unsent refusals are bounded too.
     if (own >= 2 * kWatchesMax) watcher->must_end = true;
     return;
@@ -71,14 +71,15 @@ void WatchServer::Change(NodeId node, Watcher* watcher, const WatchedQueue& chan
   waiter->id = id;
   waiter->request.queues = {change.queue};
   waiter->request.max = change.jobs;
+  waiter->request.knows_waits = !change.set_aside;
   waiter->request.wait = absl::InfiniteDuration();
   waiter->request.client = ClientKey(kWatchIdBit | node.value());
   waiter->deadline_micros = INT64_MAX;
   waiter->offer_only = true;
   waiter->from_peer = true;
-  waiter->done = [this, node, queue = change.queue, id](const ExecuteResult& result) {
+  waiter->done = [this, node, change, id](const ExecuteResult& result) {
     watches_->fetch_sub(1, std::memory_order_relaxed);
-    Woken(node, queue, id, result);
+    Woken(node, change, id, result);
   };
   watches_->fetch_add(1, std::memory_order_relaxed);
   watcher->parked[change.queue] = id;
@@ -87,8 +88,9 @@ void WatchServer::Change(NodeId node, Watcher* watcher, const WatchedQueue& chan
 }
 
 // Runs within the shard's own work, so it must not change the shard's waiters.
-void WatchServer::Woken(NodeId node, const std::string& queue, ReserveId id,
+void WatchServer::Woken(NodeId node, const WatchedQueue& watch, ReserveId id,
                         const ExecuteResult& result) {
+  const std::string& queue = watch.queue;
   const auto it = watchers_.find(node);
   if (it == watchers_.end()) return;
   Watcher& watcher = it->second;
@@ -96,10 +98,13 @@ void WatchServer::Woken(NodeId node, const std::string& queue, ReserveId id,
   if (parked == watcher.parked.end() || parked->second != id) return;
   watcher.parked.erase(parked);
   if (absl::IsResourceExhausted(result.status)) {
-    watcher.offers[queue] = 0;
+    watcher.offers[queue] = {};
   } else if (result.status.ok() && result.outcome.code == OutcomeCode::kOk && shard_->leading()) {
-    const uint64_t jobs = AvailableJobs(shard_->machine(), queue, shard_->queries()->TimeNow());
-    watcher.offers[queue] = static_cast<uint32_t>(std::clamp<uint64_t>(jobs, 1, UINT32_MAX));
+    const LogTime now = shard_->queries()->TimeNow();
+    const uint64_t jobs = AvailableJobs(shard_->machine(), queue, now);
+    watcher.offers[queue] = {
+        .jobs = static_cast<uint32_t>(std::clamp<uint64_t>(jobs, 1, UINT32_MAX)),
+        .set_aside = !watch.set_aside && SetAsideJobs(shard_->machine(), queue, now) > 0};
   } else {
     // The shard leads no more, drains or stops.
     watcher.must_end = true;
@@ -130,7 +135,7 @@ void WatchServer::AnswerPoll(Watcher* watcher) {
   WatchReply reply = {.is_ended = watcher->must_end};
   while (!watcher->offers.empty() && reply.offers.size() < kQueuesPerWatchMessageMax) {
     auto offer = watcher->offers.extract(watcher->offers.begin());
-    reply.offers.push_back({.queue = std::move(offer.key()), .jobs = offer.mapped()});
+    reply.offers.emplace_back(offer.mapped()).queue = std::move(offer.key());
   }
   watcher->since_micros = loop_->MonotonicMicros();
   SendWatchReply(std::exchange(watcher->poll, nullptr), reply);

@@ -56,11 +56,11 @@ class WatchServer {
     int64_t since_micros = 0;  // when the poll came or was answered
     bool must_end = false;
     std::map<std::string, ReserveId> parked = {};
-    std::map<std::string, uint32_t> offers = {};  // not sent yet
+    std::map<std::string, WatchedQueue> offers = {};  // not sent yet
   };
 
   void Change(NodeId node, Watcher* watcher, const WatchedQueue& change);
-  void Woken(NodeId node, const std::string& queue, ReserveId id, const ExecuteResult& result);
+  void Woken(NodeId node, const WatchedQueue& watch, ReserveId id, const ExecuteResult& result);
   void AnswerSoon(NodeId node);
   void AnswerPoll(Watcher* watcher);
   void End(NodeId node);
