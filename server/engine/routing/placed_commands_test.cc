@@ -11,6 +11,7 @@
 #include "gtest/gtest.h"
 #include "queue/model/option_table.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/routing/forward/watch_server.h"
 #include "server/engine/routing/queue_watcher.h"
 #include "server/engine/routing/testing/placed_nodes.h"
@@ -64,6 +65,32 @@ class PlacedCommands : public testing::Test {
   ReserveId last_id_;
   std::vector<EndedLease> ended_;
 };
+
+TEST_F(PlacedCommands, JobThatIsSetAsideWakesOnlyReservesThatKnowWaits) {
+  EnqueueAt(1);
+  const Job job = WaitAt(1)->outcome.grants.at(0).job;
+  const Reserving older = WaitAt(2);
+  const std::string error = EncodeStep({.kind = StepKind::kError, .name = "a"});
+  ExecuteAt(1, CompleteCommand{
+                   .held = {job.id, job.token}, .mode = CompleteMode::kSuspend, .steps = {error}});
+  nodes_.RunFor(100);
+  const size_t watches = nodes_.sent(RequestKind::kWatch);
+  nodes_.RunFor(1000);
+  EXPECT_EQ(nodes_.sent(RequestKind::kWatch), watches);
+
+  // The newer reserve arrives during a pause, so it has to wait behind the older one.
+  ExecuteAt(1, PauseQueueCommand{"mail", LogDuration::Seconds(1)});
+  ReserveRequest request;
+  request.queues = {"mail"};
+  request.wait = absl::Hours(1);
+  request.knows_waits = true;
+  const Reserving newer = nodes_.node(2).Reserve(std::move(request));
+  nodes_.RunFor(1200);
+  EXPECT_TRUE(HasJob(newer));
+  EXPECT_FALSE(older.has_value());
+  EnqueueAt(1);
+  EXPECT_TRUE(HasJob(older));
+}
 
 TEST_F(PlacedCommands, RepliesCarryTheLeadersTimeAndLevel) {
   nodes_.node(1).events().RunFor(3'600'000'000);

@@ -116,7 +116,7 @@ class ChildContract(OutboxContract):
 class Children(ChildContract):
     @promise("COMPLETE_MODE_SUSPEND", "The job waits until all `children` have ended")
     @promise("Job.open_children", "Its children that have not ended yet.")
-    @promise("Job.suspend_time", "Since when it has waited for children, DELAYED for 20 years.")
+    @promise("Job.suspend_time", "It is DELAYED until wake_time, or else for 20 years.")
     @promise("QueueCounts.suspended", "Those among the delayed jobs that wait for their children.")
     @promise("Step.child_id", "With END: the child's id.")
     def test_a_parent_becomes_ready_with_its_last_child_and_no_earlier(self) -> None:
@@ -266,7 +266,7 @@ class Children(ChildContract):
         self.arrived(0, f"{self.queue}.dead")
 
     @promise("JOB_OUTCOME_FAILED", "It is a child")
-    @promise("JobFilter.suspended", "True: the job waits for its children.")
+    @promise("JobFilter.suspended", "True: the job has a Job.suspend_time.")
     def test_filters_find_suspended_jobs_and_failed_children(self) -> None:
         self.enqueue(delay=span(LONG_S))
         parent = self.parent(*(self.child(step, keep_finished=span(LONG_S)) for step in "ab"))

@@ -239,7 +239,7 @@ class Jobs(Contract):
             (self.queue, v1.JOB_STATE_RESERVED, 7, body, {"a": "ü", "b": ""}, "k"),
         )
 
-    @promise("Job.ready_time", "When it becomes ready. Set while DELAYED, unset otherwise.")
+    @promise("Job.ready_time", "When it becomes ready. Set while DELAYED, unless it is set_aside.")
     @promise("Job.expire_time", "When its ttl ends. Unset: never.")
     @promise("Job.bury_time", "When it was buried. Set while BURIED, unset otherwise.")
     def test_times_belong_to_states(self) -> None:

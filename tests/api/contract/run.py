@@ -33,6 +33,7 @@ MODULES = (
     "child_promises",
     "child_crossing_promises",
     "step_promises",
+    "wake_promises",
     "dead_letter_promises",
     "batch_promises",
     "strict_batch_promises",

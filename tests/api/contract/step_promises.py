@@ -60,7 +60,7 @@ class Steps(child_promises.ChildContract):
         self.call("DeleteJobs", job_ids=[job.id])
         self.assert_item(self.add_steps(job, value("b")), "NOT_FOUND", "JOB_NOT_FOUND")
 
-    @promise("Job.steps", "All its rows of steps, or none. Only Work sets them")
+    @promise("Job.steps", "Its rows of steps from steps_offset on, or none. Only Work sets them")
     def test_a_stream_sends_small_steps_with_their_job(self) -> None:
         self.enqueue(b"small", b"large", b"plain")
         small, large, plain = self.reserve(3)
@@ -77,6 +77,7 @@ class Steps(child_promises.ChildContract):
 
     @promise("CompleteRequest.delay", "with SUSPEND and no children: how long the job sleeps")
     @promise("Step.delay", "With SLEEP, for people.")
+    @promise("KickRequest.include_sleeping", "True: also ends the sleeps of workflows")
     def test_a_sleep_is_a_delay_that_time_or_a_kick_ends(self) -> None:
         job = self.running()
         self.suspend(job, delay=span(0.2))
@@ -86,7 +87,9 @@ class Steps(child_promises.ChildContract):
         self.assertEqual((asleep.state, asleep.HasField("suspend_time"), self.counts().suspended,
                           self.steps(job.id)[0].delay),
                          (v1.JOB_STATE_DELAYED, False, 0, span(LONG_S)))
-        self.assertEqual(self.call("Kick", queue=self.queue, max_jobs=1).kicked_jobs, 1)
+        for is_asked, counts in (False, (0, 1)), (True, (1, 0)):
+            kick = self.call("Kick", queue=self.queue, max_jobs=1, include_sleeping=is_asked)
+            self.assertEqual((kick.kicked_jobs, kick.skipped_sleeping), counts)
         self.assertEqual(self.resumed(job.id).attempts, 1)
 
     @promise("ListStepsResponse.steps", "at most 1000 and about 3 MiB, but at least one")
@@ -110,7 +113,7 @@ class Steps(child_promises.ChildContract):
         self.call("DeleteJobs", job_ids=[job.id])
 
     @promise("TOO_MANY_STEPS", "The job would have more than 20000 rows of steps")
-    @promise("AddStepsRequest.steps", "1..10000.")
+    @promise("AddStepsRequest.steps", "0..10000.")
     def test_the_limit_of_rows_leaves_room_for_the_end_of_a_call(self) -> None:
         job, steps = self.running(), [value(str(n)) for n in range(10_001)]
         self.assert_invalid("steps", "AddSteps", lease=job.lease, steps=steps)
@@ -125,7 +128,7 @@ class Steps(child_promises.ChildContract):
         self.assert_buried_with(self.add_steps(job, value("b")), job, 20_000)
 
     @promise("Step.name", "1..200 bytes without control characters")
-    @promise("Step.result", "A VALUE above 256 KiB is refused.")
+    @promise("Step.result", "A worker's result above 256 KiB is refused.")
     @promise("STEP_KIND_END", "Only the server writes it.")
     @promise("Child.job", "without a dedup_key and not buried")
     @promise("Child.digest", "0..64 bytes.")
