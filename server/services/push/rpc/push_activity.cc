@@ -62,8 +62,10 @@ void FillPushStatuses(const PushReport& report, const WorkerFacts& facts, LogDur
   for (SubscriberStatus status : report.statuses) {
     push::v1::PushStatus* const added = out->add_statuses();
     if (status.state == SubscriberState::kPending && !IsFinished(job)) {
-      if (job.state == JobState::kDelayed && job.due > status.due + kPushSettleLag)
+      if (job.state == JobState::kDelayed && job.due != LogTime::Never() &&
+          job.due > status.due + kPushSettleLag) {
         status.due = job.due;
+      }
       const SubscriberWait* const wait = WaitOfSubscriber(status.name, facts);
       if (wait != nullptr && !wait->down_for.has_value()) {
         status.due = std::max(status.due, now + wait->hold_left);
