@@ -131,8 +131,12 @@ void SendLetters(MachineParts* machine, const SettlePushCommand* push) {
     if (node->job.awaits_outbox) continue;
     const std::string_view statuses =
         push != nullptr && push->held.job == id ? push->statuses : std::string_view();
-    if (IsChild(node->job)) {
-      machine->lifecycle.Finish(queue, node, {.ending = Ending::kFailed, .statuses = statuses});
+    if (IsChild(node->job) || node->job.flow.has_on_abort != 0) {
+      const bool has_expired = node->job.buried_reason == BuriedReason::kExpired;
+      machine->lifecycle.Finish(queue, node,
+                                {.ending = has_expired ? Ending::kExpired : Ending::kFailed,
+                                 .keep_seconds = IsChild(node->job) ? 0 : kAbortedRootKeepSeconds,
+                                 .statuses = statuses});
       continue;
     }
     Journey journey = JourneyOfLetters(queue->record.options);
@@ -196,7 +200,7 @@ EnqueueTerms TermsOfChild(const AddressedJob& job, uint32_t depth) {
 
 ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
                         MachineParts* machine) {
-  const auto [source, batch, predecessor, depth, runs_ttl] = terms;
+  const auto [source, batch, predecessor, depth, runs_ttl, may_inherit] = terms;
   const Outbox& outbox = machine->outbox;
   const bool is_plain = job.role == JobRole::kPlain;
   const std::string own_target = is_plain ? "" : ChildrenTarget(job.queue);
@@ -204,7 +208,7 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
   ItemOutcome item;
   if (ShardOfQueue(job.queue, outbox.shards()) == outbox.shard()) {
     // It must not pass earlier jobs that are still on their way.
-    if (job.role != JobRole::kCancel && !outbox.HasOutboxEntriesFor(target)) {
+    if (job.role != JobRole::kCancel && !may_inherit && !outbox.HasOutboxEntriesFor(target)) {
       const ItemOutcome arrived =
           Arrive(job, is_plain ? EnqueueTerms{.batch = batch} : TermsOfChild(job, depth), machine);
       if (arrived.code == OutcomeCode::kOk) return arrived;
@@ -220,6 +224,7 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
   entry.travel = Travel::kFollowUp;
   AsOutboxEntry(entry).set_predecessor(predecessor);
   entry.kin.depth = depth;
+  entry.flow.has_kept_steps = may_inherit && job.role != JobRole::kCancel ? 1 : 0;
   entry.created = machine->now();
   entry.expires =
       runs_ttl && job.spec.ttl != LogDuration() ? machine->now() + job.spec.ttl : LogTime::Never();
@@ -253,21 +258,19 @@ void RemoveOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine) {
   NoteOutboxEntryGone(lane, entry, AsOutboxEntry(entry).departure(), machine);
 }
 
-void ReleaseEndedParent(QueueState* lane, JobNode* node, MachineParts* machine) {
-  Job& job = node->job;
-  machine->lifecycle.ChangeInPlace(lane, node,
-                                   [&] { job.kin.open_children = job.kin.has_strays = 0; });
-  if (!IsChild(job)) return RemoveOutboxEntry(lane, node, machine);
-  const Job entry = job;
+QueueState* RedirectEndedParent(QueueState* lane, JobNode* node, std::string_view target,
+                                MachineParts* machine) {
+  const Job entry = node->job;
   // The new departure must not make a later queue of that name the source.
   const QueueState* const source = FindSourceOf(entry, *lane, machine->tables.queues);
-  QueueState* const results = machine->lanes.FindOrCreate(
-      {.target = machine->lanes.ShardOfParent(ParentOf(job)),
+  QueueState* const next = machine->lanes.FindOrCreate(
+      {.target = target,
        .source = source == nullptr ? machine->lanes.ThisShard() : source->record.name});
-  machine->lifecycle.Transfer(lane, node, results);
-  job.travel = Travel::kResult;
-  EnterLane(results, node, machine);
+  machine->lifecycle.Transfer(lane, node, next);
+  node->job.travel = EndsThroughLeader(entry) ? Travel::kEnding : Travel::kResult;
+  EnterLane(next, node, machine);
   NoteOutboxEntryGone(lane, entry, AsOutboxEntry(entry).departure(), machine);
+  return next;
 }
 
 // It leaves no record, because that would say that it has gone to its target.

@@ -35,9 +35,9 @@ struct Journey {
 void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachineParts* machine);
 
 // Turns the jobs that the current command has buried into dead letters, as far as there is room
-// and it is their turn (letter_order.h). Children end as failed instead. It comes last, so that no
-// command has to plan for a job that leaves.
-// `push`: the current command, if it has written statuses.
+// and it is their turn (letter_order.h). Children and jobs with a cleanup end instead. It comes
+// last, so that no command has to plan for a job that leaves. `push`: the current command, if it
+// has written statuses.
 void SendLetters(MachineParts* machine, const SettlePushCommand* push = nullptr);
 
 // The journey of the queue's dead letters.
@@ -55,6 +55,9 @@ struct FollowUpTerms {
   JobId predecessor = {};  // see AsOutboxEntry::predecessor
   uint32_t depth = 0;      // of a child
   bool runs_ttl = false;   // its ttl counts from now, and not from its arrival
+  // The child always becomes an outbox entry, with FlowMarks::has_kept_steps, so that the leader
+  // looks for its kept steps.
+  bool may_inherit = false;
 };
 // Enqueues a follow-up at once if it can, and otherwise makes it an outbox entry from the source.
 // REQUIRES: CanArrive(job).
@@ -63,8 +66,9 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms, Mac
 void DiscardOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine);
 // An outbox entry has arrived.
 void RemoveOutboxEntry(QueueState* lane, JobNode* node, MachineParts* machine);
-// The cancels of a job with Travel::kEnding are sent. It goes on to its parent or its history.
-void ReleaseEndedParent(QueueState* lane, JobNode* node, MachineParts* machine);
+// A job with Travel::kEnding enters the lane for another target. Returns that lane.
+QueueState* RedirectEndedParent(QueueState* lane, JobNode* node, std::string_view target,
+                                MachineParts* machine);
 // The target that an outbox entry needs is missing: it heads for its source, or ends if that is
 // gone.
 void TurnOutboxEntryBack(QueueState* lane, JobNode* node, MachineParts* machine);

@@ -172,6 +172,31 @@ KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, Joins joins, Machi
   return owner;
 }
 
+JobNode* FindJobOfKey(const QueueState& queue, std::string_view key, LogTime now,
+                      const MachineParts& machine, Needs* needs) {
+  if (queue.dedup == nullptr) return nullptr;
+  const auto job_of = [&](std::string_view name) -> JobNode* {
+    const KeyEntry* const entry = NeedKeyEntry(queue, name, machine, needs);
+    if (entry == nullptr || entry->expires <= now ||
+        IsForgottenKey(queue.record, entry->job, entry->expires)) {
+      return nullptr;
+    }
+    if (!machine.IsJobKnown(entry->job)) needs->jobs.push_back(entry->job);
+    JobNode* const node = machine.tables.jobs.Find(entry->job);
+    const bool is_there = node != nullptr && !IsHidden(node->job) &&
+                          !HoldsKeyInReserve(node->job) &&
+                          machine.tables.queues.FindOwner(node->job) != nullptr;
+    return is_there ? node : nullptr;
+  };
+  JobNode* newest = job_of(key);
+  if (newest != nullptr || !needs->empty()) return newest;
+  for (size_t number = 0; number < kAliasesMax; ++number) {
+    JobNode* const node = job_of(AliasOfKey(key, number));
+    if (node != nullptr && (newest == nullptr || node->job.id > newest->job.id)) newest = node;
+  }
+  return needs->empty() ? newest : nullptr;
+}
+
 KeyForecast ForecastKey(const QueueState& queue, const JobSpec& spec, const MachineParts& machine) {
   if (spec.dedup_key.empty() || queue.dedup == nullptr) return {};
   const auto visit = [&](JobId id) -> JobNode* {

@@ -5,6 +5,8 @@
 #ifndef HOLDFAST_QUEUE_COMMANDS_KEY_OWNERS_H_
 #define HOLDFAST_QUEUE_COMMANDS_KEY_OWNERS_H_
 
+#include <string_view>
+
 #include "base/types.h"
 #include "queue/machine_parts.h"
 #include "queue/model/command.h"
@@ -39,6 +41,11 @@ KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, Joins joins, Machi
 void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachineParts* machine);
 // Gives the key to the new job. REQUIRES: no other job holds it.
 void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine);
+
+// The job in the queue that has the key, or else the newest that it still names. nullptr if there
+// is none, or if this adds missing rows to `needs`. The job may not be up to date.
+JobNode* FindJobOfKey(const QueueState& queue, std::string_view key, LogTime now,
+                      const MachineParts& machine, Needs* needs);
 
 }  // namespace holdfast
 

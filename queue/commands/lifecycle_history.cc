@@ -18,7 +18,8 @@ namespace {
 
 MemberEnd MemberEndOf(Ending ending) {
   if (ending == Ending::kDone) return MemberEnd::kDone;
-  const bool has_failed = ending == Ending::kExpired || ending == Ending::kLetter;
+  const bool has_failed =
+      ending == Ending::kExpired || ending == Ending::kLetter || ending == Ending::kFailed;
   return has_failed ? MemberEnd::kFailed : MemberEnd::kCancelled;
 }
 
@@ -54,7 +55,16 @@ void Lifecycle::SetNote(QueueState* queue, Job* job, std::optional<JobNote> note
 }
 
 void Lifecycle::Finish(QueueState* queue, JobNode* node, const JobExit& exit) {
-  if (IsInWorkflow(node->job) && (IsChild(node->job) || MayHaveChildren(node->job))) {
+  const bool is_in_workflow = IsInWorkflow(node->job);
+  if (is_in_workflow && globals_->level() >= kLevelOfWaits) {
+    const FlowMarks marks = MarksAtEnd(node->job, exit.ending, queue->record.options.cancel_mode);
+    if (marks != node->job.flow) ChangeInPlace(queue, node, [&] { node->job.flow = marks; });
+    if (marks.unread_messages != 0) {
+      tables_->queues.MarkChanged(queue);
+      queue->record.flow.Mutable().total_unread_messages += marks.unread_messages;
+    }
+  }
+  if (is_in_workflow && (IsChild(node->job) || EndsThroughLeader(node->job))) {
     QueueState* const lane = LaneToRelatives(node->job, queue->record.name);
     Leave(queue, node, lane, exit);
     return EnterLaneToRelatives(lane, node);
@@ -71,14 +81,14 @@ void Lifecycle::Finish(QueueState* queue, JobNode* node, const JobExit& exit) {
 
 QueueState* Lifecycle::LaneToRelatives(const Job& job, std::string_view source) {
   const std::string target =
-      MayHaveChildren(job) ? std::string(kEndingTarget) : lanes_->ShardOfParent(ParentOf(job));
+      EndsThroughLeader(job) ? std::string(kEndingTarget) : lanes_->ShardOfParent(ParentOf(job));
   return lanes_->FindOrCreate({.target = target, .source = source});
 }
 
 void Lifecycle::EnterLaneToRelatives(QueueState* lane, JobNode* node) {
   Job& job = node->job;
   SetUnreserved(kHiddenState, BuriedReason::kByWorker, LogTime(), &job);
-  job.travel = MayHaveChildren(job) ? Travel::kEnding : Travel::kResult;
+  job.travel = EndsThroughLeader(job) ? Travel::kEnding : Travel::kResult;
   lanes_->Enter(lane, &job, [&] { Link(lane, node); });
 }
 

@@ -28,7 +28,7 @@ class ChangeSink {
   virtual void FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) = 0;
   // A job's note; nullptr: gone. Called as FailureChanged is, and only with nullptr if it had one.
   virtual void NoteChanged(JobId id, const JobNote* after) = 0;
-  // A job has a further step, or has gone with its `count` steps. Called as FailureChanged is.
+  // A job has a further step, or has lost all its `count` steps. Called as FailureChanged is.
   virtual void StepAdded(JobId /*id*/, uint32_t /*number*/, const StepRow& /*row*/) {}
   virtual void StepsGone(JobId /*id*/, uint32_t /*count*/) {}
   // nullptr: gone. Counters and options; written whole.

@@ -23,12 +23,13 @@ namespace holdfast {
 
 // Where Engine::Execute sends a command.
 enum class CommandRoute : uint8_t {
-  kByLeases,    // split among the shards of its `leases`; each part repeats the other members
-  kByJobIds,    // likewise, by its `jobs`
-  kLeasingJob,  // to the shard of its `job`, which grants a lease to its `holder`
-  kByQueue,     // to the shard of its `queue`
-  kByHeld,      // to the shard of its one lease, `held`
-  kToShard,     // to the shard `to`
+  kByLeases,      // split among the shards of its `leases`; each part repeats the other members
+  kByJobIds,      // likewise, by its `jobs`
+  kLeasingJob,    // to the shard of its `job`, which grants a lease to its `holder`
+  kByQueue,       // to the shard of its `queue`
+  kByJobOrQueue,  // to the shard of its `job`, or if that is 0, of its `queue`
+  kByHeld,        // to the shard of its one lease, `held`
+  kToShard,       // to the shard `to`
   kFirstShard,
   kAllShards,
   kNotRouted,  // refused: it has its own method in Engine, or a shard submits it
@@ -108,6 +109,7 @@ inline constexpr std::tuple kRows = {
     Row<DiscardCommand>(kByQueue, kLevelOfDiscards, kNoJobs, kCaller, "other"),
     Row<UpdateGroupCommand>(kByQueue, kLevelOfGroupOverrides, kNoJobs, kCaller, "other"),
     Row<CancelChildrenCommand>(kNotRouted, kLevelOfWorkflows, kJobs, kCaller, "other"),
+    Row<SendCommand>(kByJobOrQueue, kLevelOfWaits, kJobs, kCaller, "other"),
 };
 static_assert(std::tuple_size_v<decltype(kRows)> == std::variant_size_v<CommandBody>,
               "each command needs a row");

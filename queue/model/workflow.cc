@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/coding.h"
+#include "base/mutant.h"
 #include "base/types.h"
 
 namespace holdfast {
@@ -13,6 +14,19 @@ namespace {
 constexpr char kChildKeyMark = '\xff';
 
 }  // namespace
+
+FlowMarks MarksAtEnd(const Job& job, Ending ending, CancelMode mode) {
+  FlowMarks marks = job.flow;
+  const bool is_done = ending == Ending::kDone;
+  const bool awaits = marks.awaits_descendants != 0 || marks.has_on_abort != 0 ||
+                      (IsChild(job) && mode == CancelMode::kWait);
+  marks.awaits_descendants = awaits && !is_done && MayHaveChildren(job) ? 1 : 0;
+  if (is_done) marks.has_on_abort = 0;
+  if (MutantIs(Mutant::kOnAbortAfterSuccess)) marks.has_on_abort = job.flow.has_on_abort;
+  if (MutantIs(Mutant::kOnAbortLost)) marks.has_on_abort = 0;
+  if (MutantIs(Mutant::kEndOvertakesDescendants)) marks.awaits_descendants = 0;
+  return marks;
+}
 
 std::string ChildKey(JobId parent, std::string_view step) {
   std::string key(1, kChildKeyMark);

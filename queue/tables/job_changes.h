@@ -41,6 +41,8 @@ class JobChanges {
   void Stepped(JobId id, uint32_t number, StepRow row) {
     steps_.push_back({id, number, std::move(row)});
   }
+  // The job stays, and its next step has the number 0.
+  void DroppedSteps(JobId id, uint32_t count) { steps_.push_back({id, count, std::nullopt}); }
 
   // Reports each changed job with its latest state, then the changes of the rows beside the jobs.
   void Drain(ChangeSink* sink);

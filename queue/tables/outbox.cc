@@ -37,7 +37,7 @@ bool AreValidEnds(const LaneEnds& ends) {
   const LaneKind kind = ends.kind();
   if (kind == LaneKind::kEnding) return true;
   if (kind == LaneKind::kResults) return ShardInLaneEnd(ends.target).has_value();
-  return IsValidQueueName(ends.target_queue()) && is_from_shard == (kind == LaneKind::kChildren);
+  return IsValidQueueName(ends.target_queue()) && (is_from_shard || kind == LaneKind::kJobs);
 }
 
 }  // namespace
@@ -45,7 +45,7 @@ bool AreValidEnds(const LaneEnds& ends) {
 LaneKind LaneEnds::kind() const {
   if (target.starts_with('*')) return LaneKind::kChildren;
   if (target.starts_with('#')) return LaneKind::kResults;
-  return target == kEndingTarget ? LaneKind::kEnding : LaneKind::kJobs;
+  return target == kEndingTarget || target == kStoppingTarget ? LaneKind::kEnding : LaneKind::kJobs;
 }
 
 std::string_view LaneEnds::target_queue() const {
@@ -122,8 +122,13 @@ void Outbox::Entered(const QueueRecord& lane, const Load& load) {
     sum->bytes += load.bytes;
   }
   if (OutboxEntriesIn(lane) != load.jobs) return;
-  (target == kEndingTarget ? ending_lanes_ : busy_lanes_[ShardOfLaneEnd(target, shards_)])
-      .insert(lane.name);
+  if (target == kEndingTarget) {
+    ending_lanes_.insert(lane.name);
+  } else if (target == kStoppingTarget) {
+    stopping_lanes_.insert(lane.name);
+  } else {
+    busy_lanes_[ShardOfLaneEnd(target, shards_)].insert(lane.name);
+  }
 }
 
 void Outbox::Left(const QueueRecord& lane, const Load& load) {
@@ -136,7 +141,7 @@ void Outbox::Left(const QueueRecord& lane, const Load& load) {
   }
   if (own->second.jobs == 0) by_target_.erase(own);
   if (OutboxEntriesIn(lane) > 0) return;
-  if (ending_lanes_.erase(lane.name) > 0) return;
+  if (ending_lanes_.erase(lane.name) + stopping_lanes_.erase(lane.name) > 0) return;
   const auto lanes = busy_lanes_.find(ShardOfLaneEnd(target, shards_));
   lanes->second.erase(lane.name);
   if (lanes->second.empty()) busy_lanes_.erase(lanes);

@@ -24,8 +24,9 @@
 //   "*QUEUE"     "#SHARD", this one       children for that queue, and their cancels
 //   "#SHARD"     the child's queue        results for the parents in that shard
 //   "!"          the parent's queue       parents that have ended. No transfer carries them
+//   "!!"         the parent's queue       those of them that wait for their children to stop
 //
-// The last two have the source "#SHARD" for jobs that were purged.
+// The last three have the source "#SHARD" for jobs that were purged. So have their cleanups.
 //
 // Bounds: HasRoom.
 // Thread-safety: thread-compatible.
@@ -69,9 +70,10 @@ struct LaneEnds {
   std::string_view source_queue() const { return source.starts_with('#') ? "" : source; }
 };
 inline constexpr std::string_view kEndingTarget = "!";
+inline constexpr std::string_view kStoppingTarget = "!!";  // also of LaneKind::kEnding
 std::string ChildrenTarget(std::string_view queue);
 std::string ShardEnd(ShardId shard);
-// For a source or a target. REQUIRES: it is not kEndingTarget.
+// For a source or a target. REQUIRES: it is no target of LaneKind::kEnding.
 ShardId ShardOfLaneEnd(std::string_view end, uint32_t shards);
 // ">TARGET SOURCE".
 std::string LaneName(const LaneEnds& ends);
@@ -98,8 +100,12 @@ class Outbox {
   bool paused(LogTime now) const { return now < row_.paused_until; }
   const Load& load() const { return load_; }
   const BusyLanes& busy_lanes() const { return busy_lanes_; }
-  // The lanes of kEnding that have outbox entries. They are not among the busy ones.
+  // The lanes for kEndingTarget that have outbox entries. They are not among the busy ones.
   const absl::btree_set<std::string, std::less<>>& ending_lanes() const { return ending_lanes_; }
+  // The same for kStoppingTarget.
+  const absl::btree_set<std::string, std::less<>>& stopping_lanes() const {
+    return stopping_lanes_;
+  }
   bool HasOutboxEntriesFor(std::string_view target) const { return by_target_.contains(target); }
   // A target may take a quarter of the room that the others leave, and one command may exceed that.
   // A target without outbox entries has room up to twice the limit, so blocked ones do not shut it
@@ -143,6 +149,7 @@ class Outbox {
   absl::btree_map<std::string, Load, std::less<>> by_target_;
   BusyLanes busy_lanes_;
   absl::btree_set<std::string, std::less<>> ending_lanes_;
+  absl::btree_set<std::string, std::less<>> stopping_lanes_;
   std::map<ShardId, ChannelRow> channels_;
   ChangedKeys<ShardId> changed_channels_;
   uint64_t channels_hash_ = 0;

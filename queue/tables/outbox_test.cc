@@ -18,7 +18,8 @@ TEST(LaneName, TellsItsKindAndItsQueues) {
   for (const Case& lane :
        {Case{">a b", LaneKind::kJobs, "a", "b"}, Case{">*a #0", LaneKind::kChildren, "a", ""},
         Case{">#12 b", LaneKind::kResults, "", "b"}, Case{">#1 #3", LaneKind::kResults, "", ""},
-        Case{">! b", LaneKind::kEnding, "", "b"}, Case{">! #3", LaneKind::kEnding, "", ""}}) {
+        Case{">! b", LaneKind::kEnding, "", "b"}, Case{">!! b", LaneKind::kEnding, "", "b"},
+        Case{">a #0", LaneKind::kJobs, "a", ""}, Case{">! #3", LaneKind::kEnding, "", ""}}) {
     SCOPED_TRACE(lane.name);
     const LaneEnds ends = ParseLaneName(lane.name).value_or(LaneEnds());
     EXPECT_EQ(LaneName(ends), lane.name);
@@ -29,9 +30,8 @@ TEST(LaneName, TellsItsKindAndItsQueues) {
 }
 
 TEST(LaneName, OtherEndsAreRefused) {
-  for (const std::string_view name :
-       {">a #0", ">*a b", ">* #0", ">**a #0", "># b", ">#01 b", ">#1x b", ">#4294967296 b", ">!! b",
-        ">! !", ">a *b", ">!", "a b"}) {
+  for (const std::string_view name : {">*a b", ">* #0", ">**a #0", "># b", ">#01 b", ">#1x b",
+                                      ">#4294967296 b", ">!!! b", ">! !", ">a *b", ">!", "a b"}) {
     EXPECT_FALSE(ParseLaneName(name).has_value()) << name;
   }
 }

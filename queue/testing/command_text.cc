@@ -107,7 +107,6 @@ std::string Text(const KickCommand& c) {
          WordIf(c.from != KickFrom::kBuriedElseDelayed, "from",
                 c.from == KickFrom::kBuried ? "buried" : "delayed");
 }
-std::string Text(const KickJobsCommand& c) { return "kick-job" + IdsText(c.jobs); }
 std::string Text(const PauseQueueCommand& c) {
   return "pause " + std::string(c.queue) + " for=" + DurationText(c.duration) +
          (c.existence == Existence::kCreate ? " create" : "") +
@@ -463,11 +462,6 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, CommandWords*
     return c;
   }
   if (verb == "return") return ReturnUndeliveredCommand{words->Leases()};
-  if (verb == "kick-job") {
-    KickJobsCommand c;
-    words->TakeIds(&c.jobs);
-    return c;
-  }
   return std::nullopt;
 }
 

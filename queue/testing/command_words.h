@@ -151,6 +151,8 @@ std::string TravelText(const PutOutboxCommand& c);
 std::string TravelText(const CancelBatchCommand& c);
 std::string TravelText(const FinishBatchCommand& c);
 std::string TravelText(const CancelChildrenCommand& c);
+std::string TravelText(const SendCommand& c);
+std::string TravelText(const KickJobsCommand& c);
 // Reads any of those from a whole line; nullopt for another verb. Replaces `words`, which then has
 // the error, if any.
 std::optional<CommandBody> ReadTravelCommand(std::string_view line, CommandWords* words);

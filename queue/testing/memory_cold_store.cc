@@ -144,7 +144,7 @@ void MemoryColdStore::StepAdded(JobId id, uint32_t number, const StepRow& row) {
 }
 
 void MemoryColdStore::StepsGone(JobId id, uint32_t count) {
-  CHECK(FindJob(id) == nullptr && HasStep(id, count - 1) && !HasStep(id, count));
+  CHECK(HasStep(id, count - 1) && !HasStep(id, count));
   for (uint32_t number = 0; number < count; ++number) active_.steps[{id, number}] = std::nullopt;
 }
 

@@ -215,7 +215,8 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   news_.push_back({job->id, JobNews::Kind::kBuried});
   const bool is_letter = job->kin.empty() && reason != BuriedReason::kByWorker;
   const bool stops = HasGroup(*job) && QueueOf(*job)->options.group_failure == GroupFailure::kStop;
-  const bool fails = IsChild(*job) && job->kin.stays_buried == 0 && !stops;
+  const bool fails =
+      (IsChild(*job) || job->flow.has_on_abort != 0) && job->kin.stays_buried == 0 && !stops;
   if (IsChild(*job) && !fails) Use("child stays buried");
   if (is_letter || fails) given_up_.push_back(job->id);
 }
@@ -614,10 +615,13 @@ Outcome Oracle::Do(const KickJobsCommand& command) {
     Job* job = Refreshed(Scoped(id));
     if (job == nullptr) {
       outcome.items.push_back(Refused(id, OutcomeCode::kJobNotFound));
-    } else if (job->state != JobState::kBuried && job->state != JobState::kDelayed) {
+    } else if ((job->state != JobState::kBuried && job->state != JobState::kDelayed) ||
+               (!command.steps.empty() &&
+                (job->token != command.token || job->kin.steps + command.steps.size() > 20'000))) {
       outcome.items.push_back(Refused(id, OutcomeCode::kNotKickable));
     } else {
       KickJob(job);
+      for (const std::string_view step : command.steps) AppendStep(job, step);
       outcome.number.AddJobs(1);
       outcome.items.push_back(Done(*job));
     }

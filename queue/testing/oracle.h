@@ -203,6 +203,7 @@ class Oracle {
   Outcome Do(const ConfigureQueueCommand& command);
   Outcome Do(const SettlePushCommand& command);
   Outcome Do(const CancelChildrenCommand& command);
+  Outcome Do(const SendCommand& command);
 
   static bool HasRelatives(const Job& job);
   static bool IsWellFormedComplete(const CompleteCommand& command);
@@ -233,6 +234,20 @@ class Oracle {
   // A child or its cancel.
   ItemOutcome SendToChildren(const AddressedJob& job, uint32_t depth);
   void ReceiveResult(const Arrival& arrival);
+  // oracle_messages.cc
+  Job* RecipientOf(const SendCommand& command);
+  // nullopt if the command goes on as any other Complete.
+  std::optional<Outcome> CheckMessages(const CompleteCommand& command, Job* job);
+  // oracle_endings.cc
+  void MarkEnd(Job* job, Ending ending) const;
+  // Takes the entry out of its lane. Returns its source.
+  const QueueRecord* LeaveLane(const Job& entry);
+  void ChangeLane(JobId id, std::string_view target);
+  void ReleaseParent(JobId id);
+  void AppendEnd(const Arrival& arrival, Job* parent);
+  // False unless the parent has ended and waits for its children.
+  bool ReceiveLateResult(const Arrival& arrival);
+  void Inherit(const std::vector<StepRow>& rows, Job* child);
   OutcomeCode ReceiveChildOrCancel(const Arrival& arrival);
   std::string TargetOfRelatives(const Job& job) const;
   // The job has left its queue. `source` as in LaneEnds.

@@ -131,6 +131,7 @@ void Oracle::CollectPurged(PurgedMember* member) {
   Job job = std::exchange(*member, {}).job;
   if (!HasRelatives(job)) return;
   job.ending = Ending::kPurged;
+  MarkEnd(&job, job.ending);
   job.group = GroupId();
   job.key_scope = DedupScope::kWindow;
   job.is_oversized = job.is_cancelled = false;

@@ -106,6 +106,8 @@ Outcome Oracle::Do(const CompleteCommand& command) {
   OutcomeCode why = OutcomeCode::kOk;
   Job* const held = Leased(command.held, &why);
   if (held != nullptr && command.mode == CompleteMode::kContinue) return Continue(command, held);
+  if (const auto ended = held == nullptr ? std::nullopt : CheckMessages(command, held))
+    return *ended;
   if (held == nullptr || held->is_cancelled) return Do(DeleteCommand{leases});
   if (command.mode == CompleteMode::kSuspend) return Suspend(command, held);
   const bool keeps_record = TimeToKeep(*held, *QueueOf(*held)) > LogDuration();

@@ -97,7 +97,8 @@ Job Oracle::TakeOut(JobId id, Ending ending, JobNote note) {
   if (const BatchRow* const batch = FindBatch(BatchOf(*live))) note.batch = batch->name;
   MemberEnd end = MemberEnd::kCancelled;
   if (ending == Ending::kDone) end = MemberEnd::kDone;
-  if (ending == Ending::kExpired || ending == Ending::kLetter) end = MemberEnd::kFailed;
+  if (ending == Ending::kExpired || ending == Ending::kLetter || ending == Ending::kFailed)
+    end = MemberEnd::kFailed;
   LeaveBatch(live, end);
   FreeKey(live);
   QueueRecord* const queue = QueueOf(*live);
@@ -119,8 +120,12 @@ Job Oracle::TakeOut(JobId id, Ending ending, JobNote note) {
 }
 
 void Oracle::Finish(JobId id, Ending ending, const JobNote& note) {
-  const QueueRecord* const queue = QueueOf(*Find(id));
+  QueueRecord* const queue = QueueOf(*Find(id));
   Job job = TakeOut(id, ending, note);
+  MarkEnd(&job, ending);
+  if (ending != Ending::kPurged && job.flow.unread_messages != 0 && !job.kin.empty()) {
+    queue->flow.Mutable().total_unread_messages += job.flow.unread_messages;
+  }
   job.due = now_;
   if (!HasRelatives(job)) return KeepRecord(job, queue);
   // Those of a purged job are told when it is collected.

@@ -136,7 +136,8 @@ void Oracle::SendLetters() {
   for (const JobId id : letters) {
     const Job* const job = Find(id);
     const bool is_buried = job != nullptr && job->state == JobState::kBuried;
-    if (untold_.contains(id) || (is_buried && job->kin.depth != 0)) SendEnd(id);
+    if (untold_.contains(id) || (is_buried && (job->kin.depth != 0 || job->flow.has_on_abort != 0)))
+      SendEnd(id);
     if (!is_buried || Find(id) == nullptr) continue;
     const QueueOptions& options = QueueOf(*job)->options;
     const bool has_expired = job->buried_reason == BuriedReason::kExpired;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -13,7 +12,8 @@
 namespace holdfast {
 
 bool Oracle::HasRelatives(const Job& job) {
-  return job.kin.depth != 0 || job.kin.open_children != 0 || job.kin.has_strays != 0;
+  return job.kin.depth != 0 || job.kin.open_children != 0 || job.kin.has_strays != 0 ||
+         job.flow.has_on_abort != 0;
 }
 
 JobNote Oracle::NoteOfResult(const Job& job, const ResultView& result, JobNote note) {
@@ -47,6 +47,7 @@ void Oracle::AppendStep(Job* job, std::string_view step) {
   ++job->kin.steps;
   job->kin.step_bytes += static_cast<uint32_t>(24 + step.size());
   if (level_ < FeatureLevel(8) || step.empty()) return;
+  if (step[0] == 15) job->flow.has_on_abort = 1;
   if (step[0] == 1) job->failures = job->losses = 0;
   if ((step[0] >= 6 && step[0] <= 11) || step[0] == 14 || step[0] == 15) job->flow.needs_waits = 1;
 }
@@ -144,7 +145,10 @@ Outcome Oracle::Suspend(const CompleteCommand& command, Job* job) {
 
 ItemOutcome Oracle::SendToChildren(const AddressedJob& job, uint32_t depth) {
   const std::string target = "*" + std::string(job.queue);
-  if (job.role != JobRole::kCancel && ShardOfQueue(job.queue, shards_) == shard_ &&
+  const Job* const parent = Find(ParentInKey(job.spec.dedup_key));
+  const bool inherits =
+      job.role != JobRole::kCancel && parent->flow.has_kept_steps != 0 && parent->kicks > 0;
+  if (job.role != JobRole::kCancel && !inherits && ShardOfQueue(job.queue, shards_) == shard_ &&
       LoadOf(target).jobs == 0) {
     const ItemOutcome item =
         Arrive(job, {.caps = Entry::Caps::kNone,
@@ -152,7 +156,10 @@ ItemOutcome Oracle::SendToChildren(const AddressedJob& job, uint32_t depth) {
     if (item.deduplicated) Use("child is there already");
     if (item.code == OutcomeCode::kOk) return item;
   }
-  return AddNewOutboxEntry(job, {target, ShardEnd(shard_)}, {.kin = {.depth = depth}});
+  const ItemOutcome item =
+      AddNewOutboxEntry(job, {target, ShardEnd(shard_)}, {.kin = {.depth = depth}});
+  if (inherits) travel_.entries.at(item.job).flow.has_kept_steps = 1;
+  return item;
 }
 
 OutcomeCode Oracle::ReceiveChildOrCancel(const Arrival& arrival) {
@@ -161,55 +168,26 @@ OutcomeCode Oracle::ReceiveChildOrCancel(const Arrival& arrival) {
     if (arrival.depth < 1 || arrival.depth > 15) return OutcomeCode::kInvalidArgument;
     const Kinship kin = {.depth = arrival.depth,
                          .stays_buried = job.role == JobRole::kWaitingChild};
-    return Arrive(job, {.caps = Entry::Caps::kNone, .kin = kin}).code;
+    const ItemOutcome item = Arrive(job, {.caps = Entry::Caps::kNone, .kin = kin});
+    if (item.code == OutcomeCode::kOk && !item.deduplicated)
+      Inherit(arrival.inherited, Find(item.job));
+    return item.code;
   }
   const QueueRecord* const queue = Queue(job.queue);
   if (queue == nullptr) return OutcomeCode::kOk;
   const auto key = dedups_.find({queue->id, std::string(job.spec.dedup_key)});
   if (Job* const child = key == dedups_.end() ? nullptr : Refreshed(key->second.job)) {
+    if (job.spec.priority == 1 && level_ >= FeatureLevel(8)) child->flow.awaits_descendants = 1;
     Use(Cancel(child) ? "cancel ends a child" : "cancel waits for a running child");
   }
   return OutcomeCode::kOk;
 }
 
-Outcome Oracle::Do(const CancelChildrenCommand& command) {
-  const std::set<JobId> parents(command.parents.begin(), command.parents.end());
-  const auto is_cancel = [](const AddressedJob& job) {
-    return job.role == JobRole::kCancel && CanTravel(job);
-  };
-  if (parents.empty() || parents.size() != command.parents.size() ||
-      !std::ranges::all_of(command.follow_ups, is_cancel)) {
-    return Just(OutcomeCode::kInvalidArgument);
-  }
-  for (const JobId id : parents) {
-    if (!travel_.entries.contains(id) || travel_.entries.at(id).travel != Travel::kEnding) {
-      return Just(OutcomeCode::kRecordChanged);
-    }
-  }
-  Outcome outcome;
-  for (const AddressedJob& job : command.follow_ups)
-    outcome.items.push_back(SendToChildren(job, 0));
-  for (const JobId id : command.parents) {
-    Job parent = travel_.entries.at(id);
-    parent.kin.open_children = parent.kin.has_strays = 0;
-    const QueueRecord* const source = SourceOf(parent);
-    LaneState& lane = travel_.lanes.at(parent.queue).state;
-    lane = {.waiting_since = now_, .arrived = std::max(lane.arrived, parent.due)};
-    travel_.entries.erase(id);
-    Use(parent.kin.depth == 0 ? "ended root is released" : "ended parent goes on to its own");
-    if (parent.kin.depth == 0) {
-      KeepRecord(parent, source);
-    } else {
-      TellRelatives(parent, source == nullptr ? ShardEnd(shard_) : source->name);
-    }
-  }
-  return outcome;
-}
-
 // --- The way back.
 
 std::string Oracle::TargetOfRelatives(const Job& job) const {
-  if (job.kin.open_children != 0 || job.kin.has_strays != 0) return "!";
+  if (job.kin.open_children != 0 || job.kin.has_strays != 0 || job.flow.has_on_abort != 0)
+    return "!";
   return "#" + std::to_string(job.part_of.parent().value() % shards_);
 }
 
@@ -230,8 +208,11 @@ void Oracle::SendEnd(JobId id) {
   if (const auto untold = untold_.extract(id)) {
     return TellRelatives(untold.mapped().first, untold.mapped().second);
   }
-  Use("child fails");
-  Finish(id, Ending::kFailed, {.statuses = id == pushed_ ? history_.notes.at(id).statuses : ""});
+  Job* const job = Find(id);
+  Use(job->kin.depth == 0 ? "root with a cleanup fails" : "child fails");
+  if (job->kin.depth == 0) job->keep_seconds = std::max<uint32_t>(job->keep_seconds, 604'800);
+  Finish(id, job->buried_reason == BuriedReason::kExpired ? Ending::kExpired : Ending::kFailed,
+         {.statuses = id == pushed_ ? history_.notes.at(id).statuses : ""});
 }
 
 bool Oracle::IsKeptByUntold(const TravelState::Lane& lane) const {
@@ -243,6 +224,7 @@ bool Oracle::IsKeptByUntold(const TravelState::Lane& lane) const {
 }
 
 void Oracle::ReceiveResult(const Arrival& arrival) {
+  if (ReceiveLateResult(arrival)) return;
   Job* const parent = Find(arrival.parent);
   // A job without steps and open children has called nobody.
   if (parent == nullptr || (parent->kin.steps == 0 && parent->kin.open_children == 0)) {
@@ -251,8 +233,7 @@ void Oracle::ReceiveResult(const Arrival& arrival) {
   const bool wakes = RowsUntilWake(*parent) > 0
                          ? CountArrivedRow(parent)
                          : IsSuspended(*parent) && parent->kin.open_children <= 1;
-  if (parent->kin.open_children != 0) --parent->kin.open_children;
-  AppendStep(parent, arrival.step);
+  AppendEnd(arrival, parent);
   Use(wakes ? "last result wakes its parent" : "result is only stored");
   if (wakes) MakeReadyOrDelayed(parent, LogDuration());
 }

@@ -240,7 +240,7 @@ std::vector<Job> RandomTravel::OldestOutboxEntriesFor(ShardId to) {
   for (const auto& [id, entry] : travel.entries) {
     const std::string& target = travel.lanes.at(entry.queue).target;
     // No transfer carries an ended parent, and an answer that names one must be ignored.
-    if (target == kEndingTarget ? to != oracle_.shard()
+    if (target.starts_with('!') ? to != oracle_.shard()
                                 : ShardOfLaneEnd(target, oracle_.shards()) == to) {
       entries.push_back(entry);
     }

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -90,6 +91,77 @@ Arrival RandomWorkflows::ArrivalOf(const Job& entry) {
     arrival.depth = entry.kin.depth;
   }
   return arrival;
+}
+
+// --- Messages and endings. These steps begin with their kinds.
+
+void RandomWorkflows::AddMessagesTo(CommandBody* body) {
+  if (auto* complete = std::get_if<CompleteCommand>(body)) {
+    if (const Job* const job = oracle_.FindJob(complete->held.job)) AddMessages(*job, complete);
+  } else if (auto* cancel = std::get_if<CancelChildrenCommand>(body)) {
+    AddCleanups(cancel);
+  } else if (auto* deliver = std::get_if<DeliverCommand>(body)) {
+    for (Arrival& arrival : deliver->arrivals) AddKeptSteps(&arrival);
+  } else if (auto* kick = std::get_if<KickJobsCommand>(body)) {
+    if (prng_.Chance(1, 3)) kick->steps = {"\x05"};
+    if (!kick->steps.empty()) kick->token = LeaseToken(prng_.Below(3));
+  } else if (std::holds_alternative<EnqueueCommand>(*body) && prng_.Chance(1, 10)) {
+    *body = Send();
+  }
+}
+
+SendCommand RandomWorkflows::Send() {
+  const bool is_waiting = prng_.Chance(1, 2);
+  const Job* const job = AnyOf(oracle_.jobs(), [&](const Job& any) {
+    return is_waiting ? IsSuspended(any) : any.state == JobState::kReserved;
+  });
+  if (job != nullptr && prng_.Chance(1, 2)) return {.job = job->id, .step = "\x0d"};
+  AddressedJob start = follow_up_();
+  if (start.spec.dedup_key.empty()) start.spec.dedup_key = "k1";
+  SendCommand send = {.queue = start.queue, .key = start.spec.dedup_key, .step = "\x0d"};
+  if (prng_.Chance(2, 3)) send.follow_ups = {start};
+  return send;
+}
+
+void RandomWorkflows::AddMessages(const Job& job, CompleteCommand* complete) {
+  const bool deletes = complete->mode == CompleteMode::kDelete;
+  if (complete->mode == CompleteMode::kSuspend && prng_.Chance(1, 8)) {
+    *complete = {.held = complete->held,
+                 .mode = complete->mode,
+                 .steps = {"\x0e", "\x0d"},
+                 .seen_steps = complete->seen_steps};
+  }
+  if (!deletes && prng_.Chance(1, 3)) complete->steps.emplace_back("\x0f");
+  if (job.kin.steps == 0 || prng_.Chance(1, 2)) return;
+  complete->unread = prng_.Chance(1, 5) ? 1000 : static_cast<uint32_t>(prng_.Below(3));
+  if (deletes) complete->seen_steps = job.kin.steps - static_cast<uint32_t>(prng_.Below(2));
+}
+
+void RandomWorkflows::AddCleanups(CancelChildrenCommand* cancel) {
+  for (const JobId id : std::exchange(cancel->parents, {})) {
+    const Job& parent = oracle_.travel().entries.at(id);
+    const bool may_wait = parent.flow.awaits_descendants != 0 &&
+                          oracle_.travel().lanes.at(parent.queue).target == kEndingTarget;
+    if (prng_.Chance(may_wait ? 40 : 1, 50)) {
+      cancel->waits.push_back(
+          {id, parent.kin.steps - (prng_.Chance(1, 4) ? 1U : 0U), prng_.Chance(1, 4) ? 2U : 1U});
+      continue;
+    }
+    cancel->parents.push_back(id);
+    if (parent.flow.has_on_abort != 0) cancel->follow_ups.push_back(follow_up_());
+  }
+}
+
+void RandomWorkflows::AddKeptSteps(Arrival* arrival) {
+  if (prng_.Chance(1, 2)) return;
+  if (arrival->job.role == JobRole::kCancel) arrival->job.spec.priority = kAwaitedCancelPriority;
+  if (arrival->depth != 0 && prng_.Chance(1, 3))
+    arrival->inherited = {{.step = "s"}, {.step = "\x07"}};
+  const Job* const ended = AnyOf(oracle_.travel().entries,
+                                 [](const Job& any) { return any.flow.awaits_descendants != 0; });
+  if (ended != nullptr && arrival->entry.job == JobId())
+    *arrival = {.parent = ended->id, .step = "end"};
+  if (arrival->parent != JobId()) arrival->kept_bytes = static_cast<uint32_t>(prng_.Below(3));
 }
 
 // --- Parts.

@@ -33,6 +33,8 @@ class RandomWorkflows {
   void AddTo(CommandBody* body);
   // The same for all that needs kLevelOfWaits.
   void AddWaitsTo(CommandBody* body);
+  // Adds messages, restarts, cleanups and kept steps. REQUIRES: level 8.
+  void AddMessagesTo(CommandBody* body);
   // REQUIRES: the outbox entry is in a lane for children or results.
   Arrival ArrivalOf(const Job& entry);
 
@@ -53,6 +55,10 @@ class RandomWorkflows {
   CommandBody Disturb();
   CommandBody CancelChildren();
   CommandBody DeliverForeign();
+  SendCommand Send();
+  void AddMessages(const Job& job, CompleteCommand* complete);
+  void AddCleanups(CancelChildrenCommand* cancel);
+  void AddKeptSteps(Arrival* arrival);
 
   Prng& prng_;
   const Oracle& oracle_;

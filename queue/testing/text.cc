@@ -84,6 +84,10 @@ void AppendKinship(std::ostringstream& out, const Job& job) {
   if (kin.steps != 0) out << " steps=" << kin.steps << " step_bytes=" << kin.step_bytes;
   if (kin.open_children != 0) out << " open_children=" << kin.open_children;
   if (kin.has_strays != 0) out << " has_strays";
+  if (job.flow.has_on_abort != 0) out << " has_on_abort";
+  if (job.flow.awaits_descendants != 0) out << " awaits_descendants";
+  if (job.flow.has_kept_steps != 0) out << " has_kept_steps";
+  if (job.flow.unread_messages != 0) out << " unread=" << job.flow.unread_messages;
   if (job.flow.is_suspended != 0) out << " wake_after=" << RowsUntilWake(job);
   if (job.flow.needs_waits != 0) out << " needs_waits";
   if (job.flow.resends_children != 0) out << " resends_children";
@@ -328,6 +332,7 @@ std::string QueueText(const QueueRecord& queue) {
   if (queue.total_buried != 0) out << " total_buried=" << queue.total_buried;
   const QueueFlow& flow = *queue.flow;
   if (flow.total_expired != 0) out << " total_expired=" << flow.total_expired;
+  if (flow.total_unread_messages != 0) out << " total_unread=" << flow.total_unread_messages;
   if (flow.waiting_letters != 0) out << " waiting_letters=" << flow.waiting_letters;
   if (flow.oversized_bytes != 0) out << " oversized_bytes=" << flow.oversized_bytes;
   if (flow.suspended != 0) out << " suspended=" << flow.suspended;

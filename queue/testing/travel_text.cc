@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/types.h"
@@ -122,8 +123,11 @@ Arrival ReadArrival(CommandWords* words) {
   arrival.parent = JobId(words->Number("parent", 0));
   if (arrival.parent != JobId()) {
     arrival.step = Intern(words->Named("step").value_or(""));
+    arrival.kept_bytes = words->OptionalNumber("kept");
     return arrival;
   }
+  for (const std::string_view step : ReadStepWords(words))
+    arrival.inherited.push_back({.step = std::string(step)});
   arrival.job = ReadAddressedJob(words);
   arrival.depth = words->OptionalNumber("depth").value_or(0);
   arrival.batch = BatchId(words->Number("batch", 0));
@@ -193,6 +197,7 @@ CompleteCommand ReadComplete(std::string_view line, CommandWords* words) {
   c.steps = ReadStepWords(words);
   c.wait = ReadWaitWords(words);
   c.progress = ReadProgressWords(words);
+  c.unread = words->OptionalNumber("unread");
   c.seen_steps = words->OptionalNumber("seen").value_or(0);
   c.delay = words->OptionalDuration("delay");
   c.failure = ReadFailureWords(words);
@@ -271,6 +276,7 @@ std::string TravelText(const CompleteCommand& c) {
   return "complete " + std::to_string(c.held.job.value()) + "/" +
          std::to_string(c.held.token.value()) + FlagWord(kCompleteModeWords, c.mode) +
          StepWords(c.steps) + WordIf(c.seen_steps != 0, "seen", std::to_string(c.seen_steps)) +
+         WordIf(c.unread.has_value(), "unread", std::to_string(c.unread.value_or(0))) +
          WaitWords(c.wait) + ProgressWords(c.progress) +
          WordIf(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration()))) +
          (c.result == ResultView() ? "" : ResultWords({c.result})) +
@@ -312,10 +318,15 @@ std::string TravelText(const DeliverCommand& c) {
   for (const Arrival& arrival : c.arrivals) {
     if (arrival.parent != JobId()) {
       text += " , parent=" + std::to_string(arrival.parent.value()) +
-              " step=" + std::string(arrival.step) + OutboxEntryWords(arrival.entry);
+              " step=" + std::string(arrival.step) +
+              WordIf(arrival.kept_bytes.has_value(), "kept",
+                     std::to_string(arrival.kept_bytes.value_or(0))) +
+              OutboxEntryWords(arrival.entry);
       continue;
     }
-    text += AddressedWords(arrival.job) + OutboxEntryWords(arrival.entry) +
+    std::vector<std::string_view> inherited(arrival.inherited.size());
+    std::ranges::transform(arrival.inherited, inherited.begin(), &StepRow::step);
+    text += AddressedWords(arrival.job) + StepWords(inherited) + OutboxEntryWords(arrival.entry) +
             WordIf(arrival.depth != 0, "depth", std::to_string(arrival.depth)) +
             WordIf(arrival.batch != BatchId(), "batch", std::to_string(arrival.batch.value())) +
             (arrival.is_letter ? " letter" : "") + (arrival.is_retry ? " retry" : "") +
@@ -363,7 +374,26 @@ std::string TravelText(const FinishBatchCommand& c) {
 std::string TravelText(const CancelChildrenCommand& c) {
   std::string text = "cancel-children";
   for (const JobId id : c.parents) text += " " + std::to_string(id.value());
+  const char* lead = " waits=";
+  for (const auto& [parent, seen, open] : c.waits) {
+    text += std::exchange(lead, "/") + std::to_string(parent.value()) + ":" + std::to_string(seen) +
+            ":" + std::to_string(open);
+  }
   return text + FollowUpWords(c.follow_ups);
+}
+
+std::string TravelText(const SendCommand& c) {
+  const std::string to = c.job == JobId()
+                             ? "queue=" + std::string(c.queue) + " key=" + std::string(c.key)
+                             : "job=" + std::to_string(c.job.value());
+  return "send " + to + " step=" + StepWord(c.step) + FollowUpWords(c.follow_ups);
+}
+
+std::string TravelText(const KickJobsCommand& c) {
+  std::string text = "kick-job";
+  for (const JobId id : c.jobs) text += " " + std::to_string(id.value());
+  if (c.steps.empty()) return text;
+  return text + StepWords(c.steps) + " token=" + std::to_string(c.token.value());
 }
 
 std::optional<CommandBody> ReadTravelCommand(std::string_view line, CommandWords* words) {
@@ -394,8 +424,25 @@ std::optional<CommandBody> ReadTravelCommand(std::string_view line, CommandWords
   if (words->Flag("finish-batch")) {
     return FinishBatchCommand{BatchId(words->ToNumber(words->Next())), ReadFollowUps(line, words)};
   }
+  if (words->Flag("send")) {
+    return SendCommand{JobId(words->Number("job", 0)), Intern(words->Named("queue").value_or("")),
+                       Intern(words->Named("key").value_or("")),
+                       StepOfWord(words->Named("step").value_or("")), ReadFollowUps(line, words)};
+  }
+  if (words->Flag("kick-job")) {
+    KickJobsCommand c = {{}, ReadStepWords(words), LeaseToken(words->Number("token", 0))};
+    words->TakeIds(&c.jobs);
+    return c;
+  }
   if (words->Flag("cancel-children")) {
     CancelChildrenCommand c = {.follow_ups = ReadFollowUps(line, words)};
+    for (const std::string& wait : SplitWords(words->Named("waits").value_or(""), '/')) {
+      std::vector<std::string> parts = SplitWords(wait, ':');
+      parts.resize(3, "0");
+      c.waits.push_back({JobId(words->ToNumber(parts[0])),
+                         static_cast<uint32_t>(words->ToNumber(parts[1])),
+                         static_cast<uint32_t>(words->ToNumber(parts[2]))});
+    }
     words->TakeIds(&c.parents);
     return c;
   }

@@ -145,7 +145,8 @@ void FillLeaseResults(SettleKind kind, const ExecuteResult& result, LogDuration 
       ItemFailure(result.outcome, item).Fill(told->mutable_error());
       continue;
     }
-    if (kind == SettleKind::kDelete) continue;
+    // See CompleteCommand::unread.
+    if (kind == SettleKind::kDelete && !item.deduplicated) continue;
     told->set_state(ToMessage(item.state));
     if (kind == SettleKind::kTouch) {
       FillTime(item.due, shift, told->mutable_lease_expire_time());

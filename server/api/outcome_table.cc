@@ -94,8 +94,11 @@ constexpr Answer kOutcomes[] = {
      "child another queue or group."},
     {Code::kFailedPrecondition, "WARNING_REJECTED", "-", 409,
      "The call would get a warning that its client rejects; nothing was done."},
+    {Code::kResourceExhausted, "TOO_MANY_MESSAGES", "-", 507,
+     "The job has 1000 unread messages, or its steps are at their limit; nothing was done. Send "
+     "again after it has received some, or has restarted."},
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kWarningRejected) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kTooManyMessages) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {

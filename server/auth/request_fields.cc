@@ -152,6 +152,7 @@ const holdfast::v1::JobKey* JobKeyIn(const rpc::Message& request) {
   CollectJobKey<holdfast::v1::WaitForJobRequest>(request, &key);
   CollectJobKey<holdfast::v1::DeleteJobsRequest>(request, &key);
   CollectJobKey<holdfast::v1::FinishJobRequest>(request, &key);
+  CollectJobKey<holdfast::v1::SendMessageRequest>(request, &key);
   return key;
 }
 

@@ -54,6 +54,7 @@ constexpr Rule kRulesByKey[] = {
     {"/holdfast.v1.Holdfast/WaitForJob", Permission::kInspect, "key.queue", kOrEnqueue},
     {"/holdfast.v1.Holdfast/DeleteJobs", Permission::kManage, "key.queue", kOrEnqueue},
     {"/holdfast.v1.Holdfast/FinishJob", Permission::kWork, "key.queue"},
+    {"/holdfast.v1.Holdfast/SendMessage", Permission::kEnqueue, "key.queue"},
 };
 
 std::optional<Permission> PermissionFor(methods::Access access) {

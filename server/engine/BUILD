@@ -11,6 +11,7 @@ holdfast_package(
     test_deps = [":hand_out"],
     unit = "machine",
     deps = [
+        "//base",
         "//base:logging",
         "//base:pure",
         "//base/warnings",

@@ -352,14 +352,6 @@ bool ReadBody(ByteReader* in, KickCommand* body) {
   return !body->takes_sleepers || ReadFlags(in, 0, &zero);
 }
 
-void PutBody(std::string* out, const KickJobsCommand& body) {
-  PutJobs(out, body.jobs);
-  PutKickedSteps(out, body);
-}
-bool ReadBody(ByteReader* in, KickJobsCommand* body) {
-  return ReadJobs(in, &body->jobs) && ReadKickedSteps(in, body);
-}
-
 void PutBody(std::string* out, const DiscardCommand& body) {
   PutBytes(out, body.queue);
   PutBytes(out, body.target);

@@ -72,6 +72,7 @@ enum class CommandKind : uint8_t {
   kDiscard = 39,
   kUpdateGroup = 40,
   kCancelChildren = 41,
+  kSend = 42,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.

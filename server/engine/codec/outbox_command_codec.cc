@@ -215,6 +215,20 @@ bool ReadListItem(ByteReader* in, Arrival* arrival) {
   return ReadItemList(in, kFailureSlots, &arrival->failures) && ReadListItem(in, &arrival->job);
 }
 
+template <class Ids>
+void PutIdList(std::string* out, const Ids& ids) {
+  CHECK_LE(ids.size(), kItemsPerCommandMax);
+  Put(out, ids.size());
+  for (const JobId id : ids) Put(out, id);
+}
+template <class Ids>
+bool ReadIdList(ByteReader* in, Ids* ids) {
+  uint64_t count = 0;
+  if (!field_codec::ReadCount(in, kItemsPerCommandMax, 1, &count)) return false;
+  ids->resize(count);
+  return std::all_of(ids->begin(), ids->end(), [in](JobId& id) { return Read(in, &id); });
+}
+
 // A list at the end of a command, unless it is empty. The 0 before it is no level.
 template <class Item>
 void PutFinalList(std::string* out, const std::vector<Item>& items) {
@@ -433,18 +447,13 @@ bool ReadBody(ByteReader* in, FinishBatchCommand* body) {
 }
 
 void PutBody(std::string* out, const CancelChildrenCommand& body) {
-  CHECK_LE(body.parents.size(), kItemsPerCommandMax);
-  Put(out, body.parents.size());
-  for (const JobId parent : body.parents) Put(out, parent);
+  PutIdList(out, body.parents);
   PutItemList(out, body.follow_ups, kFollowUpsMax);
   PutFinalList(out, body.waits);
 }
 bool ReadBody(ByteReader* in, CancelChildrenCommand* body) {
-  uint64_t count = 0;
-  if (!field_codec::ReadCount(in, kItemsPerCommandMax, 1, &count)) return false;
-  body->parents.resize(count);
-  return std::ranges::all_of(body->parents, [in](JobId& parent) { return Read(in, &parent); }) &&
-         ReadItemList(in, kFollowUpsMax, &body->follow_ups) && ReadFinalList(in, &body->waits);
+  return ReadIdList(in, &body->parents) && ReadItemList(in, kFollowUpsMax, &body->follow_ups) &&
+         ReadFinalList(in, &body->waits);
 }
 
 void PutBody(std::string* out, const SendCommand& body) {
@@ -459,12 +468,14 @@ bool ReadBody(ByteReader* in, SendCommand* body) {
          ReadListItem(in, &body->step) && ReadItemList(in, 1, &body->follow_ups);
 }
 
-void PutKickedSteps(std::string* out, const KickJobsCommand& body) {
+void PutBody(std::string* out, const KickJobsCommand& body) {
+  PutIdList(out, body.jobs);
   PutFinalList(out, body.steps);
   if (!body.steps.empty()) Put(out, body.token);
 }
-bool ReadKickedSteps(ByteReader* in, KickJobsCommand* body) {
-  return ReadFinalList(in, &body->steps) && (body->steps.empty() || Read(in, &body->token));
+bool ReadBody(ByteReader* in, KickJobsCommand* body) {
+  return ReadIdList(in, &body->jobs) && ReadFinalList(in, &body->steps) &&
+         (body->steps.empty() || Read(in, &body->token));
 }
 
 }  // namespace holdfast

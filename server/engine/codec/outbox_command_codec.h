@@ -34,6 +34,10 @@ void PutBody(std::string* out, const FinishBatchCommand& body);
 bool ReadBody(ByteReader* in, FinishBatchCommand* body);
 void PutBody(std::string* out, const CancelChildrenCommand& body);
 bool ReadBody(ByteReader* in, CancelChildrenCommand* body);
+void PutBody(std::string* out, const SendCommand& body);
+bool ReadBody(ByteReader* in, SendCommand* body);
+void PutBody(std::string* out, const KickJobsCommand& body);
+bool ReadBody(ByteReader* in, KickJobsCommand* body);
 
 }  // namespace holdfast
 

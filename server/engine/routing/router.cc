@@ -176,7 +176,7 @@ void Router::SubmitAdding(uint32_t shard, const Command& command, std::string_vi
   };
   const absl::Status full =
       queue.empty() ? gate_->CheckStartedWork(ShardId(shard)) : gate_->Check(ShardId(shard));
-  if (!full.ok() && AddsLongSteps(command.body)) return std::move(done)(FailedResult(full));
+  if (!full.ok() && StepsNeedRoom(command.body, *gate_)) return std::move(done)(FailedResult(full));
   const DiskPass pass = full.ok() || JobsAddedBy(command.body).count == 0
                             ? DiskPass::kYes
                             : DiskPassOf(command.body, *gate_);
@@ -326,6 +326,9 @@ void Router::Execute(const Command& command, ExecuteDone done, ClientKey client)
           } else {
             Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done), client);
           }
+        } else if constexpr (kRoute == CommandRoute::kByJobOrQueue) {
+          SubmitAdding(body.job == JobId() ? ShardOfQueue(body.queue) : ShardOf(body.job), command,
+                       body.follow_ups.empty() ? "" : body.queue, std::move(done), client);
         } else if constexpr (kRoute == CommandRoute::kByHeld) {
           SubmitAdding(ShardOf(body.held), command, {}, std::move(done), client);
         } else if constexpr (kRoute == CommandRoute::kToShard) {

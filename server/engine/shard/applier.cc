@@ -237,6 +237,8 @@ void Applier::KeepNewPayloads(const Outcome& outcome) {
     keep_follow_ups(finish->follow_ups, 0);
   } else if (const auto* cancel = std::get_if<CancelChildrenCommand>(&body)) {
     keep_follow_ups(cancel->follow_ups, 0);
+  } else if (const auto* send = std::get_if<SendCommand>(&body)) {
+    keep_follow_ups(send->follow_ups, 0);
   } else if (outcome.code == OutcomeCode::kOk) {
     // The outcome names outbox entries, and may be that of an earlier transfer. After a refusal,
     // such as that of an ended session, the last arrivals may be those of an earlier command.

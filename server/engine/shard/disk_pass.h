@@ -35,6 +35,17 @@ inline bool AddsLongSteps(const CommandBody& body) {
   return complete != nullptr &&
          BytesOfValues(complete->steps) > kShortStepBytesMax + kNameAndFramingBytes;
 }
+// Also true of long messages. Short ones let a workflow go on, so they may use the reserve.
+inline bool StepsNeedRoom(const CommandBody& body, const EnqueueGate& gate) {
+  const auto* const send = std::get_if<SendCommand>(&body);
+  if (send == nullptr) {
+    // A restart drops more than it adds, as a rule.
+    return AddsLongSteps(body) &&
+           !(IsRestart(std::get<CompleteCommand>(body)) && gate.HasReserveLeft());
+  }
+  constexpr size_t kNamesAndFramingBytes = 512;
+  return send->step.size() > kShortStepBytesMax + kNamesAndFramingBytes || !gate.HasReserveLeft();
+}
 
 // REQUIRES: the gate is closed for the command's shard.
 inline DiskPass DiskPassOf(const CommandBody& body, const EnqueueGate& gate) {

@@ -66,6 +66,39 @@ void AddGoldenWaitCommands(GoldenLines* lines) {
   }
 }
 
+void AddGoldenMessageCommands(GoldenLines* lines) {
+  const auto add = [lines](const char* name, const CommandBody& body) {
+    lines->emplace_back(name, EncodeCommand({{}, body}));
+  };
+  const std::string addressed = EncodeAddressedJob("mail", {}, {});
+  const AddressedJob job = DecodeAddressedJob(addressed).value();
+  const ResultView data = {ResultKind::kJson, "7"};
+  const std::string message =
+      EncodeStep({.kind = StepKind::kMessage, .name = "paid", .result = data, .message_id = "e1"});
+  const std::string restart = EncodeStep({.kind = StepKind::kRestart,
+                                          .name = "restart",
+                                          .result = data,
+                                          .restarts = 2,
+                                          .received_ids = {"e0"}});
+  const std::string cleanup = EncodeStep(
+      {.kind = StepKind::kOnAbort, .name = "on_abort", .digest = "d", .cleanup = addressed});
+  const std::string reset = EncodeStep({.kind = StepKind::kReset, .name = "hotel"});
+  const std::string end =
+      EncodeStep({.kind = StepKind::kEnd, .name = "order", .ending = Ending::kFailed, .kept = ""});
+  add("command.send", SendCommand{JobId(), "mail", "order-7", message, {job}});
+  add("command.complete_unread", CompleteCommand{.seen_steps = 4, .unread = 1});
+  add("command.restart",
+      CompleteCommand{.mode = CompleteMode::kSuspend, .steps = {restart, message, cleanup}});
+  add("command.kick_steps", KickJobsCommand{{JobId(35)}, {reset}, LeaseToken(9)});
+  add("command.cancel_children_cleanup", CancelChildrenCommand{{JobId(35)}, {job}});
+  add("command.cancel_children_wait", CancelChildrenCommand{.waits = {{JobId(35), 4, 2}}});
+  add("command.deliver_kept_steps",
+      DeliverCommand{.arrivals = {Arrival{.parent = JobId(35), .step = end, .kept_bytes = 0}}});
+  add("command.deliver_inherited_steps",
+      DeliverCommand{
+          .arrivals = {Arrival{.job = job, .inherited = {{LogTime::FromMicros(5), reset}}}}});
+}
+
 }  // namespace
 
 GoldenLines GoldenKeyCommands(DedupScope scope) {
@@ -119,6 +152,7 @@ GoldenLines GoldenLevel8Commands() {
   lines.emplace_back("command.deliver_receipt", GoldenDeliveryWith(GoldenReceiptProvenance()));
   lines.emplace_back("command.deliver_inherited_ttl", GoldenDeliveryWith(GoldenInheritedTtl({})));
   AddGoldenWaitCommands(&lines);
+  AddGoldenMessageCommands(&lines);
   return lines;
 }
 

@@ -610,7 +610,8 @@ CommandBody RandomValues::Body(size_t kind) {
       return KickCommand{name(), Number32(), static_cast<KickFrom>(prng_.Below(3)),
                          prng_.Chance(1, 4)};
     case 10:
-      return KickJobsCommand{Jobs()};
+      return prng_.Chance(1, 4) ? KickJobsCommand{Jobs(), {EncodedStep()}, LeaseToken(Number())}
+                                : KickJobsCommand{Jobs()};
     case 11:
       return PauseQueueCommand{name(), Duration(), static_cast<Existence>(prng_.Below(2)),
                                Bytes(2)};

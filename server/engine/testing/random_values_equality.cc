@@ -64,9 +64,10 @@ auto Fields(const MoveCommand::Move& v) {
   return std::tie(v.job, v.target, v.statuses, v.revision);
 }
 auto Fields(const Arrival& v) {
-  return std::tuple_cat(Fields(v.job),
-                        std::tie(v.entry.job, v.entry.departure, v.batch, v.is_letter, v.failures,
-                                 v.existence, v.is_retry, v.depth, v.parent, v.step));
+  return std::tuple_cat(
+      Fields(v.job),
+      std::tie(v.entry.job, v.entry.departure, v.batch, v.is_letter, v.failures, v.existence,
+               v.is_retry, v.depth, v.parent, v.step, v.kept_bytes, v.inherited));
 }
 auto Fields(const AcknowledgeCommand::Receipt& v) {
   return std::tie(v.entry.job, v.entry.departure, v.code);
@@ -126,7 +127,9 @@ bool SameBody(const KickCommand& a, const KickCommand& b) {
   return a.queue == b.queue && a.bound == b.bound && a.from == b.from &&
          a.takes_sleepers == b.takes_sleepers;
 }
-bool SameBody(const KickJobsCommand& a, const KickJobsCommand& b) { return a.jobs == b.jobs; }
+bool SameBody(const KickJobsCommand& a, const KickJobsCommand& b) {
+  return a.jobs == b.jobs && a.steps == b.steps && a.token == b.token;
+}
 bool SameBody(const PauseQueueCommand& a, const PauseQueueCommand& b) {
   return a.queue == b.queue && a.duration == b.duration && a.existence == b.existence &&
          a.reason == b.reason;
@@ -184,10 +187,14 @@ bool SameBody(const CompleteCommand& a, const CompleteCommand& b) {
   return SameFields(a.held, b.held) && a.mode == b.mode && a.delay == b.delay &&
          a.failure == b.failure && SameLists(a.follow_ups, b.follow_ups) && a.result == b.result &&
          a.worker == b.worker && a.steps == b.steps && a.seen_steps == b.seen_steps &&
-         a.wait == b.wait && a.progress == b.progress;
+         a.wait == b.wait && a.unread == b.unread && a.progress == b.progress;
 }
 bool SameBody(const CancelChildrenCommand& a, const CancelChildrenCommand& b) {
-  return a.parents == b.parents && SameLists(a.follow_ups, b.follow_ups);
+  return a.parents == b.parents && a.waits == b.waits && SameLists(a.follow_ups, b.follow_ups);
+}
+bool SameBody(const SendCommand& a, const SendCommand& b) {
+  return a.job == b.job && a.queue == b.queue && a.key == b.key && a.step == b.step &&
+         SameLists(a.follow_ups, b.follow_ups);
 }
 bool SameBody(const MoveCommand& a, const MoveCommand& b) {
   return a.queue == b.queue && a.state == b.state && SameLists(a.moves, b.moves) &&

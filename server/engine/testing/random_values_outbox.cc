@@ -76,7 +76,7 @@ std::string_view RandomValues::StepName() {
 StepView RandomValues::AnyStep() {
   constexpr std::array kEndings = {Ending::kDone, Ending::kCancelled, Ending::kExpired,
                                    Ending::kFailed};
-  StepView step = {.kind = static_cast<StepKind>(prng_.Between(1, 12)), .name = StepName()};
+  StepView step = {.kind = static_cast<StepKind>(prng_.Between(1, 15)), .name = StepName()};
   if (HasStepResult(step.kind)) step.result = AnyResult();
   step.result.only_for_parent = false;
   if (step.kind == StepKind::kSleep || step.kind == StepKind::kTimer) step.delay = Duration();
@@ -86,6 +86,16 @@ StepView RandomValues::AnyStep() {
   } else if (step.kind == StepKind::kEnd) {
     step.child = JobId(Number());
     step.ending = kEndings.at(prng_.Below(kEndings.size()));
+  } else if (step.kind == StepKind::kMessage) {
+    step.message_id = Bytes(kMessageIdBytesMax);
+  } else if (step.kind == StepKind::kRestart) {
+    step.restarts = Number32();
+    step.received_ids.resize(prng_.Below(3), Bytes(20));
+  } else if (step.kind == StepKind::kOnAbort) {
+    const AddressedJob cleanup = Addressed();
+    step.queue = cleanup.queue;
+    step.digest = Bytes(kStepDigestBytesMax);
+    step.cleanup = cleanup.bytes;
   }
   if (HasStepFailure(step.kind)) step.failure = {Bytes(2), Bytes(2), Bytes(2), Bytes(2)};
   return step;
@@ -142,6 +152,7 @@ Arrival RandomValues::AnyArrival() {
   arrival.is_retry = prng_.Chance(1, 4);
   if (prng_.Chance(7, 8)) return arrival;
   arrival.job = ChildOrCancel();
+  arrival.inherited.resize(prng_.Below(3), {Time(), std::string(EncodedStep())});
   arrival.depth = static_cast<uint32_t>(prng_.Below(kDepthMax + 2));
   return arrival;
 }
@@ -157,6 +168,7 @@ CompleteCommand RandomValues::Complete() {
   if (prng_.Chance(1, 2)) complete.worker = Bytes(20);
   if (prng_.Chance(2, 3)) return complete;
   complete.seen_steps = Number32();
+  if (prng_.Chance(1, 3)) complete.unread = Number32();
   if (prng_.Chance(1, 3)) complete.progress = ProgressView{500, Bytes(9)};
   if (prng_.Chance(1, 2)) {
     complete.wait = SuspensionWait{Number32(), Number32(), Number32(), Time()};
@@ -209,8 +221,13 @@ CommandBody RandomValues::OutboxCommand(size_t kind) {
       CancelChildrenCommand cancel = {std::vector<JobId>(items)};
       for (JobId& parent : cancel.parents) parent = JobId(Number());
       for (uint64_t i = prng_.Below(4); i > 0; --i) cancel.follow_ups.push_back(ChildOrCancel());
+      if (prng_.Chance(1, 4)) cancel.follow_ups.push_back(Addressed());
+      if (prng_.Chance(1, 4)) cancel.waits = {{JobId(Number()), Number32(), Number32()}};
       return cancel;
     }
+    case 41:
+      return SendCommand{JobId(Number()), Bytes(20), Bytes(20), EncodedStep(),
+                         std::vector<AddressedJob>(items % 2, Addressed())};
     default:
       CHECK_EQ(kind, 35U);
       return FinishBatchCommand{BatchId(Number()), FollowUps()};

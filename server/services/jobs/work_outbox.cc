@@ -52,7 +52,9 @@ void FillResult(const WorkOutbox::Settled& settled, LogDuration shift, v1::Settl
 
 bool IsPlainDeletion(const WorkOutbox::Settled& settled) {
   const Outcome& outcome = settled.result.outcome;
-  const auto is_ok = [](const ItemOutcome& item) { return item.code == OutcomeCode::kOk; };
+  const auto is_ok = [](const ItemOutcome& item) {
+    return item.code == OutcomeCode::kOk && !item.deduplicated;
+  };
   return settled.settling.kind == SettleKind::kDelete && !settled.refused.has_value() &&
          !outcome.replayed && std::ranges::all_of(outcome.items, is_ok) &&
          !WholeFailure(settled.result, settled.settling.leases).has_value();

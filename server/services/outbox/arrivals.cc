@@ -116,7 +116,8 @@ absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& 
   return AddressWith(provenance, lane.target, spec, view, inherits_ttl);
 }
 
-absl::StatusOr<std::string> EncodeEndOfChild(const JobView& child) {
+absl::StatusOr<std::string> EncodeEndOfChild(const JobView& child,
+                                             std::optional<std::string_view> kept) {
   ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(child.payload.bytes));
   ASSIGN_OR_RETURN(const Provenance provenance, ProvenanceIn(payload));
   if (provenance.step.empty()) {
@@ -126,7 +127,8 @@ absl::StatusOr<std::string> EncodeEndOfChild(const JobView& child) {
   StepView end = {.kind = StepKind::kEnd,
                   .name = provenance.step,
                   .child = child.job.id,
-                  .ending = child.job.ending};
+                  .ending = child.job.ending,
+                  .kept = kept};
   if (end.ending == Ending::kPurged) end.ending = Ending::kCancelled;
   if (end.ending == Ending::kLetter) end.ending = Ending::kFailed;  // a push that was discarded
   if (end.ending == Ending::kDone && child.note.has_value()) end.result = child.note->as_result();

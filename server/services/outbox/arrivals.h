@@ -39,7 +39,8 @@ absl::StatusOr<std::string> EncodeArrivingJob(
 // The step that tells a parent of its child's end. DataLoss if the payload names no step.
 // REQUIRES: the view is of an outbox entry with Travel::kResult, with its payload, note and newest
 // failure record.
-absl::StatusOr<std::string> EncodeEndOfChild(const JobView& child);
+absl::StatusOr<std::string> EncodeEndOfChild(const JobView& child,
+                                             std::optional<std::string_view> kept = std::nullopt);
 
 // The bytes of each AddressedJob that follows a batch, with the counts in its payload.
 // REQUIRES: the batch has ended. DataLoss if its row is malformed.

@@ -3,6 +3,9 @@
 //
 //   list a lane of ended parents ─▶ read the steps of each ─▶ CancelChildren ─▶ again
 //
+// It also decides whether a parent waits for its children to stop, and adds its cleanup after that.
+// A child that a forced recovery has lost never stops, so the wait ends after kStoppingLongest.
+//
 // The machine refuses a command whose parents have gone on, so a repeat changes nothing.
 //
 // Bounds: one command at a time, for at most 1000 parents and kFollowUpsMax cancels. Without ended
@@ -18,12 +21,15 @@
 #include <memory>
 #include <string>
 
+#include "base/earliest_timer.h"
 #include "base/executor.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/leader_work.h"
 
 namespace holdfast {
+
+inline constexpr LogDuration kStoppingLongest = LogDuration::Seconds(86'400);
 
 class ChildCanceller final : private LeaderWork {
  public:
@@ -45,9 +51,11 @@ class ChildCanceller final : private LeaderWork {
   // Does nothing during a round.
   void LookIn(int64_t micros);
   void EndRound(int64_t rest_micros);
-  void ListParents();
+  void ListParents(const RoundPtr& round);
+  bool IsReviewDue() const;
+  // The round for the next lane; nullptr if no lane needs one.
+  RoundPtr NextRound();
   void ReadSteps(const RoundPtr& round);
-  void TakeSteps(const RoundPtr& round, const StepListResult& page);
   void Send(const Round& round);
 
   LeaderWorkHost* const host_;
@@ -56,6 +64,10 @@ class ChildCanceller final : private LeaderWork {
   const Outbox* outbox_ = nullptr;  // nullptr: it does not lead
   bool is_in_round_ = false;        // from its timer until its last response
   std::string last_lane_;           // the lanes take turns
+  // A review visits each stopping lane, to find the parents that have waited too long.
+  LogTime next_review_;
+  std::string reviewed_lane_;  // the last one of the current review
+  EarliestTimer review_timer_;
 };
 
 }  // namespace holdfast

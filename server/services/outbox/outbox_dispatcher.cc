@@ -27,6 +27,7 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/step_codec.h"
 #include "server/services/outbox/arrivals.h"
+#include "server/services/outbox/kept_steps.h"
 
 namespace holdfast {
 namespace {
@@ -97,22 +98,26 @@ struct OutboxDispatcher::Transfer {
   bool has_left_out = false;  // a lane whose target has no room
   bool only_ends = false;     // as in Channel
 
-  // Adds the page's outbox entries, as many as fit.
-  absl::Status Pack(const LaneEnds& lane, JobListResult page) {
+  // Adds the page's outbox entries, as many as fit. `steps`: none, or those of each.
+  absl::Status Pack(const LaneEnds& lane, JobListResult page, std::vector<CarriedSteps> steps) {
     const size_t before = command.arrivals.size();
     for (JobView& view : page.jobs) {
       const Job& outbox_entry = view.job;
       // Only a child's outbox entry has a depth and no parent.
       if (only_ends && outbox_entry.kin.depth != 0 && !IsChild(outbox_entry)) break;
-      const uint64_t size = CountedBytesOf(outbox_entry) - outbox_entry.kin.step_bytes;
+      CarriedSteps carried;
+      if (!steps.empty()) carried = std::move(steps[command.arrivals.size() - before]);
+      const uint64_t size =
+          CountedBytesOf(outbox_entry) - outbox_entry.kin.step_bytes + carried.bytes();
       is_full = !jobs.empty() && bytes + size > kTransferBytesMax;
       if (is_full) break;
       bytes += size;
       Arrival& arrival = command.arrivals.emplace_back();
       arrival.entry = {.job = outbox_entry.id,
                        .departure = AsOutboxEntry(outbox_entry).departure()};
+      arrival.inherited = std::move(carried.inherited);
       RETURN_IF_ERROR(outbox_entry.travel == Travel::kResult
-                          ? PackResult(view, &arrival)
+                          ? PackResult(view, carried.kept, &arrival)
                           : PackJob(lane, page.now, &view, &arrival));
     }
     if (lane.kind() == LaneKind::kChildren && MutantIs(Mutant::kCancelOvertakesChild)) {
@@ -124,8 +129,10 @@ struct OutboxDispatcher::Transfer {
     return absl::OkStatus();
   }
 
-  absl::Status PackResult(const JobView& child, Arrival* arrival) {
-    ASSIGN_OR_RETURN(std::string step, EncodeEndOfChild(child));
+  absl::Status PackResult(const JobView& child, const std::optional<std::string>& kept,
+                          Arrival* arrival) {
+    ASSIGN_OR_RETURN(std::string step, EncodeEndOfChild(child, kept));
+    if (kept.has_value()) arrival->kept_bytes = static_cast<uint32_t>(kept->size());
     if (MutantIs(Mutant::kResultUnderWrongName)) step = SwapNameWithEarlierResult(step);
     arrival->parent = ParentOf(child.job);
     arrival->step = jobs.emplace_back(std::move(step));
@@ -354,23 +361,32 @@ void OutboxDispatcher::ReadLaneIfRoom(const TransferPtr& transfer, const JobList
 }
 
 void OutboxDispatcher::ReadLane(const TransferPtr& transfer, const JobListQuery& query) {
-  const auto pack = [this, query](const TransferPtr& own, JobListResult page) {
-    if (!page.status.ok()) return End(*own, /*has_failed=*/true);
-    if (page.jobs.empty() && query.after != SetKey()) {
+  const auto pack = [this, transfer, lane = query.queue](JobListResult page,
+                                                         std::vector<CarriedSteps> steps) {
+    if (!IsCurrent(*transfer)) return;
+    if (!page.status.ok()) return End(*transfer, /*has_failed=*/true);
+    const size_t before = transfer->jobs.size();
+    const absl::Status packed = transfer->Pack(EndsOfLane(lane), std::move(page), std::move(steps));
+    transfer->packed.emplace_back(lane, transfer->command.arrivals.size());
+    // A lane whose first outbox entry did not fit comes first next time.
+    if (transfer->jobs.size() > before || !transfer->is_full)
+      channels_[transfer->command.to].last_lane = lane;
+    packed.ok() ? ReadNextLane(transfer) : End(*transfer, /*has_failed=*/true);
+  };
+  const auto listed = [this, query, pack](const TransferPtr& own, JobListResult page) {
+    if (page.status.ok() && page.jobs.empty() && query.after != SetKey()) {
       // After a forced recovery, an outbox entry can remain although a later one has arrived.
       JobListQuery whole = query;
       whole.after = {};
       return ReadLane(own, whole);
     }
-    const size_t before = own->jobs.size();
-    const absl::Status packed = own->Pack(EndsOfLane(query.queue), std::move(page));
-    own->packed.emplace_back(query.queue, own->command.arrivals.size());
-    // A lane whose first outbox entry did not fit comes first next time.
-    if (own->jobs.size() > before || !own->is_full)
-      channels_[own->command.to].last_lane = query.queue;
-    packed.ok() ? ReadNextLane(own) : End(*own, /*has_failed=*/true);
+    if (host_->machine().level() < kLevelOfWaits ||
+        std::ranges::none_of(page.jobs, MayCarrySteps, &JobView::job)) {
+      return pack(std::move(page), {});
+    }
+    ReadCarriedSteps(engine_, loop_, std::move(page), pack);
   };
-  engine_->Ask(query, OnLoop(transfer, pack));
+  engine_->Ask(query, OnLoop(transfer, listed));
 }
 
 void OutboxDispatcher::Send(const TransferPtr& transfer) {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
@@ -30,20 +31,21 @@ void DirtySteps::Remove(JobId job, uint32_t count) {
   for (const std::string& row : steps.rows) bytes_ -= row.size() + kStepExtraBytes;
   steps.rows = std::vector<std::string>();
   bytes_ += steps.earlier * kStepExtraBytes;
-  if (steps.earlier == 0) jobs_.erase(job);
+  steps.removed += std::exchange(steps.earlier, 0);
+  if (steps.removed == 0) jobs_.erase(job);
 }
 
 std::optional<std::string_view> DirtySteps::Find(JobId job, uint32_t number) const {
   const auto found = jobs_.find(job);
   if (found == jobs_.end()) return std::nullopt;
-  const auto& [earlier, rows] = found->second;
+  const auto& [earlier, rows, removed] = found->second;
   if (number < earlier || number - earlier >= rows.size()) return std::nullopt;
   return rows[number - earlier];
 }
 
 void DirtySteps::AddTo(ShardId shard, StateBatch* batch) const {
   for (const auto& [job, steps] : jobs_) {
-    for (uint32_t number = 0; steps.rows.empty() && number < steps.earlier; ++number) {
+    for (auto number = static_cast<uint32_t>(steps.rows.size()); number < steps.removed; ++number) {
       batch->Delete(Table::kMeta, StepRowKey(shard, job, number));
     }
     uint32_t number = steps.earlier;

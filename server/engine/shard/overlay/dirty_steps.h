@@ -23,7 +23,7 @@ class DirtySteps {
  public:
   // REQUIRES: `number` follows the job's last one.
   void Add(JobId job, uint32_t number, const StepRow& row);
-  // The job has gone with its `count` steps.
+  // The job has lost all its `count` steps. After a restart, it begins again at number 0.
   void Remove(JobId job, uint32_t count);
 
   // nullopt unless the row is of this generation. The view is valid until the next change.
@@ -37,7 +37,8 @@ class DirtySteps {
  private:
   struct Steps {
     uint32_t earlier = 0;           // the job's rows from earlier generations
-    std::vector<std::string> rows;  // those after them. Empty: the job is gone
+    std::vector<std::string> rows;  // those after them
+    uint32_t removed = 0;           // rows of earlier generations that it has lost
   };
 
   absl::btree_map<JobId, Steps> jobs_;

@@ -1,0 +1,93 @@
+// The oracle's messages and restarts.
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "queue/model/workflow.h"
+#include "queue/testing/oracle.h"
+
+namespace holdfast {
+
+Job* Oracle::RecipientOf(const SendCommand& command) {
+  if (command.job != JobId()) return Find(Scoped(command.job));
+  const QueueRecord* const queue = Queue(command.queue);
+  Job* newest = nullptr;
+  for (const auto& [place, entry] : dedups_) {
+    if (queue == nullptr || entry.queue != queue->id || entry.key != command.key) continue;
+    if (entry.expires != LogTime::Never() && !IsKeyTaken(entry, *queue)) continue;
+    Job* const job = Find(entry.job);
+    if (job == nullptr || HoldsKeyInReserve(*job)) continue;
+    if (newest == nullptr || job->id > newest->id) newest = job;
+  }
+  return newest;
+}
+
+Outcome Oracle::Do(const SendCommand& command) {
+  for (const AddressedJob& job : command.follow_ups) {
+    if (job.spec.on_repeat != OnRepeat::kKeep || command.job != JobId())
+      return Just(OutcomeCode::kInvalidArgument);
+  }
+  if (!AreValidFollowUps(command.follow_ups, 1)) return Just(OutcomeCode::kInvalidArgument);
+  Job* job = RecipientOf(command);
+  ItemOutcome item = Refused(JobId(), OutcomeCode::kJobNotFound);
+  item.deduplicated = job != nullptr && !job->is_cancelled && !job->awaits_outbox;
+  if (!item.deduplicated) job = nullptr;
+  if (job == nullptr && !command.follow_ups.empty()) {
+    QueueRecord* const queue = QueueOrNew(command.queue);
+    const ItemOutcome added = queue == nullptr ? Refused(JobId(), OutcomeCode::kTooManyQueues)
+                                               : EnqueueOne(command.follow_ups[0].spec, queue, {});
+    if (!added.deduplicated) item.code = added.code;
+    if (item.code == OutcomeCode::kOk) job = Find(added.job);
+  }
+  if (job != nullptr) {
+    const bool fits = job->flow.unread_messages < 1000 &&
+                      job->kin.steps + job->kin.open_children < 20'000 &&
+                      job->kin.step_bytes + 24 + command.step.size() <= 67'108'864;
+    item.job = job->id;
+    item.code = fits ? OutcomeCode::kOk : OutcomeCode::kTooManyMessages;
+    if (fits) {
+      Use(item.deduplicated ? "message is stored" : "message starts its job");
+      ++job->flow.unread_messages;
+      AppendStep(job, command.step);
+      if (CountArrivedRow(job)) MakeReadyOrDelayed(job, LogDuration());
+    }
+  }
+  Outcome outcome = Just(item.code);
+  outcome.items = {item};
+  return outcome;
+}
+
+std::optional<Outcome> Oracle::CheckMessages(const CompleteCommand& command, Job* job) {
+  const int64_t unseen = int64_t{job->kin.steps} - command.seen_steps;
+  if (command.unread.has_value()) {
+    const int64_t unread =
+        *command.unread + std::clamp<int64_t>(unseen, 0, job->flow.unread_messages);
+    job->flow.unread_messages = static_cast<uint16_t>(std::min<int64_t>(unread, 1000));
+  }
+  if (job->is_cancelled) return std::nullopt;
+  if (command.mode == CompleteMode::kDelete && command.unread.has_value() && unseen > 0) {
+    Use("completion has missed a row");
+    Outcome outcome = Suspend({.mode = CompleteMode::kSuspend}, job);
+    outcome.items[0].deduplicated = true;
+    SendFrom(command.follow_ups.size(), command, job, &outcome);
+    return outcome;
+  }
+  if (!IsRestart(command)) return std::nullopt;
+  if (command.wait.has_value() || !command.follow_ups.empty() ||
+      (unseen == 0 && job->kin.open_children > 0)) {
+    Outcome outcome = Just(OutcomeCode::kInvalidArgument);
+    outcome.items = {Refused(job->id, outcome.code)};
+    return outcome;
+  }
+  if (unseen != 0) return std::nullopt;
+  Use("job restarts");
+  std::erase_if(history_.steps, [job](const auto& row) { return row.first.first == job->id; });
+  job->kin.steps = job->kin.step_bytes = 0;
+  job->flow.has_on_abort = job->flow.has_kept_steps = 0;
+  CompleteCommand again = command;
+  again.seen_steps = 0;
+  return Suspend(again, job);
+}
+
+}  // namespace holdfast

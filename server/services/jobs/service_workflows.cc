@@ -1,0 +1,177 @@
+// The calls that reach into a workflow from outside: messages, answers and kicks of steps.
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status_macros.h"
+#include "server/api/call_warnings.h"
+#include "server/api/message_key.h"
+#include "server/api/message_queue.h"
+#include "server/api/message_send.h"
+#include "server/api/message_step.h"
+#include "server/engine/codec/step_codec.h"
+#include "server/engine/failed_steps.h"
+#include "server/engine/step_scan.h"
+#include "server/services/calls/unary.h"
+#include "server/services/jobs/child_search.h"
+#include "server/services/jobs/key_delete.h"
+#include "server/services/jobs/service.h"
+
+namespace holdfast {
+namespace {
+
+constexpr int kKickedStepsMax = 100;
+constexpr size_t kListedFailedStepsMax = 10;
+
+// For a call that names one job, by id or by key. nullopt if it has succeeded.
+template <class Request>
+std::optional<Failure> FailureOfNamedJob(const Request& request, const ExecuteResult& result) {
+  if (auto failure = WholeFailure(result, 1)) return failure;
+  const OutcomeCode code = result.outcome.items.front().code;
+  if (code == OutcomeCode::kOk) return std::nullopt;
+  const bool lacks_key = code == OutcomeCode::kJobNotFound && request.has_key();
+  Failure failure = lacks_key ? UnknownKeyFailure(request.key()) : FailureOf(code);
+  failure.replayed = result.outcome.replayed;
+  return failure;
+}
+
+void ExplainMissingChild(ChildCall state, Failure* failure) {
+  if (failure->answer != &AnswerFor(OutcomeCode::kJobNotFound)) return;
+  if (state == ChildCall::kOpen) {
+    failure->message =
+        "The parent has made this call, but the child or its end is still in "
+        "transit. Try again. `holdfast why` shows what the parent waits for.";
+  } else if (state == ChildCall::kEnded) {
+    failure->message =
+        "The queue has no such child, because it has already ended. "
+        "`holdfast jobs tree` shows the parent's steps.";
+  }
+}
+
+Violation CheckKickedSteps(const v1::KickJobsRequest& request) {
+  if (request.job_ids_size() != 1) return MakeViolation("steps", "requires exactly one job");
+  if (request.steps_size() > kKickedStepsMax) {
+    return MakeViolation(
+        "steps", absl::StrCat("has ", request.steps_size(), " items, more than ", kKickedStepsMax));
+  }
+  for (const std::string& name : request.steps()) {
+    if (Violation violation = CheckStepName("steps", name)) return violation;
+  }
+  return nullptr;
+}
+
+Violation AddKickedSteps(const v1::KickJobsRequest& request, const FailedSteps& failed,
+                         EncodedParts* parts, KickJobsCommand* out) {
+  for (const std::string& name : request.steps()) {
+    std::optional<std::vector<std::string>> resets = failed.ResetsOf(name);
+    if (!resets.has_value()) {
+      std::vector<std::string> names = failed.Names();
+      names.resize(std::min(names.size(), kListedFailedStepsMax));
+      return MakeViolation(
+          "steps", absl::StrCat("the job has no stored failure of '", name, "'; ",
+                                names.empty() ? "kick it without a step" : "these have failed: ",
+                                absl::StrJoin(names, ", ")));
+    }
+    for (std::string& reset : *resets) out->steps.push_back(parts->emplace_back(std::move(reset)));
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+void HoldfastService::SendMessage(rpc::Call* call, const v1::SendMessageRequest* request,
+                                  v1::SendMessageResponse* response) {
+  Command command;
+  EncodedParts parts;
+  if (const Violation violation =
+          ToCommand(*request, environment_.body_bytes_max, &parts, &command)) {
+    return Refuse(call, *violation);
+  }
+  const auto answer = [call, request, response](const ExecuteResult& result) {
+    if (const auto failure = FailureOfNamedJob(*request, result))
+      return call->Finish(failure->ToGrpc());
+    response->set_job_id(result.outcome.items.front().job.value());
+    response->set_enqueued(!result.outcome.items.front().deduplicated);
+    response->set_replayed(result.outcome.replayed);
+    call->Finish(grpc::Status::OK);
+  };
+  EngineOf(call)->Execute(command, answer, ClientOf(call));
+}
+
+void HoldfastService::FinishJob(rpc::Call* call, const v1::FinishJobRequest* request,
+                                v1::FinishJobResponse* response) {
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  const auto child = std::make_shared<SoughtChild>(SoughtChild{.key = request->key()});
+  const auto answer = [call, request, response, child](const ExecuteResult& result) {
+    if (auto failure = FailureOfNamedJob(*request, result)) {
+      ExplainMissingChild(child->call, &*failure);
+      return call->Finish(failure->ToGrpc());
+    }
+    response->set_job_id(result.outcome.items.front().job.value());
+    response->set_replayed(result.outcome.replayed);
+    call->Finish(grpc::Status::OK);
+  };
+  Engine* const engine = EngineOf(call);
+  if (!request->has_key()) return engine->Execute(command, answer, ClientOf(call));
+  const auto finish = [engine, request, child, command, answer, client = ClientOf(call)] {
+    DeleteByKey(engine, {"FinishJob", &child->key, request->request_id()}, command, answer, client);
+  };
+  if (request->key().parent_id() == 0) return finish();
+  // The caller need not see the parent, and learns only of calls to its own queue.
+  AwaitChild(environment_.engine, call->loop(), child.get(), finish);
+}
+
+void HoldfastService::KickSteps(rpc::Call* call, const v1::KickJobsRequest* request,
+                                v1::KickJobsResponse* response) {
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  if (const Violation violation = CheckKickedSteps(*request)) return Refuse(call, *violation);
+  command.rejects = RejectionsOf(call);
+  const auto failed = std::make_shared<FailedSteps>();
+  const JobId id(request->job_ids(0));
+  // The permission to kick is enough, so the steps are read without the caller's limits.
+  StepScan scan = {.engine = environment_.engine, .loop = call->loop(), .query = {.job = id}};
+  scan.take = [failed](const std::vector<std::string>& rows) -> absl::Status {
+    for (const std::string& row : rows) {
+      ASSIGN_OR_RETURN(const StepView step, DecodeStepRow(row));
+      failed->Add(step);
+    }
+    return absl::OkStatus();
+  };
+  scan.done = [=, engine = EngineOf(call)](const absl::Status& status, const Job* job) {
+    if (!status.ok()) return call->Finish(FailureOf(status).ToGrpc());
+    Command whole = command;
+    EncodedParts parts;
+    // Without a job, the shard reports that, or replays its answer.
+    if (job != nullptr) {
+      auto& kick = std::get<KickJobsCommand>(whole.body);
+      kick.token = job->token;
+      if (const Violation violation = AddKickedSteps(*request, *failed, &parts, &kick)) {
+        return Refuse(call, *violation);
+      }
+    }
+    ExecuteUnary(engine, call, whole, 1, [response](const Outcome& outcome) {
+      v1::JobResult* const result = response->add_results();
+      const OutcomeCode code = outcome.items.front().code;
+      if (code != OutcomeCode::kOk) FailureOf(code).Fill(result->mutable_error());
+      response->set_replayed(outcome.replayed);
+      FillWarnings(outcome.warnings, response->mutable_warnings());
+    });
+  };
+  EngineOf(call)->Ask(JobQuery{.job = id, .with_payload = false}, [scan](const JobResult& found) {
+    if (!found.jobs.empty()) return ScanSteps(scan);
+    scan.loop->Post([scan, status = found.status] { scan.done(status, nullptr); });
+  });
+}
+
+}  // namespace holdfast
