@@ -16,6 +16,7 @@ holdfast_package(
         "//tests/api/features:push_settings_test",
         "//tests/api/manage:transit_test",
         "//tests/api/manage:why_test",
+        "//tests/api/manage:workflow_events_test",
         "//tests/cluster:cli_test",
         "//tests/cluster:text_test",
     ],

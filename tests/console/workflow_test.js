@@ -32,7 +32,7 @@ const fact = (name) => page.locator(`dt:text-is("${name}") + dd`).innerText();
 
 /** @param {string} queue */
 async function reserve(queue) {
-  const request = { queues: [queue], wait: '60s', lease: '3600s' };
+  const request = { queues: [queue], wait: '60s', lease: '3600s', knows_waits: true };
   return (await server.call('Holdfast/Reserve', request)).jobs[0];
 }
 
@@ -336,6 +336,43 @@ async function hiddenQueuesHaveNoDetails() {
   assert((await server.call('Holdfast/Peek', { job_id: id })).job?.suspend_time);
 }
 
+async function messagesTimersAndRestarts() {
+  await server.enqueue('cart', ['root'], KEEP);
+  const id = await complete('cart', {
+    mode: 'COMPLETE_MODE_SUSPEND',
+    wait: { wake_after: 1 },
+    steps: [
+      { kind: 'STEP_KIND_ERROR', name: 'card', failure: { type: 'Declined' }, result: result('x') },
+      { kind: 'STEP_KIND_TIMER', name: 'nudge', delay: '7200s' },
+      { kind: 'STEP_KIND_NOTE', name: 'receives', result: result('paid') },
+    ],
+  });
+  await user.open('workflow', { id });
+  await user.sees('waiting', step('nudge'));
+  await user.sees('Declined', step('card'));
+  await user.click('Send message', step('paid'));
+  await user.fill({ Data: '{"cents": 5}' });
+  await user.confirm('Send');
+  await user.sees('{"cents": 5}', step('paid'));
+
+  await bury('cart', 'undone');
+  await user.click('Run again', step('card'));
+  await user.confirm(`Retry job ${id}`);
+  await user.sees('Runs again after a retry', step('card'));
+
+  // The job has five rows before and after this.
+  const message = /** @type {const} */ ({ kind: 'STEP_KIND_MESSAGE', name: 'kept' });
+  await complete('cart', {
+    mode: 'COMPLETE_MODE_SUSPEND',
+    unread_messages: 4,
+    steps: [{ kind: 'STEP_KIND_RESTART', name: 'restart', restarts: 1 }, ...Array(4).fill(message)],
+  });
+  await user.sees('done', step('restart'));
+  assert.deepEqual([await step('kept').count(), await step('card').count()], [4, 0]);
+  await user.open('job', { id });
+  assert.equal(await fact('Unread messages'), '4');
+}
+
 describe('the console with workflows', () => {
   afterEach(() => assert.deepEqual(user.errors.splice(0), []));
   after(() => Promise.all([browser.close(), server.kill()]));
@@ -343,6 +380,7 @@ describe('the console with workflows', () => {
   it('shows every kind of step as text, and opens children lazily', treeShowsEveryKindOfStep);
   it('finishes, retries and cancels children, and shows the record', buttonsFinishRetryAndCancel);
   it('retries a buried root, and replaces its reset step', retryRepeatsAResetStep);
+  it('sends a message, repeats a step, and follows a restart', messagesTimersAndRestarts);
   it('filters records by the outcome failed', recordsFilterByFailed);
   it('bounds the rows and calls for 10,000 steps', tenThousandStepsStayBounded);
   it('shows suspended jobs on the pages of jobs, groups and queues', otherPagesKnowSuspendedJobs);

@@ -21,8 +21,8 @@ holdfast_python_test(
     ],
 )
 
-holdfast_python_test(
-    name = "features_test",
+[holdfast_python_test(
+    name = name,
     size = "large",
     srcs = [
         "beanstalk.py",
@@ -35,13 +35,16 @@ holdfast_python_test(
     ] + glob(["features/*.py"]),
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"] + glob(["level*/**"]),
-    main = "features_test.py",
+    main = name + ".py",
     # The nodes run with libfaketime.
     tags = [
         "no-tsan",
         "preloads",
     ],
-)
+) for name in [
+    "features_test",
+    "waits_test",
+]]
 
 exports_files(
     [

@@ -27,12 +27,15 @@ MESSAGES = {"defaults": "QueueDefaults", "queues": "Queue", "jobs": "Job", "grou
 EXEMPT = {
     "only a view of what is stored":
         "Job.json Job.text Job.omitted_body_bytes JobSpec.json JobSpec.text WorkResult.json "
-        "WorkResult.text WorkResult.omitted_bytes QueueDefaults.mixed Job.steps",
+        "WorkResult.text WorkResult.omitted_bytes QueueDefaults.mixed Job.steps "
+        "Job.steps_offset",
+    "only in a hand-out": "Job.allows_waits Job.log_micros",
+    "needs megabytes of steps": "Step.steps_dropped",
     "observed by the node that responds":
         "Job.lease_remaining JobHolder.address JobHolder.worker Queue.activity "
         "QueueCounts.oldest_ready_age Token.last_use_time JOB_OUTCOME_PURGED JOB_OUTCOME_UNKNOWN "
         "GetPushResponse.activities GetPushResponse.progress PushStatus.activity",
-    "never in a response": "RESULT_FORMAT_NONE TaskSpec.origin_scope",
+    "never in a response": "RESULT_FORMAT_NONE TaskSpec.origin_scope Step.on_abort",
     "not allowed in a schedule or a task":
         "JobSpec.envelope JobSpec.run_at JobSpec.typed_attributes JobFilter.outcome",
 }

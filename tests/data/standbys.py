@@ -12,7 +12,7 @@ from tests.data.json_node import JsonNode, Refused
 from tests.harness.process import ProcessFailed, run
 
 GATES = ("Standbys", "TokenFloors")
-FEATURES = ("Batches", "FollowUps", "Groups", "Workflows")
+FEATURES = ("Batches", "FollowUps", "Groups", "Waits", "Workflows")
 VOTERS, STANDBY = (1, 2, 3), 10
 # Not those of recording.py, because the two tests run side by side.
 ADDRESSES = {number: f"127.81.3.{number}:7481" for number in (*VOTERS, STANDBY)}

@@ -1,4 +1,4 @@
-// Retries, deletes, cancels or finishes one job, or runs it again.
+// Retries, deletes, cancels or finishes one job, runs it again, or sends it a message.
 
 import { call } from '../lib/api.js';
 import { encodeBody } from '../lib/body.js';
@@ -7,7 +7,7 @@ import { words } from '../lib/format.js';
 import { refresh } from '../lib/live.js';
 import { go, href } from '../lib/route.js';
 import { ask } from '../parts/dialog.js';
-import { choice, textArea } from '../parts/forms.js';
+import { choice, field, textArea } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
 // A cancelled job leaves a record even if history is off.
@@ -28,9 +28,9 @@ function throwIfRefused({ results: [result] }) {
 /** @param {string} id */
 const endsLater = (id) => `Job ${id} is cancelled, and ends when its handler has stopped.`;
 
-/** @param {string} id */
-export async function retryJob(id) {
-  throwIfRefused(await call('Holdfast/KickJobs', { job_ids: [id] }));
+/** @type {(id: string, steps?: string[]) => Promise<void>} */
+export async function retryJob(id, steps) {
+  throwIfRefused(await call('Holdfast/KickJobs', { job_ids: [id], steps }));
   notify(`Job ${id} is ready.`);
   refresh();
 }
@@ -89,6 +89,51 @@ export function cancelJob({ id, queue, state, open_children }, mode) {
   });
 }
 
+/** @type {(text: string, as: string) => Api.Request<Api.WorkResult> | undefined} */
+function resultOf(text, as) {
+  if (!text) return undefined;
+  if (as === 'json') JSON.parse(text);
+  const format = as === 'json' ? 'RESULT_FORMAT_JSON' : 'RESULT_FORMAT_TEXT';
+  return { value: encodeBody(text), format };
+}
+
+/** @param {string} id */
+export function sendMessage(id, awaited = '') {
+  ask({
+    title: `Send a message to job ${id}`,
+    content: [
+      field('Name', 'name', { value: awaited, required: true }),
+      textArea('Data', 'text'),
+      choice('Format', 'as', { json: 'JSON', text: 'Text' }),
+    ],
+    confirm: 'Send',
+    command: ({ name, text, as }) => [
+      'jobs',
+      'send',
+      id,
+      `--name=${name}`,
+      ...(text ? [`--data=${text}`, `--data-format=${as}`] : []),
+    ],
+    async action({ name, text, as }, request_id) {
+      const data = resultOf(text, as);
+      await call('Holdfast/SendMessage', { job_id: id, name, data, request_id });
+      notify(`Job ${id} has the message.`);
+    },
+  });
+}
+
+/** @type {(id: string, step: string) => void} */
+export function retryStep(id, step) {
+  ask({
+    title: `Run ${step} again`,
+    content: h('p', {}, 'Steps that the handler undid after this failure do not run again.'),
+    confirm: `Retry job ${id}`,
+    danger: true,
+    command: () => ['jobs', 'kick', id, `--step=${step}`],
+    action: () => retryJob(id, [step]),
+  });
+}
+
 /** @param {Api.Job} job */
 export function finishJob({ id, queue }) {
   ask({
@@ -106,13 +151,7 @@ export function finishJob({ id, queue }) {
       ...(text ? [`--result=${text}`, `--result-format=${as}`] : []),
     ],
     async action({ text, as }, request_id) {
-      if (as === 'json') JSON.parse(text);
-      const format = as === 'json' ? 'RESULT_FORMAT_JSON' : 'RESULT_FORMAT_TEXT';
-      await call('Holdfast/FinishJob', {
-        job_id: id,
-        result: text ? { value: encodeBody(text), format } : undefined,
-        request_id,
-      });
+      await call('Holdfast/FinishJob', { job_id: id, result: resultOf(text, as), request_id });
       notify(`Finished job ${id}.`);
     },
   });

@@ -25,7 +25,8 @@ const TONES = {
  * The outcome of a finished job, or the state of any other.
  * @param {Api.Job} job
  */
-export function stateWord({ state, end, cancel_requested, suspend_time }) {
+export function stateWord({ state, end, cancel_requested, suspend_time, set_aside }) {
+  if (set_aside) return 'set aside';
   if (cancel_requested) return 'cancelling';
   if (suspend_time && !end) return 'suspended';
   return words(end && end.outcome !== 'JOB_OUTCOME_UNKNOWN' ? end.outcome : state);

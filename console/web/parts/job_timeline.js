@@ -106,6 +106,7 @@ function present(job, pushes) {
     case 'JOB_STATE_DELAYED':
       if (job.suspend_time)
         return item('muted', 'Suspended', note('Since ', time(job.suspend_time)));
+      if (job.set_aside) return item('muted', 'Set aside');
       return item('muted', 'Delayed', note('Ready ', time(job.ready_time)));
     case 'JOB_STATE_RESERVED':
       return item(

@@ -11,7 +11,7 @@ export function problemLink({ kind, queue }) {
   if (!queue) return link(href('cluster'), 'See cluster');
   if (kind === 'queue_failing' || kind === 'queue_buried')
     return link(href('failures', { queue }), 'See failures');
-  if (kind === 'queue_no_workers' || kind === 'worker_stuck')
+  if (['queue_no_workers', 'worker_stuck', 'workers_too_old'].includes(kind))
     return link(href('workers', { queue }), 'See workers');
   if (kind === 'queue_groups_stopped' || kind === 'group_suspended')
     return link(href('queue', { queue, tab: 'groups', waiting: '1' }), 'See groups');

@@ -2,7 +2,7 @@
 
 import { bulk } from '../actions/bulk.js';
 import { historyCommand, historyOffBanner } from '../actions/history.js';
-import { cancelJob, canRetry, deleteJob, rerunJob, retryJob } from '../actions/job.js';
+import { cancelJob, canRetry, deleteJob, rerunJob, retryJob, sendMessage } from '../actions/job.js';
 import { call, ignoring } from '../lib/api.js';
 import { box } from '../lib/dom.js';
 import {
@@ -89,6 +89,8 @@ function details(job) {
       Parent: job.step ? jobLink(job.parent_id) : undefined,
       Step: job.step ? groupName(job.step) : undefined,
       'Open children': job.open_children > 0 && number(job.open_children),
+      'Next timer': time(job.wake_time),
+      'Unread messages': job.unread_messages > 0 && number(job.unread_messages),
       Schedule: schedule && link(href('schedule', { queue, name: schedule }), schedule),
       Priority: String(job.priority),
       Attempts: number(job.attempts),
@@ -145,7 +147,10 @@ function endedBatchCard(batch) {
 /** @param {Api.Job} job */
 function progressCard(job) {
   if (!job.progress) return undefined;
-  const title = job.state === 'JOB_STATE_RESERVED' ? 'Progress' : 'Progress of the last attempt';
+  const title =
+    job.state === 'JOB_STATE_RESERVED' || job.suspend_time
+      ? 'Progress'
+      : 'Progress of the last attempt';
   return card(subheading(title, note('Reported ', time(job.progress.time))), jobProgress(job));
 }
 
@@ -159,10 +164,16 @@ function actions(job, cancelMode) {
   if (state === 'finished')
     return button('Run again', () => rerunJob(job, (copy) => go(href('job', { id: copy }))));
   if (job.cancel_requested) return undefined;
-  if (state === 'reserved') return button('Cancel job', () => cancelJob(job, cancelMode), 'danger');
+  const send = job.step_count > 0 && button('Send message', () => sendMessage(id));
+  if (state === 'reserved')
+    return [send, button('Cancel job', () => cancelJob(job, cancelMode), 'danger')];
   const selection = { queue, state, filter: {}, ids: [id] };
   return [
-    canRetry(state) && !job.suspend_time && button('Retry', () => retryJob(id), 'primary'),
+    send,
+    canRetry(state) &&
+      !job.suspend_time &&
+      !job.set_aside &&
+      button('Retry', () => retryJob(id), 'primary'),
     origin && button('Send back', () => bulk('return', selection)),
     !workflowLink(job) && button('Move', () => bulk('move', selection)),
     button('Delete', () => deleteJob(job), 'danger'),

@@ -19,7 +19,7 @@ const ID = 'why';
 const REST_MS = 15_000;
 const PATIENCE_MS = 300;
 const TRANSIT_KINDS = ['in_transit', 'target_full', 'too_large', 'target_refuses'];
-const WORKER_KINDS = ['no_worker', 'workers_busy', 'complete_waits'];
+const WORKER_KINDS = ['no_worker', 'workers_busy', 'workers_too_old', 'complete_waits'];
 
 /** @param {Api.WaitCause} cause */
 export function isTransit({ kind }) {

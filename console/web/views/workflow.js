@@ -1,6 +1,6 @@
 // A job's steps and children as a tree, in the words of `holdfast jobs tree`.
 
-import { cancelJob, finishJob, retryJob } from '../actions/job.js';
+import { cancelJob, finishJob, retryJob, retryStep, sendMessage } from '../actions/job.js';
 import { call, ignoring } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
 import { errorText, fineSpan, number, seconds, shorten } from '../lib/format.js';
@@ -57,11 +57,11 @@ function stepCell({ node, depth, total }) {
 
 /** @param {Node} node */
 function timeTaken({ kind, state, start = '', row, job, items }) {
-  if (kind === 'sleep') return fineSpan(seconds(row?.delay));
+  if (kind === 'sleep' || kind === 'timer') return fineSpan(seconds(row?.delay));
   const rows = items ? [...items.values()].map((item) => item.row) : [row ?? job?.end];
   const end = Math.max(...rows.map((each) => Date.parse(each?.time ?? '')));
   const since = (/** @type {number} */ to) => fineSpan(Math.max(0, to - Date.parse(start)) / 1000);
-  return kind !== 'value' && (end ? since(end) : state === 'open' && `${since(now())}+`);
+  return /job|call|map/.test(kind) && (end ? since(end) : state === 'open' && `${since(now())}+`);
 }
 
 /** @param {Line} line */
@@ -75,7 +75,7 @@ function resultCell({ node, parent }) {
       [...new Set(states)].sort().map((state) => wordBadge(state, count(state))),
     );
   }
-  const result = (row ?? job?.end)?.result;
+  const result = row?.failure ? undefined : (row ?? job?.end)?.result;
   const isFine = stateOf(node) === 'done' || job?.suspend_time;
   const error = errorText(row ? row.failure : isFine ? undefined : job?.failure_records.at(-1));
   const request = { job_id: parent, offset };
@@ -85,18 +85,23 @@ function resultCell({ node, parent }) {
   return [
     box(
       '',
-      whole?.result ? resultBlock(whole.result) : resultPreview({ end: { result } }),
+      result && whole?.result ? resultBlock(whole.result) : resultPreview({ end: { result } }),
       error && h('p', { class: 'bad' }, whole ? error : shorten(error, RESULT_BYTES)),
       whole?.failure && stackAndLog(whole.failure),
     ),
     row && Boolean(isCut) && control('Show all', toggle, Boolean(whole)),
+    row?.steps_dropped && note('A repeat starts without its steps'),
     node.reset && note('Runs again after a retry'),
     node.note && node.note !== stateOf(node) && note(node.note),
   ];
 }
 
 /** @param {Line} line */
-function actionsCell({ node: { job, row } }) {
+function actionsCell({ node: { job, row, kind, name, state, reset }, parent, inBuried }) {
+  if (kind === 'receive')
+    return button('Send message', () => sendMessage(parent, name.split(' or ')[0]));
+  if (inBuried && row && state === 'failed' && !reset)
+    return button('Run again', () => retryStep(parent, name));
   if (!job || row || job.end || job.cancel_requested) return undefined;
   const isChild = job.parent_id !== '0';
   const isIdle = job.state !== 'JOB_STATE_RESERVED' && !job.suspend_time;
@@ -146,7 +151,8 @@ export function workflowView({ id = '' }) {
     return [
       job.step && banner('accent', 'This is the step ', groupName(job.step), ' of ', parent, '.'),
       table(COLUMNS, lines, {
-        key: ({ node, parent, total }) => [parent, node.kind, !total, node.name].join(),
+        key: ({ node, parent, total }) =>
+          [parent, node.kind, !total, node.name, node.kind === 'message' && node.offset].join(),
         empty: '',
       }),
       lines.length >= LINES_MAX && note('The table is full. Close some steps to see others.'),

@@ -1,7 +1,7 @@
 // Chooses the lines of a workflow's page, and reads only the children that have a line.
 
 import { ApiError, call, messageOf } from '../lib/api.js';
-import { StepList } from '../lib/steps.js';
+import { StepList, UNDECIDED } from '../lib/steps.js';
 import { stateWord } from '../parts/job_state.js';
 
 /**
@@ -11,14 +11,17 @@ import { stateWord } from '../parts/job_state.js';
  */
 /**
  * With a total, the line turns the pages of the node's steps.
- * @typedef {{node: Node, parent: string, depth: number, total?: number}} Line
+ * @typedef {{node: Node, parent: string, depth: number, total?: number, inBuried?: boolean}} Line
  */
 
 export const PAGE_SIZE = 25;
 export const LINES_MAX = 200;
 
 /** @param {Node} step */
-const rank = ({ state }) => (state === 'done' ? 2 : /^(open|sleeping)$/.test(state) ? 1 : 0);
+function rank({ kind, state }) {
+  if (UNDECIDED.test(state) || state === 'sleeping') return 1;
+  return state === 'done' || /timer|message|abort/.test(kind) ? 2 : 0;
+}
 
 /** @param {Node} step */
 function settleMap(step) {
@@ -73,15 +76,15 @@ export async function readLines(root, search) {
    * @param {string} parent
    * @param {number} depth
    */
-  async function add(node, parent, depth) {
+  async function add(node, parent, depth, inBuried = false) {
     if (lines.length >= LINES_MAX) return;
-    lines.push({ node, parent, depth });
+    lines.push({ node, parent, depth, inBuried });
     const { job, items } = node;
     if (!node.open) return;
     // A child that was sent again has a new id.
     if (job && node.list?.id !== job.id) node.list = new StepList(job.id);
+    if (job) node.list = await node.list?.read(job);
     const list = job && node.list;
-    if (job) await list?.read(job);
     const all =
       search && list && node === root
         ? [...list.all.values()].filter(({ name }) => name.includes(search))
@@ -95,7 +98,8 @@ export async function readLines(root, search) {
     const steps = all.filter((step) => chosen.has(step));
     const id = job?.id ?? parent;
     await Promise.all(steps.map((step) => findChild(step, id, queues)));
-    for (const step of steps) await add(step, id, depth + 1);
+    for (const step of steps)
+      await add(step, id, depth + 1, job ? job.state === 'JOB_STATE_BURIED' : inBuried);
   }
   await add(root, '', 0);
   return lines;

@@ -51,5 +51,6 @@ holdfast_python_test(
     "task_warnings_test",
     "transit_test",
     "why_test",
+    "workflow_events_test",
     "workflow_waits_test",
 ]]

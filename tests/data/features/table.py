@@ -11,6 +11,7 @@ from tests.data.features import (
     requests,
     steps,
     ties,
+    waits,
     workflows,
     yielding,
 )
@@ -24,7 +25,7 @@ FEATURES: dict[str, type[Feature]] = {feature.__name__: feature for feature in (
     requests.LargeRequests, requests.QueueTurns, ties.FailedMembers, ties.FollowUpLists,
     ties.StrictBatches, ties.WaitingCancels, limits.Limits, yielding.Yielding, requests.Slots,
     overrides.GroupOverrides, protocols.EarlierHandles, protocols.Retiming, pushes.PushOptions,
-    steps.Workflows, workflows.OrderedLetters, keys.NamingKeys)}
+    steps.Workflows, workflows.OrderedLetters, keys.NamingKeys, waits.Waits, waits.Cleanups)}
 
 # Unfinished work that level 6 can store too.
 BACKLOG = ("Batches", "DeadLetters", "FailedMembers", "FollowUps", "LargeRequests")
