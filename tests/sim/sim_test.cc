@@ -128,6 +128,13 @@ void ExpectWorkflows(Workload workload, const RunStats& stats) {
         stats.caught_failures, stats.stored_steps, stats.snapshots}) {
     EXPECT_GT(rare, 0u);
   }
+  for (const uint64_t of_waits :
+       {stats.row_wakes, stats.fired_timers, stats.stale_waits, stats.cancelled_losers,
+        stats.early_children, stats.received_messages, stats.missed_messages,
+        stats.workflow_restarts, stats.cleanups, stats.awaited_descendants, stats.inherited_steps,
+        stats.kicked_steps, stats.jobs_set_aside, stats.skipped_sleepers}) {
+    EXPECT_GT(of_waits, 0u);
+  }
   EXPECT_EQ(stats.lost_transfers > 0, workload == Workload::kWorkflows);
   EXPECT_EQ(stats.outbox_refusals > 0, workload == Workload::kTightWorkflows);
   EXPECT_EQ(stats.lost_results > 0, workload == Workload::kTightWorkflows);

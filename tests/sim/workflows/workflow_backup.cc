@@ -33,8 +33,13 @@ StoredRows ScanAll(const StateSnapshot& rows, Table table, const KeyRange& keys)
 }
 
 // Removes the job's steps from `steps`, and returns them. nullopt if one is missing or has changed.
-std::optional<StepFold> TakeStoredSteps(ShardId shard, const Job& job,
-                                        const std::vector<std::string>& added, StoredRows* steps) {
+std::optional<StepFold> TakeStoredSteps(ShardId shard, const Job& job, const WorkflowMember& member,
+                                        StoredRows* steps) {
+  // The job may have restarted since the backup.
+  const auto first = steps->find(StepRowKey(shard, job.id, 0));
+  const bool is_earlier = member.fold.has_restarted() && first != steps->end() &&
+                          KindOfStep(StepOfRow(first->second)) != StepKind::kRestart;
+  const std::vector<std::string>& added = is_earlier ? member.steps_before_restart : member.steps;
   StepFold fold;
   for (uint32_t number = 0; number < job.kin.steps; ++number) {
     const auto row = steps->extract(StepRowKey(shard, job.id, number));
@@ -59,10 +64,10 @@ size_t JudgeWorkflowBackup(const StateSnapshot& rows, uint32_t shards, const Wor
     for (const auto& [key, value] : ScanAll(rows, Table::kJob, ShardRange(shard))) {
       const Job job = DecodeJobRow(ParseJobRowKey(shard, key).value(), value).value();
       const WorkflowJudge::Member& member = judge.members().at(job.id);
-      const std::optional<StepFold> fold = TakeStoredSteps(shard, job, member.steps, &steps);
+      const std::optional<StepFold> fold = TakeStoredSteps(shard, job, member, &steps);
       if (!fold.has_value()) client.Expect(false, "a job's steps are stored", member.Name());
       if (!fold.has_value() || IsFinished(job)) continue;
-      ++left;
+      if (!judge.IsStranded(member)) ++left;
       if (member.routine != nullptr) present.insert(ChildKey(member.parent, member.routine->step));
       // The end of a purged parent's child is dropped.
       if (IsHidden(job) || member.is_purged) continue;

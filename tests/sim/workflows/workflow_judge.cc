@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <string_view>
-#include <tuple>
-#include <variant>
+#include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "queue/model/outcome.h"
 #include "queue/model/queue_options.h"
 #include "queue/model/workflow.h"
@@ -20,26 +19,17 @@ constexpr char kOneChild[] = "each step has one child";
 constexpr char kOneEnd[] = "each step has one end";
 constexpr char kValidLease[] = "only a valid lease adds steps";
 constexpr char kSequentialResult[] = "a result equals a sequential evaluation";
-constexpr char kNotEarly[] = "no parent runs early";
-constexpr char kOnlyOpenCalls[] = "a parent waits only for open calls";
+constexpr char kOneCleanup[] = "only an aborted job adds its cleanup, and once";
+constexpr char kDescendantsFirst[] = "an awaited descendant stops first";
 constexpr char kNoDescendant[] = "no descendant is left behind";
-
-template <class Body>
-const Body* BodyOf(const AppliedCommand& command) {
-  return std::get_if<Body>(&command.decoded.command.body);
-}
-
-bool TookEffect(const AppliedCommand& command) {
-  return !command.outcome.replayed && command.outcome.code == OutcomeCode::kOk;
-}
 
 // nullptr unless the command says that the job is done.
 const ResultView* ResultFor(JobId job, const AppliedCommand& command) {
-  if (const auto* const complete = BodyOf<CompleteCommand>(command)) {
+  if (const auto* const complete = AppliedBody<CompleteCommand>(command)) {
     const bool is_done = complete->held.job == job && complete->mode == CompleteMode::kDelete;
     return is_done ? &complete->result : nullptr;
   }
-  const auto* const finish = BodyOf<DeleteJobCommand>(command);
+  const auto* const finish = AppliedBody<DeleteJobCommand>(command);
   return finish != nullptr && finish->result.has_value() && finish->jobs[0] == job
              ? &*finish->result
              : nullptr;
@@ -47,14 +37,8 @@ const ResultView* ResultFor(JobId job, const AppliedCommand& command) {
 
 }  // namespace
 
-std::string WorkflowJudge::Member::Name() const {
-  return absl::StrCat("job ", row.id.value(), " in state ", static_cast<int>(row.state), " of ",
-                      queue, ", with the parent ", parent.value(), " and ", fold.open().size(),
-                      " open calls");
-}
-
 void WorkflowJudge::Expect(bool holds, const char* rule, const Member& member) const {
-  if (!holds) client_->Expect(false, rule, member.Name());
+  member.Expect(holds, rule, *client_);
 }
 
 bool WorkflowJudge::IsOrphan(const Member& member) const {
@@ -65,55 +49,85 @@ bool WorkflowJudge::IsOrphan(const Member& member) const {
 
 void WorkflowJudge::Judge(const AppliedCommand& command, const Machine& machine) {
   NoteAddressedJobs(command);
-  const auto* const complete = BodyOf<CompleteCommand>(command);
+  const auto* const complete = AppliedBody<CompleteCommand>(command);
   if (complete != nullptr) JudgeComplete(command, *complete);
-  if (const auto* const kick = BodyOf<KickJobsCommand>(command)) {
-    for (const JobId id : kick->jobs) members_.at(id).may_run_early = true;
+  wakes_.Before(command);
+  std::set<JobId> new_children;
+  for (const AppliedCommand::JobChange& change : command.jobs) {
+    if (!change.after.has_value() || members_.contains(change.id)) continue;
+    AddMember(command, *change.after);
+    if (IsChild(*change.after)) new_children.insert(change.id);
   }
-  for (const AppliedCommand::NewStep& step : command.steps) JudgeStep(command, step);
-  if (complete != nullptr && complete->mode == CompleteMode::kSuspend && TookEffect(command)) {
-    JudgeSuspension(command, *complete);
+  for (const AppliedCommand::NewStep& step : command.steps) {
+    if (!new_children.contains(step.job)) JudgeStep(command, step);
   }
-  for (const AppliedCommand::JobChange& change : command.jobs) TakeChange(command, change);
-  const bool purges = BodyOf<PurgeQueueCommand>(command) != nullptr ||
-                      BodyOf<DeleteQueueCommand>(command) != nullptr;
+  for (const AppliedCommand::JobChange& change : command.jobs) TakeChange(command, change, machine);
+  mail_.After(command);
+  wakes_.After(command, machine);
+  const bool purges = AppliedBody<PurgeQueueCommand>(command) != nullptr ||
+                      AppliedBody<DeleteQueueCommand>(command) != nullptr;
   for (auto& [id, member] : members_) {
     if (!member.is_queued() || machine.FindHotJob(id) == nullptr) continue;
     member.is_purged = purges && !machine.IsAlive(member.row);
     if (member.is_purged) continue;
-    JudgeWait(&member);
-    if (member.parent == JobId()) continue;
-    JudgeChildren(calls_[ChildKey(member.parent, member.routine->step)]);
+    JudgeQueuedJob(&member);
+    wakes_.JudgeJob(member, command.now, machine);
   }
 }
 
 void WorkflowJudge::NoteAddressedJobs(const AppliedCommand& command) {
-  const auto routine_of = [this](std::string_view payload) {
-    return &plan_->routines.at(LeadingNumber(DecodePayload(payload).value().body));
+  const auto origin_of = [this](std::string_view payload) {
+    const std::string_view body = DecodePayload(payload).value().body;
+    return Origin{.routine = &plan_->routines.at(LeadingNumber(body)),
+                  .aborted = JobId(LeadingNumber(SecondWord(body)))};
   };
   const auto note = [&](const AddressedJob& job) {
-    payloads_[job.digest] = payloads_[job.spec.payload_digest] = {
-        job.role == JobRole::kCancel ? nullptr : routine_of(job.payload),
-        ParentInKey(job.spec.dedup_key)};
+    Origin origin = job.role == JobRole::kCancel ? Origin() : origin_of(job.payload);
+    origin.parent = ParentInKey(job.spec.dedup_key);
+    payloads_[job.digest] = payloads_[job.spec.payload_digest] = origin;
   };
   for (const std::string_view payload : command.decoded.payloads) {
-    payloads_[PayloadDigest(payload)] = {routine_of(payload), JobId()};
+    payloads_[PayloadDigest(payload)] = origin_of(payload);
   }
-  if (const auto* const complete = BodyOf<CompleteCommand>(command)) {
+  if (const auto* const complete = AppliedBody<CompleteCommand>(command)) {
     std::ranges::for_each(complete->follow_ups, note);
-  } else if (const auto* const cancel = BodyOf<CancelChildrenCommand>(command)) {
-    for (const AddressedJob& job : cancel->follow_ups) {
+  } else if (const auto* const send = AppliedBody<SendCommand>(command)) {
+    std::ranges::for_each(send->follow_ups, note);
+  } else if (const auto* const cancel = EffectiveBody<CancelChildrenCommand>(command)) {
+    client_->stats().awaited_descendants += cancel->waits.size();
+    for (size_t i = 0; i < cancel->follow_ups.size(); ++i) {
+      const AddressedJob& job = cancel->follow_ups[i];
       note(job);
-      calls_[std::string(job.spec.dedup_key)].is_cancel_sent |= TookEffect(command);
+      if (job.role == JobRole::kCancel) NoteCancel(job, command.outcome.items[i]);
     }
-  } else if (const auto* const deliver = BodyOf<DeliverCommand>(command)) {
+  } else if (const auto* const deliver = AppliedBody<DeliverCommand>(command)) {
     for (const Arrival& arrival : deliver->arrivals) {
       if (arrival.parent != JobId()) continue;
       note(arrival.job);
-      if (arrival.job.role != JobRole::kCancel) continue;
-      calls_[std::string(arrival.job.spec.dedup_key)].has_cancel_arrived |=
-          std::ranges::count(command.outcome.items, arrival.entry.job, &ItemOutcome::job) > 0;
+      if (arrival.job.role == JobRole::kCancel &&
+          std::ranges::count(command.outcome.items, arrival.entry.job, &ItemOutcome::job) > 0) {
+        NoteArrivedCancel(arrival);
+      }
     }
+  }
+}
+
+void WorkflowJudge::NoteCancel(const AddressedJob& cancel, const ItemOutcome& item) {
+  const Member& parent = members_.at(ParentInKey(cancel.spec.dedup_key));
+  Expect(item.is_outbox_entry, "a cancel reaches its child", parent);
+  calls_[std::string(cancel.spec.dedup_key)].cancels[item.job] =
+      parent.awaits_descendants && !parent.is_queued() && !parent.is_done &&
+      !parent.fold.open().empty();
+}
+
+void WorkflowJudge::NoteArrivedCancel(const Arrival& arrival) {
+  Call& call = calls_[std::string(arrival.job.spec.dedup_key)];
+  const auto cancel = call.cancels.find(arrival.entry.job);
+  if (cancel == call.cancels.end()) return;
+  call.has_cancel_arrived = true;
+  for (const JobId id : call.children) {
+    Member& child = members_.at(id);
+    child.awaits_descendants |= cancel->second && child.is_queued();
   }
 }
 
@@ -124,14 +138,19 @@ void WorkflowJudge::JudgeComplete(const AppliedCommand& command, const CompleteC
   const bool is_valid = member.is_queued() && member.row.state == JobState::kReserved &&
                         member.row.token == complete.held.token && command.now < member.row.due;
   if (!is_valid && !command.outcome.replayed && !complete.steps.empty()) ++stats.late_steps;
-  if (command.steps.empty() && !TookEffect(command)) return;
+  Expect(!is_valid || command.outcome.code != OutcomeCode::kInvalidArgument,
+         "a correct Complete is accepted", member);
+  if (command.steps.empty() && EffectiveBody<CompleteCommand>(command) == nullptr) return;
   Expect(is_valid, kValidLease, member);
-  const bool is_stale =
-      complete.mode == CompleteMode::kSuspend && complete.seen_steps != member.steps.size();
-  Expect(std::ranges::equal(command.steps, is_stale ? decltype(complete.steps)() : complete.steps,
+  const bool is_checked = complete.mode == CompleteMode::kSuspend || complete.unread.has_value();
+  const bool is_void =
+      is_checked && complete.seen_steps != member.steps.size() && !complete.wait.has_value();
+  Expect(std::ranges::equal(command.steps, is_void ? decltype(complete.steps)() : complete.steps,
                             {}, &AppliedCommand::NewStep::step),
          "a Complete adds its steps, unless it has missed some", member);
-  if (complete.mode != CompleteMode::kDelete) return;
+  if (is_void && complete.mode == CompleteMode::kDelete) ++stats.missed_messages;
+  if (is_void) return;
+  if (complete.mode != CompleteMode::kDelete) return NoteCalls(command, complete);
   if (complete.result.kind == ResultKind::kLost) {
     ++stats.lost_results;
     return Expect(plan_->full_shards != 0, kSequentialResult, member);
@@ -142,10 +161,18 @@ void WorkflowJudge::JudgeComplete(const AppliedCommand& command, const CompleteC
 }
 
 uint64_t WorkflowJudge::Evaluate(const Member& member) const {
-  uint64_t value = member.routine->number;
-  for (const Routine::Statement& statement : member.routine->statements) {
-    if (statement.kind == Routine::Kind::kStep) {
-      value = Mix(value, member.routine->ValueOfStep(statement));
+  const Routine& routine = member.current();
+  uint64_t value = routine.number;
+  for (const Routine::Statement& statement : routine.statements) {
+    if (statement.kind == Routine::Kind::kStep) value = Mix(value, routine.ValueOfStep(statement));
+    if (statement.kind == Routine::Kind::kRace) {
+      const StepFold::Decision* const choice = member.fold.Find(statement.name);
+      if (choice == nullptr) return 0;
+      const StepFold::Decision* const end = member.fold.Find(choice->winner);
+      const bool is_result =
+          end != nullptr && end->child != JobId() && choice->value != kCaughtValue;
+      value = Mix(value, is_result ? Evaluate(members_.at(end->child)) : choice->value);
+      continue;
     }
     for (const Routine* const called : statement.children) {
       const StepFold::Decision* const end = member.fold.Find(called->step);
@@ -158,15 +185,98 @@ uint64_t WorkflowJudge::Evaluate(const Member& member) const {
   return value;
 }
 
+void WorkflowJudge::NoteCalls(const AppliedCommand& command, const CompleteCommand& complete) {
+  Member& parent = members_.at(complete.held.job);
+  RunStats& stats = client_->stats();
+  const bool continues = complete.mode == CompleteMode::kContinue;
+  Expect(
+      !continues || command.outcome.number.steps() == parent.steps.size() + complete.steps.size(),
+      "a job counts its steps", parent);
+  // A stale wait drops the children that it sends again.
+  const bool drops = complete.wait.has_value() && complete.seen_steps != parent.steps.size();
+  for (size_t i = drops ? complete.wait->resent : 0; i < complete.follow_ups.size(); ++i) {
+    const AddressedJob& job = complete.follow_ups[i];
+    if (job.role == JobRole::kCancel) {
+      ++stats.cancelled_losers;
+      NoteCancel(job, command.outcome.items.at(i + 1));
+      continue;
+    }
+    Call& call = calls_[std::string(job.spec.dedup_key)];
+    ++call.sent;
+    call.cancels.clear();
+    call.has_cancel_arrived = false;
+    if (continues) ++stats.early_children;
+    if (!parent.fold.open().contains(payloads_.at(job.digest).routine->step)) continue;
+    ++stats.resent_children;
+    parent.has_resent = true;
+  }
+}
+
+void WorkflowJudge::AddMember(const AppliedCommand& command, const Job& row) {
+  const Origin& origin = payloads_.at(row.payload_digest);
+  Member& member = members_[row.id] = {.routine = origin.routine, .parent = origin.parent};
+  member.row.id = row.id;
+  if (origin.aborted != JobId() && !IsHidden(row)) {
+    Member& aborted = members_.at(origin.aborted);
+    ++client_->stats().cleanups;
+    Expect(!aborted.is_queued() && !aborted.is_done && (++aborted.cleanups == 1 || is_recovered_),
+           kOneCleanup, aborted);
+    Expect(aborted.fold.open().empty() || is_recovered_, kDescendantsFirst, aborted);
+  }
+  if (!IsChild(row)) return;
+  member.parent = ParentOf(row);
+  calls_[ChildKey(member.parent, member.routine->step)].children.push_back(row.id);
+  ++client_->stats().children;
+  for (const AppliedCommand::NewStep& step : command.steps) {
+    if (step.job != row.id) continue;
+    member.fold.Add(DecodeStep(member.steps.emplace_back(step.step)).value());
+  }
+  mail_.NoteInherited(member);
+  JudgeInheritance(member);
+}
+
+void WorkflowJudge::JudgeInheritance(const Member& child) const {
+  constexpr char kRule[] = "a repeated child keeps its steps";
+  client_->stats().inherited_steps += child.steps.size();
+  Expect(child.fold.open().empty(), kRule, child);
+  const Member& parent = members_.at(child.parent);
+  // Otherwise the leader may have read other steps than the parent has now.
+  if (!parent.is_queued() || parent.has_resent || is_recovered_) return;
+  const auto last = members_.find(parent.fold.LastChildOf(child.routine->step));
+  // A cleanup has undone the steps of its job.
+  if (last == members_.end() || last->second.is_done || last->second.fold.has_cleanup()) {
+    return Expect(child.steps.empty(), kRule, child);
+  }
+  const std::vector<std::string>& kept = last->second.steps;
+  Expect(std::ranges::mismatch(kept, child.steps).in1 == kept.end(), kRule, child);
+}
+
+void WorkflowJudge::JudgeCleanups() const {
+  if (is_recovered_) return;
+  for (const auto& [id, member] : members_) {
+    Expect(!member.fold.has_cleanup() || member.is_done || member.cleanups == 1, kOneCleanup,
+           member);
+  }
+}
+
 void WorkflowJudge::JudgeStep(const AppliedCommand& command, const AppliedCommand::NewStep& added) {
   Member& member = members_.at(added.job);
-  const StepView step = DecodeStep(added.step).value();
+  StepView step = DecodeStep(added.step).value();
+  step.time = command.now;
   if (step.kind == StepKind::kEnd) {
     JudgeEnd(step, &member);
-  } else {
-    const auto* const complete = BodyOf<CompleteCommand>(command);
+  } else if (const auto* const kick = EffectiveBody<KickJobsCommand>(command)) {
+    ++client_->stats().kicked_steps;
+    Expect(kick->token == member.row.token, "a kick resets no step of a later run", member);
+  } else if (step.kind != StepKind::kMessage) {
+    const auto* const complete = AppliedBody<CompleteCommand>(command);
     Expect(complete != nullptr && complete->held.job == added.job, kValidLease, member);
     if (step.kind == StepKind::kReset) ++client_->stats().resets;
+  }
+  if (step.kind == StepKind::kRestart) {
+    ++client_->stats().workflow_restarts;
+    member.steps_before_restart = std::exchange(member.steps, {});
+    member.fold = {};
   }
   member.steps.push_back(added.step);
   member.fold.Add(step);
@@ -175,7 +285,8 @@ void WorkflowJudge::JudgeStep(const AppliedCommand& command, const AppliedComman
 void WorkflowJudge::JudgeEnd(const StepView& end, Member* parent) {
   Member& child = members_.at(end.child);
   const Ending ending = child.row.ending == Ending::kPurged ? Ending::kCancelled : child.row.ending;
-  Expect(parent->is_queued() && child.parent == parent->row.id && child.routine->step == end.name &&
+  const bool listens = !parent->is_over() && parent->row.travel != Travel::kResult;
+  Expect(listens && child.parent == parent->row.id && child.routine->step == end.name &&
              end.ending == ending && end.result.kind == child.result_kind &&
              end.result.value == child.result,
          "an end is that of the step's child", child);
@@ -186,41 +297,24 @@ void WorkflowJudge::JudgeEnd(const StepView& end, Member* parent) {
   parent->may_run_early = true;
 }
 
-void WorkflowJudge::JudgeSuspension(const AppliedCommand& command,
-                                    const CompleteCommand& suspension) {
-  Member& parent = members_.at(suspension.held.job);
-  RunStats& stats = client_->stats();
-  if (suspension.seen_steps != parent.row.kin.steps) {
-    ++stats.stale_suspensions;
-    return Expect(command.outcome.items[0].state == JobState::kReady, kOnlyOpenCalls, parent);
-  }
-  ++stats.suspensions;
-  parent.may_run_early = false;
-  for (const AddressedJob& child : suspension.follow_ups) {
-    ++calls_[std::string(child.spec.dedup_key)].sent;
-  }
-  if (suspension.follow_ups.size() > suspension.steps.size()) ++stats.resent_children;
-}
-
 void WorkflowJudge::TakeChange(const AppliedCommand& command,
-                               const AppliedCommand::JobChange& change) {
-  const auto [found, is_new] = members_.try_emplace(change.id);
-  Member& member = found->second;
+                               const AppliedCommand::JobChange& change, const Machine& machine) {
+  Member& member = members_[change.id];
   if (!member.is_over()) ++changes_;
   if (!change.after.has_value()) {
+    member.is_done |= member.is_queued() && ResultFor(change.id, command) != nullptr &&
+                      command.outcome.code == OutcomeCode::kOk;
     member.is_gone = true;
     return JudgeDeparture(member);
   }
   const Job& row = *change.after;
-  if (is_new) {
-    std::tie(member.routine, member.parent) = payloads_.at(row.payload_digest);
-    if (IsChild(row)) {
-      member.parent = ParentOf(row);
-      calls_[ChildKey(member.parent, member.routine->step)].children.push_back(row.id);
-      ++client_->stats().children;
-    }
-  }
   const bool ends = member.row.ending == Ending::kNone && row.ending != Ending::kNone;
+  if (ends) {
+    const QueueRecord* const queue = machine.FindQueue(member.row.queue);
+    const bool waits = queue != nullptr && queue->options.cancel_mode == CancelMode::kWait;
+    member.awaits_descendants |= member.fold.has_cleanup() || (waits && IsChild(row));
+    member.is_done = row.ending == Ending::kDone;
+  }
   member.row = row;
   member.queue = change.queue;
   if (ends && row.ending == Ending::kDone) {
@@ -230,7 +324,7 @@ void WorkflowJudge::TakeChange(const AppliedCommand& command,
     member.result = result->value;
     if (member.routine->queue == plan_->approvals) ++client_->stats().approvals;
   }
-  if (ends && row.ending == Ending::kCancelled && BodyOf<DeliverCommand>(command) != nullptr) {
+  if (ends && row.ending == Ending::kCancelled && AppliedBody<DeliverCommand>(command) != nullptr) {
     ++client_->stats().cancelled_children;
   }
   if (IsHidden(row) && row.travel != Travel::kEnding) JudgeDeparture(member);
@@ -240,24 +334,23 @@ void WorkflowJudge::TakeChange(const AppliedCommand& command,
 void WorkflowJudge::JudgeDeparture(const Member& member) {
   if (is_recovered_) return;
   for (const std::string& step : member.fold.open()) {
-    Expect(calls_[ChildKey(member.row.id, step)].is_cancel_sent, kNoDescendant, member);
+    Expect(!calls_[ChildKey(member.row.id, step)].cancels.empty(), kNoDescendant, member);
+    Expect(!member.awaits_descendants || member.is_done, kDescendantsFirst, member);
   }
   if (!member.is_over() || !IsChild(member.row)) return;
   Expect(member.has_reported || !members_.at(member.parent).is_queued(), kOneEnd, member);
 }
 
-void WorkflowJudge::JudgeWait(Member* member) const {
-  const Job& row = member->row;
-  Expect(row.kin.steps == member->steps.size(), "a job counts its steps", *member);
-  if (IsSuspended(row)) return Expect(!member->fold.open().empty(), kOnlyOpenCalls, *member);
-  if (row.state == JobState::kBuried) {
-    member->may_run_early = true;
-    const bool stops = !member->routine->group.empty() &&
-                       plan_->queues.at(member->queue).group_failure == GroupFailure::kStop;
-    return Expect(member->parent == JobId() || member->routine->waits_on_failure || stops,
-                  "a failed child ends", *member);
-  }
-  Expect(member->fold.open().empty() || member->may_run_early || is_recovered_, kNotEarly, *member);
+void WorkflowJudge::JudgeQueuedJob(Member* member) {
+  const bool is_child = member->parent != JobId();
+  Expect(member->row.kin.steps == member->steps.size(), "a job counts its steps", *member);
+  if (is_child) JudgeChildren(calls_[ChildKey(member->parent, member->routine->step)]);
+  if (member->row.state != JobState::kBuried) return;
+  member->may_run_early = true;
+  const bool stops = !member->routine->group.empty() &&
+                     plan_->queues.at(member->queue).group_failure == GroupFailure::kStop;
+  Expect(stops || (is_child ? member->routine->waits_on_failure : !member->fold.has_cleanup()),
+         "a failed job ends if it has a parent or a cleanup", *member);
 }
 
 void WorkflowJudge::JudgeChildren(const Call& call) const {

@@ -1,9 +1,9 @@
 // Follows every job and step through the committed commands of all shards, and judges the promises
-// of queue/model/workflow.h.
+// of queue/model/workflow.h. WakeJudge and MailJudge judge its waits and messages.
 //
 // Two things relax them. A parent that is kicked or buried while it waits may run early, and each
 // call that it sends again may get one more child. After a forced recovery, children, cancels and
-// results may be lost or repeated, and parents may run early.
+// results may be lost or repeated.
 //
 // Thread-safety: thread-compatible. Ownership: its parts outlive it.
 
@@ -13,55 +13,42 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/types.h"
 #include "queue/machine.h"
 #include "queue/model/command.h"
 #include "queue/model/job.h"
-#include "queue/model/job_note.h"
 #include "server/engine/codec/step_codec.h"
 #include "tests/sim/log_replay.h"
 #include "tests/sim/patient_client.h"
-#include "tests/sim/workflows/step_fold.h"
+#include "tests/sim/workflows/mail_judge.h"
+#include "tests/sim/workflows/wake_judge.h"
+#include "tests/sim/workflows/workflow_member.h"
 #include "tests/sim/workflows/workflow_plan.h"
 
 namespace holdfast::sim {
 
 class WorkflowJudge {
  public:
-  // A job or an outbox entry. It stays known after its row has gone.
-  struct Member {
-    Job row = {};
-    std::string queue = {};            // or lane
-    const Routine* routine = nullptr;  // nullptr: a cancel
-    JobId parent = {};
-    std::vector<std::string> steps = {};  // encoded
-    StepFold fold = {};
-    ResultKind result_kind = ResultKind::kNone;
-    std::string result = {};
-    bool is_purged = false;
-    bool is_gone = false;
-    bool has_reported = false;   // its end has reached its parent
-    bool may_run_early = false;  // until its next suspension
+  using Member = WorkflowMember;
 
-    bool is_queued() const { return !is_gone && !is_purged && !IsHidden(row); }
-    // Only its record is left, or nothing.
-    bool is_over() const { return is_gone || IsFinished(row); }
-    std::string Name() const;
-  };
-
-  WorkflowJudge(const WorkflowPlan* plan, PatientClient* client) : plan_(plan), client_(client) {}
+  WorkflowJudge(const WorkflowPlan* plan, PatientClient* client)
+      : plan_(plan), client_(client), wakes_(&members_, client), mail_(&members_, client) {}
 
   // `machine` has just applied the command.
   void Judge(const AppliedCommand& command, const Machine& machine);
+  // REQUIRES: all workflows have ended.
+  void JudgeCleanups() const;
   void NoteForcedRecovery() { is_recovered_ = true; }
 
   bool is_recovered() const { return is_recovered_; }
-  const std::map<JobId, Member>& members() const { return members_; }
+  const WakeJudge& wakes() const { return wakes_; }
+  const WorkflowMembers& members() const { return members_; }
   // True if one of its ancestors has left its queue.
   bool IsOrphan(const Member& member) const;
+  // True if it may wait for an end that a recovery has lost. That takes a day, which no run lasts.
+  bool IsStranded(const Member& member) const { return is_recovered_ && member.IsStopping(); }
   // Rises with each command that changes a job which is not over.
   uint64_t changes() const { return changes_; }
 
@@ -70,18 +57,30 @@ class WorkflowJudge {
   struct Call {
     uint32_t sent = 0;
     std::vector<JobId> children = {};
-    bool is_cancel_sent = false;
+    // The outbox entries of the cancels since it was last sent. True: the parent awaits
+    // descendants.
+    std::map<JobId, bool> cancels = {};
     bool has_cancel_arrived = false;
+  };
+  struct Origin {
+    const Routine* routine = nullptr;
+    JobId parent = {};
+    JobId aborted = {};  // of a cleanup
   };
 
   void NoteAddressedJobs(const AppliedCommand& command);
+  void NoteCancel(const AddressedJob& cancel, const ItemOutcome& item);
+  void NoteArrivedCancel(const Arrival& arrival);
   void JudgeComplete(const AppliedCommand& command, const CompleteCommand& complete);
+  void NoteCalls(const AppliedCommand& command, const CompleteCommand& complete);
+  void AddMember(const AppliedCommand& command, const Job& row);
+  void JudgeInheritance(const Member& child) const;
   void JudgeStep(const AppliedCommand& command, const AppliedCommand::NewStep& added);
   void JudgeEnd(const StepView& end, Member* parent);
-  void JudgeSuspension(const AppliedCommand& command, const CompleteCommand& suspension);
-  void TakeChange(const AppliedCommand& command, const AppliedCommand::JobChange& change);
+  void TakeChange(const AppliedCommand& command, const AppliedCommand::JobChange& change,
+                  const Machine& machine);
   void JudgeDeparture(const Member& member);
-  void JudgeWait(Member* member) const;
+  void JudgeQueuedJob(Member* member);
   void JudgeChildren(const Call& call) const;
   // What the routine returns if it runs from top to bottom, and exactly those calls fail that
   // have failed for this job.
@@ -90,10 +89,11 @@ class WorkflowJudge {
 
   const WorkflowPlan* const plan_;
   PatientClient* const client_;
-  std::map<JobId, Member> members_;
-  std::map<std::string, Call> calls_;  // by ChildKey
-  // What the latest job with a payload digest is: its routine and its parent.
-  std::map<uint64_t, std::pair<const Routine*, JobId>> payloads_;
+  WorkflowMembers members_;
+  WakeJudge wakes_;
+  MailJudge mail_;
+  std::map<std::string, Call> calls_;    // by ChildKey
+  std::map<uint64_t, Origin> payloads_;  // of the latest job with a payload digest
   uint64_t changes_ = 0;
   bool is_recovered_ = false;
 };

@@ -27,6 +27,7 @@ class WorkflowDrawer {
     ordered.group_failure = random_.Chance(2, 3) ? GroupFailure::kWait : GroupFailure::kStop;
     if (random_.Chance(1, 3)) plan_.round_max = 2;
     plan_.loses_transfers = workload == Workload::kWorkflows && random_.Chance(1, 6);
+    plan_.has_waits = random_.Chance(2, 3);
     if (workload == Workload::kTightWorkflows) DrawLimits(setup);
     while (plan_.roots.size() < kRootsOfRun) {
       tree_end_ = plan_.routines.size() + kRoutinesOfTree;
@@ -83,23 +84,52 @@ class WorkflowDrawer {
     routine.waits_on_failure = random_.Chance(1, 4);
     if (random_.Chance(1, 5)) routine.failures = random_.Chance(1, 4) ? kAlwaysFails : 1;
     const Ancestry own = {above.depth + 1, above.is_ordered || routine.queue == ordered_};
+    routine.needs_waits = plan_.has_waits && random_.Chance(2, 3);
     const uint64_t count = above.depth == 0 ? random_.Between(2, 3) : random_.Below(3);
     while (routine.statements.size() < count) AddStatement(own, &routine);
+    if (routine.needs_waits) DrawStartAndEnd(own, &routine);
     return &routine;
+  }
+
+  void DrawStartAndEnd(Ancestry own, Routine* routine) {
+    if (own.depth == 1 && random_.Chance(1, 3)) routine->key = absl::StrCat("key", routine->number);
+    if (random_.Chance(1, 4)) {
+      routine->cleanup = &plan_.routines.emplace_back(
+          Routine{.number = plan_.routines.size(), .queue = unordered_[random_.Below(2)]});
+    }
+    if (!random_.Chance(1, 4)) return;
+    Routine& next = plan_.routines.emplace_back(
+        Routine{.number = plan_.routines.size(), .group = routine->group, .needs_waits = true});
+    routine->next = &next;
+    AddStatement(own, &next);
   }
 
   void AddStatement(Ancestry own, Routine* routine) {
     using enum Routine::Kind;
-    Routine::Statement statement = {.name = absl::StrCat("step", routine->statements.size())};
+    // As in the libraries, the names after a restart differ from those before it.
+    Routine::Statement statement = {
+        .name = absl::StrCat("step", routine->statements.size(), "@", routine->number)};
+    const bool is_new = routine->needs_waits && random_.Chance(2, 3);
     if (plan_.routines.size() < tree_end_ && random_.Chance(own.depth == 1 ? 3 : 2, 4)) {
       statement.kind = random_.Chance(1, 2) ? kCalls : kMap;
+      if (is_new) statement.kind = random_.Chance(1, 2) ? kWindow : kRace;
       statement.catches = random_.Chance(1, 2);
-      for (uint64_t left = random_.Between(1, 3); left > 0; --left) {
+      statement.is_eager = routine->needs_waits && random_.Chance(1, 3);
+      for (uint64_t left = statement.kind == kWindow ? random_.Between(3, 4)
+                                                     : random_.Between(1, 3);
+           left > 0; --left) {
         statement.children.push_back(AddRoutine(
             {.step = absl::StrCat(statement.name, "[", left, "]"), .group = routine->group}, own));
       }
-    } else if (random_.Chance(1, 4)) {
+    } else if (is_new) {
+      statement.kind = random_.Chance(2, 3) ? kRace : kStep;
+      statement.catches = true;
+    } else if (random_.Chance(1, 3)) {
       statement.kind = kSleep;
+    }
+    statement.receives = statement.kind == kRace && random_.Chance(1, 2);
+    if ((!statement.receives && statement.children.empty()) || random_.Chance(1, 2)) {
+      statement.delay = LogDuration::Millis(static_cast<int64_t>(random_.Between(1, 200)));
     }
     routine->statements.push_back(std::move(statement));
   }
@@ -125,6 +155,11 @@ uint64_t LeadingNumber(std::string_view text) {
   uint64_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number);
   return number;
+}
+
+std::string_view SecondWord(std::string_view text) {
+  const size_t space = text.find(' ');
+  return space == std::string_view::npos ? std::string_view() : text.substr(space + 1);
 }
 
 WorkflowPlan DrawWorkflowPlan(const Schedule& schedule, Workload workload) {

@@ -19,6 +19,7 @@
 #include "queue/tables/outbox.h"
 #include "queue/travel_queries.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/engine.h"
 #include "storage/state_store.h"
 #include "tests/sim/engine_cluster.h"
@@ -45,6 +46,16 @@ constexpr SimTime kWorkflowBackupAgainAfter{400'000};
 constexpr SimTime kWorkflowEchoWithin{300'000};
 constexpr uint64_t kWorkflowStepsMax = 4'000'000;
 
+std::string DescribeWithSteps(const AppliedCommand& command) {
+  std::string text = Describe(command);
+  for (const AppliedCommand::NewStep& added : command.steps) {
+    const StepView step = DecodeStep(added.step).value();
+    absl::StrAppend(&text, "; job ", added.job.value(), " stores ", std::string(step.name),
+                    " of kind ", static_cast<int>(step.kind));
+  }
+  return text;
+}
+
 class WorkflowRun {
  public:
   WorkflowRun(const Schedule& schedule, std::FILE* trace)
@@ -67,7 +78,7 @@ class WorkflowRun {
                                  .stats = &stats_,
                                  .engine_at = [this](Slot slot) { return EngineAt(slot); }}),
         judge_(&plan_, &client_),
-        workers_(&plan_, &client_),
+        workers_(&plan_, &client_, &judge_.wakes()),
         workload_(&plan_, &client_, &judge_) {
     for (uint32_t i = 0; i < schedule.setup.shards; ++i) {
       replays_.emplace_back(ShardId(i), schedule.setup.shards);
@@ -109,10 +120,11 @@ class WorkflowRun {
   void OnCommitted(ShardId shard, const raft::Entry& entry) {
     LogReplay& replay = replays_[shard.value()];
     const bool is_new = replay.Apply(entry, [&](const AppliedCommand& command) {
-      if (trace_.on()) trace_.Line(Describe(command));
+      if (trace_.on()) trace_.Line(DescribeWithSteps(command));
       if (checker_.violation().has_value()) return;
       judge_.Judge(command, replay.machine());
       MaybeEcho(command);
+      if (phase_ == Phase::kFaults) workload_.Interfere(command);
     });
     if (is_new) cluster_.checker(shard).OnState(ReplicaId(), entry.index, replay.StateHash());
     if (plan_.full_shards != full_shards_ && stats_.children >= plan_.full_at_child &&
@@ -225,7 +237,10 @@ class WorkflowRun {
   std::string Missing() {
     if (!workload_.idle()) return "a client has no answer";
     for (const auto& [id, member] : judge_.members()) {
-      const bool reports = full_shards_ != 0 && member.row.travel >= Travel::kResult;
+      if (judge_.IsStranded(member)) continue;
+      // A full disk may hold up the child whose end a stopping parent awaits.
+      const bool reports =
+          full_shards_ != 0 && member.row.travel >= Travel::kResult && !member.IsStopping();
       if (!member.is_over() && (phase_ != Phase::kHealed || reports)) return member.Name();
     }
     if (phase_ == Phase::kHealed) return "";
@@ -257,7 +272,6 @@ class WorkflowRun {
     if (phase_ == Phase::kHealed) {
       Enter(Phase::kEnding, "the disks have room");
       SetFullDisks(0);
-      if (judge_.is_recovered()) workload_.KickSuspendedJobs();
       if (kind_ == Workload::kLastingWorkflows || judge_.members().empty()) workload_.StartRoot();
     } else if (phase_ == Phase::kEnding) {
       Enter(Phase::kLastBackup, "all workflows have ended");
@@ -279,6 +293,7 @@ class WorkflowRun {
       // An enqueue that a cap has rejected may be repeated late.
       if (!is_last || changes != judge_.changes()) return;
       client_.Expect(left == 0, "no job or key is left behind", absl::StrCat(left, " rows"));
+      judge_.JudgeCleanups();
       Enter(Phase::kDone, "the run ends");
     });
   }

@@ -1,5 +1,5 @@
 // Workers that replay routines as the libraries replay handlers. Some die with their job, and some
-// go on after its lease has expired.
+// go on after its lease has expired. An *old* one does not declare that it knows waits.
 //
 //   reserve ─▶ list the steps ─▶ replay ─▶ a Complete: add a step, suspend, finish, fail or bury
 //                                  ▲────────────────────────┘
@@ -19,49 +19,42 @@
 #include "base/types.h"
 #include "queue/model/command.h"
 #include "queue/model/outcome.h"
-#include "server/engine/codec/step_codec.h"
 #include "server/engine/engine.h"
 #include "tests/sim/patient_client.h"
-#include "tests/sim/workflows/step_fold.h"
+#include "tests/sim/workflows/routine_replay.h"
+#include "tests/sim/workflows/wake_judge.h"
 #include "tests/sim/workflows/workflow_plan.h"
 
 namespace holdfast::sim {
 
 class WorkflowWorkers {
  public:
-  WorkflowWorkers(const WorkflowPlan* plan, PatientClient* client)
-      : plan_(plan), client_(client), random_(client->random()) {}
+  WorkflowWorkers(const WorkflowPlan* plan, PatientClient* client, const WakeJudge* judge)
+      : plan_(plan), client_(client), judge_(judge), random_(client->random()) {}
 
   void Start();
   // From now on, no worker dies or outlasts its lease.
   void Heal() { is_healed_ = true; }
 
  private:
-  // One run of a handler.
+  enum class Library : uint8_t { kOld, kNew };
   struct Task {
-    const Routine* routine = nullptr;
-    LeaseRef held = {};
-    StepFold steps = {};
+    RoutineRun run = {};
     CompleteCommand complete = {};
     RequestIdentity request = {};
   };
 
-  void Poll();
-  void Begin(const Grant& grant, std::string_view payload);
+  void Poll(Library library);
+  void Begin(const Grant& grant, std::string_view payload, Library library);
   void ListSteps(Task* task);
   // Runs the handler from the top, and sends what it asks for.
   void Replay(Task* task);
-  // These three fill in the task's Complete. The first two return true if the handler goes on.
-  bool Await(const Routine::Statement& calls, uint64_t* value, Task* task);
-  bool RunStatement(const Routine::Statement& statement, uint64_t* value, Task* task);
-  void Suspend(const Routine::Statement& calls, Task* task);
   void Complete(Task* task);
   void OnCompleted(Task* task, const ExecuteResult& result);
-  void AddStep(const StepView& step, Task* task);
-  std::string_view Keep(std::string text);
 
   const WorkflowPlan* const plan_;
   PatientClient* const client_;
+  const WakeJudge* const judge_;
   Prng& random_;
   std::deque<Task> tasks_;
   std::deque<std::string> texts_;

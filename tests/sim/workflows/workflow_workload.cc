@@ -2,14 +2,19 @@
 
 #include <cstdint>
 #include <iterator>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
 #include "queue/model/outcome.h"
 #include "queue/model/workflow.h"
+#include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/step_codec.h"
+#include "server/engine/failed_steps.h"
+#include "tests/sim/workflows/step_fold.h"
 
 namespace holdfast::sim {
 
@@ -29,6 +34,16 @@ void WorkflowWorkload::StartRoot() {
   PayloadView payload;
   payload.body = body;
   payload.group = spec.group = root.group;
+  if (!root.key.empty()) {
+    payload.dedup_key = spec.dedup_key = root.key;
+    spec.dedup_scope = DedupScope::kDone;
+    const std::string& job = texts_.emplace_back(EncodeAddressedJob(root.queue, spec, payload));
+    for (uint64_t left = random_.Between(1, 2); left > 0; --left) {
+      SendMail(
+          {.queue = root.queue, .key = root.key, .follow_ups = {DecodeAddressedJob(job).value()}});
+    }
+    return;
+  }
   EnqueueEncoder command(client_->NewRequest(), root.queue, 0);
   command.Add(spec, payload);
   ++enqueuing_;
@@ -41,23 +56,71 @@ void WorkflowWorkload::Operate() {
   if (dice < 10 || started_ == 0) return StartRoot();
   if (dice < 14) return Cancel();
   if (dice < 16) return Purge();
-  if (dice < 19) {
-    const KickFrom from = random_.Chance(2, 3) ? KickFrom::kDelayed : KickFrom::kBuriedElseDelayed;
-    return Send(KickCommand{.queue = AnyQueue(), .bound = 10, .from = from});
-  }
+  if (dice < 19) return KickQueue(AnyQueue());
   // As a backup does. Children, cancels and results then meet in one transfer.
   if (dice < 21) return Send(PutOutboxCommand{.pause = LogDuration::Millis(150)});
   const Member* const job = Pick([&](const Member& member) {
     if (dice < 30) return IsSuspended(member.row);
     return dice < 35 ? IsBuried(member.row) : member.queue == plan_->approvals;
   });
-  if (job != nullptr) dice < 35 ? Send(KickJobsCommand{{job->row.id}}) : Approve(*job);
+  if (job != nullptr) dice < 35 ? Kick(*job) : Approve(*job);
+}
+
+void WorkflowWorkload::Interfere(const AppliedCommand& command) {
+  if (!plan_->has_waits || AppliedBody<SendCommand>(command) != nullptr) return;
+  for (const AppliedCommand::JobChange& change : command.jobs) {
+    if (!random_.Chance(1, 5)) continue;
+    client_->Think(SimTime(2'000), [this, id = change.id] {
+      const Member& member = judge_->members().at(id);
+      if (!member.is_queued()) return;
+      if (IsSleeping(member.row)) return KickQueue(member.routine->queue);
+      if (member.routine->needs_waits || random_.Chance(1, 4)) SendMailTo(member);
+    });
+  }
+}
+
+void WorkflowWorkload::SendMailTo(const Member& member) {
+  const Routine& routine = *member.routine;
+  if (routine.key.empty() || random_.Chance(1, 2)) return SendMail({.job = member.row.id});
+  SendMail({.queue = routine.queue, .key = routine.key});
+}
+
+void WorkflowWorkload::SendMail(SendCommand send) {
+  const std::string data = absl::StrCat(++mails_);
+  send.step =
+      texts_.emplace_back(EncodeStep({.kind = StepKind::kMessage,
+                                      .name = kMailName,
+                                      .result = {.kind = ResultKind::kText, .value = data}}));
+  ++enqueuing_;
+  client_->Execute(CommandBody(send), [this](const Outcome&) { --enqueuing_; });
+}
+
+void WorkflowWorkload::Kick(const Member& member) {
+  KickJobsCommand kick = {{member.row.id}};
+  FailedSteps failed;
+  for (const std::string& step : member.steps) failed.Add(DecodeStep(step).value());
+  const std::vector<std::string> names = failed.Names();
+  if (plan_->has_waits && !names.empty() && random_.Chance(2, 3)) {
+    kick.token = member.row.token;
+    const std::string& name = names[random_.Below(names.size())];
+    for (const std::string& reset : failed.ResetsOf(name).value_or(std::vector<std::string>())) {
+      kick.steps.emplace_back(texts_.emplace_back(reset));
+    }
+  }
+  Send(kick);
+}
+
+void WorkflowWorkload::KickQueue(const std::string& queue) {
+  Send(KickCommand{.queue = queue,
+                   .bound = 10,
+                   .from = random_.Chance(2, 3) ? KickFrom::kDelayed : KickFrom::kBuriedElseDelayed,
+                   .takes_sleepers = plan_->has_waits && random_.Chance(1, 4)});
 }
 
 void WorkflowWorkload::Approve(const Member& approval) {
   const Routine& routine = *approval.routine;
   const ResultView answer = {.kind = ResultKind::kText,
-                             .value = answers_.emplace_back(routine.ResultOf(routine.number))};
+                             .value = texts_.emplace_back(routine.ResultOf(routine.number))};
   Send(DeleteJobCommand{.jobs = {approval.row.id}, .result = answer});
 }
 
@@ -82,21 +145,30 @@ void WorkflowWorkload::Purge() {
 }
 
 void WorkflowWorkload::EndWaits() {
+  if (judge_->is_recovered()) KickSuspendedJobs();
   for (const auto& [id, member] : judge_->members()) {
     if (!member.is_queued() || (judge_->IsOrphan(member) && !judge_->is_recovered())) continue;
     if (member.queue == plan_->approvals) {
       Approve(member);
     } else if (IsBuried(member.row) && kicks_[id]++ == 0) {
-      Send(KickJobsCommand{{id}});
+      Kick(member);
     } else if (IsBuried(member.row)) {
       Send(DeleteJobCommand{{id}, ReservedJobs::kRefuse});
+    } else if (IsSuspended(member.row) && !HasWakeTime(member.row) && member.fold.open().empty() &&
+               member.fold.unread().empty() && !enqueues()) {
+      SendMailTo(member);
     }
   }
 }
 
 void WorkflowWorkload::KickSuspendedJobs() {
   for (const auto& [id, member] : judge_->members()) {
-    if (member.is_queued() && IsSuspended(member.row)) Send(KickJobsCommand{{id}});
+    if (judge_->IsStranded(member) && stranded_.insert(id).second) {
+      forced_wakes_.erase(member.parent);
+    }
+    if (!member.is_queued() || !IsSuspended(member.row)) continue;
+    const uint32_t before = forced_wakes_.try_emplace(id, member.forced_wakes).first->second;
+    if (member.forced_wakes == before) Send(KickJobsCommand{{id}});
   }
 }
 
