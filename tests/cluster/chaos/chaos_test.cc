@@ -71,9 +71,10 @@ TEST_F(ChaosTest, EachFaultOnceLosesNothingAcknowledged) {
   const Verdict verdict = Run();
   ExpectPromisesKept(verdict);
   ExpectEveryFeatureChecked(verdict);
-  for (const char* kind : {kGroupJobsChecked, kChainStepsChecked, kBatchesChecked, kLettersChecked,
-                           kMovedJobsChecked, kBackupsChecked, kResultsChecked, kPushedJobsChecked,
-                           kReturnedEventsChecked, kSqsFifoChecked, kWorkflowsChecked}) {
+  for (const char* kind :
+       {kGroupJobsChecked, kChainStepsChecked, kBatchesChecked, kLettersChecked, kMovedJobsChecked,
+        kBackupsChecked, kResultsChecked, kPushedJobsChecked, kReturnedEventsChecked,
+        kSqsFifoChecked, kWorkflowsChecked, kFlowWaitsChecked}) {
     EXPECT_TRUE(verdict.checked.contains(kind)) << kind;
   }
   EXPECT_GT(verdict.by_beanstalkd, 0u);

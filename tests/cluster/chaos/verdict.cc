@@ -105,6 +105,8 @@ std::vector<std::pair<std::string, std::string>> RulesCheckedIn(const Verdict& v
     rules.insert(rules.end(), {{"workflows with a wrong result", kFlowResultRule},
                                {"children or ends missing or doubled", kFlowStepOnceRule},
                                {"parents that ran too early", kFlowEarlyRule},
+                               {"messages stored twice", kFlowMailRule},
+                               {"new workflows on old workers", kFlowOldWorkerRule},
                                {"workflows that did not end", kFlowEndRule},
                                {"leftovers of workflows", kFlowLeftoverRule}});
   }

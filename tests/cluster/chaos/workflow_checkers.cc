@@ -1,7 +1,9 @@
 #include "tests/cluster/chaos/workflow_checkers.h"
 
+#include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -18,10 +20,20 @@ std::vector<Violation> CheckFlowSteps(const v1::Job& job, const std::vector<v1::
     broken(kFlowStepOnceRule, absl::StrCat(rows.size(), " of ", job.step_count(), " rows exist"));
   }
   std::map<std::string, v1::StepKind> last_kinds;
+  std::set<std::string> message_ids;
+  const bool runs = job.state() == v1::JOB_STATE_RESERVED;
   for (const v1::Step& row : rows) {
+    if (row.kind() == v1::STEP_KIND_MESSAGE) {
+      if (!message_ids.insert(row.message_id()).second) broken(kFlowMailRule, row.message_id());
+      continue;
+    }
+    // Nothing else ends a wait that has a timer.
+    if (runs && row.due_micros() > job.log_micros())
+      broken(kFlowEarlyRule, row.name() + " is not due");
     v1::StepKind needed = v1::STEP_KIND_UNSPECIFIED;
     if (row.kind() == v1::STEP_KIND_END) needed = v1::STEP_KIND_CALL;
     if (row.kind() == v1::STEP_KIND_RESET) needed = v1::STEP_KIND_END;
+    if (row.kind() == v1::STEP_KIND_FIRED) needed = v1::STEP_KIND_TIMER;
     v1::StepKind& last = last_kinds[row.name()];
     if (last != needed) {
       broken(kFlowStepOnceRule,
@@ -30,10 +42,16 @@ std::vector<Violation> CheckFlowSteps(const v1::Job& job, const std::vector<v1::
     last = row.kind();
   }
   if (job.end().outcome() == v1::JOB_OUTCOME_CANCELLED) return found;
-  if (job.open_children() > 0) broken(kFlowEarlyRule, "it counts open children");
+  uint32_t racing = 0;
   for (const auto& [name, kind] : last_kinds) {
-    if (kind == v1::STEP_KIND_CALL) broken(kFlowEarlyRule, name + " has not ended");
+    if (kind != v1::STEP_KIND_CALL) continue;
+    if (runs && name.starts_with(kFlowWaitPrefix)) {
+      ++racing;
+    } else {
+      broken(kFlowEarlyRule, name + " has not ended");
+    }
   }
+  if (job.open_children() != racing) broken(kFlowEarlyRule, "it miscounts its open children");
   return found;
 }
 

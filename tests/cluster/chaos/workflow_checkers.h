@@ -15,7 +15,9 @@ namespace holdfast::testing {
 
 inline constexpr char kFlowResultRule[] = "a root ends as a sequential evaluation does";
 inline constexpr char kFlowStepOnceRule[] = "each step has one child and one end";
-inline constexpr char kFlowEarlyRule[] = "no parent runs while it has open children";
+inline constexpr char kFlowEarlyRule[] = "no job runs before its children or its timer have ended";
+inline constexpr char kFlowMailRule[] = "each message is stored once";
+inline constexpr char kFlowOldWorkerRule[] = "an old worker gets no job that needs waits";
 inline constexpr char kFlowEndRule[] = "every workflow ends";
 inline constexpr char kFlowLeftoverRule[] = "a workflow leaves no job, outbox entry or step behind";
 

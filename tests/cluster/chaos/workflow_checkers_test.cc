@@ -36,10 +36,31 @@ TEST(WorkflowCheckers, ACallHasOneStartAndOneEnd) {
   EXPECT_EQ(BrokenByFlowRows({call}, cancelled), "");
 }
 
+TEST(WorkflowCheckers, AMessageIsStoredOnce) {
+  EXPECT_EQ(BrokenByFlowRows({v1::STEP_KIND_MESSAGE}), "");
+  EXPECT_EQ(BrokenByFlowRows({v1::STEP_KIND_MESSAGE, v1::STEP_KIND_MESSAGE}), kFlowMailRule);
+}
+
+TEST(WorkflowCheckers, AJobRunsBesideItsChildOnlyOnceItsTimerIsDue) {
+  std::vector<v1::Step> rows(2);
+  rows[0].set_kind(v1::STEP_KIND_TIMER);
+  rows[0].set_due_micros(100);
+  rows[1].set_kind(v1::STEP_KIND_CALL);
+  rows[1].set_name(kFlowWaitPrefix);
+  v1::Job job;
+  job.set_state(v1::JOB_STATE_RESERVED);
+  job.set_step_count(2);
+  job.set_open_children(1);
+  job.set_log_micros(99);
+  EXPECT_EQ(FlowRulesOf(CheckFlowSteps(job, rows)), kFlowEarlyRule);
+  job.set_log_micros(100);
+  EXPECT_EQ(FlowRulesOf(CheckFlowSteps(job, rows)), "");
+}
+
 TEST(WorkflowCheckers, ARootEndsAsItsEvaluationDoes) {
   int failing = 0;
   for (uint64_t seed = 0; seed < 200; ++seed) {
-    const FlowTask task = {.seed = seed};
+    const FlowTask task = {.seed = seed, .has_waits = seed % 2 == 0};
     const bool fails = !EvaluateFlow(task).has_value();
     failing += fails ? 1 : 0;
     v1::Job root;

@@ -57,6 +57,22 @@ absl::Status CancelFlowRoot(uint64_t id, PatientClient* client) {
   return client->Call(&v1::Holdfast::Stub::DeleteJobs, request).status();
 }
 
+bool LacksFlowFeature(const absl::Status& status) {
+  return absl::IsUnimplemented(status) || DetailsOf(status).reason == "FEATURE_LEVEL_TOO_LOW";
+}
+
+// REQUIRES: `queue` has no workers.
+absl::StatusOr<bool> HasFlowWaits(const std::string& queue, PatientClient* client) {
+  ASSIGN_OR_RETURN(const uint64_t id, StartFlowRoot(FlowTask(), {{queue}, "", ""}, client));
+  v1::SendMessageRequest request;
+  request.set_job_id(id);
+  request.set_name("probe");
+  const absl::Status sent = client->Call(&v1::Holdfast::Stub::SendMessage, request).status();
+  RETURN_IF_ERROR(CancelFlowRoot(id, client));
+  if (!sent.ok() && !LacksFlowFeature(sent)) return sent;
+  return sent.ok();
+}
+
 // FAILED_PRECONDITION: the cluster has no workflows. REQUIRES: `queue` has no workers.
 absl::Status RequireWorkflows(const std::string& queue, PatientClient* client) {
   // The lease is invalid, so nothing is stored. A real id keeps the call in the shard of `queue`.
@@ -72,7 +88,7 @@ absl::Status RequireWorkflows(const std::string& queue, PatientClient* client) {
   const absl::Status status =
       response.ok() ? FromRpcStatus(response->results(0).error()) : response.status();
   RETURN_IF_ERROR(CancelFlowRoot(id, client));
-  if (absl::IsUnimplemented(status) || DetailsOf(status).reason == "FEATURE_LEVEL_TOO_LOW") {
+  if (LacksFlowFeature(status)) {
     return absl::FailedPreconditionError("the cluster is below feature level 7");
   }
   return response.status();
@@ -130,6 +146,7 @@ std::vector<std::string> WorkflowLoad::AllQueues() const {
 
 absl::Status WorkflowLoad::Start() {
   RETURN_IF_ERROR(RequireWorkflows("flow.probe", &client_));
+  ASSIGN_OR_RETURN(has_waits_, HasFlowWaits("flow.probe", &client_));
   for (const std::string& name : AllQueues()) {
     v1::UpdateQueueRequest request;
     request.mutable_queue()->set_name(name);
@@ -144,11 +161,13 @@ absl::Status WorkflowLoad::Start() {
   for (int i = 0; i <= kFlowWorkers; ++i) {
     std::vector<std::string> addresses = options_.addresses;
     random_.Shuffle(&addresses);
-    workers_.emplace_back([this, addresses, approves = i == 0, seed = random_.Next()] {
+    const auto library =
+        has_waits_ && i > 1 ? FlowWorker::Library::kNew : FlowWorker::Library::kOld;
+    workers_.emplace_back([this, addresses, library, approves = i == 0, seed = random_.Next()] {
       PatientClient client(addresses, &stop_workers_);
       FlowWorker worker(queues_, seed, &client, &log_);
       while (!stop_workers_.WaitFor(absl::Milliseconds(approves ? 300 : 30))) {
-        approves ? worker.Approve() : worker.RunSomeJobs();
+        approves ? worker.Approve() : worker.RunSomeJobs(library);
       }
     });
   }
@@ -159,7 +178,9 @@ void WorkflowLoad::Produce(uint64_t seed) {
   Prng random(seed);
   PatientClient client(options_.addresses, &stop_producer_);
   while (!stop_producer_.WaitFor(kFlowRootsApart)) {
-    const FlowTask root = {.seed = random.Next(), .is_doomed = random.Chance(1, 6)};
+    const FlowTask root = {.seed = random.Next(),
+                           .is_doomed = random.Chance(1, 6),
+                           .has_waits = has_waits_ && random.Chance(2, 3)};
     const absl::StatusOr<uint64_t> id = StartFlowRoot(root, queues_, &client);
     if (!id.ok()) continue;
     acknowledged_.insert(*id);
@@ -271,7 +292,7 @@ absl::Status RunOneWorkflow(const std::vector<std::string>& addresses, const Flo
   FlowLog log;
   FlowWorker worker(queues, id, &client, &log);
   const auto advance = [&]() -> absl::Status {
-    worker.RunSomeJobs();
+    worker.RunSomeJobs(FlowWorker::Library::kOld);
     worker.Approve();
     ASSIGN_OR_RETURN(const auto response, client.Call(&v1::Holdfast::Stub::Peek, peek));
     if (response.job().state() != v1::JOB_STATE_FINISHED) {

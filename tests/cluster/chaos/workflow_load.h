@@ -71,6 +71,7 @@ class WorkflowLoad {
   const StopSignal never_;
   PatientClient client_;
   FlowLog log_;
+  bool has_waits_ = false;           // the cluster had feature level 8 at the start
   std::set<uint64_t> acknowledged_;  // ids of roots; the producer's until it is joined
   std::thread producer_;
   std::vector<std::thread> workers_;

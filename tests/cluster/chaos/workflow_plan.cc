@@ -21,14 +21,20 @@ FlowStep RandomFlowStep(const FlowTask& task, std::string name, Prng* random) {
   constexpr std::array kKinds = {Kind::kValue,    Kind::kValue,    Kind::kSleep,  Kind::kCall,
                                  Kind::kCall,     Kind::kCall,     Kind::kMap,    Kind::kMap,
                                  Kind::kApproval, Kind::kApproval, Kind::kTimeout};
-  const Kind kind = kKinds.at(random->Below(task.depth < kFlowLeafDepth ? kKinds.size() : 3));
+  constexpr std::array kWaits = {Kind::kWindow, Kind::kDeadline, Kind::kMail};
+  Kind kind = kKinds.at(random->Below(task.depth < kFlowLeafDepth ? kKinds.size() : 3));
+  if (task.has_waits && task.depth < kFlowLeafDepth && random->Chance(1, 2)) {
+    kind = kWaits.at(random->Below(kWaits.size()));
+    name.insert(0, kind == Kind::kMail ? kFlowMailPrefix : kFlowWaitPrefix);
+  }
   FlowStep step = {.kind = kind, .name = std::move(name)};
   if (kind == Kind::kValue || kind == Kind::kSleep) return step;
-  step.catches = kind == Kind::kTimeout || random->Chance(1, 2);
-  const uint64_t children = kind == Kind::kMap ? random->Between(1, 4) : 1;
+  step.catches = kind == Kind::kTimeout || kind >= Kind::kDeadline || random->Chance(1, 2);
+  const bool is_map = kind == Kind::kMap || kind == Kind::kWindow;
+  const uint64_t children = is_map ? random->Between(1, 4) : 1;
   for (uint64_t i = 0; i < children; ++i) {
-    step.children.push_back({kind == Kind::kMap ? absl::StrCat(step.name, "[", i, "]") : step.name,
-                             {random->Next(), task.depth + 1, task.is_doomed}});
+    step.children.push_back({is_map ? absl::StrCat(step.name, "[", i, "]") : step.name,
+                             {random->Next(), task.depth + 1, task.is_doomed, task.has_waits}});
   }
   return step;
 }
@@ -36,14 +42,16 @@ FlowStep RandomFlowStep(const FlowTask& task, std::string name, Prng* random) {
 }  // namespace
 
 std::string FlowTask::Body() const {
-  return absl::StrCat(seed, " ", depth, " ", is_doomed ? "true" : "false");
+  return absl::StrCat(seed, " ", depth, " ", is_doomed ? "true" : "false", " ",
+                      has_waits ? "true" : "false");
 }
 
 std::optional<FlowTask> FlowTask::Parse(const std::string& body) {
   const std::vector<std::string> words = absl::StrSplit(body, ' ');
   FlowTask task;
-  if (words.size() == 3 && absl::SimpleAtoi(words[0], &task.seed) &&
-      absl::SimpleAtoi(words[1], &task.depth) && absl::SimpleAtob(words[2], &task.is_doomed)) {
+  if (words.size() == 4 && absl::SimpleAtoi(words[0], &task.seed) &&
+      absl::SimpleAtoi(words[1], &task.depth) && absl::SimpleAtob(words[2], &task.is_doomed) &&
+      absl::SimpleAtob(words[3], &task.has_waits)) {
     return task;
   }
   return std::nullopt;
@@ -76,9 +84,14 @@ std::optional<std::string> EvaluateFlow(const FlowTask& task) {
   std::vector<std::string> transcript = {task.Body()};
   for (const FlowStep& step : plan.steps) {
     if (step.kind == Kind::kValue) transcript.push_back(FlowStepValue(task, step.name));
+    for (size_t i = 0; step.kind == Kind::kMail && i < kFlowMails; ++i) {
+      transcript.push_back(absl::StrCat(i));
+    }
     for (const FlowStep::Child& child : step.children) {
       if (step.kind == Kind::kTimeout) {
         transcript.emplace_back(kFlowChildExpired);
+      } else if (step.kind >= Kind::kDeadline) {
+        transcript.emplace_back(kFlowChildCancelled);
       } else if (step.kind == Kind::kApproval) {
         transcript.push_back(FlowApproval(child.task));
       } else {

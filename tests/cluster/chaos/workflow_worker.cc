@@ -1,5 +1,7 @@
 #include "tests/cluster/chaos/workflow_worker.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -85,15 +87,19 @@ absl::Status ListFlowJobs(const std::string& queue, v1::JobState state, PatientC
   return absl::OkStatus();
 }
 
-void FlowWorker::RunSomeJobs() {
+void FlowWorker::RunSomeJobs(Library library) {
   v1::ReserveRequest request;
   for (const std::string& queue : queues_.work) request.add_queues(queue);
   request.set_max_jobs(4);
+  request.set_knows_waits(library == Library::kNew);
   *request.mutable_wait() = ToProto(absl::Milliseconds(300));
   *request.mutable_lease() = ToProto(kFlowLease);
   const auto response = client_.Call(&v1::Holdfast::Stub::Reserve, request);
   if (!response.ok()) return;
   for (const v1::Job& job : response->jobs()) {
+    if (job.needs_waits() && library == Library::kOld) {
+      log_.Report({{kFlowOldWorkerRule, job.ShortDebugString()}});
+    }
     if (!Run(job).ok()) log_.Count("workflow runs cut short");
   }
 }
@@ -104,6 +110,10 @@ void FlowWorker::Approve() {
   ListFlowJobs(queues_.approvals, v1::JOB_STATE_READY, &client_, &jobs).IgnoreError();
   for (const v1::Job& job : jobs) {
     log_.SawChild(job);
+    if (job.step().starts_with(kFlowMailPrefix)) {
+      if (!mailed_.contains(job.id()) && SendMails(job).ok()) mailed_.insert(job.id());
+      continue;
+    }
     v1::FinishJobRequest request;
     request.set_request_id(MakeRequestId());
     if (random_.Chance(1, 2)) {
@@ -121,6 +131,22 @@ void FlowWorker::Approve() {
   }
 }
 
+absl::Status FlowWorker::SendMails(const v1::Job& approval) {
+  for (size_t i = 0; i < kFlowMails; ++i) {
+    v1::SendMessageRequest request;
+    request.set_job_id(approval.parent_id());
+    request.set_name(approval.step());
+    request.set_request_id(MakeRequestId());
+    request.set_message_id(request.request_id());
+    SetFlowText(absl::StrCat(i), request.mutable_data());
+    // A repeat must add nothing.
+    if (random_.Chance(1, 5)) client_.Call(&v1::Holdfast::Stub::SendMessage, request).IgnoreError();
+    RETURN_IF_ERROR(client_.Call(&v1::Holdfast::Stub::SendMessage, request).status());
+    log_.Count("workflow messages");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status FlowWorker::Run(const v1::Job& job) {
   // A malformed body gives a wrong result, which the root's checker finds.
   Replay replay = {.task = FlowTask::Parse(job.body()).value_or(FlowTask())};
@@ -128,7 +154,15 @@ absl::Status FlowWorker::Run(const v1::Job& job) {
   ASSIGN_OR_RETURN(const std::vector<v1::Step> rows, ReadFlowSteps(job, &client_));
   log_.Report(CheckFlowSteps(job, rows));
   if (!rows.empty()) log_.Count("workflow replays");
-  for (const v1::Step& row : rows) replay.last_rows[row.name()] = row;
+  for (const v1::Step& row : rows) {
+    if (row.kind() != v1::STEP_KIND_MESSAGE) {
+      replay.last_rows[row.name()] = row;
+    } else if (std::ranges::count(replay.mails[row.name()], row.result().value()) == 0) {
+      // After a failed call, the approver begins again.
+      replay.mails[row.name()].push_back(row.result().value());
+    }
+  }
+  replay.log_micros = job.log_micros();
   replay.seen_steps = static_cast<uint32_t>(rows.size());
   replay.transcript = {job.body()};
   v1::CompleteRequest& ending = replay.ending;
@@ -202,13 +236,19 @@ bool FlowWorker::AwaitChildren(const FlowStep& step, Replay* replay) const {
     if (step.kind == Kind::kTimeout) {
       child.set_queue(queues_.ignored);
       *child.mutable_job()->mutable_ttl() = ToProto(kFlowApprovalTtl);
-    } else if (step.kind == Kind::kApproval) {
+    } else if (step.kind == Kind::kDeadline) {
+      child.set_queue(queues_.ignored);
+    } else if (step.kind == Kind::kApproval || step.kind == Kind::kMail) {
       child.set_queue(task.is_doomed ? queues_.ignored : queues_.approvals);
     } else {
       child.set_queue(queues_.Of(task));
     }
   }
-  if (!ending.children().empty()) return false;
+  if (!ending.children().empty()) {
+    if (step.kind >= Kind::kWindow) AwaitEvent(step, replay);
+    return false;
+  }
+  for (const std::string& mail : replay->mails[step.name]) replay->transcript.push_back(mail);
   for (const FlowStep::Child& child : step.children) {
     const v1::Step& end = replay->last_rows[child.name];
     const bool is_done = end.outcome() == v1::JOB_OUTCOME_DONE;
@@ -222,6 +262,40 @@ bool FlowWorker::AwaitChildren(const FlowStep& step, Replay* replay) const {
     *ending.add_steps() = FlowRow(v1::STEP_KIND_RESET, child.name);
   }
   return ending.steps().empty();
+}
+
+void FlowWorker::AwaitEvent(const FlowStep& step, Replay* replay) const {
+  using Kind = FlowStep::Kind;
+  v1::CompleteRequest& ending = replay->ending;
+  const std::vector<v1::Child> children(ending.children().begin(), ending.children().end());
+  const auto open = std::ranges::count_if(children, &v1::Child::resend);
+  ending.clear_children();
+  for (const v1::Child& child : children) {
+    if (!child.resend() && open + ending.children_size() < 2) *ending.add_children() = child;
+  }
+  v1::Wait& wait = *ending.mutable_wait();
+  wait.set_open_children(static_cast<uint32_t>(open));
+  log_.Count(kFlowWaitsChecked);
+  if (step.kind == Kind::kWindow) return wait.set_wake_after(1);
+  if (step.kind == Kind::kMail) {
+    const size_t received = replay->mails[step.name].size();
+    if (received < kFlowMails)
+      return wait.set_wake_after(static_cast<uint32_t>(kFlowMails - received));
+  } else {
+    const std::string name = step.name + ":timeout";
+    const v1::Step& timer = replay->last_rows[name];
+    if (timer.kind() == v1::STEP_KIND_UNSPECIFIED) {
+      v1::Step& row = *ending.add_steps() = FlowRow(v1::STEP_KIND_TIMER, name);
+      *row.mutable_delay() = ToProto(kFlowSleep);
+      return;
+    }
+    if (timer.due_micros() > replay->log_micros) return wait.set_wake_at_micros(timer.due_micros());
+    *ending.add_steps() = FlowRow(v1::STEP_KIND_FIRED, name);
+    log_.Count("workflow timers");
+  }
+  v1::ChildRef& loser = *ending.add_cancel();
+  loser.set_step(step.name);
+  loser.set_queue(children.front().queue());
 }
 
 }  // namespace holdfast::testing

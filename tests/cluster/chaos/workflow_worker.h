@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +23,9 @@
 #include "tests/support/checkers.h"
 
 namespace holdfast::testing {
+
+// A key of FlowLog::Result::checked.
+inline constexpr char kFlowWaitsChecked[] = "workflow waits";
 
 struct FlowQueues {
   std::vector<std::string> work;
@@ -60,11 +64,14 @@ absl::Status ListFlowJobs(const std::string& queue, v1::JobState state, PatientC
 // Thread-safety: thread-compatible. Ownership: the client and the log outlive it.
 class FlowWorker {
  public:
+  // An old worker runs the same code, but does not declare that it knows waits.
+  enum class Library : uint8_t { kOld, kNew };
+
   FlowWorker(FlowQueues queues, uint64_t seed, PatientClient* client, FlowLog* log)
       : queues_(std::move(queues)), random_(seed), client_(*client), log_(*log) {}
 
   // Waits briefly for a few jobs, and runs them. After a failed call, the job's lease expires.
-  void RunSomeJobs();
+  void RunSomeJobs(Library library);
   // Answers the approvals that have arrived.
   void Approve();
 
@@ -72,20 +79,26 @@ class FlowWorker {
   struct Replay {
     FlowTask task;
     std::map<std::string, v1::Step> last_rows = {};
+    std::map<std::string, std::vector<std::string>> mails = {};  // by name, without repeats
+    uint64_t log_micros = 0;
     uint32_t seen_steps = 0;
     std::vector<std::string> transcript = {};
     v1::CompleteRequest ending = {};
   };
 
+  absl::Status SendMails(const v1::Job& approval);
   absl::Status Run(const v1::Job& job);
   // These return false if the step ends the run, as `replay->ending` then says.
   absl::StatusOr<bool> RunStep(const FlowStep& step, Replay* replay);
   bool AwaitChildren(const FlowStep& step, Replay* replay) const;
+  // Turns the suspension for all children into a wait for the first event.
+  void AwaitEvent(const FlowStep& step, Replay* replay) const;
 
   const FlowQueues queues_;
   Prng random_;
   PatientClient& client_;
   FlowLog& log_;
+  std::set<uint64_t> mailed_;  // approvals
 };
 
 }  // namespace holdfast::testing
