@@ -16,6 +16,10 @@
 namespace holdfast {
 namespace {
 
+// Messages leave room for the handler's steps, because a job at its limits is buried.
+constexpr uint32_t kStepRowsWithMessageMax = kStepRowsMax / 4 * 3;
+constexpr uint32_t kStepBytesWithMessageMax = kStepBytesMax / 4 * 3;
+
 bool IsValidSend(const SendCommand& command) {
   if (KindOfStep(command.step) != StepKind::kMessage) return false;
   if (command.job != JobId()) return command.follow_ups.empty();
@@ -59,8 +63,8 @@ ItemOutcome EnqueueRecipient(const SendCommand& command, MachineParts* machine) 
 OutcomeCode AppendMessage(std::string_view step, JobNode* node, MachineParts* machine) {
   Job& job = node->job;
   if (job.flow.unread_messages >= kUnreadMessagesMax ||
-      uint32_t{job.kin.steps} + job.kin.open_children >= kStepRowsMax ||
-      uint64_t{job.kin.step_bytes} + CountedBytesOfStep(step) > kStepBytesMax) {
+      uint32_t{job.kin.steps} + job.kin.open_children >= kStepRowsWithMessageMax ||
+      uint64_t{job.kin.step_bytes} + CountedBytesOfStep(step) > kStepBytesWithMessageMax) {
     return OutcomeCode::kTooManyMessages;
   }
   QueueState* const queue = machine->tables.queues.FindOwner(job);

@@ -42,8 +42,8 @@ Outcome Oracle::Do(const SendCommand& command) {
   }
   if (job != nullptr) {
     const bool fits = job->flow.unread_messages < 1000 &&
-                      job->kin.steps + job->kin.open_children < 20'000 &&
-                      job->kin.step_bytes + 24 + command.step.size() <= 67'108'864;
+                      job->kin.steps + job->kin.open_children < 15'000 &&
+                      job->kin.step_bytes + 24 + command.step.size() <= 50'331'648;
     item.job = job->id;
     item.code = fits ? OutcomeCode::kOk : OutcomeCode::kTooManyMessages;
     if (fits) {

@@ -223,8 +223,8 @@ void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey
   }
   if (const auto* const send = std::get_if<SendCommand>(&command.body);
       send != nullptr && caller().limits().limits_storage()) {
-    // Like a step, a message may use twice the limits: its job may need it to end and make room.
-    const StoredAmount extra = {caller().limits().stored_jobs, caller().limits().stored_bytes};
+    // A job may need its message to end and make room. Its steps may still use more than this.
+    const StoredAmount extra = {caller().limits().stored_jobs, caller().limits().stored_bytes / 2};
     const auto full =
         CountJobs({.jobs = added.count, .bytes = added.bytes + CountedBytesOfStep(send->step)},
                   &done, added.count == 0 ? extra : StoredAmount());

@@ -143,7 +143,7 @@ class FlushModelTest : public ::testing::Test {
   }
 
   // Reports a change of the job. Its note may change too, to a small one, a large one or none. It
-  // may gain steps.
+  // may gain steps, or lose them in a restart.
   void Report(const JobPlaces* before, Model::JobAndPayload* entry) {
     const bool changes_note = prng_.Chance(1, 2);
     if (changes_note && entry->note.has_value() && prng_.Chance(1, 2)) {
@@ -153,6 +153,11 @@ class FlushModelTest : public ::testing::Test {
           JobNote{.value = std::string(prng_.Below(400), 'r'), .successor = JobId(prng_.Next())};
     }
     entry->job.note_bytes = entry->note ? BytesOf(*entry->note) : 0;
+    if (entry->job.kin.steps != 0 && prng_.Chance(1, 4)) {
+      overlay_.StepsGone(entry->job.id, entry->job.kin.steps);
+      entry->job.kin.steps = 0;
+      entry->step_rows.clear();
+    }
     for (uint64_t n = prng_.Chance(2, 3) ? 0 : prng_.Between(1, 2); n > 0; --n) {
       const StepRow row = {LogTime::FromMicros(prng_.Next()), EncodeStep({.name = "a"})};
       overlay_.StepAdded(entry->job.id, entry->job.kin.steps++, row);
