@@ -145,8 +145,8 @@ WaitCause CauseOfLane(const LaneFacts& lane, LogTime now, const MayInspectFn& ma
     cause.message = view.state.refusal == OutcomeCode::kTooManyQueues
                         ? "the cluster has too many queues to create " + target
                         : target + " rejects the first of them";
-    if (kind == LaneKind::kJobs && sees_target && may_inspect(view.source) &&
-        lane.first.has_value()) {
+    if (kind == LaneKind::kJobs && sees_target && !EndsOf(view).source_queue().empty() &&
+        may_inspect(view.source) && lane.first.has_value()) {
       cause.remedy.command = absl::StrCat("holdfast transit delete ", ShellWord(view.source), " ",
                                           ShellWord(view.target), " ", lane.first->id.value());
       cause.remedy.cost = "That job is deleted permanently, and never runs.";
@@ -172,11 +172,13 @@ WaitCause CauseOfTransit(const LaneFacts& lane, const WaitFacts& facts,
     return cause;
   }
   const bool leaves = view.source == facts.queue_name;
-  const std::string& other = leaves ? view.target : view.source;
+  const std::string other = leaves ? view.target : std::string(EndsOf(view).source_queue());
   cause.other_queue = may_inspect(other) ? other : "";
-  cause.message = absl::StrCat(CountOf(view.entries, "job"), view.entries == 1 ? " is" : " are",
-                               " in transit ", leaves ? "to " : "from ",
-                               QueueOrAnother(other, may_inspect), ", and ", cause.message);
+  cause.message =
+      absl::StrCat(CountOf(view.entries, "job"), view.entries == 1 ? " is" : " are", " in transit ",
+                   leaves ? "to " : "from ",
+                   other.empty() ? "purged workflows" : QueueOrAnother(other, may_inspect),
+                   ", and ", cause.message);
   return cause;
 }
 

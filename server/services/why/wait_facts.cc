@@ -203,21 +203,24 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
   // A child goes from a lane to its queue, to another lane and to its parent. A search in that
   // order cannot miss one that is moving.
   void PlanAbsentChild() {
-    PlanChildInLanes([this] { PlanChildInQueue([this] { PlanStoppingChild(); }); });
+    PlanChildInLanes(
+        [this] { PlanChildInQueue([this] { PlanStoppingChild(facts_.awaited.call.queue); }); });
   }
 
   // A child that has ended may wait for its descendants, in a lane that no list shows.
-  void PlanStoppingChild() {
-    const JobListQuery query = {
-        .queue = LaneName({.target = kStoppingTarget, .source = facts_.awaited.call.queue}),
-        .state = kHiddenState,
-        .after = {},
-        .limit = 1000};
-    PlanAny(query, [this](const JobListResult& stopping) {
+  void PlanStoppingChild(const std::string& source) {
+    const JobListQuery query = {.queue = LaneName({.target = kStoppingTarget, .source = source}),
+                                .state = kHiddenState,
+                                .after = {},
+                                .limit = 1000};
+    PlanAny(query, [this, source](const JobListResult& stopping) {
       for (const JobView& view : stopping.jobs) {
         if (ParentOf(view.job) == facts_.subject.job) return PlanChild(view.job.id);
       }
-      if (stopping.status.ok() && !stopping.more) PlanChildInLanes([this] { PlanLossOfChild(); });
+      if (!stopping.status.ok() || stopping.more) return;
+      const std::string purged = ShardEnd(ShardOfLaneEnd(source, sources_.engine->Info().shards));
+      if (source != purged) return PlanStoppingChild(purged);
+      PlanChildInLanes([this] { PlanLossOfChild(); });
     });
   }
 

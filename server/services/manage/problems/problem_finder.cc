@@ -168,7 +168,9 @@ FoundProblem ProblemOfStuckLane(const LaneFacts& facts) {
     return absl::StrCat(lane.entries, lane.entries == 1 ? " job" : " jobs", " from ", source,
                         " cannot enter ", target, ": ", advice);
   };
-  const std::string source = absl::StrCat("queue '", lane.source, "'");
+  const std::string source = EndsOf(lane).source_queue().empty()
+                                 ? "purged workflows"
+                                 : absl::StrCat("queue '", lane.source, "'");
   const std::string target = absl::StrCat("queue '", lane.target, "'");
   FoundProblem problem = {
       .kind = ProblemKind::kOutboxStuck,
