@@ -25,6 +25,12 @@ func newFieldIn(request proto.Message, known int32) (name string, level int32) {
 		return newInReserveRequest(m, known)
 	case *holdfastv1.CompleteRequest:
 		return newInCompleteRequest(m, known)
+	case *holdfastv1.AddStepsRequest:
+		return newInAddStepsRequest(m, known)
+	case *holdfastv1.SendMessageRequest:
+		return newInSendMessageRequest(m, known)
+	case *holdfastv1.KickJobsRequest:
+		return newInKickJobsRequest(m, known)
 	case *holdfastv1.ListJobsRequest:
 		return newInListJobsRequest(m, known)
 	case *holdfastv1.PurgeQueueRequest:
@@ -156,6 +162,11 @@ func newInCompleteRequest(
 			return name, level
 		}
 	}
+	for _, one := range m.Steps {
+		if name, level := newInStep(one, known); level > 0 {
+			return name, level
+		}
+	}
 	return "", 0
 }
 
@@ -167,6 +178,61 @@ func newInChild(
 	}
 	if name, level := newInJobSpec(m.Job, known); level > 0 {
 		return name, level
+	}
+	return "", 0
+}
+
+func newInStep(
+	m *holdfastv1.Step, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if name, level := newInFollowUp(m.OnAbort, known); level > 0 {
+		return name, level
+	}
+	return "", 0
+}
+
+func newInAddStepsRequest(
+	m *holdfastv1.AddStepsRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	for _, one := range m.Steps {
+		if name, level := newInStep(one, known); level > 0 {
+			return name, level
+		}
+	}
+	for _, one := range m.Children {
+		if name, level := newInChild(one, known); level > 0 {
+			return name, level
+		}
+	}
+	return "", 0
+}
+
+func newInSendMessageRequest(
+	m *holdfastv1.SendMessageRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if name, level := newInJobSpec(m.OrEnqueue, known); level > 0 {
+		return name, level
+	}
+	return "", 0
+}
+
+func newInKickJobsRequest(
+	m *holdfastv1.KickJobsRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if known < 8 && len(m.Steps) > 0 {
+		return "Steps", 8
 	}
 	return "", 0
 }

@@ -13,7 +13,7 @@ filegroup(
             "*.md",
             "*.py",
             "*.toml",
-            "examples/*.py",
+            "examples/**/*.py",
             "holdfast_queue/**/*.py",
             "tests/**/*.py",
             "tests/testdata/*",

@@ -40,6 +40,7 @@ LEVELS = {
     "Subscriber.match": "kLevelOfPushFilters",
     "ListGroupsRequest.only_overridden": "kLevelOfGroupOverrides",
     "UpdateQueueRequest.retroactive_ttl": "kLevelOfWarnings",
+    "KickJobsRequest.steps": "kLevelOfWaits",
 }
 # The paths of UpdatePushRequest.update_mask that are new.
 PUSH_PATHS = dict.fromkeys(("send_attributes", "no_retry_statuses", "secret_per_subscriber",

@@ -25,7 +25,7 @@ from ._job._job import Job
 from ._job._job_info import JobInfo
 from ._job._outcomes import Bury, Retry, Return, Skip, Snooze, Suspended
 from ._job._progress import Progress
-from ._job._step_rows import ChildFailed, StepInfo
+from ._job._step_rows import ChildFailed, ReceiveTimeout, StepFailed, StepInfo
 from ._job._tracing import trace_jobs
 from ._model._attributes import JobEnvelope, TypedAttribute
 from ._model._codecs import Codec, TypedJson
@@ -84,6 +84,7 @@ __all__ = [
     "QueueFull",
     "QueueInfo",
     "RateLimit",
+    "ReceiveTimeout",
     "ResultLost",
     "Retry",
     "RetryPolicy",
@@ -91,6 +92,7 @@ __all__ = [
     "ScheduleInfo",
     "Skip",
     "Snooze",
+    "StepFailed",
     "StepInfo",
     "Subscriber",
     "SubscriberActivity",

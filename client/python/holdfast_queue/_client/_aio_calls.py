@@ -41,6 +41,7 @@ class AsyncCalls(HasClient):
     get_job = on_thread(Client.get_job)
     cancel_job = on_thread(Client.cancel_job)
     finish_job = on_thread(Client.finish_job)
+    send = on_thread(Client.send)
     rerun_job = on_thread(Client.rerun_job)
     get_batch = on_thread(Client.get_batch)
     cancel_batch = on_thread(Client.cancel_batch)

@@ -58,7 +58,7 @@ from .._model._protocol import METHODS
 from .._model._retry_policy import (
     RetryPolicy,
 )
-from .._model._specs import EnqueueResult
+from .._model._specs import EnqueueResult, Item
 from .._model._tasks import Task, to_task
 from .._model._warnings import Warnings
 from .._model._workflow_info import BatchInfo, to_batch_info
@@ -542,13 +542,23 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
     # --- Single jobs, without a Worker.
 
-    def kick(self, queue: str, max_jobs: int) -> int:
-        """Makes buried jobs ready, or delayed ones if none is buried. Returns how many."""
-        return _jobs.kick(self, queue, max_jobs)
+    def kick(self, queue: str, max_jobs: int, *, include_sleeping: bool = False) -> int:
+        """Makes buried jobs ready, or delayed ones if none is buried. Returns how many.
 
-    def kick_jobs(self, ids: Iterable[int]) -> list[HoldfastError | None]:
-        """Makes buried or delayed jobs ready. For each: None, or why it was not done."""
-        return _jobs.to_errors(self.call("KickJobs", job_ids=_jobs.to_ids(ids)).results)
+        include_sleeping: also ends the sleeps of workflows.
+        """
+        return _jobs.kick(self, queue, max_jobs, include_sleeping=include_sleeping)
+
+    def kick_jobs(
+        self, ids: Iterable[int], *, steps: Iterable[str] = ()
+    ) -> list[HoldfastError | None]:
+        """Makes buried or delayed jobs ready. For each: None, or why it was not done.
+
+        steps: for one workflow, failed steps to repeat although its handler has acted on them.
+        """
+        names = [text(one, "each of the steps") for one in _checks.several(steps, "steps")]
+        response = self.call("KickJobs", job_ids=_jobs.to_ids(ids), steps=names)
+        return _jobs.to_errors(response.results)
 
     def delete_jobs(
         self, ids: Iterable[int], *, cancel_reserved: bool = False
@@ -794,10 +804,40 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         more than 256 KiB.
 
         It needs the permission work. It fails with JOB_RESERVED while a worker has the job, and
-        with JOB_NOT_FOUND if the job has ended or has not arrived yet. You can repeat it later.
+        with JOB_NOT_FOUND if the job has ended, or if its parent has not made the call yet.
         """
         return _history.finish_job(
             self, job, parent=parent, step=step, dedup_key=dedup_key, result=result
+        )
+
+    def send(
+        self,
+        id: int | None = None,
+        *,
+        name: str,
+        data: Any = None,
+        queue: str | None = None,
+        dedup_key: str | None = None,
+        parent: int | None = None,
+        step: str | None = None,
+        message_id: str | None = None,
+        or_enqueue: Item | None = None,
+    ) -> int:
+        """Sends a message to a workflow, where it waits for job.receive(name). Returns its job id.
+
+            hf.send(queue="orders", dedup_key="order-17", name="paid", data=payment)
+
+        Name the job as for get_job. data: as a step would return it, up to 256 KiB.
+        message_id: the handler receives only the first message with this id.
+        or_enqueue: if the dedup_key is free, this Item(data, **options) takes it and gets the
+        message. Its dedup_scope defaults to "done".
+
+        It needs feature level 8 and the permission enqueue. It fails with JOB_NOT_FOUND if the job
+        has ended, and with TOO_MANY_MESSAGES if 1,000 are unread.
+        """
+        job = name_job(id, queue, dedup_key, parent, step)
+        return _history.send(
+            self, job, name=name, data=data, message_id=message_id, or_enqueue=or_enqueue
         )
 
     def list_steps(self, id: int) -> Iterator[StepInfo]:

@@ -7,13 +7,16 @@ from typing import Any
 
 from .._job._job_filters import to_filter
 from .._job._job_info import JobInfo, to_info
-from .._job._results import LOST, encode_result
+from .._job._results import encode_data
+from .._job._step_names import checked_name
 from .._job._step_rows import StepInfo, read_rows, to_step_info
-from .._model._checks import UINT64_MAX, Group, flag, text, whole
+from .._job._tracing import trace_attributes
+from .._model._checks import UINT64_MAX, Group, flag, text, whole, wrong_type
 from .._model._durations import to_proto
 from .._model._errors import HoldfastError, add_history_hint, from_status, too_old
 from .._model._job_names import check_knows_keys, name_job
 from .._model._protocol import VIEW_FULL
+from .._model._specs import Item, make_spec
 from .._model._states import state_number
 from ._interfaces import Caller
 
@@ -108,10 +111,30 @@ def finish_job(
 ) -> int:
     id, queue = (None, job) if isinstance(job, str) else (job, None)
     name = name_job(id, queue, dedup_key, parent, step)
-    encoded = None if result is None else encode_result(client.codec, result)
-    if encoded is not None and encoded["format"] == LOST:
-        raise ValueError(encoded["value"].decode())
+    encoded = encode_data(client.codec, result)
     return int(_call_for_workflows(client, "FinishJob", result=encoded, **name).job_id)
+
+
+def send(
+    client: Caller,
+    job: dict[str, Any],
+    *,
+    name: str,
+    data: Any,
+    message_id: str | None,
+    or_enqueue: Item | None,
+) -> int:
+    """job: from name_job."""
+    fields = {**job, "name": checked_name(name), "data": encode_data(client.codec, data)}
+    if message_id is not None:
+        fields["message_id"] = text(message_id, "message_id")
+    if or_enqueue is not None:
+        if not isinstance(or_enqueue, Item):
+            raise wrong_type("or_enqueue", or_enqueue, "an Item(data)")
+        if "dedup_key" not in job.get("key", ()):
+            raise TypeError("or_enqueue needs a queue and a dedup_key to name the job")
+        fields["or_enqueue"] = make_spec(client.codec, or_enqueue, {}, trace_attributes())
+    return int(_call_for_workflows(client, "SendMessage", **fields).job_id)
 
 
 def list_steps(client: Caller, id: int) -> Iterator[StepInfo]:
@@ -125,7 +148,7 @@ def _call_for_workflows(client: Caller, method: str, **fields: Any) -> Any:
         return client.call(method, **fields)
     except HoldfastError as error:
         if error.code == "UNIMPLEMENTED":
-            raise too_old("workflows") from None
+            raise too_old("messages" if method == "SendMessage" else "workflows") from None
         raise
 
 

@@ -42,13 +42,14 @@ def _name_for(job: Job, result: Any) -> str:
     return recorded_name("") if result is not None or getattr(job, "_needs_result", True) else ""
 
 
-def kick(client: Caller, queue: str, max_jobs: int) -> int:
+def kick(client: Caller, queue: str, max_jobs: int, *, include_sleeping: bool) -> int:
+    fields: dict[str, Any] = {"include_sleeping": flag(include_sleeping, "include_sleeping")}
     queue, kicked = text(queue, "queue"), 0
     if max_jobs != float("inf"):
         max_jobs = whole(max_jobs, "max_jobs", 0, UINT64_MAX)
     while kicked < max_jobs:
         step = min(_KICKED_PER_CALL, max_jobs - kicked)
-        done = int(client.call("Kick", queue=queue, max_jobs=step).kicked_jobs)
+        done = int(client.call("Kick", queue=queue, max_jobs=step, **fields).kicked_jobs)
         kicked += done
         if done < step:
             break

@@ -12,6 +12,7 @@ import contextvars
 import functools
 import os
 import sys
+import threading
 import weakref
 from types import FrameType
 from typing import Any, Callable
@@ -67,6 +68,10 @@ def _is_cancelling(task: Any) -> bool:
     return False
 
 
+def _no_task() -> None:
+    return None
+
+
 class HandlerWatch:
     """Watches one attempt. Contexts can outlive the job, so it must not hold the job's body."""
 
@@ -77,19 +82,30 @@ class HandlerWatch:
         self._warnings = warnings
         self._queue = queue
         self._share_slots = share_slots
-        self._handler: object = None  # while it runs
+        self.handler: object = None  # while it runs
+        self.thread = 0  # on which the handler was called
+        self.main_task: Callable[[], asyncio.Task[Any] | None] = _no_task  # that awaits it
         self._tasks: dict[asyncio.Task[Any], tuple[str, int]] = {}  # with their files and lines
         self._has_skipped_branch = False
         self._errors: set[weakref.ref[BaseException]] = set()
 
     def begin(self, handler: object) -> None:
         """Call it in the handler's context."""
-        self._handler = handler
+        self.handler, self.thread = handler, threading.get_ident()
         _current.set(self)
+
+    def enter_task(self) -> None:
+        """The running task awaits the handler."""
+        if (task := asyncio.current_task()) is not None:
+            self.main_task = weakref.ref(task)
+
+    def tasks(self) -> list[asyncio.Task[Any]]:
+        """The handler's task, and those that it has created."""
+        return list(filter(None, (self.main_task(), *self._tasks)))
 
     def end(self) -> list[BaseException]:
         """Returns the errors of note_error that still exist."""
-        self._handler = None
+        self.handler = None
         return [error for one in self._errors.copy() if (error := one()) is not None]
 
     def note_error(self, error: BaseException) -> None:
@@ -107,19 +123,27 @@ class HandlerWatch:
                 return
 
     def note_task(self, task: asyncio.Task[Any], caller: FrameType | None) -> None:
-        frame = None if self._handler is None else _creator(caller)
-        if frame is not None and _is_of_program(frame, self._handler):
+        frame = None if self.handler is None else _creator(caller)
+        if frame is not None and _is_of_program(frame, self.handler):
             self._tasks[task] = (frame.f_code.co_filename, frame.f_lineno)
             task.add_done_callback(self._forget)
 
     def note_wait(self, queue: str) -> None:
-        if self._handler is not None and self._share_slots(self._queue, queue):
+        if self.handler is not None and self._share_slots(self._queue, queue):
             self._warnings.warn("wait_for_own_worker", queue, f"A handler of {self._queue} waits.")
 
     def _forget(self, task: asyncio.Task[Any]) -> None:
         del self._tasks[task]
         # task.exception() would keep asyncio from logging an error that nobody has retrieved.
         self._has_skipped_branch |= isinstance(getattr(task, "_exception", None), Skip)
+
+
+def current_watch() -> HandlerWatch | None:
+    return _current.get()
+
+
+def watch_in(context: contextvars.Context) -> HandlerWatch | None:
+    return context.get(_current)
 
 
 def note_wait(queue: str) -> None:

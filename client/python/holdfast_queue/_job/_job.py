@@ -5,19 +5,24 @@ from __future__ import annotations
 import copy
 import logging
 import threading
+import warnings
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Callable, Literal
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, Callable, Literal, NoReturn
 
+from .._model import _checks
 from .._model._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
 from .._model._checks import wrong_type
 from .._model._codecs import PLAIN_JSON, Codec
-from .._model._durations import Duration, from_proto, seconds
+from .._model._durations import Duration, from_proto
 from .._model._errors import HoldfastError
 from .._model._job_fields import JobOptions
 from .._model._job_rules import check_job, check_queue
-from .._model._limits import DELAY_MAX_S
+from .._model._limits import BATCH_JOB_BYTES_MAX
 from .._model._specs import make_spec, make_specs
+from .._model._warnings import Warnings
 from .._model._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
+from ._child_calls import Order, item_keys
 from ._durable import Flow, Handle
 from ._failures import message_of
 from ._follow_ups import FollowUp, FollowUps, to_message
@@ -25,8 +30,12 @@ from ._log_tail import LOG_BYTES_MAX, LogTail
 from ._outcomes import as_outcome, decisive
 from ._progress import Reported, to_reported
 from ._remains import free_frames
-from ._results import NO_RESULT
+from ._results import NO_RESULT, encode_data
+from ._run import Store
+from ._step_history import History
+from ._step_names import PATH, checked_name, step_key
 from ._tracing import trace_attributes
+from ._waits import after, at_or_after
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -76,9 +85,16 @@ class Job:
     _ask_if_stopped: Callable[[Job], bool] | None = None  # in a child process
     # For workflows. _durable.py describes them.
     _flow: Flow | None = None
-    _rows: Sequence[Any] = ()
-    _step_count = 0  # the rows that the server has, as far as the worker knows
-    _store: Callable[[Job, Any], HoldfastError | None] | None = None
+    # The rows that came with it, their offset, the number of all rows, and the log time.
+    _handed: tuple[list[Any], int, int, int] | None = None
+    _history: History | None = None
+    _store: Store | None = None
+    _warnings: Warnings | None = None
+    _allows_waits = False  # The cluster has feature level 8.
+    _resends_children = False
+    _path = ""  # the key of the call that has made it, unless its parent is a plain root
+    _has_advanced = False  # A stored value has reset its failures.
+    _runs_again = False  # A row has arrived during its last run, so it is not done.
     _gave_up_step = False  # It was cancelled while a step waited to be stored.
     _ending: Any = None
     _forward_ending: Callable[[Job, bytes], object] | None = None  # from a child process
@@ -166,7 +182,7 @@ class Job:
         if self._ended:
             raise RuntimeError(f"the handler of {self!r} has ended: it is too late for a follow-up")
         if self._flow is not None:
-            self._flow.check_outside_step("job.follow_up")
+            self._flow.run.check_outside_step("job.follow_up")
         follow_up = FollowUp(queue, data, join_batch=join_batch, **options)
         if follow_up.join_batch and self.batch and follow_up.queue != self.queue:
             raise ValueError(f"join_batch: the batch is in {self.queue}, not in {follow_up.queue}")
@@ -182,13 +198,14 @@ class Job:
         *,
         name: str | None = None,
         on_failure: Literal["fail", "wait"] = "fail",
+        timeout: Duration | None = None,
         **options: Unpack[JobOptions],
     ) -> Handle:
         """Notes a child job, and returns a Handle for its result at once. See docs/workflows.md.
 
-        Asking for an unfinished result suspends this job, and adds all children called so far. So
-        does returning. When they have ended, the handler runs again from the top, and finished
-        calls return their stored results. Code outside steps therefore repeats.
+        The child is added before the next step, or when this job is suspended. That happens when
+        every branch waits for an unfinished result, or when the handler returns. The handler later
+        runs again from the top, and gets the stored results. Code outside steps therefore repeats.
 
         name: identifies the call in later runs; a second use in one run fails the attempt, even if
         the handler catches the error. The default is the queue, with a counter if that is in use.
@@ -196,15 +213,24 @@ class Job:
         calls and sleeps of concurrent tasks, because their order can change.
         on_failure: with "fail", a failed child raises ChildFailed. With "wait", it stays buried,
         and this job waits until someone kicks or cancels it.
+        timeout: then the child is cancelled, and ChildFailed has the outcome "timeout".
         options: those of Client.enqueue, except for deduplication. The child inherits this job's
         group and priority. Pass None for no group, or for the default priority.
 
         If the handler returns without asking for the result of a failed call, the job is buried.
         If it raises an error or an outcome, the calls that were not sent yet are dropped.
         """
-        flow = self._workflow("call")
-        spec = make_spec(self._codec, data, self._inherited(options), trace_attributes())
-        return flow.call(queue, [spec], name, on_failure, is_map=False)
+        flow = self._workflow("job.call")
+        is_plain = timeout is None and type(queue) is str and (name is None or type(name) is str)
+        if is_plain and (handle := flow.finished_call(self, queue, data, name)):
+            return handle
+        if timeout is not None:
+            flow.run.require_waits("the timeout of a call")
+        codec, own, trace = self._codec, self._inherited(options), trace_attributes()
+        order = Order.of(
+            queue, [data], lambda one: [make_spec(codec, one[0], own, trace)], name, on_failure
+        )
+        return flow.call(order, None if timeout is None else after(timeout, "timeout"))
 
     def map(
         self,
@@ -213,6 +239,8 @@ class Job:
         *,
         name: str | None = None,
         on_failure: Literal["fail", "wait"] = "fail",
+        key: Callable[[Any], object] | None = None,
+        concurrency: int | None = None,
         **options: Unpack[JobOptions],
     ) -> Handle:
         """Like call, with a child for each item. An Item has its own options.
@@ -221,12 +249,25 @@ class Job:
         the first failed item, and lists all. The steps are named NAME[0], NAME[1] and so on.
         Children are added in rounds of up to 1,000 and 15 MiB. A job has room for 10,000 calls, and
         is buried before it sends a map that does not fit.
-        """
-        flow = self._workflow("map")
-        specs = make_specs(self._codec, items, self._inherited(options), trace_attributes())
-        return flow.call(queue, specs, name, on_failure, is_map=True)
 
-    def step(self, name: str, function: Callable[[], Any]) -> Any:
+        key: returns an item's id, which replaces the index in its name. Without it, the attempt
+        fails if the list has another length or order than in an earlier run.
+        concurrency: at most so many children are open. The next starts as soon as one has ended.
+        """
+        flow, window = self._workflow("job.map"), 0
+        if concurrency is not None:
+            window = _checks.whole(concurrency, "concurrency", 1)
+            flow.run.require_waits("the concurrency of a map")
+        if isinstance(items, Mapping):
+            warnings.warn("items is a dict, so only its keys become jobs", stacklevel=2)
+        codec, own, trace = self._codec, self._inherited(options), trace_attributes()
+        listed = list(_checks.several(items, "items"))
+        order = Order.of(
+            queue, listed, lambda some: make_specs(codec, some, own, trace), name, on_failure
+        )
+        return flow.call(order._replace(is_map=True, keys=item_keys(listed, key)), None, window)
+
+    def step(self, name: str, function: Callable[[], Any], *, attempts: int = 1) -> Any:
         """Runs `function` at least once, stores its value, and returns that value in later runs.
 
         A run may use `name` only once, so in a loop add the index or the item's id.
@@ -235,25 +276,117 @@ class Job:
         the event loop, and may return an awaitable, such as that of asyncio.to_thread. That runs
         in its own task.
 
-        The value is encoded and decoded as a result is, also in the first run, so a tuple becomes a
-        list. If that fails or gives more than 256 KiB, the job is buried. If `function` raises,
-        nothing is stored. It must not call step, call, map, sleep or follow_up, or ask a Handle
-        for its result. Steps may run concurrently. Running steps are stored before the job is
-        suspended or fails. No further step starts once job.cancelled is set.
+        The value is encoded and decoded, also in the first run. So a tuple becomes a list, a
+        dataclass or a Pydantic model a dict, and a date a string unless the codec carries it. If
+        that fails or gives more than 256 KiB, the job is buried. If the function has written in
+        an atomic block of Django that is still open, the value is stored after the commit.
+
+        If an error of `function` ends the handler, the job's retry runs it again. If the handler
+        catches the error and goes on, replays raise a copy with its message and scalar attributes.
+        attempts: so many tries, with the queue's backoff, before the handler gets the error.
+
+        The function must not use the job's other workflow methods, follow_up or a Handle. Steps
+        may run concurrently. Running steps are stored before the job is suspended or fails. No
+        further step starts once job.cancelled is set.
         """
-        return self._workflow("step").step(name, function)
+        flow = self._workflow("job.step")
+        if not callable(function):
+            raise wrong_type("function", function, "a function without arguments")
+        if attempts != 1:
+            attempts = _checks.whole(attempts, "attempts", 1)
+            flow.run.require_waits("the attempts of a step")
+        return flow.step(name, function, attempts)
 
     def sleep(self, duration: Duration, *, name: str | None = None) -> Any:
-        """Waits for the unfinished calls, and then delays the job without holding a worker.
+        """Waits without holding a worker. In an `async def` handler, await it.
 
-        In an `async def` handler, await it. A kick ends the sleep early.
+        Calls and other branches go on meanwhile. Below feature level 8, it first waits for them.
 
         name: as for call; default: "sleep". Sleeps in concurrent tasks need names.
         """
-        flow = self._workflow("sleep")
-        if (length := seconds(duration, "duration")) > DELAY_MAX_S:
-            raise ValueError(f"duration: {duration!r} is more than {DELAY_MAX_S // 86400} days")
-        return flow.sleep(length, name)
+        return self._workflow("job.sleep").sleep(after(duration, "duration"), name)
+
+    def timer(self, when: Duration | datetime, *, name: str | None = None) -> Handle:
+        """Starts a timer, and returns its Handle at once. An unfinished one ends with the handler.
+
+        when: a duration, or a datetime with a time zone. The cluster's clock decides.
+        name: as for call; default: "timer".
+        """
+        return self._with_waits("job.timer").timer(at_or_after(when, "when"), name)
+
+    def receive(self, name: str, *, timeout: Duration | None = None) -> Handle:
+        """Returns a Handle for the data of the next message with this name. See Client.send.
+
+        Messages wait until the handler asks. A receive that times out, is cancelled or loses
+        job.first leaves its message for the next one.
+
+        timeout: then the handle raises ReceiveTimeout.
+        """
+        limit = None if timeout is None else after(timeout, "timeout")
+        return self._with_waits("job.receive").receive(checked_name(name), limit)
+
+    def first(self, *handles: Handle, name: str | None = None) -> Any:
+        """Waits for the handle that ends first, even by failing, and returns that Handle.
+
+        In an `async def` handler, await it. The losers go on, and you can wait for them later. They
+        never fail the job, and are cancelled when the handler returns.
+
+        name: as for call; default: "first".
+        """
+        flow = self._with_waits("job.first")
+        if not handles:
+            raise ValueError("job.first needs at least one handle")
+        for handle in handles:
+            if not isinstance(handle, Handle) or handle._flow is not flow:
+                raise wrong_type("each handle", handle, "this job's call, map, timer or receive")
+        return flow.first(handles, name)
+
+    def restart(self, data: Any) -> NoReturn:
+        """Ends this run, drops the steps, and starts the handler with new data of up to 256 KiB.
+
+        The job keeps its id, key, parent and unread messages. As a return does, it first waits for
+        unfinished calls.
+        """
+        flow = self._with_waits("job.restart")
+        if self._follow_ups:
+            raise RuntimeError("job.restart would drop the job's follow-ups; use job.call for them")
+        flow.restart(encode_data(self._codec, data))
+
+    def on_abort(self, queue: str, data: Any, **options: Unpack[JobOptions]) -> None:
+        """Names a job to add if this one is cancelled, expires or fails for good.
+
+        It is added after this job's descendants have stopped. It takes the options of
+        Client.enqueue, and up to 64 KiB. The last call counts, from the next step or wait on. Such
+        a job ends as "failed" where another would be buried.
+        """
+        flow = self._with_waits("job.on_abort")
+        message = to_message(FollowUp(queue, data, **options), "on_abort", self._codec)
+        check_queue(message.queue)
+        check_job(message.job)
+        if (size := message.job.ByteSize()) > BATCH_JOB_BYTES_MAX:
+            raise ValueError(f"the job of on_abort has {size} bytes, and the limit is 64 KiB")
+        flow.on_abort(message)
+
+    def patched(self, name: str) -> bool:
+        """False if this job passed this point before the code had the call. Replays agree."""
+        flow = self._with_waits("job.patched")
+        return flow.patched(checked_name(f"patched:{checked_name(name)}"))
+
+    def defer(self, function: Callable[[], Any]) -> None:
+        """Calls `function` when this run ends or is suspended. The last one comes first.
+
+        It may be async. Its errors are logged, and do not change how the job ends.
+        """
+        if not callable(function):
+            raise wrong_type("function", function, "a function without arguments")
+        (self._flow or self._workflow("job.defer")).defer(function)
+
+    def step_key(self, name: str) -> str:
+        """An idempotency key of up to 200 bytes, made of the root's id and the path to this step.
+
+        It is the same in retries and in a child that a kick repeats. It differs after a restart.
+        """
+        return step_key(self, self._history.restarts if self._history else 0, checked_name(name))
 
     def _inherited(self, options: JobOptions) -> JobOptions:
         return {"group": self.group, "priority": self.priority, **options}
@@ -263,10 +396,14 @@ class Job:
             raise self._no_workflow
         if self._in_list or self._store is None:
             where = "a handler for many jobs" if self._in_list else "a job outside a worker"
-            raise RuntimeError(f"job.{method} needs a handler of Worker.job, not {where}")
+            raise RuntimeError(f"{method} needs a handler of Worker.job, not {where}")
         flow: Flow = self._flow or vars(self).setdefault("_flow", Flow(self))
-        flow.check_signal()
-        flow.check_outside_step(f"job.{method}")
+        flow.enter(method)
+        return flow
+
+    def _with_waits(self, method: str) -> Flow:
+        flow = self._workflow(method)
+        flow.run.require_waits(method)
         return flow
 
     def _end_with(self, ending: Any) -> None:
@@ -372,9 +509,12 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
         parent_id=message.parent_id or None,
         step_name=message.step or None,
     )
-    job._step_count = message.step_count
-    if job._step_count:
-        job._rows = list(message.steps)
+    job._allows_waits = message.allows_waits
+    if count := message.step_count:
+        job._handed = list(message.steps), message.steps_offset, count, message.log_micros
+        job._resends_children = message.resend_children
+    if job.parent_id:
+        job._path = job.attributes.pop(PATH, "")
     job._keeps_record = message.keeps_record
     job._needs_result = bool(job._keeps_record or message.dedup_key)
     job._lease = from_proto(message.lease_duration)

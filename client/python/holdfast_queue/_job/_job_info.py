@@ -35,8 +35,9 @@ class JobInfo:
     first_started_at, started_at: its first and its last hand-out, if it keeps a record.
     cancel_requested: it was cancelled under cancel_mode="wait", and ends with its lease.
     parent_id, step_name: see Job. step_count: its rows in Client.list_steps.
-    open_children: those that have not ended. suspended_at: since when it has waited for them. A
-    suspended job is delayed, with a ready_at 20 years ahead.
+    open_children: those that have not ended. suspended_at: since when it has been suspended. Such
+    a job is delayed until wake_at, which is its next timer, or else for 20 years.
+    unread_messages: those that it has not received. set_aside: it needs a newer worker.
 
     Only a finished job has the other fields.
     outcome: "done", "cancelled", "expired", "dead_letter", "moved", "replaced", or "failed" for a
@@ -84,6 +85,9 @@ class JobInfo:
     step_count: int = 0
     open_children: int = 0
     suspended_at: datetime | None = None
+    wake_at: datetime | None = None
+    unread_messages: int = 0
+    set_aside: bool = False
 
     def __post_init__(self, _codec: Codec) -> None:
         vars(self)["_codec"] = _codec  # not a field, so that asdict() and == leave it out
@@ -136,6 +140,9 @@ def to_info(job: Any, codec: Codec) -> JobInfo:
         step_count=job.step_count,
         open_children=job.open_children,
         suspended_at=time_of(job, "suspend_time"),
+        wake_at=time_of(job, "wake_time"),
+        unread_messages=job.unread_messages,
+        set_aside=job.set_aside,
         body=job.body,
         failure_records=tuple(map(to_record, job.failure_records)),
         _codec=codec,

@@ -13,6 +13,7 @@ After a cancellation, only these outcomes count: a plain return is never a succe
 from __future__ import annotations
 
 import logging
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Callable
@@ -35,7 +36,10 @@ class Outcome(Exception):
 
 
 class Retry(Outcome):
-    """The job failed, and is ready again after `delay`; default: as after any failure."""
+    """The job failed, and is ready again after `delay`; default: as after any failure.
+
+    Raised while a workflow handles the error of a step or a call, it also runs that one again.
+    """
 
     delay: float | None = None  # also for subclasses that do not call this __init__
     hold_queue = 0.0
@@ -50,6 +54,7 @@ class Retry(Outcome):
         hold_group: Duration = 0,
     ) -> None:
         super().__init__(message)
+        self.__context__ = sys.exc_info()[1]  # A workflow needs it, also if this is returned.
         self.delay = None if delay is None else min(seconds(delay, "delay"), DELAY_MAX_S)
         self.hold_queue = min(seconds(hold_queue, "hold_queue"), HOLD_MAX_S)
         self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
@@ -71,6 +76,7 @@ class Return(Outcome):
         hold_group: Duration = 0,
     ) -> None:
         super().__init__(message)
+        self.__context__ = sys.exc_info()[1]  # as in Retry
         self.delay = min(seconds(delay, "delay"), DELAY_MAX_S)
         self.hold_queue = min(seconds(hold_queue, "hold_queue"), HOLD_MAX_S)
         self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
@@ -109,7 +115,7 @@ class Skip(Outcome):
 
 
 class Suspended(BaseException):
-    """Unwinds a handler whose job waits for its children, or sleeps. It is no failure.
+    """Unwinds a handler whose job waits for a child, a timer or a message. It is no failure.
 
     Catching it changes nothing: the job is suspended, whatever the handler returns or raises.
     `finally` blocks run at each suspension, so do not undo work in them.

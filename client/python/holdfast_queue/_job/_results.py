@@ -15,6 +15,7 @@ from .._model._codecs import (
     encode_text,
 )
 from .._model._limits import RESULT_BYTES_MAX
+from .._model._typed import to_data
 from .._model._warnings import Warnings
 from ._failures import message_of
 
@@ -57,13 +58,23 @@ def _encode(codec: Codec, value: Any) -> Result:
     return Result(format=JSON, value=encode(codec, value))
 
 
-def encode_result(codec: Codec, value: Any) -> Result:
-    """Never raises: a value that cannot be kept becomes a lost result that says why."""
+def _encode_converted(codec: Codec, value: Any) -> Result:
+    try:
+        return _encode(codec, value)
+    except TypeError:
+        return _encode(codec, to_data(value, codec))
+
+
+def encode_result(codec: Codec, value: Any, *, converts: bool = False) -> Result:
+    """Never raises: a value that cannot be kept becomes a lost result that says why.
+
+    converts: also accepts the types of to_data, for a value that a workflow depends on.
+    """
     if value is None:
         return NO_RESULT
     before = WARNS_OF_KEYS.set(False)  # Many handlers return values that nobody reads.
     try:
-        result = _encode(codec, value)
+        result = (_encode_converted if converts else _encode)(codec, value)
     except Exception as error:
         why = re.sub(r"^data\b", "result", message_of(error) or type(error).__name__)
         return lost_result(f"the result could not be encoded: {why}")
@@ -73,6 +84,21 @@ def encode_result(codec: Codec, value: Any) -> Result:
     if size > RESULT_BYTES_MAX:
         return lost_result(f"the result has {size} bytes, and the limit is 256 KiB")
     return result
+
+
+def encode_data(codec: Codec, value: Any) -> Result | None:
+    """For a value that is sent to a workflow. Raises a ValueError if it cannot be kept."""
+    result = encode_result(codec, value, converts=True)
+    if result["format"] == LOST:
+        raise ValueError(result["value"].decode())
+    return None if value is None else result
+
+
+def to_body(codec: Codec, result: Any) -> bytes:
+    """The body of a job whose data is this WorkResult."""
+    if result.format in (BYTES, JSON):
+        return bytes(result.value)
+    return encode(codec, result.value.decode(errors="replace") if result.format == TEXT else None)
 
 
 def decode_result(codec: Codec, end: Any) -> tuple[Any, str | None]:

@@ -68,12 +68,43 @@ def _in_complete_request(m: Any, known: int) -> tuple[str, int] | None:
     for one in m.children:
         if found := _in_child(one, known):
             return found
+    for one in m.steps:
+        if found := _in_step(one, known):
+            return found
     return None
 
 
 def _in_child(m: Any, known: int) -> tuple[str, int] | None:
     if m.HasField("job") and (found := _in_job_spec(m.job, known)):
         return found
+    return None
+
+
+def _in_step(m: Any, known: int) -> tuple[str, int] | None:
+    if m.HasField("on_abort") and (found := _in_follow_up(m.on_abort, known)):
+        return found
+    return None
+
+
+def _in_add_steps_request(m: Any, known: int) -> tuple[str, int] | None:
+    for one in m.steps:
+        if found := _in_step(one, known):
+            return found
+    for one in m.children:
+        if found := _in_child(one, known):
+            return found
+    return None
+
+
+def _in_send_message_request(m: Any, known: int) -> tuple[str, int] | None:
+    if m.HasField("or_enqueue") and (found := _in_job_spec(m.or_enqueue, known)):
+        return found
+    return None
+
+
+def _in_kick_jobs_request(m: Any, known: int) -> tuple[str, int] | None:
+    if known < 8 and m.steps:
+        return "steps", 8
     return None
 
 
@@ -190,6 +221,9 @@ BY_METHOD: dict[str, Callable[[Any, int], tuple[str, int] | None]] = {
     "Enqueue": _in_enqueue_request,
     "Reserve": _in_reserve_request,
     "Complete": _in_complete_request,
+    "AddSteps": _in_add_steps_request,
+    "SendMessage": _in_send_message_request,
+    "KickJobs": _in_kick_jobs_request,
     "ListJobs": _in_list_jobs_request,
     "PurgeQueue": _in_purge_queue_request,
     "UpdateQueue": _in_update_queue_request,

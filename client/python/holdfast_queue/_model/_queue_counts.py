@@ -28,7 +28,9 @@ class QueueCounts:
     waiting_dead_letters: int = 0  # buried jobs that wait for room in the outbox
     overridden_groups: int = 0  # they have their own limits or are paused, with or without jobs
     paused_groups: int = 0
-    suspended: int = 0  # those among the delayed jobs that wait for their children
+    suspended: int = 0  # delayed jobs that wait for children, timers or messages
+    set_aside: int = 0  # those among the delayed jobs that need a worker with a newer library
+    total_unread_messages: int = 0  # that jobs had not received when they left the queue
 
 
 def counts_from_proto(counts: Any) -> QueueCounts:

@@ -105,9 +105,11 @@ class Chain:
             self._check()
         except BaseException as error:
             flow = self._job._flow
-            if flow is None or (final := _steps.run(flow.raised(error))) is error:
+            if flow is None or (final := _steps.run(flow.end(error))) is error:
                 raise
-            raise final from None
+            raise final or error from None
+        if (flow := self._job._flow) and (final := _steps.run(flow.end(None))) is not None:
+            raise final
         self._succeed()
 
     def start(self, on_result: OnResult) -> None:
@@ -121,9 +123,12 @@ class Chain:
             self._check()
         except BaseException as error:
             flow = self._job._flow
-            if flow is None or (final := await _steps.run_async(flow.raised(error))) is error:
+            if flow is None or (final := await _steps.run_async(flow.end(error))) is error:
                 raise
-            raise final from None
+            raise final or error from None
+        flow = self._job._flow
+        if flow is not None and (final := await _steps.run_async(flow.end(None))) is not None:
+            raise final
         self._succeed()
 
     def cancel(self) -> None:
@@ -157,7 +162,8 @@ class Chain:
 
     def _keep_result(self) -> None:
         if self._job._needs_result:
-            self._job._result = encode_result(self._job._codec, self._result)
+            job, is_child = self._job, self._job.parent_id is not None
+            job._result = encode_result(job._codec, self._result, converts=is_child)
         self._result = None
 
     def _is_cancelled(self, index: int) -> bool:
@@ -266,9 +272,8 @@ class Chain:
         error = decisive([error])
         self._raised = type(error).__name__
         if (flow := self._job._flow) is not None:
-            error = error if flow.signal is None else flow.signal()
+            error = flow.raised(error, self._names_before.get(index, 0))
             self._job._note_errors(error)
-            flow.keep_first(self._names_before.get(index, 0))
         is_handler = self._is_handler(index)
         self._result = None
         self._skipped = isinstance(error, Skip)
@@ -342,6 +347,8 @@ class Chain:
 
     async def _finish(self, index: int, work: ReturnedWork) -> None:
         self._enter_loop()
+        if self._watch is not None and self._is_handler(index):
+            self._watch.enter_task()
         with self._interruptions.watch(index):
             try:
                 # The job may have gone to another worker while the loop was busy.

@@ -6,7 +6,7 @@ The nursery has one Python thread, so no child inherits a lock that a thread of 
 gRPC is stopped for the first fork. If it hangs in a later one, the worker replaces the nursery.
 Each child has two connections to the worker. `jobs` carries jobs one way, and a greeting and
 then progress, log lines, warnings, steps and outcomes the other. Its messages name a job by its
-place in the call. The worker stores each step, and responds with a tuple of the error or None.
+place in the call. The worker makes a workflow's calls, and responds with a tuple of the result.
 `life` ends in the nursery: a message on it kills the child, and the answer is the exit code.
 
 The nursery runs no handlers, so a SIGTERM that reaches it was sent to every process. The worker
@@ -35,6 +35,7 @@ from .._job._failures import describe_error
 from .._job._job import Job
 from .._job._outcomes import Bury, Retry, Return, Skip
 from .._job._progress import Pacer, Reported
+from .._job._step_history import History
 from .._model._codecs import Codec
 from .._model._errors import HoldfastError, LeaseLost
 from .._model._protocol import messages
@@ -49,8 +50,9 @@ from ._runner import Runner
 
 CANCEL = "cancel"
 NEW_CHILD, WAS_SIGNALLED = b"+", b"?"  # requests to the nursery
-# The arguments of a Job, whether it needs a result, follows another or is cancelled, and its rows.
-Described = tuple[dict[str, Any], bool, bool, bool, list[bytes]]
+# The arguments of a Job, whether it needs a result, follows another or is cancelled, and for a
+# workflow its private attributes and its rows.
+Described = tuple[dict[str, Any], bool, bool, bool, dict[str, Any], bytes]
 _ORPHAN_CHECK_S = 1.0
 _PROGRESS_S = 0.1  # The worker thins the reports out further.
 _PR_SET_PDEATHSIG = 1
@@ -198,7 +200,7 @@ class Nursery:
 
 
 class _Notes:
-    """Tells the worker what a running handler does. Thread-safe."""
+    """Tells the worker what a running handler does, and is its Store. Thread-safe."""
 
     def __init__(self, jobs: Connection) -> None:
         self._jobs = jobs
@@ -225,12 +227,22 @@ class _Notes:
         """The worker logs it, so it appears once for all children."""
         return any(self.send("warning", job, code, queue, message) for job in list(self.places))
 
-    def store(self, job: Job, row: Any) -> HoldfastError | None:
+    def _ask_store(self, job: Job, method: str, argument: object) -> Any:
         with self._asking:
-            if self.send("step", job, row.SerializeToString()):
-                error: HoldfastError | None = self.responses.get()
-                return error
+            if self.send("store", job, method, argument):
+                return self.responses.get()
         return LeaseLost(f"this process no longer runs {job!r}", reason="LEASE_INVALID")
+
+    def add(self, job: Job, request: Any) -> Any:
+        return self._ask_store(job, "add", request.SerializeToString())
+
+    def read(self, job: Job, offset: int) -> Any:
+        page = self._ask_store(job, "read", offset)
+        return messages.ListStepsResponse.FromString(page) if isinstance(page, bytes) else page
+
+    def backoff(self, job: Job, failures: int) -> float:
+        wait = self._ask_store(job, "backoff", failures)
+        return 0.0 if isinstance(wait, HoldfastError) else float(wait)
 
     def ask_if_stopped(self, exposure: Exposure, call: Job) -> bool:
         if not exposure.is_exposed():
@@ -297,14 +309,18 @@ class Child:
     def _begin(self, described: list[Described]) -> None:
         notes = self._notes
         with notes.sending:
-            for arguments, needs_result, follows, is_cancelled, rows in described:
+            for arguments, needs_result, follows, is_cancelled, flow, rows in described:
                 job = Job(**arguments, codec=self._codec)
                 job._needs_result, job._follows = needs_result, follows
                 job._report = self._pacer.report
                 # The worker keeps the lines, because this process may crash or be killed.
                 job._forward_log = functools.partial(notes.send, "log")
                 job._forward_ending = functools.partial(notes.send, "ending")
-                job._rows, job._store = list(map(messages.Step.FromString, rows)), notes.store
+                job._store = notes
+                vars(job).update(flow)
+                if rows:
+                    page = messages.ListStepsResponse.FromString(rows)
+                    job._history = History(page.steps, page.log_micros)
                 notes.places[job] = len(notes.places)
                 if is_cancelled:
                     job.cancelled.set()

@@ -34,18 +34,17 @@ DONE = Verdict("done")
 
 def complete_request(job: Job, worker: str, verdict: Verdict = DONE) -> Any:
     lease = {"job_id": job.key[0], "token": job.key[1]}
-    if verdict.kind != "done":
-        seen = job._step_count if verdict.kind == "suspended" else 0
-        failure = to_report(verdict.error, worker, job)
-        request = messages.CompleteRequest(lease=lease, seen_steps=seen, failure=failure)
+    fields: dict[str, Any] = {"failure": to_report(verdict.error, worker, job)}
+    if verdict.kind == "done":
+        fields["follow_ups"] = job._follow_ups.messages
+        fields["result"] = job._follow_ups.result_beside(job._result)
+        fields["worker"] = recorded_name(worker) if job._needs_result else ""
+    elif verdict.kind == "suspended" and job._allows_waits and job._progress is not None:
+        fields["progress"] = job._progress._asdict()
+    request = messages.CompleteRequest(lease=lease, **fields)
+    if job._ending is not None:
         request.MergeFrom(job._ending)
-        return request
-    return messages.CompleteRequest(
-        lease=lease,
-        follow_ups=job._follow_ups.messages,
-        result=job._follow_ups.result_beside(job._result),
-        worker=recorded_name(worker) if job._needs_result else "",
-    )
+    return request
 
 
 def _load_of(job: Job, verdict: Verdict) -> str:

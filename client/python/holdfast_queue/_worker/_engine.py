@@ -118,7 +118,6 @@ class Engine:
         self._settlers: list[Settler] = []
         self._settler = self._add_settler(client)
         self._steps = StepStore(client._calls, self._settler, self._leases, self._blocked)
-        self._store_step = self._steps.add
         # Unsettled jobs beyond this cost credits, so that a slow server is not swamped.
         self._slack = 100 + 4 * options.concurrency
         self.feed = self._open_feed(client)
@@ -126,6 +125,7 @@ class Engine:
     def _subscription(self, queues: list[str]) -> dict[str, Any]:
         options = self._options
         subscribe: dict[str, Any] = {"queues": queues, "worker": identity(options.name)}
+        subscribe["knows_waits"] = self._handlers.collected.keys().isdisjoint(queues)
         if options.backoff.chosen_attempts:
             subscribe["max_attempts"] = dict.fromkeys(queues, options.backoff.chosen_attempts)
         if options.lease:
@@ -215,7 +215,7 @@ class Engine:
     def take(self, jobs: list[Any]) -> None:
         for message in jobs:
             job = from_message(message, self._codec, self._report_progress)
-            job._store = self._store_step
+            job._store = self._steps
             with self._changed:
                 self._leases.add(job, message)
                 late = self._closed is not None or self.slots == 0
@@ -260,7 +260,7 @@ class Engine:
             if attempts_max and run.job.failures >= attempts_max:
                 # It has ended its workers, so that none could bury it. GetQueue may take a while.
                 threading.Thread(target=self._judge, args=(run,), daemon=True).start()
-            elif run.job._step_count > len(run.job._rows):
+            elif not self._steps.load_at_once(run.job):
                 threading.Thread(target=self._resume, args=(run,), daemon=True).start()
             else:
                 self._launch(run)
@@ -276,8 +276,7 @@ class Engine:
         """Reads the job's steps, unless they came with it, and then starts its handler."""
         job = run.job
         try:
-            if job._step_count > len(job._rows):
-                self._steps.load(job)
+            self._steps.load(job)
         except HoldfastError as error:
             log.warning("could not read the steps of %r, so it goes back: %s", job, error)
             self._on_end(job, Return(str(error), delay=_UNREAD_STEPS_DELAY_S))
@@ -429,7 +428,7 @@ class Engine:
         job = run.job
         if job._buried_by is not None:
             return Verdict("buried", None, job._buried_by)
-        if job._ending is not None:
+        if job._ending is not None and job._ending.mode:
             is_suspended = job._ending.mode == COMPLETE_SUSPEND
             return Verdict("suspended") if is_suspended else Verdict("buried", None, error)
         if error is None or isinstance(error, Outcome):
@@ -446,6 +445,8 @@ class Engine:
         self._leases.settling(job)
         if job._cancel_requested:
             verdict = Verdict("returned", 0.0)
+        elif verdict.kind == "suspended":
+            self._steps.keep(job)
         self._settler_of(job).settle(job, verdict)
 
     def _settler_of(self, job: Job) -> Settler:

@@ -152,4 +152,4 @@ class ListChain(Chain):
             return
         for job, one in zip(jobs, values):
             if isinstance(job, Job) and job._needs_result:
-                job._result = encode_result(job._codec, one)
+                job._result = encode_result(job._codec, one, converts=bool(job.parent_id))

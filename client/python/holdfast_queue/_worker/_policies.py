@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 from dataclasses import dataclass
 
@@ -70,6 +71,14 @@ class Policies:
         except HoldfastError:
             # An outage says nothing about the policy. Our limit is checked at the next hand-out.
             return known is None or known[1]
+
+    def wait(self, queue: str, failures: int) -> float:
+        """Seconds of backoff after so many failures. The worker's, if the queue's is unknown."""
+        with contextlib.suppress(HoldfastError):
+            retries = self.read(queue, 5.0)
+            if retries.policy is not None:
+                return retries.wait(failures - 1)
+        return self._backoff.delay(failures, 0)
 
     def knows(self, queue: str) -> bool:
         """False if decide() could only guess."""

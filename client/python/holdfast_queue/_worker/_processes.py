@@ -74,8 +74,22 @@ def _unpack(outcome: dict[str, Any]) -> BaseException:
 def _describe(job: Job, call: Job) -> Described:
     names = _JOB_FIELDS + _OPTIONAL_FIELDS + _WORKFLOW_FIELDS
     arguments = {name: getattr(job, name) for name in names}
-    rows = [row.SerializeToString() for row in job._rows]
-    return arguments, job._needs_result, job._follows, is_cancelled_alone(job, call), rows
+    flow = {name: getattr(job, name) for name in ("_allows_waits", "_resends_children", "_path")}
+    rows = b""
+    if (history := job._history) is not None:
+        page = messages.ListStepsResponse(steps=history.rows, log_micros=history.now)
+        rows = page.SerializeToString()
+    return arguments, job._needs_result, job._follows, is_cancelled_alone(job, call), flow, rows
+
+
+def _ask_store(job: Job, method: str, argument: Any) -> Any:
+    assert job._store is not None
+    if method == "add":
+        return job._store.add(job, messages.AddStepsRequest.FromString(argument))
+    if method == "backoff":
+        return job._store.backoff(job, argument)
+    page = job._store.read(job, argument)
+    return page if isinstance(page, Exception) else page.SerializeToString()
 
 
 def _apply(jobs: list[Job], raised: Any, ends: list[Any]) -> BaseException | None:
@@ -158,9 +172,8 @@ class _Child:
             self._warnings.show(*parts)
         elif kind == "ending":
             job._ending = messages.CompleteRequest.FromString(parts[0])
-        elif kind == "step":
-            assert job._store is not None
-            self._jobs.send((job._store(job, messages.Step.FromString(parts[0])),))
+        elif kind == "store":
+            self._jobs.send((_ask_store(job, *parts),))
         else:
             job._extended_until = parts[1]
             job.progress(*parts[0])

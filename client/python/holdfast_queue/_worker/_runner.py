@@ -15,6 +15,7 @@ from .._model._warnings import Warnings
 from ._chain import Chain
 from ._handlers import Handlers
 from ._job_list import JobList, ListChain
+from ._sentry import excuse_suspensions
 from ._threads import Threads
 
 OnEnd = Callable[[Job, Optional[BaseException]], None]
@@ -38,8 +39,10 @@ class Runner:
         self._threads = Threads()
         self._loop = None if loop is None else Loop(loop, tell, watches_tasks=True)
         self._chains: dict[Job, Chain] = {}
+        excuse_suspensions()
 
     def chain(self, job: Job) -> Chain:
+        job._warnings = self._warnings
         steps = self._handlers.of(job).steps
         watch = HandlerWatch(self._warnings, job.queue, self._handlers.share_slots)
         if isinstance(job, JobList):

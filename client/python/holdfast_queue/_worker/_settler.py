@@ -18,6 +18,7 @@ from .._model._durations import to_proto
 from .._model._errors import HoldfastError, QueueFull, from_status, lacks_room
 from .._model._limits import ITEMS_MAX
 from .._model._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
+from .._model._states import STATES
 from .._transport._calls import Calls, identify
 from ._blocked import Blocked
 from ._completer import Completer, complete_request
@@ -27,6 +28,7 @@ from ._policies import Policies
 
 _RESULT_BYTES_MAX = 800 << 10  # of a request; proxies commonly allow 1 MiB
 _STACK_BYTES_MAX = 256 << 10  # The server keeps no more for all jobs of a request.
+_READY = STATES["ready"]
 _SENDERS_MAX = 4
 _CALL_S = 15.0
 _IDLE_S = 10.0
@@ -34,6 +36,7 @@ _PATIENCE_S = 60.0  # at least; longer leases may hold for longer
 
 # With the error, if the outcome did not reach the server.
 OnSettled = Callable[[Job, Verdict, Optional[HoldfastError]], None]
+OnResponse = Optional[Callable[[Any], None]]
 
 
 @dataclass(frozen=True)
@@ -84,7 +87,7 @@ class Settler:
             self._open += 1
             is_workflow = job._ending is not None or job._buried_by is not None
             if (job._follow_ups and verdict.kind == "done") or (
-                is_workflow and verdict.kind in ("suspended", "buried")
+                is_workflow and verdict.kind in ("done", "suspended", "buried")
             ):
                 self.completer.add(job, verdict)
                 return
@@ -136,7 +139,11 @@ class Settler:
             self._after_burials(batch)
 
     def _complete(self, job: Job, verdict: Verdict) -> HoldfastError | None:
-        (error,), unsure = self.call("Complete", complete_request(job, self._name, verdict), [job])
+        def note(response: Any) -> None:
+            job._runs_again = job._ending is not None and response.results[0].state == _READY
+
+        request = complete_request(job, self._name, verdict)
+        (error,), unsure = self.call("Complete", request, [job], note)
         return None if unsure and error and error.reason == "JOB_NOT_FOUND" else error
 
     def _completed(
@@ -145,6 +152,8 @@ class Settler:
         if unsent:
             job._ending = None
             self.settle(job, verdict)
+        elif verdict.kind == "done" and job._runs_again:
+            self._on_settled(job, Verdict("suspended"), error)
         else:
             self._on_settled(job, verdict, error)
         with self._changed:
@@ -156,16 +165,16 @@ class Settler:
         return next((key for key in self._waiting if key not in self._sending), None)
 
     def _after_failure(self, one: _Finished) -> _Finished:
-        verdict = one.verdict
+        verdict, failures = one.verdict, 0 if one.job._has_advanced else one.job.failures
         if verdict.error is not None and not one.job._was_logged:
             log_failure(one.job, verdict.error, with_stack=False)
         if not self.policies.decide(one.job.queue):
-            verdict = apply_backoff(verdict, one.job.failures, self._backoff)
+            verdict = apply_backoff(verdict, failures, self._backoff)
             if verdict.kind == "buried":
                 self.policies.note_limit(one.job.queue)
         elif self._backoff.chosen_wait and not self.policies.knows(one.job.queue):
             unlimited = replace(self._backoff, max_attempts=0)  # Only a burial could do harm.
-            verdict = apply_backoff(verdict, one.job.failures, unlimited)
+            verdict = apply_backoff(verdict, failures, unlimited)
         return _Finished(one.job, verdict)
 
     def _after_burials(self, batch: list[_Finished]) -> None:
@@ -190,18 +199,18 @@ class Settler:
             self._on_settled(one.job, one.verdict, None if done_before else error)
 
     def call(
-        self, method: str, request: Any, jobs: list[Job]
+        self, method: str, request: Any, jobs: list[Job], on_response: OnResponse = None
     ) -> tuple[list[HoldfastError | None], bool]:
         """Returns an error or None for each lease, and whether an attempt's answer was lost."""
         slot = identify(method, request, _CALL_S)
         give_up = time.monotonic() + max(_PATIENCE_S, *(job._lease for job in jobs))
-        outcome = self._repeat(method, request, len(jobs), give_up)
+        outcome = self._repeat(method, request, len(jobs), give_up, on_response)
         if slot:
             slot.free()
         return outcome
 
     def _repeat(
-        self, method: str, request: Any, jobs: int, give_up: float
+        self, method: str, request: Any, jobs: int, give_up: float, on_response: OnResponse
     ) -> tuple[list[HoldfastError | None], bool]:
         unsure = False
         waits = method not in ("Complete", "AddSteps")  # Their callers wait without a time limit.
@@ -209,12 +218,14 @@ class Settler:
             errors: list[HoldfastError | None]
             timeout = self._calls.patience(_CALL_S)
             try:
-                results = self._calls.call(
+                response = self._calls.call(
                     method, request, timeout, self._attempt_timeout(), wait_for_room=waits
-                ).results
+                )
+                if on_response is not None:
+                    on_response(response)
                 errors = [
                     from_status(result.error) if result.HasField("error") else None
-                    for result in results
+                    for result in response.results
                 ]
             except QueueFull as error:  # The cluster remembers this answer for the request id.
                 return [error] * jobs, False

@@ -9,6 +9,7 @@ import holdfast.push.v1.RotateSubscriberSecretRequest;
 import holdfast.push.v1.Subscriber;
 import holdfast.push.v1.UpdatePushRequest;
 import holdfast.schedule.v1.PutScheduleRequest;
+import io.holdfast.v1.AddStepsRequest;
 import io.holdfast.v1.BatchSpec;
 import io.holdfast.v1.Child;
 import io.holdfast.v1.CompleteRequest;
@@ -16,11 +17,14 @@ import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobFilter;
 import io.holdfast.v1.JobSpec;
+import io.holdfast.v1.KickJobsRequest;
 import io.holdfast.v1.ListGroupsRequest;
 import io.holdfast.v1.ListJobsRequest;
 import io.holdfast.v1.PurgeQueueRequest;
 import io.holdfast.v1.Queue;
 import io.holdfast.v1.ReserveRequest;
+import io.holdfast.v1.SendMessageRequest;
+import io.holdfast.v1.Step;
 import io.holdfast.v1.UpdateQueueRequest;
 import java.util.Map;
 
@@ -40,6 +44,15 @@ final class NewFields {
       return in(m, known);
     }
     if (request instanceof CompleteRequest m) {
+      return in(m, known);
+    }
+    if (request instanceof AddStepsRequest m) {
+      return in(m, known);
+    }
+    if (request instanceof SendMessageRequest m) {
+      return in(m, known);
+    }
+    if (request instanceof KickJobsRequest m) {
       return in(m, known);
     }
     if (request instanceof ListJobsRequest m) {
@@ -147,12 +160,52 @@ final class NewFields {
         return in(one, known);
       }
     }
+    for (var one : m.getStepsList()) {
+      if (in(one, known) > 0) {
+        return in(one, known);
+      }
+    }
     return 0;
   }
 
   private static int in(Child m, int known) {
     if (m.hasJob() && in(m.getJob(), known) > 0) {
       return in(m.getJob(), known);
+    }
+    return 0;
+  }
+
+  private static int in(Step m, int known) {
+    if (m.hasOnAbort() && in(m.getOnAbort(), known) > 0) {
+      return in(m.getOnAbort(), known);
+    }
+    return 0;
+  }
+
+  private static int in(AddStepsRequest m, int known) {
+    for (var one : m.getStepsList()) {
+      if (in(one, known) > 0) {
+        return in(one, known);
+      }
+    }
+    for (var one : m.getChildrenList()) {
+      if (in(one, known) > 0) {
+        return in(one, known);
+      }
+    }
+    return 0;
+  }
+
+  private static int in(SendMessageRequest m, int known) {
+    if (m.hasOrEnqueue() && in(m.getOrEnqueue(), known) > 0) {
+      return in(m.getOrEnqueue(), known);
+    }
+    return 0;
+  }
+
+  private static int in(KickJobsRequest m, int known) {
+    if (known < 8 && m.getStepsCount() > 0) {
+      return 8;
     }
     return 0;
   }

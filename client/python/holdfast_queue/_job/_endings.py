@@ -1,0 +1,167 @@
+"""Ending: decides what becomes of a workflow's job when its handler returns, raises or waits."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import logging
+from collections.abc import Awaitable
+from typing import Any, Callable
+
+from .._model._protocol import COMPLETE_BURY, COMPLETE_SUSPEND, messages
+from .._model._steps import Alarm, Step, Steps
+from ._caught import Caught
+from ._journal import Journal
+from ._outcomes import Suspended, leaves
+from ._run import Run
+from ._scheduler import off_loop
+from ._step_history import CARRIED
+from ._step_rows import MESSAGE, ON_ABORT, RESET, RESTART, ChildFailed
+from ._waits import Mailbox
+
+log = logging.getLogger("holdfast_queue")
+
+_STEPS_CHECK_S = 0.02
+_MESSAGE_IDS_MAX = 1000
+_ROWS_BESIDE_MAX = 1000  # pending rows that travel with a suspension
+
+
+async def _awaited(work: Awaitable[Any]) -> None:
+    await work
+
+
+def _deferred_step(function: Callable[[], Any], loop: asyncio.AbstractEventLoop | None) -> Step:
+    """loop: the one on which the handler has deferred it."""
+
+    async def call() -> None:
+        try:
+            if inspect.isawaitable(value := function()):
+                await value
+        except (Exception, Suspended, asyncio.CancelledError):
+            log.exception("a function of job.defer has failed")
+
+    def block() -> None:
+        try:
+            if loop is not None and loop.is_running():
+                asyncio.run_coroutine_threadsafe(call(), loop).result()
+            elif inspect.isawaitable(value := function()):
+                asyncio.run(_awaited(value))
+        except (Exception, Suspended):
+            log.exception("a function of job.defer has failed")
+
+    return Step(block, call if loop is not None else lambda: off_loop(block))
+
+
+class Ending:
+    """for_all: the handler has ended, and the job waits for all of the blocked calls.
+
+    restart: fields for its RESTART row. on_abort: the last follow-up of job.on_abort.
+    """
+
+    def __init__(self, run: Run, caught: Caught, journal: Journal) -> None:
+        self._run, self._history = run, run.history
+        self._caught, self._journal = caught, journal
+        self._deferred: list[Step] = []
+        self._mailboxes: dict[str, Mailbox] = {}
+        self.for_all = False
+        self.restart: Any = None
+        self.on_abort: Any = None
+
+    def defer(self, function: Callable[[], Any], loop: asyncio.AbstractEventLoop | None) -> None:
+        self._deferred.append(_deferred_step(function, loop))
+
+    def mailbox(self, name: str) -> Mailbox:
+        if name not in self._mailboxes:
+            self._mailboxes[name] = Mailbox(self._run, name)
+        return self._mailboxes[name]
+
+    def finish(self, error: BaseException | None) -> Steps[BaseException | None]:
+        """Sets the job's ending, if it needs one. Returns the error of the attempt."""
+        run = self._run
+        has_messages = bool(self._mailboxes or self._history.messages)
+        # The next run would repeat the running steps, so their values must be stored first.
+        while run.running and (error or has_messages) and not run.job.cancelled.is_set():
+            yield Alarm().sleep(_STEPS_CHECK_S)
+        while self._deferred:
+            yield self._deferred.pop()
+        request = None
+        if error is not None and run.signal is None and not run.blocked:
+            with run.lock:
+                error, request = self._failure(error)
+        is_suspended = run.signal is Suspended or (run.signal is None and bool(run.blocked))
+        if self._must_flush(is_suspended, has_failed=error is not None, is_checked=has_messages):
+            yield Step(self._journal.flush, lambda: off_loop(self._journal.flush))
+        with run.lock:
+            if is_suspended:
+                error, request = Suspended(), self._suspension()
+            elif error is None and has_messages:
+                request = messages.CompleteRequest()
+            if run.signal is not None and run.signal is not Suspended:
+                return run.signal()
+            if request is not None and request.mode != COMPLETE_BURY:
+                request.seen_steps = len(self._history.rows)
+                if has_messages:
+                    request.unread_messages = len(self._unread())
+        if request is not None:
+            run.job._end_with(request)
+        return error
+
+    def _must_flush(self, is_suspended: bool, *, has_failed: bool, is_checked: bool) -> bool:
+        """The server drops the rows of some stale requests, but a step's error must stay."""
+        pending = self._run.pending
+        if not is_suspended:
+            has_rows = self._caught.has_unstored or (has_failed and bool(pending))
+            return has_rows and (has_failed or is_checked)
+        is_plain = self._history.is_exact and len(pending) <= _ROWS_BESIDE_MAX
+        return self._caught.has_unstored or not is_plain
+
+    def _failure(self, error: BaseException) -> tuple[BaseException, Any]:
+        """Returns the attempt's error, and the Complete that buries it for its failed children."""
+        run, error = self._run, self._caught.judge(error)
+        parts = leaves(error)
+        failures = [one for one in parts if isinstance(one, ChildFailed)]
+        if len(failures) < len(parts):
+            return error, None
+        # The others may fail too, and one kick should repeat them all.
+        if run.allows_waits and (others := self._caught.open_calls()):
+            for calls in others:
+                calls.is_dropped, run.live[calls] = False, None
+            run.blocked += others
+            self.for_all = True
+            return error, None
+        names = self._caught.calls_to_repeat({one.step for f in failures for one in f.failures})
+        resets = [{"kind": RESET, "name": name} for name in names]
+        return failures[0], messages.CompleteRequest(mode=COMPLETE_BURY, steps=resets)
+
+    def _unread(self) -> list[int]:
+        return sorted(i for name in self._history.messages for i in self.mailbox(name).unread)
+
+    def _suspension(self) -> Any:
+        run, history, restarts = self._run, self._history, self.restart is not None
+        if self._caught.must_replay:
+            at_once = {"open_children": len(history.open), "wake_at_micros": 1}
+            return messages.CompleteRequest(mode=COMPLETE_SUSPEND, wait=at_once)
+        if restarts and not run.blocked and not history.open:
+            return messages.CompleteRequest(mode=COMPLETE_SUSPEND, steps=self._restart_rows())
+        return self._journal.suspension(for_all=self.for_all, cancels_strays=restarts)
+
+    def _restart_rows(self) -> list[Any]:
+        history = self._history
+        unread = [history.rows[index] for index in self._unread()]
+        unread_ids = {row.message_id for row in unread}
+        ids = [one for one in history.message_ids if one not in unread_ids][-_MESSAGE_IDS_MAX:]
+        facts = {**self.restart, "restarts": history.restarts + 1, "received_ids": ids}
+        rows = [messages.Step(kind=RESTART, name="restart", **facts)]
+        for row in unread:
+            data = row.result if row.HasField("result") else None
+            rows.append(
+                messages.Step(kind=MESSAGE, name=row.name, result=data, message_id=row.message_id)
+            )
+        if self.on_abort is not None:
+            rows.append(messages.Step(kind=ON_ABORT, name=CARRIED, on_abort=self.on_abort))
+        return rows
+
+    def free(self) -> None:
+        self._deferred.clear()
+        for mailbox in self._mailboxes.values():
+            mailbox.line.clear()

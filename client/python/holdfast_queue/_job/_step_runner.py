@@ -1,0 +1,293 @@
+"""StepRunner: replays job.step, or runs its function and stores the end."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import inspect
+import json
+import types
+from collections.abc import Awaitable, Generator, Iterator
+from typing import Any, Callable
+
+from .._model._limits import DELAY_MAX_S
+from .._model._protocol import messages
+from . import _step_errors
+from ._caught import Caught, Failure
+from ._failures import describe_error
+from ._journal import Journal
+from ._loop import outcome_of, start_task
+from ._outcomes import Bury, HandlerCancelled, Outcome, Retry
+from ._results import JSON, decode_result, encode_result
+from ._run import Run, inside_step, text_row
+from ._scheduler import Scheduler, off_loop
+from ._step_history import Position
+from ._step_rows import ATTEMPT, ERROR, VALUE, child_failed
+from ._transactions import Commit, watch_writes
+from ._waits import AFTER_ALL, Pause, Turn, Wait
+
+CANCEL_CHECK_S = 0.1
+
+
+async def _awaited(work: Awaitable[Any]) -> Any:
+    return await work
+
+
+class StepRunner:
+    """Thread-safe. abandoned: the steps that a timeout of asyncio has cancelled."""
+
+    def __init__(self, run: Run, caught: Caught, journal: Journal) -> None:
+        self._run, self._history = run, run.history
+        self._caught, self._journal = caught, journal
+        self._commits: dict[str, Commit] = {}
+        self.abandoned: list[str] = []
+
+    def check_committed(self) -> None:
+        """Call it before a suspension unwinds the calling thread."""
+        if name := self._uncommitted():
+            why = (
+                f"the step {name!r} has written in a transaction that is still open, so waiting "
+                "would roll it back; end the atomic block before a call, a sleep or a receive"
+            )
+            self._run.stop(lambda: RuntimeError(why))
+
+    def _uncommitted(self) -> str:
+        return next((name for name, one in list(self._commits.items()) if one.is_open), "")
+
+    # --- On a thread.
+
+    def run(self, name: str, function: Callable[[], Any], attempts: int) -> Any:
+        while name not in self._history.decided:  # at most `attempts` times
+            with self._run.lock:
+                if (pause := self._pause(name)) is not None and pause.position() is None:
+                    self.check_committed()
+                    self._run.block(pause)
+            with self._running(name):
+                if self._journal.may_have_news:
+                    # A child must not get the id of a row that may be rolled back.
+                    self._journal.flush(starts=not self._uncommitted())
+                if name in self._history.decided:
+                    break
+                try:
+                    with self._inside(name), watch_writes() as written:
+                        value = function()
+                except Exception as error:
+                    if self._may_retry(name, error, attempts):
+                        self._store_attempt(name, error)
+                        continue
+                    self._hand_over(self._failure(name, error), ())
+                    raise
+                if inspect.iscoroutine(value):
+                    value.close()
+                    why = f"the step {name!r} is async, so it needs an `async def` handler"
+                    raise TypeError(why)
+                row = self._row(name, value)
+                if written:
+                    self._store_after_commit(row, written)
+                    return decode_result(self._run.codec, row)[0]
+                self._store(row)
+        return self._result(name, self._stored_failure(name), ())
+
+    def _store_after_commit(self, row: Any, connections: list[Any]) -> None:
+        def store() -> None:
+            self._commits.pop(row.name, None)
+            if not self._run.has_ended:
+                self._store(row)
+
+        self._commits[row.name] = Commit(connections, store)
+
+    # --- On an event loop.
+
+    async def run_async(
+        self, scheduler: Scheduler, name: str, function: Callable[[], Any], attempts: int
+    ) -> Any:
+        failure = None
+        while failure is None and name not in self._history.decided:  # at most `attempts` times
+            if (pause := self._pause(name)) is not None and pause.position() is None:
+                await self._turn(scheduler, pause)
+            # A stored result may still make the handler cancel this step.
+            await self._turn(scheduler, Turn(AFTER_ALL))
+            releases, task = scheduler.releases, asyncio.current_task()
+            try:
+                scheduler.stepping.add(task)
+                with self._running(name):
+                    failure = await self._try_async(name, function, attempts)
+            except asyncio.CancelledError:
+                if releases == scheduler.releases and name not in self._history.decided:
+                    self.abandoned.append(name)
+                raise
+            finally:
+                scheduler.stepping.discard(task)
+                scheduler.wake()
+                del task  # A traceback leads from the task to this frame.
+        failure = failure or self._stored_failure(name)
+        await self._turn(scheduler, Turn(self._position(name, failure)))
+        return self._result(name, failure, () if failure is None else scheduler.busy_tasks)
+
+    @types.coroutine
+    def _turn(self, scheduler: Scheduler, wait: Wait) -> Generator[Any, None, None]:
+        if self._run.has_ended:
+            raise asyncio.CancelledError
+        self._run.check("job.step")
+        if wait.position() is None or not scheduler.is_alone():
+            yield from scheduler.wait(wait)
+
+    async def _try_async(
+        self, name: str, function: Callable[[], Any], attempts: int
+    ) -> Failure | None:
+        run, was_cancelled = self._run, False
+        if self._journal.may_have_news and await off_loop(lambda: self._journal.flush(starts=True)):
+            raise asyncio.CancelledError
+        if name in self._history.decided:
+            return None
+        try:
+            with self._inside(name):
+                value = function()
+                if inspect.isawaitable(value):
+                    value, was_cancelled = await self._outlast_suspension(value)
+        except Exception as error:
+            if not self._may_retry(name, error, attempts):
+                return self._failure(name, error)
+            store = functools.partial(self._store_attempt, name, error)
+        else:
+            store = functools.partial(self._store, self._row(name, value))
+        with run.lock:
+            run.storing += 1
+        try:
+            # The work is done, so a cancellation must not lose its value.
+            if await off_loop(store) or was_cancelled:
+                raise asyncio.CancelledError
+        finally:
+            with run.lock:
+                run.storing -= 1
+        return None
+
+    async def _outlast_suspension(self, work: Awaitable[Any]) -> tuple[Any, bool]:
+        """Returns the work's value, and whether this task was cancelled in the meantime.
+
+        A TaskGroup cancels its other tasks at a suspension, and each replay would repeat the work.
+        """
+        task = start_task(_awaited(work))
+        was_cancelled = is_deferred = False
+        while not task.done():
+            try:
+                await asyncio.wait([task], timeout=CANCEL_CHECK_S if is_deferred else None)
+            except asyncio.CancelledError:
+                was_cancelled = is_deferred = True
+            if is_deferred and (not self._run.blocked or self._run.job.cancelled.is_set()):
+                is_deferred = False
+                task.cancel()
+        value, error = outcome_of(task)
+        if error is not None:
+            raise error
+        return value, was_cancelled
+
+    # --- For both.
+
+    @contextlib.contextmanager
+    def _running(self, name: str) -> Iterator[None]:
+        run = self._run
+        with run.lock:
+            run.check("job.step")
+            if run.job.cancelled.is_set():  # Another worker may have the job.
+                raise HandlerCancelled(f"the job was cancelled before the step {name!r}")
+            run.running += 1
+        try:
+            yield
+        finally:
+            with run.lock:
+                run.running -= 1
+
+    @contextlib.contextmanager
+    def _inside(self, name: str) -> Iterator[None]:
+        if self._run.signal is not None:
+            raise self._run.signal()
+        before = inside_step.set((id(self._run), name))
+        try:
+            yield
+        finally:
+            with contextlib.suppress(ValueError):  # The garbage collector has another context.
+                inside_step.reset(before)
+
+    def _row(self, name: str, value: Any) -> Any:
+        run = self._run
+        if run.job._notice_stop():
+            raise HandlerCancelled(f"a signal may have cut the step {name!r} short")
+        result = None if value is None else encode_result(run.codec, value, converts=True)
+        row = messages.Step(kind=VALUE, name=name, result=result)
+        if (why := decode_result(run.codec, row)[1]) is not None:
+            run.stop(lambda: Bury(f"the step {name!r} has run, but cannot be stored: {why}"))
+        return row
+
+    def _store(self, row: Any) -> None:
+        with self._run.lock:
+            self._run.pending.append(row)
+        self._journal.flush()
+
+    def _may_retry(self, name: str, error: Exception, attempts: int) -> bool:
+        """Raises the error if it says nothing about the step, because the run was interrupted."""
+        job = self._run.job
+        job._note_errors(error)
+        if self._run.signal is not None:
+            raise error
+        if job._notice_stop() or job.cancelled.is_set():
+            self._run.is_interrupted = True
+            raise error
+        is_verdict = isinstance(error, Outcome) and not isinstance(error, Retry)
+        return not is_verdict and len(self._history.attempts.get(name, ())) + 1 < attempts
+
+    def _store_attempt(self, name: str, error: Exception) -> None:
+        job, failures = self._run.job, len(self._history.attempts.get(name, ())) + 1
+        assert job._store is not None
+        delay = error.delay if isinstance(error, Retry) else None
+        delay = job._store.backoff(job, failures) if delay is None else delay
+        self._store(text_row(ATTEMPT, name, json.dumps(delay), JSON, failure=describe_error(error)))
+
+    def _pause(self, name: str) -> Pause | None:
+        """The backoff after the step's last failed try."""
+        if name not in self._history.attempts:
+            return None
+        index = self._history.attempts[name][-1]
+        try:
+            delay = round(1e6 * min(float(self._history.rows[index].result.value), DELAY_MAX_S))
+        except ValueError:  # Other libraries let the job's retry wait.
+            delay = 0
+        return Pause(self._run, (self._history.times[index] + delay, index))
+
+    def _failure(self, name: str, error: Exception) -> Failure:
+        facts = _step_errors.describe(error)
+        with self._run.lock:
+            place = {"at": len(self._history.rows), "now": self._history.now}
+        return Failure(name, error, facts | place)
+
+    def _stored_failure(self, name: str) -> Failure | None:
+        row = self._history.row(name)
+        if name in self._history.failed:  # Earlier code made a call with this name.
+            return Failure(name, child_failed(row, ""))
+        if row.kind != ERROR:
+            return None
+        facts = _step_errors.parse(row)
+        error, is_exact = _step_errors.rebuild(facts)
+        return Failure(name, error, facts, is_replayed=True, is_exact=is_exact)
+
+    def _position(self, name: str, failure: Failure | None) -> Position:
+        """An error is stored later than it happened, so it names its own position."""
+        times = self._history.times
+        index = self._history.decided.get(name, len(times))
+        if failure is None or failure.facts is None:
+            return times[index], index
+        at = min(max(failure.facts["at"], 0), index)
+        # A repeated child inherits rows with new times, so `now` may not fit between them.
+        now = min([failure.facts["now"], *times[at : at + 1]])
+        return max(now, times[at - 1] if at else 0), at - 0.5, index
+
+    def _hand_over(self, failure: Failure, busy: Any) -> None:
+        with self._run.lock:
+            self._caught.add(failure, busy)
+
+    def _result(self, name: str, failure: Failure | None, busy: Any) -> Any:
+        if failure is None:
+            return self._run.decode(self._history.decided[name])
+        self._hand_over(failure, busy)
+        raise failure.error

@@ -1,0 +1,146 @@
+"""Workflows with Django's transactions, Pydantic and Sentry: frameworks_test.py HOLDFAST"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import enum
+import tempfile
+from datetime import date
+from decimal import Decimal
+from typing import Any
+from unittest import mock
+
+import pydantic
+import sentry_sdk
+from django.conf import settings
+from django.db import connection, transaction
+from durable_test import FlowCase, Handler
+from node_case import main
+
+from holdfast_queue import Job, RetryPolicy, TypedJson
+
+Board = enum.Enum("Board", {"HALF": "half"})
+
+
+class Guest(pydantic.BaseModel):
+    born: date
+
+
+@dataclasses.dataclass
+class Booking:
+    day: date
+    price: Decimal
+    board: Board
+    guests: list[Guest]
+
+
+def sql(statement: str) -> Any:
+    with connection.cursor() as cursor:
+        return cursor.execute(statement).fetchall()
+
+
+def insert(job: Job) -> None:
+    job.step("insert", lambda: sql(f"INSERT INTO invoices VALUES ({job.id})"))
+
+
+class TransactionsTest(FlowCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        folder = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(folder.cleanup)
+        database = {"ENGINE": "django.db.backends.sqlite3", "NAME": f"{folder.name}/db"}
+        settings.configure(DATABASES={"default": database})
+        sql("CREATE TABLE invoices (job integer)")
+
+    def expect(self, root: Handler, invoices: int, steps: list[str]) -> None:
+        self.hf.update_queue("root", retry_policy=RetryPolicy(max_attempts=2))
+        self.start(root)
+        found = sql(f"SELECT * FROM invoices WHERE job = {self.root}")
+        self.assertEqual((len(found), self.names("value")), (invoices, steps))
+
+    def test_a_rollback_repeats_only_the_steps_that_it_has_undone(self) -> None:
+        @transaction.atomic
+        def root(job: Job) -> None:
+            insert(job)
+            job.step("charge", lambda: self.runs.update(["charge"]) or sql("SELECT 1"))
+            job.step("mail", lambda: transaction.on_commit(lambda: self.runs.update(["mail"])))
+            assert job.attempt > 1
+
+        self.expect(root, 1, ["charge", "insert", "mail"])
+        self.assertEqual((self.result(), self.runs), (None, {"charge": 1, "mail": 1}))
+
+    def test_a_commit_stores_the_step_although_a_callback_fails(self) -> None:
+        @transaction.atomic
+        def root(job: Job) -> None:
+            transaction.on_commit(lambda: 1 / (job.attempt - 1))
+            insert(job)
+
+        self.expect(root, 1, ["insert"])
+
+    def test_only_the_rollback_of_an_earlier_savepoint_drops_a_step(self) -> None:
+        @transaction.atomic
+        def earlier(job: Job) -> None:
+            savepoint = transaction.savepoint()
+            insert(job)
+            transaction.savepoint_rollback(savepoint)
+
+        @transaction.atomic
+        def later(job: Job) -> None:
+            insert(job)
+            with contextlib.suppress(ValueError), transaction.atomic():
+                raise ValueError
+
+        self.expect(earlier, 0, [])
+        self.expect(later, 1, ["insert"])
+
+    def test_it_also_works_without_autocommit(self) -> None:
+        def root(job: Job) -> None:
+            transaction.set_autocommit(False)
+            insert(job)
+            (transaction.commit if job.attempt > 1 else transaction.rollback)()
+            assert job.attempt > 1
+
+        self.expect(root, 1, ["insert"])
+
+    def test_a_wait_that_would_roll_a_step_back_fails_before_any_child_starts(self) -> None:
+        @transaction.atomic
+        def root(job: Job) -> None:
+            insert(job)
+            child = job.call("part", 0)
+            job.step("other", int)
+            child.result()
+
+        self.expect(root, 0, ["other"])
+        self.assertRegex(self.failure(), "'insert' has written in a transaction")
+        self.assertEqual(self.names("call"), [])
+
+
+class OthersTest(FlowCase):
+    def test_steps_and_children_can_return_records(self) -> None:
+        day, price = date(2030, 1, 2), Decimal("1.50")
+        booking = Booking(day, price, Board.HALF, [Guest(born=day)])
+        plain = {"day": str(day), "price": "1.50", "board": "half", "guests": [{"born": str(day)}]}
+
+        def root(job: Job) -> Any:
+            return booking if job.data else [job.step("s", lambda: booking), job.call("root", 1)]
+
+        for codec, fields in ((None, plain), (TypedJson(), {**plain, "day": day, "price": price})):
+            self.hf = self.node.client(codec=codec)
+            self.start(root)
+            self.assertEqual(self.result(), [fields, fields])
+
+    def test_a_cron_monitor_reports_errors_but_not_suspensions(self) -> None:
+        @sentry_sdk.monitor(monitor_slug="nightly")
+        def root(job: Job) -> None:
+            job.sleep(1)
+            raise ValueError
+
+        with mock.patch("sentry_sdk.crons.decorator.capture_checkin") as check_in:
+            self.start(root)
+        statuses = [call.kwargs["status"] for call in check_in.call_args_list]
+        self.assertEqual(statuses, ["in_progress", "ok", "in_progress", "error"])
+
+
+if __name__ == "__main__":
+    main()
