@@ -29,6 +29,7 @@ func newAttempt(w *Worker, message *pb.Job) *attempt {
 	ctx, cancel := context.WithCancelCause(w.working)
 	a := &attempt{w: w, ctx: ctx, lease: keepLease(w.settler, message, cancel)}
 	a.job = newRawJob(a)
+	a.flow = workflow{job: a.job, allowsWaits: message.AllowsWaits, resends: message.ResendChildren}
 	w.leases.Store(keyOf(message.Lease), a.lease)
 	return a
 }
@@ -88,7 +89,6 @@ func (a *attempt) run(ctx context.Context) error {
 	if err := a.loadSteps(ctx); err != nil {
 		return err
 	}
-	defer a.flow.storing.Wait()
 	defer a.flow.close()
 	return a.w.handlers[a.job.Queue](ctx, a.job).err
 }
@@ -96,9 +96,10 @@ func (a *attempt) run(ctx context.Context) error {
 // settle sends the verdict, and returns the one that has taken effect.
 func (a *attempt) settle(verdict Verdict) Verdict {
 	output := a.job.end()
-	verdict, request := a.flow.overrule(verdict)
+	verdict, request := a.flow.overrule(a.storeLastRows(verdict))
 	if verdict.outcome == Done && a.endedEarly() == nil {
-		if verdict = a.complete(verdict, output); verdict.outcome == Done {
+		verdict, request = a.complete(verdict, output, request), nil
+		if verdict.outcome == Done {
 			return verdict
 		}
 	} else if verdict.outcome == Suspended && a.endedEarly() == nil {
@@ -130,7 +131,7 @@ func (a *attempt) giveBack(verdict Verdict, withResets *pb.CompleteRequest) Verd
 		a.job.dropOutput()
 	}
 	if verdict.outcome == Failed {
-		verdict = applyBackoff(a.w, a.lease.job, verdict)
+		verdict = applyBackoff(a.w, a.counts(), verdict)
 	}
 	if report != nil {
 		a.warn("job "+string(verdict.outcome),
@@ -165,8 +166,9 @@ func (a *attempt) endedEarly() error {
 	return nil
 }
 
-// complete returns Done or Lost, or else a verdict that the caller must still send.
-func (a *attempt) complete(verdict Verdict, output output) Verdict {
+// complete returns Done, Lost, Suspended, or a verdict that the caller must still send. check is
+// nil, or has the fields with which the server looks for new messages.
+func (a *attempt) complete(verdict Verdict, output output, check *pb.CompleteRequest) Verdict {
 	if output.refusal != nil {
 		return Retry(fmt.Errorf("the handler ignored an error: %w", output.refusal))
 	}
@@ -184,7 +186,7 @@ func (a *attempt) complete(verdict Verdict, output output) Verdict {
 	}
 	atLimit, ended := a.w.blocked.watch(job.Queue)
 	defer ended()
-	verdict = a.w.settler.complete(a.ctx, job, result, output.followUps, atLimit)
+	verdict = a.w.settler.complete(a.ctx, job, result, output.followUps, check, atLimit)
 	if verdict.outcome == Done && isLost {
 		a.w.client.warn(job.Queue,
 			newWarning(warnings.ResultLost, "In job %d, %s.", job.Id, result.Value))
@@ -201,6 +203,9 @@ func (a *attempt) finish(verdict Verdict, count func(Outcome)) {
 	defer a.lease.cancel(nil)
 	a.lease.end()
 	a.w.leases.Delete(keyOf(a.lease.job.Lease))
+	if verdict.outcome == Done && a.lease.job.StepCount > 0 {
+		a.w.rows.take(a.lease.job.Id)
+	}
 	a.w.runs.leave(a.place, verdict.outcome)
 	if verdict.outcome == Lost && a.lease.causeOf(verdict.cause) == ErrJobCancelled {
 		a.log().InfoContext(a.ctx, "holdfast: job cancelled")

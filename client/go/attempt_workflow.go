@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
@@ -10,32 +11,103 @@ import (
 
 // loadSteps reads the job's steps. Its error is a verdict that gives the job back.
 func (a *attempt) loadSteps(ctx context.Context) error {
-	if sent := a.lease.job.Steps; len(sent) >= int(a.lease.job.StepCount) {
-		if len(sent) > 0 {
-			a.flow.fold(sent...)
-		}
-		return nil
-	}
-	rows, err := a.w.client.ListSteps(ctx, a.lease.job.Id)
+	rows, err := a.w.rows.read(ctx, a.w.client, a.lease.job)
 	if err != nil {
 		a.warn("could not read the job's steps, so it goes back", "error", err)
 		return Snooze(stepsRetryDelay)
 	}
-	a.flow.fold(rows...)
+	a.flow.mu.Lock()
+	defer a.flow.mu.Unlock()
+	a.flow.rows.load(rows, a.lease.job.LogMicros)
+	if restart := a.flow.rows.restart; restart != nil {
+		a.job.Body = slices.Clone(restart.Result.GetValue())
+		a.job.round = fmt.Sprint("@", restart.Restarts)
+	}
 	return nil
 }
 
-// storeStep returns Done, or else how the run should end. It waits for room until ctx ends.
-func (a *attempt) storeStep(ctx context.Context, row *pb.Step) Verdict {
-	job, what := a.lease.job, fmt.Sprintf("the step %q", row.Name)
+// store sends what take returns under the workflow's lock, unless that is empty. Its error has
+// stopped the run. It waits for room until ctx ends.
+func (a *attempt) store(ctx context.Context, what string, take func() *pb.AddStepsRequest) error {
+	w := &a.flow
+	w.sending.Lock()
+	defer w.sending.Unlock()
+	w.mu.Lock()
+	if w.broken || w.sealed {
+		defer w.mu.Unlock()
+		return w.stopped()
+	}
+	request, known := take(), w.rows.count
+	w.mu.Unlock()
+	rows := slices.Concat(request.Steps, callRows(request.Children))
+	if len(rows)+len(request.Cancel) == 0 {
+		return nil
+	}
+	response := &pb.AddStepsResponse{}
+	if verdict := a.addSteps(ctx, what, request, response); verdict.outcome != Done {
+		return w.stop(verdict)
+	}
+	has := func(kind pb.StepKind) bool {
+		return slices.ContainsFunc(request.Steps, func(row *pb.Step) bool { return row.Kind == kind })
+	}
+	// Only the server knows a timer's deadline, and the rows that have arrived before these.
+	if int(response.StepCount) > known+len(rows) || has(pb.StepKind_STEP_KIND_TIMER) {
+		var err error
+		if rows, err = a.w.client.listStepsFrom(ctx, a.job.ID, known); err != nil {
+			a.warn("could not read the job's steps, so it goes back", "error", err)
+			return w.stop(Snooze(stepsRetryDelay))
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rows.catchUp(rows)
+	w.progressed = w.progressed || w.allowsWaits && has(pb.StepKind_STEP_KIND_VALUE)
+	return nil
+}
+
+// storeLastRows stores what the next attempt must see, and returns the verdict that then counts.
+func (a *attempt) storeLastRows(verdict Verdict) Verdict {
+	if !a.flow.mustStoreFirst(verdict) || a.lease.loss.Load() != nil {
+		return verdict
+	}
+	err := a.store(a.ctx, "the job's steps", func() *pb.AddStepsRequest {
+		return &pb.AddStepsRequest{Steps: a.flow.rows.takePending()}
+	})
+	if err != nil {
+		return verdictOf(err)
+	}
+	return verdict
+}
+
+// counts returns the job's queue, and the failures and losses that the server counts now.
+func (a *attempt) counts() *pb.Job {
+	a.flow.mu.Lock()
+	defer a.flow.mu.Unlock()
+	if a.flow.progressed {
+		return &pb.Job{Queue: a.lease.job.Queue}
+	}
+	return a.lease.job
+}
+
+// isLast reports whether a failure is known to end the job's retries.
+func (a *attempt) isLast() bool {
+	queue, err := a.w.queues.get(a.ctx, a.lease.job.Queue)
+	return isLastAttempt(a.counts(), attemptLimit(a.w, queue, err))
+}
+
+// addSteps returns Done, or else how the run should end.
+func (a *attempt) addSteps(
+	ctx context.Context, what string, request *pb.AddStepsRequest, response *pb.AddStepsResponse,
+) Verdict {
+	job := a.lease.job
 	var warned sync.Once
 	atLimit := func(limit *Error) {
-		warned.Do(func() { a.warn("a step waits for room", "step", row.Name, "error", limit) })
+		warned.Do(func() { a.warn("a step waits for room", "step", what, "error", limit) })
 	}
 	verdict := sendWithRoom(ctx, what, atLimit, func() error {
-		request := &pb.AddStepsRequest{Lease: job.Lease, Steps: []*pb.Step{row}}
+		request.Lease = job.Lease
 		const method = pb.Holdfast_AddSteps_FullMethodName
-		return a.w.settler.settle(method, request, &pb.AddStepsResponse{}, job)[0].err
+		return a.w.settler.settle(method, request, response, job)[0].err
 	})
 	switch {
 	case verdict.settled:
@@ -46,7 +118,7 @@ func (a *attempt) storeStep(ctx context.Context, row *pb.Step) Verdict {
 		a.lease.lose(a.lease.causeOf(verdict.cause))
 		verdict.cause = *a.lease.loss.Load()
 	case verdict.outcome == Lost:
-		a.warn("could not store a step, so the job goes back", "step", row.Name, "error", verdict.cause)
+		a.warn("could not store a step, so the job goes back", "step", what, "error", verdict.cause)
 		return Snooze(stepsRetryDelay)
 	}
 	return verdict
@@ -62,7 +134,7 @@ func (a *attempt) completeWorkflow(
 	defer ended()
 	sent := sendWithRoom(a.ctx, what, atLimit, func() error {
 		request.Lease = job.Lease
-		return a.w.settler.sendComplete(job, request)
+		return a.w.settler.sendComplete(job, request).err
 	})
 	if sent.outcome != Done {
 		return sent

@@ -8,69 +8,18 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
-	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/jobspec"
-	"holdfast.example/holdfast/internal/limits"
 	"holdfast.example/holdfast/internal/warnings"
 )
 
-const (
-	suspensionBytesMax = 15 << 20
-	queueInNameMax     = 180    // Leaves room for a counter and an index.
-	stepRowsMax        = 20_000 // The server's limit for one job.
-)
-
-// A CallOption is [StepName], [WaitOnFailure], or any [JobOption] except those for deduplication.
-type CallOption interface{ applyTo(*callSettings) }
-
-type callSettings struct {
-	name          *string
-	waitOnFailure bool
-	job           []JobOption
-}
-
-type callOption func(*callSettings)
-
-func (o callOption) applyTo(s *callSettings) { o(s) }
-func (o JobOption) applyTo(s *callSettings)  { s.job = append(s.job, o) }
-
-// StepName names a call, whose data may then differ between runs. As for a [Step], a run may use
-// the name only once. Default: the name of the queue, with a counter if that is in use.
-func StepName(name string) CallOption {
-	return callOption(func(s *callSettings) { s.name = &name })
-}
-
-// WaitOnFailure keeps a failed child buried. Its parent waits until someone kicks or cancels it.
-func WaitOnFailure() CallOption {
-	return callOption(func(s *callSettings) { s.waitOnFailure = true })
-}
-
-// Future is the result of a [Call] or a [Map]. It is safe for concurrent use.
-type Future[R any] struct {
-	call   *calling
-	err    error
-	decode func() (R, error)
-}
-
-// Result does not block. While a child is unfinished, it suspends the job for all unfinished calls
-// of this run, and returns [ErrSuspended]. If a child has failed, it returns a [*ChildFailed].
-func (f *Future[R]) Result() (none R, _ error) {
-	if f.err != nil {
-		return none, f.err
-	}
-	if err := f.call.await(); err != nil {
-		return none, err
-	}
-	return f.decode()
-}
-
-// Call names a child job whose result has the type R. It does no I/O: the child is added when the
-// job is suspended, which also happens if the handler returns nil before the child has ended. The
+// Call names a child job whose result has the type R. It does no I/O: the child is added at the
+// next step or suspension. If the handler returns nil first, the job still waits for the child. The
 // child inherits the job's group and priority, unless the options set others.
 //
 // A call without a [StepName] must have the same encoded data in each run, or the attempt fails. So
@@ -83,16 +32,15 @@ func Call[R any](
 	ctx context.Context, job AnyJob, queue string, data any, options ...CallOption,
 ) *Future[R] {
 	call, err := job.raw().call(ctx, "Call", queue, []any{data}, options)
-	return &Future[R]{call, err, func() (result R, _ error) {
-		err := decodeStep(job.raw().client.codec, call.ends[0], &result)
-		return result, err
-	}}
+	return singleFuture[R](job, call, err)
 }
 
 // Map is like [Call], with one child for each item. The steps are named NAME[0], NAME[1] and so on.
 // The results are in the order of the items, and are available once all children have ended. More
 // than 1,000 children, or 15 MiB of them, run in several rounds. A job has room for 10,000 calls,
 // and is buried before it sends a map that does not fit.
+//
+// Without an [ItemKey], the list must have the same length and order in each run.
 func Map[R, T any](
 	ctx context.Context, job AnyJob, queue string, items []T, options ...CallOption,
 ) *Future[[]R] {
@@ -101,9 +49,9 @@ func Map[R, T any](
 		data[i] = item
 	}
 	call, err := job.raw().call(ctx, "Map", queue, data, options)
-	return &Future[[]R]{call, err, func() ([]R, error) {
-		results := make([]R, len(call.ends))
-		for i, end := range call.ends {
+	return &Future[[]R]{call, err, func(ends []*pb.Step) ([]R, error) {
+		results := make([]R, len(ends))
+		for i, end := range ends {
 			if err := decodeStep(job.raw().client.codec, end, &results[i]); err != nil {
 				return nil, err
 			}
@@ -116,12 +64,13 @@ func Map[R, T any](
 //
 // If the handler returns it, even wrapped, the job is buried without retries. The same happens if
 // the handler returns nil and has never asked for that result. A kick then repeats the failed
-// calls, except those whose errors the handler has received and not returned.
+// calls, except those whose errors the handler has received and not returned. If it has
+// gone on to undo earlier work, only [Retry] or [Client.KickStep] repeats the call.
 type ChildFailed struct {
 	Step    string
 	Queue   string
 	ChildID uint64
-	Outcome string // "failed", "cancelled", "expired", or "lost" for a result that was not kept.
+	Outcome string // "failed", "cancelled", "expired", "timeout", or "lost" for a result not kept.
 
 	Type, Message, Stack string // Of the child's last failure, if it had one.
 
@@ -154,24 +103,15 @@ func failureIn(end *pb.Step, queue string) *ChildFailed {
 	}
 }
 
-// childFailedIn and wraps survive an Unwrap method that panics.
+// childFailedIn and matches survive an Unwrap method that panics.
 func childFailedIn(err error) (found *ChildFailed) {
 	_ = catch(func() error { found, _ = errors.AsType[*ChildFailed](err); return nil })
 	return found
 }
 
-func wraps(err, target error) (found bool) {
+func matches(err, target error) (found bool) {
 	_ = catch(func() error { found = errors.Is(err, target); return nil })
 	return found
-}
-
-// calling is one Call or Map. Once it is in its workflow, only asked changes.
-type calling struct {
-	w          *workflow
-	ends       []*pb.Step // Of the children that have ended.
-	unfinished []*pb.Child
-	failure    *ChildFailed // Of the first child that has failed, or nil.
-	asked      atomic.Bool  // The handler has received the failure.
 }
 
 func (j *RawJob) call(
@@ -185,33 +125,31 @@ func (j *RawJob) call(
 		spec.Group, spec.Priority = j.Group, proto.Uint32(j.Priority)
 		return nil
 	}
-	settings := callSettings{job: []JobOption{inherit}}
-	for _, option := range options {
-		if option != nil {
-			option.applyTo(&settings)
-		}
+	settings, automatic := settingsOf(options), cut(queue, automaticNameMax)
+	settings.job = slices.Insert(settings.job, 0, inherit)
+	call := &calling{children: []*pb.Child{{Queue: queue}}}
+	if function == "Map" || settings.name == nil || !w.hasFinished(*settings.name) {
+		call.children, err = j.client.newChildren(ctx, queue, data, settings)
 	}
-	name, explicit := cut(queue, queueInNameMax), settings.name != nil
-	if explicit {
-		name = *settings.name
+	if err == nil {
+		err = labelChildren(call.children, data, function, settings)
 	}
-	children, err := j.client.newChildren(ctx, queue, data, settings)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil {
+		name := *cmp.Or(settings.name, &automatic)
 		return nil, w.refuse(fmt.Errorf("the call %q is invalid: %w", name, err))
 	}
-	if name, err = w.begin(ctx, function, name, explicit); err != nil {
+	if call.eventState, err = w.beginEvent(ctx, function, automatic, settings); err != nil {
 		return nil, err
 	}
-	for i, child := range children {
-		if child.Step = name; function == "Map" {
-			if child.Step, err = w.claim(fmt.Sprintf("%s[%d]", name, i), explicit); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return w.addCall(children)
+	return call, w.addCall(call, function, settings)
+}
+
+func (w *workflow) hasFinished(call string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.rows.steps[call+w.job.round].end != nil
 }
 
 func (c *Client) newChildren(
@@ -234,97 +172,108 @@ func (c *Client) newChildren(
 			return nil, violated(violation)
 		}
 		children[i] = &pb.Child{Queue: queue, Job: spec, WaitOnFailure: settings.waitOnFailure}
-		if settings.name == nil {
-			sum := sha256.Sum256(spec.Body)
-			children[i].Digest = hex.EncodeToString(sum[:8])
-		}
 	}
 	return children, nil
 }
 
-// addCall matches the children with the stored steps. The caller holds mu.
-func (w *workflow) addCall(children []*pb.Child) (*calling, error) {
-	call := &calling{w: w}
-	var failures []*ChildFailed
-	for _, child := range children {
-		stored := w.stored[child.Step]
-		if old := stored.call.GetDigest(); old != "" && child.Digest != "" && old != child.Digest {
-			return nil, w.refuse(fmt.Errorf("the call %q has other data than in an earlier run: "+
-				"code outside steps must give the same data each time; "+
-				"compute the data in a Step, or give each call its own distinct StepName", child.Step))
+// labelChildren sets each child's digest, and the part of its name that follows the call's.
+func labelChildren(children []*pb.Child, data []any, function string, s callSettings) error {
+	for i, child := range children {
+		if s.key != nil {
+			key, err := s.key(data[i])
+			if child.Step = "[" + key + "]"; err != nil {
+				return err
+			}
+			continue
 		}
-		if stored.call != nil {
-			child.Queue, child.Resend = stored.call.Queue, true
+		if s.name == nil || function == "Map" {
+			sum := sha256.Sum256(child.Job.Body)
+			child.Digest = hex.EncodeToString(sum[:8])
 		}
-		if stored.end == nil {
-			call.unfinished = append(call.unfinished, child)
-		} else if failure := failureIn(stored.end, child.Queue); failure != nil {
-			failures = append(failures, failure)
-		} else {
-			call.ends = append(call.ends, stored.end)
-		}
-	}
-	if len(failures) > 0 {
-		// A copy, so that the error has no cycle, which would break encoders and loggers.
-		first := *failures[0]
-		first.All, call.failure = failures, &first
-	}
-	w.calls = append(w.calls, call)
-	return call, nil
-}
-
-// await returns nil if all children have results.
-func (c *calling) await() error {
-	c.w.mu.Lock()
-	defer c.w.mu.Unlock()
-	if err := c.w.refuseInsideStep(context.Background(), "Result"); err != nil {
-		return err
-	}
-	if len(c.unfinished) > 0 {
-		if c.w.stopped() == nil && !c.w.suspendForChildren() {
-			return invalid("future", "belongs to an earlier run of the handler")
-		}
-		return c.w.stopped()
-	}
-	if c.failure == nil {
-		return nil
-	}
-	c.asked.Store(true)
-	return c.failure
-}
-
-// suspendForChildren sets the mark, or buries a job whose calls cannot fit. It returns false if all
-// calls have ended. The caller holds mu.
-func (w *workflow) suspendForChildren() bool {
-	var open, unsent []*pb.Child
-	for _, call := range w.calls {
-		for _, child := range call.unfinished {
-			if child.Resend {
-				open = append(open, child)
-			} else {
-				unsent = append(unsent, child)
+		if function == "Map" {
+			if child.Step = "[" + strconv.Itoa(i) + "]"; s.name != nil {
+				child.Digest += "/" + strconv.Itoa(len(children))
 			}
 		}
 	}
-	// The server checks only one round, so it would run the earlier rounds in vain.
-	rows := int(w.rows) + len(open) + 2*len(unsent)
-	if len(unsent) > 0 && rows > stepRowsMax && w.suspension == nil {
-		verdict := Bury(fmt.Errorf("the job's calls would give it %d rows of steps, but the limit is "+
-			"%d, and a call takes two; nest maps, so that each child maps a part", rows, stepRowsMax))
-		w.fatal = cmp.Or(w.fatal, &verdict)
-		return true
-	}
-	children, bytes := slices.Concat(open, unsent), 0
-	for i, child := range children {
-		if bytes += proto.Size(child); i == limits.ChildrenMax || i > 0 && bytes > suspensionBytesMax {
-			children = children[:i]
-			break
+	return nil
+}
+
+// addCall names the children, and matches them with the stored steps. The caller holds mu.
+func (w *workflow) addCall(call *calling, function string, s callSettings) (err error) {
+	for _, child := range call.children {
+		name := call.name
+		if function == "Map" {
+			if name, err = w.claim(name+child.Step, s.name != nil || s.key != nil); err != nil {
+				return err
+			}
+		}
+		child.Step = name + w.job.round
+		w.job.passPath(child.Job, name)
+		sent := w.rows.steps[child.Step].call
+		if sent == nil {
+			continue
+		}
+		child.Queue, child.Resend = sent.Queue, true
+		old := hashIn(sent.Digest)
+		if s.name == nil && s.key == nil && old != "" && old != child.Digest {
+			return w.refuse(fmt.Errorf("the call %q has other data than in an earlier run: "+
+				"code outside steps must give the same data each time; "+
+				"compute the data in a Step, or give each call its own distinct StepName", name))
 		}
 	}
-	if len(children) > 0 && w.suspension == nil {
-		w.suspension = &pb.CompleteRequest{
-			Mode: pb.CompleteMode_COMPLETE_MODE_SUSPEND, Children: children,
+	if function == "Map" && s.name != nil && s.key == nil {
+		if err := w.checkNamedMap(call); err != nil {
+			return err
 		}
 	}
-	return len(children) > 0
+	if call.timeout, err = w.timeoutOf(call.name+w.job.round, s.timeout); err != nil {
+		return err
+	}
+	call.window, w.events = *cmp.Or(s.window, new(int)), append(w.events, call)
+	return nil
+}
+
+// passPath gives a child the base of its step keys, unless it can derive that or has no room.
+func (j *RawJob) passPath(child *pb.JobSpec, name string) {
+	if child == nil || j.ParentID == 0 && j.round == "" || !j.attempt.flow.allowsWaits {
+		return
+	}
+	if child.Attributes == nil {
+		child.Attributes = map[string]string{}
+	}
+	if child.Attributes[pathAttribute] = j.StepKey(name); jobspec.Check(child) != nil {
+		delete(child.Attributes, pathAttribute)
+	}
+}
+
+// hashIn takes a digest, which is HASH or, in a named map, HASH/LENGTH.
+func hashIn(digest string) string {
+	hash, _, _ := strings.Cut(digest, "/")
+	return hash
+}
+
+// checkNamedMap fails if results would go to the wrong items. The caller holds mu.
+func (w *workflow) checkNamedMap(call *calling) error {
+	first := w.rows.steps[call.name+"[0]"+w.job.round].call.GetDigest()
+	_, length, hasLength := strings.Cut(first, "/")
+	var gone []string
+	come := map[string]bool{}
+	for _, child := range call.children {
+		old, now := hashIn(w.rows.steps[child.Step].call.GetDigest()), hashIn(child.Digest)
+		if old != now {
+			if come[now] = true; old != "" {
+				gone = append(gone, old)
+			}
+		}
+	}
+	shifted := hasLength && length != strconv.Itoa(len(call.children)) ||
+		slices.ContainsFunc(gone, func(hash string) bool { return come[hash] })
+	if shifted && w.allowsWaits {
+		return w.refuse(fmt.Errorf("the list of the map %q has another length or order than in an "+
+			"earlier run; build the list in a Step, or identify its items with ItemKey", call.name))
+	} else if shifted || len(gone) > 0 {
+		w.warn(warnings.MapDataChanged, "The map is %q.", call.name)
+	}
+	return nil
 }

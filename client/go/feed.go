@@ -81,6 +81,7 @@ func newFeed(w *Worker, intake intake, queues ...string) *feed {
 			Name: w.options.Name, Version: libraryName, StartTime: timestamppb.Now(),
 		},
 	}}
+	_, f.subscribe.KnowsWaits = intake.(singleJobs)
 	if limit := int64(w.options.MaxAttempts); limit > 0 {
 		f.subscribe.MaxAttempts = map[string]uint32{}
 		for _, queue := range queues {

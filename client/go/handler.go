@@ -50,16 +50,16 @@ func decodeJob[T any](codec Codec, raw *RawJob) (*Job[T], error) {
 
 func layerOf[T any](codec Codec, handler func(context.Context, *Job[T]) error) layer {
 	return func(ctx context.Context, raw *RawJob) ending {
-		if !raw.attempt.flow.beginRun() { // Middleware has called next again.
-			return ending{err: raw.attempt.flow.conclude(ctx, nil)}
+		if mark := raw.attempt.flow.beginRun(); mark != nil { // Middleware has called next again.
+			return ending{err: mark}
 		}
 		job, err := decodeJob[T](codec, raw)
 		if err != nil {
 			return ending{err: err, unforgivable: err}
 		}
-		rollBack := raw.checkpoint()
-		err = catch(func() error { return handler(ctx, job) })
-		return conclude(ctx, raw, ending{err: err}, rollBack)
+		point := raw.checkpoint()
+		err = runHandler(func() error { return handler(ctx, job) })
+		return conclude(ctx, raw, ending{err: err}, point)
 	}
 }
 

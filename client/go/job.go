@@ -51,6 +51,8 @@ type RawJob struct {
 	tail       *logTail        // Nil without a worker.
 	supervised context.Context // The context that the worker gives to the outermost layer.
 	attempt    *attempt        // Nil unless the job is in a handler of Handle.
+	path       string          // Its pathAttribute.
+	round      string          // "@N" after N restarts. It ends the names of its calls.
 
 	mu     sync.Mutex
 	output output
@@ -69,6 +71,8 @@ type output struct {
 
 func newRawJob(a *attempt) *RawJob {
 	m := a.lease.job
+	path := m.Attributes[pathAttribute]
+	delete(m.Attributes, pathAttribute)
 	return &RawJob{
 		ID: m.Id, Queue: m.Queue, Body: m.Body, Attributes: m.Attributes, Group: m.Group,
 		Priority: m.Priority, Attempt: int(m.Attempts), Failures: int(m.Failures),
@@ -76,7 +80,7 @@ func newRawJob(a *attempt) *RawJob {
 		Batch: m.Batch, EndedBatch: m.EndedBatch, Origin: m.Origin,
 		ParentID: m.ParentId, StepName: m.Step,
 		TypedAttributes: m.TypedAttributes, Envelope: m.Envelope,
-		client: a.w.client, lease: a.lease, tail: &a.tail,
+		client: a.w.client, lease: a.lease, tail: &a.tail, path: path,
 	}
 }
 
@@ -171,19 +175,33 @@ func (j *RawJob) Progress(fraction float64, text string) {
 	}
 }
 
-// checkpoint returns a function that drops the result, follow-ups and calls from now on.
-func (j *RawJob) checkpoint() (rollBack func()) {
-	point := j.attempt.flow.point()
+// A checkpoint is what an attempt had produced when a layer began.
+type checkpoint struct {
+	flow   runPoint
+	output output
+}
+
+func (j *RawJob) checkpoint() checkpoint {
+	flow := j.attempt.flow.point()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	saved := j.output
 	saved.followUps = slices.Clip(saved.followUps)
-	return func() {
-		j.attempt.flow.rollBack(point)
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		j.output = saved
-	}
+	return checkpoint{flow, saved}
+}
+
+// rollBack drops the later result, follow-ups and calls.
+func (j *RawJob) rollBack(to checkpoint) {
+	j.attempt.flow.rollBack(to.flow)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.output = to.output
+}
+
+func (j *RawJob) hasFollowUps() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return len(j.output.followUps) > 0
 }
 
 func (j *RawJob) dropOutput() {

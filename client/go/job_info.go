@@ -59,7 +59,7 @@ type JobInfo struct {
 
 	CreatedAt      time.Time
 	ReadyAt        time.Time // Of a delayed job.
-	SuspendedAt    time.Time // Of a delayed job that waits for its children.
+	SuspendedAt    time.Time // Of a delayed job that waits for children, timers or messages.
 	StartedAt      time.Time // Its last hand-out, while it is reserved or if it keeps a record.
 	LeaseExpiresAt time.Time
 	BuriedAt       time.Time

@@ -46,10 +46,10 @@ func surround(inner layer, middleware Middleware) layer {
 			calls.end(end) // Not deferred: a handler that ends its goroutine has not finished.
 			return end.err
 		}
-		rollBack := job.checkpoint()
+		point := job.checkpoint()
 		err := catch(func() error { return middleware(ctx, job, next) })
 		last := calls.outcome()
-		end := conclude(ctx, job, ending{err, last.unforgivable}, rollBack)
+		end := conclude(ctx, job, ending{err, last.unforgivable}, point)
 		if end.err == nil && last.err != nil && job.supervised.Err() == nil {
 			job.client.warn(job.Queue, newWarning(warnings.ErrorSwallowed,
 				"Job %d had the error %.200q.", job.ID, fmt.Sprint(last.err)))
@@ -61,8 +61,9 @@ func surround(inner layer, middleware Middleware) layer {
 // conclude applies the rules for endings as soon as a layer has returned, which is before outer
 // middleware can release ctx. It drops what a failed run has produced, because that middleware may
 // hide the error or run the handler again.
-func conclude(ctx context.Context, job *RawJob, end ending, rollBack func()) ending {
-	end.err = job.attempt.flow.conclude(ctx, cmp.Or(job.takeFailure(), end.err, end.unforgivable))
+func conclude(ctx context.Context, job *RawJob, end ending, point checkpoint) ending {
+	end.err = cmp.Or(job.takeFailure(), end.err, end.unforgivable)
+	end.err = job.attempt.flow.conclude(ctx, end.err, point.flow)
 	verdict, hasError := verdictIn(end.err)
 	switch {
 	case verdict.isExplicit() && (!hasError || verdict.outcome != Done):
@@ -74,7 +75,7 @@ func conclude(ctx context.Context, job *RawJob, end ending, rollBack func()) end
 		end.unforgivable = cmp.Or(end.unforgivable, job.attempt.flow.point().refusal)
 	}
 	if OutcomeOf(end.err) != Done {
-		rollBack()
+		job.rollBack(point)
 	}
 	return end
 }

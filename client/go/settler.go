@@ -39,6 +39,7 @@ type leaseAnswer struct {
 	remaining       time.Duration
 	cancelRequested bool
 	err             error
+	state           pb.JobState
 }
 
 type leaseResponse interface{ GetResults() []*pb.LeaseResult }
@@ -67,14 +68,21 @@ func (s *settler) report(job *pb.Job, progress *pb.JobProgress) leaseAnswer {
 // atLimit for each rejection at a limit.
 func (s *settler) complete(
 	ctx context.Context, job *pb.Job, result *pb.WorkResult, followUps []*pb.FollowUp,
-	atLimit func(*Error),
+	check *pb.CompleteRequest, atLimit func(*Error),
 ) Verdict {
-	if len(followUps) > 0 {
-		return sendWithRoom(ctx, "the job's follow-ups", atLimit, func() error {
-			return s.sendComplete(job, &pb.CompleteRequest{
-				Lease: job.Lease, FollowUps: followUps, Result: result, Worker: s.worker,
-			})
+	if len(followUps) > 0 || check != nil {
+		request := cmp.Or(check, &pb.CompleteRequest{})
+		request.Lease, request.Worker = job.Lease, s.worker
+		request.FollowUps, request.Result = followUps, result
+		var answer leaseAnswer
+		verdict := sendWithRoom(ctx, "the job's follow-ups", atLimit, func() error {
+			answer = s.sendComplete(job, request)
+			return answer.err
 		})
+		if verdict.outcome == Done && answer.state == pb.JobState_JOB_STATE_READY {
+			return Verdict{outcome: Suspended, settled: true} // A message has arrived meanwhile.
+		}
+		return verdict
 	}
 	done := doneJob{job, result}
 	// Do fails only when its context ends.
@@ -114,8 +122,8 @@ func sendWithRoom(
 	}
 }
 
-func (s *settler) sendComplete(job *pb.Job, request *pb.CompleteRequest) error {
-	return s.settle(pb.Holdfast_Complete_FullMethodName, request, &pb.CompleteResponse{}, job)[0].err
+func (s *settler) sendComplete(job *pb.Job, request *pb.CompleteRequest) leaseAnswer {
+	return s.settle(pb.Holdfast_Complete_FullMethodName, request, &pb.CompleteResponse{}, job)[0]
 }
 
 // giveBack buries, fails or snoozes a job.
@@ -195,6 +203,7 @@ func (s *settler) send(
 		for i, result := range response.GetResults() {
 			answers[i] = leaseAnswer{
 				result.LeaseRemaining.AsDuration(), result.CancelRequested, ErrorOf(result.Error),
+				result.State,
 			}
 		}
 	}

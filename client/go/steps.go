@@ -6,11 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"runtime"
-	"time"
 
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
@@ -19,14 +16,18 @@ import (
 // value without running fn. In both cases the value has been encoded and decoded as a result is.
 // fn runs at least once, because a worker may die before it has stored the value.
 //
-// If fn returns an error, Step returns it and stores nothing. A value that cannot be encoded, or
-// has more than 256 KiB, buries the job, because a retry would repeat the side effect.
+// A value that cannot be encoded, or has more than 256 KiB, buries the job, because a retry would
+// repeat the side effect.
+//
+// If fn returns an error, Step returns it. If the handler then goes on to another step, call or
+// wait, the error is stored, and later runs get it as a [*StepFailed]. Returning it after an undo
+// buries the job. To run the step again, return [Retry] with that error.
 //
 // A name has 1 to 200 bytes. A second use in one run fails the job, even if the handler ignores the
 // error. So in a loop, put the index or the item's id into the name.
 //
 // The worker waits for running steps before it ends or suspends the job. Do not pass the context of
-// an errgroup: [ErrSuspended] from another goroutine would cancel fn, and the next run would repeat
+// an errgroup: [ErrSuspended] from another goroutine can cancel fn, and the next run would repeat
 // it.
 //
 // Inside fn, Step, [Call], [Map], [Sleep], [Future.Result] and [RawJob.FollowUp] fail the job with
@@ -34,8 +35,19 @@ import (
 // starts.
 func Step[R any](
 	ctx context.Context, job AnyJob, name string, fn func(context.Context) (R, error),
+) (R, error) {
+	return StepWithAttempts(ctx, job, name, 1, fn)
+}
+
+// StepWithAttempts is like [Step], but runs fn up to this often before it returns the error. Each
+// earlier error fails the job, which runs again after its queue's backoff. A [Verdict] other than
+// [Retry] is returned at once, as is an error in the job's last attempt. More than one attempt
+// requires feature level 8.
+func StepWithAttempts[R any](
+	ctx context.Context, job AnyJob, name string, attempts int, fn func(context.Context) (R, error),
 ) (value R, _ error) {
-	row, err := job.raw().step(ctx, name, func(ctx context.Context) (any, error) { return fn(ctx) })
+	untyped := func(ctx context.Context) (any, error) { return fn(ctx) }
+	row, err := job.raw().step(ctx, &stepRun{name: name, attempts: attempts}, untyped)
 	if err != nil {
 		return value, err
 	}
@@ -43,110 +55,151 @@ func Step[R any](
 	return value, err
 }
 
-// Sleep suspends the job for d, which is cut to between 0 and 3650 days. It first waits for the
-// unfinished calls of this run. It returns [ErrSuspended], and nil once the sleep is over. A kick
-// ends the sleep early. Sleeps are numbered in their order, so goroutines need [SleepNamed].
-func Sleep(ctx context.Context, job AnyJob, d time.Duration) error {
-	return sleepAs(ctx, job, "sleep", false, d)
-}
-
-// SleepNamed is like [Sleep], with a name as for a [Step].
-func SleepNamed(ctx context.Context, job AnyJob, name string, d time.Duration) error {
-	return sleepAs(ctx, job, name, true, d)
-}
-
-func sleepAs(ctx context.Context, job AnyJob, name string, explicit bool, d time.Duration) error {
-	w, err := workflowOf(job, "Sleep")
-	if err != nil {
-		return err
-	}
-	job.raw().client.warn(job.raw().Queue, missingUnit("Sleep", d))
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if name, err = w.begin(ctx, "Sleep", name, explicit); err != nil || w.stored[name].end != nil {
-		return err
-	}
-	if !w.suspendForChildren() {
-		delay := durationpb.New(min(max(d, 0), delayMax))
-		w.suspension = &pb.CompleteRequest{
-			Mode: pb.CompleteMode_COMPLETE_MODE_SUSPEND, Delay: delay,
-			Steps: []*pb.Step{{Kind: pb.StepKind_STEP_KIND_SLEEP, Name: name, Delay: delay}},
-		}
-	}
-	return w.stopped()
-}
-
 type stepFunc = func(context.Context) (any, error)
 
+// stepRun is one run of a step's function.
+type stepRun struct {
+	name         string
+	attempts     int
+	branch       branch
+	handlerMoves int // At its beginning.
+}
+
 // step returns the row that decides the step.
-func (j *RawJob) step(ctx context.Context, name string, fn stepFunc) (*pb.Step, error) {
+func (j *RawJob) step(ctx context.Context, run *stepRun, fn stepFunc) (*pb.Step, error) {
 	w, err := workflowOf(j, "Step")
 	if err != nil {
 		return nil, err
 	}
-	name, row, err := w.beginStep(ctx, name)
+	row, err := w.beginStep(ctx, run)
 	if row != nil || err != nil {
 		return row, err
 	}
-	defer w.endStep()
+	defer w.endStep(run)
 	if err := j.Err(); err != nil {
+		return nil, err
+	}
+	name, what := run.name, fmt.Sprintf("the step %q", run.name)
+	if err := j.attempt.store(j.supervised, "what precedes "+what, w.beforeStep); err != nil {
 		return nil, err
 	}
 	value, err := runStep(context.WithValue(ctx, insideStep{w}, true), fn)
 	// A stored value would hide the misuse from the next attempt.
-	if refusal := w.point().refusal; err != nil || errors.Is(refusal, errSkippedInReplay) {
+	if refusal := w.point().refusal; errors.Is(refusal, errSkippedInReplay) {
 		return nil, cmp.Or(err, refusal)
+	} else if err != nil {
+		w.failStep(run, err)
+		return nil, err
 	}
 	result, dropped := encodeResult(j.client.codec, value)
 	if dropped != "" { // The rest of the handler would get another value than the step has returned.
 		return nil, w.stop(Bury(
-			fmt.Errorf("the step %q has run, but its result would lose the field %s", name, dropped)))
+			fmt.Errorf("%s has run, but its result would lose the field %s", what, dropped)))
 	}
 	row = &pb.Step{Kind: pb.StepKind_STEP_KIND_VALUE, Name: name, Result: result}
 	if row.Result.GetFormat() == pb.ResultFormat_RESULT_FORMAT_LOST {
-		return nil, w.stop(Bury(fmt.Errorf("the step %q has run, but %s", name, row.Result.Value)))
+		return nil, w.stop(Bury(fmt.Errorf("%s has run, but %s", what, row.Result.Value)))
 	}
-	if verdict := j.attempt.storeStep(j.supervised, row); verdict.outcome != Done {
-		return nil, w.stop(verdict)
-	}
-	w.fold(row)
-	return row, nil
+	return row, j.attempt.store(j.supervised, what, func() *pb.AddStepsRequest {
+		return &pb.AddStepsRequest{Steps: append(w.rows.takePending(), row)}
+	})
 }
 
 // beginStep returns the step's stored row, or an error. Without either, endStep must follow.
-func (w *workflow) beginStep(ctx context.Context, name string) (string, *pb.Step, error) {
+func (w *workflow) beginStep(ctx context.Context, run *stepRun) (*pb.Step, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	name, err := w.begin(ctx, "Step", name, true)
-	if err != nil {
-		return "", nil, err
+	if run.attempts < 1 {
+		return nil, w.refuse(invalid("attempts", "is %d, but must be at least 1", run.attempts))
+	} else if run.attempts > 1 && w.require("StepWithAttempts") != nil {
+		return nil, w.stopped()
 	}
-	row := w.stored[name].end
-	if row == nil {
+	if _, err := w.begin(ctx, "Step", run.name, true); err != nil {
+		return nil, err
+	}
+	row := w.rows.steps[run.name].end
+	switch {
+	case row == nil:
+		if w.checkRoom(); w.fatal != nil {
+			return nil, w.stopped()
+		}
+		if run.branch = currentBranch(); run.branch == handlerBranch {
+			w.handlerInStep = true
+		}
+		run.handlerMoves = w.handlerMoves
 		w.running++
 		w.storing.Add(1)
-	} else if failureIn(row, "") != nil {
-		return "", nil, w.refuse(fmt.Errorf("the step %q has the name of a failed call", name))
+	case row.Kind == pb.StepKind_STEP_KIND_ERROR:
+		err := stepFailedIn(row)
+		beside := err.record.Next != "" && !err.record.Joined
+		w.release(&seenFailure{name: run.name, err: err, step: err, stored: true, beside: beside})
+		return nil, err
+	case failureIn(row, "") != nil:
+		return nil, w.refuse(fmt.Errorf("the step %q has the name of a failed call", run.name))
 	}
-	return name, row, nil
+	return row, nil
 }
 
-func (w *workflow) endStep() {
+// beforeStep returns all that the handler has done before a step's effect. The caller holds mu.
+func (w *workflow) beforeStep() *pb.AddStepsRequest {
+	var out outgoing
+	if w.allowsWaits {
+		w.pendErrors(handledErrors)
+		w.startEvents(&out)
+	}
+	return &pb.AddStepsRequest{
+		Steps: append(w.rows.takePending(), out.timers...), Children: out.children, Cancel: out.cancels,
+	}
+}
+
+// failStep keeps the error of a step's function, or ends the run for the step's next attempt.
+func (w *workflow) failStep(run *stepRun, err error) {
+	verdict := verdictOf(err)
+	if verdict.outcome != Failed && verdict.outcome != Buried ||
+		w.job.supervised.Err() != nil || matches(err, context.Canceled) {
+		return
+	}
+	failed := describeStepError(run.name, err)
+	mayRetry := run.attempts > 1 && verdict.outcome == Failed && !w.job.attempt.isLast()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	switch step := w.rows.steps[run.name]; {
+	case mayRetry && step.tries+1 < run.attempts:
+		w.rows.pend(
+			&pb.Step{Kind: pb.StepKind_STEP_KIND_ATTEMPT, Name: run.name, Failure: failed.report()})
+		verdict.cause = cmp.Or(verdict.cause, err)
+		w.abort(verdict)
+	case !step.unstored:
+		failed.record.At = w.rows.count
+		beside := w.handlerInStep || w.handlerMoves != run.handlerMoves
+		w.release(&seenFailure{name: run.name, err: err, step: failed, beside: beside})
+	}
+}
+
+func (w *workflow) endStep(run *stepRun) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if run.branch == handlerBranch {
+		w.handlerInStep = false
+		w.handlerMoves++
+	}
 	w.running--
+	w.branches.activity++
 	w.storing.Done()
 }
 
-// stop ends the run after a step's value could not be stored, and returns the step's error.
+// stop ends the run after rows could not be stored, and returns the step's error.
 func (w *workflow) stop(verdict Verdict) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch {
-	case verdict.outcome == Snoozed:
+	switch verdict.outcome {
+	case Snoozed:
+		w.broken = true
 		return w.refuse(verdict)
-	case verdict.outcome == Buried && (w.fatal == nil || verdict.settled):
-		w.fatal = &verdict
+	case Buried:
+		w.abort(verdict)
+	default:
+		w.broken = true
 	}
 	return w.refuse(verdict.cause)
 }
@@ -167,7 +220,7 @@ var errSkippedInReplay = errors.New("a replay would skip it")
 
 // refuseInsideStep returns nil outside the functions of steps. The caller holds mu.
 func (w *workflow) refuseInsideStep(ctx context.Context, function string) error {
-	if ctx.Value(insideStep{w}) == nil && (w.running == 0 || !isBelowRunStep()) {
+	if ctx.Value(insideStep{w}) == nil && (w.running == 0 || !isBelow(runStep)) {
 		return nil
 	}
 	return w.refuse(invalid(function,
@@ -178,14 +231,3 @@ func (w *workflow) refuseInsideStep(ctx context.Context, function string) error 
 //
 //go:noinline
 func runStep(ctx context.Context, fn stepFunc) (any, error) { return fn(ctx) }
-
-func isBelowRunStep() bool {
-	var callers [128]uintptr
-	entry := reflect.ValueOf(runStep).Pointer()
-	for _, caller := range callers[:runtime.Callers(0, callers[:])] {
-		if f := runtime.FuncForPC(caller - 1); f != nil && f.Entry() == entry {
-			return true
-		}
-	}
-	return false
-}

@@ -31,7 +31,7 @@ const (
 	Buried  Outcome = "buried"  // The job is set aside.
 	Lost    Outcome = "lost"    // The lease ended, or the server did not confirm the outcome.
 
-	Suspended Outcome = "suspended" // The job waits for its children, or sleeps.
+	Suspended Outcome = "suspended" // The job waits for children, timers or messages.
 )
 
 // A Verdict is an error with which a handler decides what happens to its job. It may be wrapped.

@@ -49,6 +49,7 @@ type Worker struct {
 	runs       runs
 	queues     *queueCache
 	settler    *settler
+	rows       rowCache
 	leases     sync.Map // From leaseKey to *lease.
 	nodes      sync.Map // From each connected *feed to the address of its node.
 

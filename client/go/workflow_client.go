@@ -7,7 +7,7 @@ import (
 )
 
 // ChildKey names a child by the step of its parent. It works while the child is in its queue. A
-// child arrives shortly after its parent is suspended, so repeat a call that gets [ErrNotFound].
+// child arrives shortly after its parent's next step begins, or its parent is suspended.
 type ChildKey struct {
 	Queue    string // Of the child.
 	ParentID uint64
@@ -52,15 +52,31 @@ func (c *Client) CancelChild(ctx context.Context, key ChildKey) error {
 }
 
 // ListSteps returns all rows of steps of a job or of its record, oldest first.
-func (c *Client) ListSteps(ctx context.Context, id uint64) (rows []*pb.Step, _ error) {
+func (c *Client) ListSteps(ctx context.Context, id uint64) ([]*pb.Step, error) {
+	return c.listStepsFrom(ctx, id, 0)
+}
+
+func (c *Client) listStepsFrom(
+	ctx context.Context, id uint64, offset int,
+) (rows []*pb.Step, _ error) {
 	for {
-		page, err := c.API().ListSteps(ctx, &pb.ListStepsRequest{JobId: id, Offset: uint32(len(rows))})
+		request := &pb.ListStepsRequest{JobId: id, Offset: uint32(offset + len(rows))}
+		page, err := c.API().ListSteps(ctx, request)
 		if err != nil {
 			return nil, err
 		}
 		rows = append(rows, page.Steps...)
-		if len(page.Steps) == 0 || len(rows) >= int(page.StepCount) {
+		if len(page.Steps) == 0 || offset+len(rows) >= int(page.StepCount) {
 			return rows, nil
 		}
 	}
+}
+
+// KickStep is like [Client.KickJob], and repeats a failed step or call even if the handler has
+// acted on its failure. It requires feature level 8.
+func (c *Client) KickStep(ctx context.Context, id uint64, step string) error {
+	request := &pb.KickJobsRequest{JobIds: []uint64{id}, Steps: []string{step}}
+	response, err := c.API().KickJobs(ctx, request)
+	_, err = onlyResult(response.GetResults(), err)
+	return err
 }

@@ -105,7 +105,7 @@ func TestApprovalIsAnsweredCancelledOrTimesOut(t *testing.T) {
 	}
 }
 
-func TestSleepBeginsAfterPendingCallsAndHappensOnce(t *testing.T) {
+func TestSleepRunsBesidePendingCallsAndHappensOnce(t *testing.T) {
 	f := startFlows(t)
 	on(f, "double", double)
 	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
@@ -116,7 +116,7 @@ func TestSleepBeginsAfterPendingCallsAndHappensOnce(t *testing.T) {
 	begin := f.node.Now()
 	f.root(1)
 	equal(t, f.drain(), drained{Done: 2})
-	equal(t, f.node.Now().Sub(begin).Round(time.Hour), 6*day)
+	equal(t, f.node.Now().Sub(begin).Round(time.Hour), 5*day)
 	equal(t, f.runs["q"], 5)
 }
 

@@ -1,0 +1,161 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/jobspec"
+	"holdfast.example/holdfast/internal/limits"
+	"holdfast.example/holdfast/internal/warnings"
+)
+
+const (
+	pathAttribute   = "holdfast-path" // A child's step key, unless its parent's id gives that.
+	stepKeyBytesMax = 200
+	receivedIDsMax  = 1000
+)
+
+var keyEscaper = strings.NewReplacer("%", "%25", "/", "%2F", "@", "%40")
+
+// StepKey returns an idempotency key of at most 200 bytes for a step. It consists of the root's id
+// and the path of names, so it stays the same when a kick repeats a child. A [Restart] changes it.
+func (j *RawJob) StepKey(name string) string {
+	base := strconv.FormatUint(j.ID, 10)
+	if j.ParentID != 0 {
+		base = cmp.Or(j.path, joinKey(strconv.FormatUint(j.ParentID, 10), j.StepName))
+	}
+	return joinKey(base+j.round, name)
+}
+
+func joinKey(base, name string) string {
+	key := base + "/" + keyEscaper.Replace(name)
+	if len(key) <= stepKeyBytesMax {
+		return key
+	}
+	return fmt.Sprintf("%s/%.16x", key[:strings.IndexAny(key, "/@")], sha256.Sum256([]byte(key)))
+}
+
+// Patched returns false for a job that had already passed this point when the call was deployed,
+// and true for all others. The answer is stored. Ask before you start goroutines. It requires
+// feature level 8.
+func Patched(ctx context.Context, job AnyJob, name string) (bool, error) {
+	w, err := workflowOf(job, "Patched")
+	if err != nil {
+		return false, err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	name = "patched:" + name
+	if err := w.admitNew(ctx, "Patched", name, checkStepName(name)); err != nil {
+		return false, err
+	}
+	if w.rows.steps[name].end == nil {
+		row := textRow(pb.StepKind_STEP_KIND_CHOICE, name, strconv.FormatBool(!w.hasLaterSteps()))
+		row.Result.Format = pb.ResultFormat_RESULT_FORMAT_JSON
+		w.rows.pend(row)
+	}
+	return textOf(w.rows.steps[name].end) == "true", nil
+}
+
+// hasLaterSteps reports whether an earlier run has come further. The caller holds mu.
+func (w *workflow) hasLaterSteps() bool {
+	for name, step := range w.rows.steps {
+		kind := step.end.GetKind()
+		isStray := kind == pb.StepKind_STEP_KIND_END && step.call == nil
+		if step.hasBegun() && kind != pb.StepKind_STEP_KIND_CHOICE && !isStray &&
+			w.used[name] == 0 && w.used[strings.TrimSuffix(name, w.job.round)] == 0 {
+			return true
+		}
+	}
+	// A wait for a message leaves only its note.
+	return w.rows.receives != "" && !w.receives
+}
+
+// OnAbort names a job of up to 64 KiB that is added if this one is cancelled, expires or fails for
+// good, after its descendants have stopped. This job then ends as failed instead of being buried.
+// It takes effect at the next step, suspension or failure, and replaces an earlier one. It requires
+// feature level 8.
+func OnAbort(ctx context.Context, job AnyJob, queue string, data any, options ...JobOption) error {
+	w, err := workflowOf(job, "OnAbort")
+	if err != nil {
+		return err
+	}
+	spec, err := w.job.client.jobSpec(warnings.Tolerate(ctx), queue, data, options)
+	if err == nil {
+		if violation := cmp.Or(jobspec.CheckQueue(queue), jobspec.Check(spec)); violation != nil {
+			err = violated(violation)
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.admitNew(ctx, "OnAbort", "on_abort", err); err != nil {
+		return err
+	}
+	w.aborts = append(w.aborts, &pb.FollowUp{Queue: queue, Job: spec})
+	if len(w.aborts) > w.rows.aborts {
+		w.rows.pend(w.abortRow("on_abort"))
+	}
+	return nil
+}
+
+func (w *workflow) abortRow(name string) *pb.Step {
+	last := w.aborts[len(w.aborts)-1]
+	return &pb.Step{Kind: pb.StepKind_STEP_KIND_ON_ABORT, Name: name, OnAbort: last}
+}
+
+// Restart runs the handler again with new data of up to 256 KiB, and without steps. The job keeps
+// its id, key, parent and unread messages. As at a return, it first waits for its calls. Return
+// Restart's error, which is never nil. It requires feature level 8.
+func Restart(ctx context.Context, job AnyJob, data any) error {
+	w, err := workflowOf(job, "Restart")
+	if err != nil {
+		return err
+	}
+	spec, err := w.job.client.newJobSpec(warnings.Tolerate(ctx), w.job.Queue, data, nil)
+	if size := len(spec.GetBody()); size > limits.ResultBytesMax {
+		err = invalid("data", "of Restart has %d bytes, and the limit is 256 KiB", size)
+	} else if w.job.hasFollowUps() {
+		err = invalid("follow_ups", "would be dropped by Restart; use Call instead")
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.admitNew(ctx, "Restart", "restart", err); err != nil {
+		return err
+	}
+	if err := w.finishCalls(); err != nil && !w.suspended {
+		return err
+	} else if err == nil {
+		w.restart = &pb.WorkResult{Format: pb.ResultFormat_RESULT_FORMAT_BYTES, Value: spec.Body}
+		w.leave()
+	}
+	w.branches.tell(currentBranch())
+	return w.stopped()
+}
+
+// restartRows returns the rows with which the job begins again. The caller holds mu.
+func (w *workflow) restartRows() []*pb.Step {
+	rows := []*pb.Step{{
+		Kind: pb.StepKind_STEP_KIND_RESTART, Name: "restart", Result: w.restart,
+		Restarts: w.rows.restart.GetRestarts() + 1,
+	}}
+	ids := slices.Clone(w.rows.restart.GetReceivedIds())
+	for _, message := range w.rows.messages {
+		if row := message.row; !message.taken {
+			rows = append(rows,
+				&pb.Step{Kind: row.Kind, Name: row.Name, Result: row.Result, MessageId: row.MessageId})
+		} else if row.MessageId != "" {
+			ids = append(ids, row.MessageId)
+		}
+	}
+	rows[0].ReceivedIds = ids[max(len(ids)-receivedIDsMax, 0):]
+	if len(w.aborts) > 0 {
+		rows = append(rows, w.abortRow(carriedAbort))
+	}
+	return rows
+}
