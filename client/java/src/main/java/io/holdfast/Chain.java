@@ -33,7 +33,7 @@ final class Chain<T> {
   Returned run() throws Exception {
     Returned returned = runFrom(0);
     if (caught != null && !returned.skipped && !job.isCancelled()
-        && (job.workflow == null || job.workflow.marked() == null)) {
+        && (job.workflow == null || !job.workflow.isMarked())) {
       job.warn(WarningKind.ERROR_SWALLOWED,
           "Job " + job.id() + " threw " + caught.getClass().getName() + ".");
     }
@@ -41,20 +41,19 @@ final class Chain<T> {
   }
 
   private Returned runFrom(int index) throws Exception {
-    int followUps = job.followUpCount();
-    int names = job.workflow == null ? 0 : job.workflow.nameCount();
+    int followUps = job.followUps.size();
+    Workflow.Point point = job.workflow == null ? Workflow.Point.START : job.workflow.point();
     try {
       return index == middleware.size() ? runHandler() : runMiddleware(index);
     } catch (Exception | Error thrown) {
-      if (job.workflow != null) {
-        job.workflow.checkMark();
-        job.workflow.keepNames(names);
-      }
       Throwable error = Verdicts.decisive(thrown);
+      if (job.workflow != null) {
+        error = job.workflow.threw(error, point);
+      }
       if (Verdicts.isSkip(error)) {
         return Returned.SKIPPED;
       }
-      job.keepFollowUps(followUps);
+      job.followUps.keepFirst(followUps);
       caught = error;
       if (error instanceof Exception exception) {
         throw exception;
@@ -66,6 +65,7 @@ final class Chain<T> {
   }
 
   private Returned runHandler() throws Exception {
+    job.handlerThread = Thread.currentThread();
     cutShort = false;
     caught = null;
     Object value;

@@ -2,6 +2,7 @@ package io.holdfast;
 
 import com.fasterxml.jackson.core.type.TypeReference;
 import java.lang.reflect.Type;
+import java.time.Duration;
 
 /**
  * A call of a child with options, for {@link Job#call(ChildCall, Object)} and
@@ -15,22 +16,27 @@ public final class ChildCall<R> {
   final Type type;
   final String name; // Null in an unnamed call.
   final boolean waitsOnFailure;
+  final Duration limit; // Null without a timeout.
+  final int window; // 0 without a concurrency.
 
-  private ChildCall(String queue, Type type, String name, boolean waitsOnFailure) {
+  private ChildCall(
+      String queue, Type type, String name, boolean waitsOnFailure, Duration limit, int window) {
     this.queue = Checks.nonEmpty(queue, "queue");
     this.type = Checks.present(type, "type");
     this.name = name;
     this.waitsOnFailure = waitsOnFailure;
+    this.limit = limit;
+    this.window = window;
   }
 
   /** Returns a call to this queue. With Void.class, it ignores the child's result. */
   public static <R> ChildCall<R> to(String queue, Class<R> type) {
-    return new ChildCall<>(queue, type, null, false);
+    return new ChildCall<>(queue, type, null, false, null, 0);
   }
 
   /** Returns a call whose result has a generic type, such as a list of records. */
   public static <R> ChildCall<R> to(String queue, TypeReference<R> type) {
-    return new ChildCall<>(queue, Checks.present(type, "type").getType(), null, false);
+    return new ChildCall<>(queue, Checks.present(type, "type").getType(), null, false, null, 0);
   }
 
   /**
@@ -38,11 +44,29 @@ public final class ChildCall<R> {
    * A replay does not compare the data of a named call. A run may use a name only once.
    */
   public ChildCall<R> named(String step) {
-    return new ChildCall<>(queue, type, StepNames.check(step), waitsOnFailure);
+    return new ChildCall<>(queue, type, StepNames.check(step), waitsOnFailure, limit, window);
   }
 
   /** Leaves a failed child buried. The parent waits until someone kicks or cancels the child. */
   public ChildCall<R> waitOnFailure() {
-    return new ChildCall<>(queue, type, name, true);
+    return new ChildCall<>(queue, type, name, true, limit, window);
+  }
+
+  /**
+   * Cancels the child of a call if it has not ended after this time. Its
+   * {@link ChildFailedException} then has the outcome TIMEOUT. Requires feature level 8.
+   */
+  public ChildCall<R> timeout(Duration length) {
+    Checks.present(length, "timeout");
+    return new ChildCall<>(queue, type, name, waitsOnFailure, length, window);
+  }
+
+  /**
+   * Lets a map have at most this many unfinished children. The next one starts when one ends.
+   * Requires feature level 8.
+   */
+  public ChildCall<R> concurrency(int children) {
+    Checks.range(children, 1, Integer.MAX_VALUE, "concurrency");
+    return new ChildCall<>(queue, type, name, waitsOnFailure, limit, children);
   }
 }

@@ -11,6 +11,7 @@ import java.util.List;
  * A child has ended without a result. If this exception ends the parent's handler, also through a
  * future, the parent is buried without retries. A kick then repeats the failed calls, except those
  * whose exceptions the handler had caught. Wrapped in another exception, it is an ordinary failure.
+ * If the handler throws it after undoing earlier work, only {@link Client#kickStep} repeats it.
  */
 public final class ChildFailedException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -24,14 +25,18 @@ public final class ChildFailedException extends RuntimeException {
     /** Its ttl ended. */
     EXPIRED,
     /** It succeeded, but its result could not be kept. */
-    LOST
+    LOST,
+    /** It was cancelled at its {@link ChildCall#timeout}. */
+    TIMEOUT
   }
 
   private final Step end;
   private final String queue;
+  private final boolean afterTimeout;
   private ChildFailedException[] failures = {this};
 
-  ChildFailedException(Step end, String queue) {
+  ChildFailedException(Step end, String queue, boolean afterTimeout) {
+    this.afterTimeout = afterTimeout;
     this.end = end;
     this.queue = queue;
   }
@@ -67,7 +72,7 @@ public final class ChildFailedException extends RuntimeException {
   public Kind outcome() {
     return switch (end.getOutcome()) {
       case JOB_OUTCOME_DONE -> Kind.LOST;
-      case JOB_OUTCOME_CANCELLED -> Kind.CANCELLED;
+      case JOB_OUTCOME_CANCELLED -> afterTimeout ? Kind.TIMEOUT : Kind.CANCELLED;
       case JOB_OUTCOME_EXPIRED -> Kind.EXPIRED;
       default -> Kind.FAILED;
     };
@@ -92,6 +97,7 @@ public final class ChildFailedException extends RuntimeException {
       case LOST -> " lost its result";
       case CANCELLED -> " was cancelled";
       case EXPIRED -> " expired";
+      case TIMEOUT -> " timed out";
       default -> " failed";
     });
     if (failures.length > 1) {

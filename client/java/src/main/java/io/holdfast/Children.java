@@ -2,6 +2,7 @@ package io.holdfast;
 
 import io.holdfast.v1.Child;
 import io.holdfast.v1.JobSpec;
+import io.holdfast.v1.JobSpecOrBuilder;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
@@ -37,20 +38,28 @@ final class Children {
     return Child.newBuilder()
         .setQueue(call.queue)
         .setJob(job)
-        .setDigest(call.name == null ? digest(job, NewJob.of(item).data()) : "")
+        .setDigest(call.name == null ? digest(job, item) : "")
         .setWaitOnFailure(call.waitsOnFailure);
   }
 
-  private static String digest(JobSpec.Builder job, Object data) {
+  static String digest(JobSpecOrBuilder job, Object item) {
     byte[] body = job.getBody().toByteArray();
     try {
-      if (isShuffled(data, 0)) {
+      if (isShuffled(NewJob.of(item).data(), 0)) {
         Arrays.sort(body); // Otherwise a replay in another JVM would see other data.
       }
-      byte[] hash = MessageDigest.getInstance("SHA-256").digest(body);
-      return HexFormat.of().formatHex(hash, 0, DIGEST_BYTES);
-    } catch (NoSuchAlgorithmException | IllegalAccessException | ExecutionException error) {
+      return sha256(body, DIGEST_BYTES);
+    } catch (IllegalAccessException | ExecutionException error) {
       throw new IllegalStateException("could not compute the digest of a child's data", error);
+    }
+  }
+
+  /** Returns the first bytes of the hash, in hex. */
+  static String sha256(byte[] data, int bytes) {
+    try {
+      return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(data), 0, bytes);
+    } catch (NoSuchAlgorithmException error) {
+      throw new IllegalStateException("this JVM has no SHA-256", error);
     }
   }
 

@@ -12,7 +12,6 @@ import io.holdfast.v1.FinishJobRequest;
 import io.holdfast.v1.GetQueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobGroup;
-import io.holdfast.v1.JobKey;
 import io.holdfast.v1.JobProgress;
 import io.holdfast.v1.JobResult;
 import io.holdfast.v1.JobState;
@@ -26,9 +25,7 @@ import io.holdfast.v1.ListQueuesRequest;
 import io.holdfast.v1.ListQueuesResponse;
 import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.Queue;
-import io.holdfast.v1.ResultFormat;
 import io.holdfast.v1.Step;
-import io.holdfast.v1.WorkResult;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -164,7 +161,7 @@ public final class Client implements AutoCloseable {
   /** Waits for a result by dedup key, and reports new progress. */
   public <T> CompletableFuture<T> resultByKey(String queue, String dedupKey, Class<T> type,
       Duration timeout, Consumer<JobProgress> onProgress) {
-    return waits.start(key(queue, dedupKey), Checks.present(type, "type"),
+    return waits.start(JobKeys.of(queue, dedupKey), Checks.present(type, "type"),
         Checks.timeout(timeout, "timeout"), onProgress);
   }
 
@@ -206,7 +203,8 @@ public final class Client implements AutoCloseable {
    * {@link NewJob#dedupScope}, a key names its newest unfinished job even after the window.
    */
   public <T> Job<T> getJobByKey(String queue, String dedupKey, Class<T> type) {
-    var request = PeekRequest.newBuilder().setKey(key(queue, dedupKey)).setWithFinished(true);
+    var request = PeekRequest.newBuilder().setKey(JobKeys.of(queue, dedupKey))
+        .setWithFinished(true);
     return view(call(HoldfastGrpc.getPeekMethod(), request.build()).getJob(), type);
   }
 
@@ -215,7 +213,7 @@ public final class Client implements AutoCloseable {
     return jobs(ListJobsRequest.newBuilder().setQueue(queue).setState(state), type);
   }
 
-  /** Returns those of a queue's delayed jobs that wait for their children. */
+  /** Returns those of a queue's delayed jobs that wait for children, timers or messages. */
   public <T> Stream<Job<T>> listSuspendedJobs(String queue, Class<T> type) {
     var request = ListJobsRequest.newBuilder().setQueue(queue).setState(JobState.JOB_STATE_DELAYED);
     request.getFilterBuilder().setSuspended(true);
@@ -224,25 +222,25 @@ public final class Client implements AutoCloseable {
 
   /** Returns all rows of a job's steps, oldest first. Fails with JOB_NOT_FOUND. */
   public List<Step> listSteps(long id) {
-    return StepRows.read(calls, id);
+    return StepRows.read(calls, id, 0);
   }
 
   /** Returns the child of a parent's step. Fails with JOB_NOT_FOUND unless it is in the queue. */
   public <T> Job<T> getChild(String queue, long parentId, String step, Class<T> type) {
-    var request = PeekRequest.newBuilder().setKey(key(queue, parentId, step));
+    var request = PeekRequest.newBuilder().setKey(JobKeys.of(queue, parentId, step));
     return view(call(HoldfastGrpc.getPeekMethod(), request.build()).getJob(), type);
   }
 
   /** Waits as {@link #result} does, for a child that is in the queue now. */
   public <T> CompletableFuture<T> childResult(
       String queue, long parentId, String step, Class<T> type, Duration timeout) {
-    return waits.start(key(queue, parentId, step), Checks.present(type, "type"),
+    return waits.start(JobKeys.of(queue, parentId, step), Checks.present(type, "type"),
         Checks.timeout(timeout, "timeout"), null);
   }
 
   /** Cancels the child of a parent's step, as {@link #cancelJob} does. */
   public boolean cancelChild(String queue, long parentId, String step) {
-    return cancel(DeleteJobsRequest.newBuilder().setKey(key(queue, parentId, step)));
+    return cancel(DeleteJobsRequest.newBuilder().setKey(JobKeys.of(queue, parentId, step)));
   }
 
   /**
@@ -258,7 +256,7 @@ public final class Client implements AutoCloseable {
    * before the child has arrived fails with JOB_NOT_FOUND, and can be repeated.
    */
   public long finishJob(String queue, long parentId, String step, Object result) {
-    return finish(FinishJobRequest.newBuilder().setKey(key(queue, parentId, step)), result);
+    return finish(FinishJobRequest.newBuilder().setKey(JobKeys.of(queue, parentId, step)), result);
   }
 
   /** Gives typed access to a job from {@link #call}. It takes no progress or follow-ups. */
@@ -281,16 +279,25 @@ public final class Client implements AutoCloseable {
    * enough. A retry after a lost response never cancels a later job with the same key.
    */
   public boolean cancelJobByKey(String queue, String dedupKey) {
-    return cancel(DeleteJobsRequest.newBuilder().setKey(key(queue, dedupKey)));
+    return cancel(DeleteJobsRequest.newBuilder().setKey(JobKeys.of(queue, dedupKey)));
   }
 
   /** Makes a buried or delayed job ready. Fails with JOB_NOT_FOUND or JOB_NOT_KICKABLE. */
   public void kickJob(long id) {
-    var request = KickJobsRequest.newBuilder().addJobIds(id).build();
-    JobResult result = call(HoldfastGrpc.getKickJobsMethod(), request).getResults(0);
-    if (result.hasError()) {
-      throw HoldfastException.from(result.getError());
-    }
+    kick(KickJobsRequest.newBuilder().addJobIds(id));
+  }
+
+  /** Kicks a job, and repeats a failed step that its handler has acted on. Needs level 8. */
+  public void kickStep(long id, String step) {
+    kick(KickJobsRequest.newBuilder().addJobIds(id).addSteps(Checks.nonEmpty(step, "step")));
+  }
+
+  /**
+   * Sends a message to a workflow. Needs the permission enqueue and feature level 8. Fails with
+   * JOB_NOT_FOUND or TOO_MANY_MESSAGES.
+   */
+  public JobMessage.Sent send(JobMessage message) {
+    return Checks.present(message, "message").sendWith(this);
   }
 
   /**
@@ -447,24 +454,16 @@ public final class Client implements AutoCloseable {
     return producer.submit(queue, List.of(payloads.spec(data)), use).get(0);
   }
 
-  private static JobKey key(String queue, String dedupKey) {
-    return JobKey.newBuilder()
-        .setQueue(Checks.nonEmpty(queue, "queue"))
-        .setDedupKey(Checks.nonEmpty(dedupKey, "dedupKey"))
-        .build();
-  }
-
-  private static JobKey key(String queue, long parentId, String step) {
-    return JobKey.newBuilder().setQueue(Checks.nonEmpty(queue, "queue"))
-        .setParentId(parentId).setStep(StepNames.check(step)).build();
+  private void kick(KickJobsRequest.Builder request) {
+    JobResult result = call(HoldfastGrpc.getKickJobsMethod(), request.build()).getResults(0);
+    if (result.hasError()) {
+      throw HoldfastException.from(result.getError());
+    }
   }
 
   private long finish(FinishJobRequest.Builder request, Object value) {
-    WorkResult result = payloads.encodeResult(value);
-    if (result.getFormat() == ResultFormat.RESULT_FORMAT_LOST) {
-      throw new IllegalArgumentException(result.getValue().toStringUtf8());
-    } else if (value != null) {
-      request.setResult(result);
+    if (value != null) {
+      request.setResult(payloads.encodeOrThrow(value));
     }
     return call(HoldfastGrpc.getFinishJobMethod(), request.build()).getJobId();
   }

@@ -89,7 +89,7 @@ final class Dispatcher implements Feed.Receiver {
         addFeed(calls, collector, settings.subscription().toBuilder().addQueues(queue));
       } else {
         singles.computeIfAbsent(binding.slots(), unused -> settings.subscription().toBuilder())
-            .addQueues(queue);
+            .setKnowsWaits(true).addQueues(queue);
       }
     });
     singles.forEach((slots, subscription) -> {

@@ -4,6 +4,9 @@ import com.google.protobuf.ByteString;
 import io.holdfast.v1.FailureReport;
 import java.io.PrintWriter;
 import java.io.Writer;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +47,15 @@ final class Failures {
       return cut(text.toString());
     } catch (RuntimeException | Error unprintable) {
       return "the error could not be printed";
+    }
+  }
+
+  /** Returns an exception and its causes, as far as they can be read. */
+  static List<Throwable> chain(Throwable error, int most) {
+    try {
+      return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(most).toList();
+    } catch (RuntimeException unreadable) {
+      return List.of(error);
     }
   }
 

@@ -1,42 +1,119 @@
 package io.holdfast;
 
+import io.holdfast.v1.Step;
+import java.util.List;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * The result of {@link Job#call} or {@link Job#map}, which may not exist yet. Thread-safe. A
- * handler may return handles, also in a list or record, and their results take their places.
+ * The result of a call, map, timer or receive, which may not exist yet. Thread-safe. A handler may
+ * return handles, also in a list or record, and their results take their places.
  */
 public final class Handle<R> {
-  // Its argument is the thread that will receive a failure as an exception, or null.
-  private final Function<Thread, R> source;
+  final Workflow workflow;
+  final Awaitable event;
 
-  Handle(Function<Thread, R> source) {
-    this.source = source;
+  private final Function<List<Step>, R> decode;
+
+  Handle(Workflow workflow, Awaitable event, Function<List<Step>, R> decode) {
+    this.workflow = workflow;
+    this.event = event;
+    this.decode = decode;
   }
 
   /**
-   * Returns the result, which is null if the child returned none. It never blocks. A map has its
-   * result once all its children have ended.
+   * Returns the result, which may be null. A map has its result once all its children have ended.
+   * This blocks only to let the handler's other threads reach their own waits.
    *
-   * @throws Suspension if a child has not ended. The job then waits for all its calls so far
+   * @throws Suspension if there is no result yet
    * @throws ChildFailedException if a child has ended without a result
+   * @throws ReceiveTimeoutException if no message has arrived in time
+   * @throws CancellationException for a timer or receive after {@link #cancel}
    * @throws IllegalArgumentException if the result does not fit the type
    * @throws IllegalStateException inside a step's function
    */
   public R result() {
-    return source.apply(Thread.currentThread());
+    CompletableFuture<Void> gate = block();
+    if (gate != null) {
+      throw workflow.unwindAfter(gate);
+    }
+    return value(Thread.currentThread());
   }
 
   /**
-   * Returns a completed future with what {@link #result} returns or throws. This also suspends the
-   * job, so first make all calls that should run in parallel.
+   * Returns a future with what {@link #result} returns or throws. Without a result, this also
+   * suspends the job. So use {@link Job#first} in place of anyOf or orTimeout.
    */
   public CompletableFuture<R> future() {
     try {
-      return CompletableFuture.completedFuture(source.apply(null));
+      CompletableFuture<Void> gate = block();
+      if (gate == null) {
+        return CompletableFuture.completedFuture(value(null));
+      }
+      var stopped = new CompletableFuture<R>();
+      gate.thenRun(() -> stopped.completeExceptionally(workflow.whyStopped()));
+      return stopped;
     } catch (RuntimeException | Suspension thrown) {
       return CompletableFuture.failedFuture(thrown);
     }
+  }
+
+  /**
+   * Stops a timer, a receive, or the children of a call with their descendants. It does not block,
+   * and the handle can then no longer fail the job. The result of a call still waits for the
+   * child's end, which may be a success. Requires feature level 8.
+   */
+  public void cancel() {
+    StepRun.checkOutside(workflow.job, "cancel");
+    synchronized (workflow) {
+      workflow.require("cancel").admit(event.name + ":cancel");
+      event.cancelled |= !event.delivered || event instanceof Calling;
+      event.withdraw();
+    }
+  }
+
+  /** For a handle that the handler has returned. The job wakes once for all such calls. */
+  CompletableFuture<R> returned() {
+    StepRun.checkOutside(workflow.job, "result");
+    synchronized (workflow) {
+      if (event instanceof Calling call && !call.hasEnded() && !call.dropped) {
+        workflow.branches.lastCalls.add(call);
+        workflow.suspend();
+        return CompletableFuture.failedFuture(workflow.whyStopped());
+      }
+    }
+    return future();
+  }
+
+  /** Returns null if the result is there. */
+  private CompletableFuture<Void> block() {
+    StepRun.checkOutside(workflow.job, "result");
+    synchronized (workflow) {
+      if (!workflow.isSuspended() || !workflow.allowsWaits || workflow.branches.isUnwinding()) {
+        workflow.checkMark();
+      }
+      if (event.isVoid()) {
+        throw new CancellationException("the handler has cancelled \"" + event.name + "\"");
+      }
+      event.ask();
+      if (!event.hasEnded()) {
+        return workflow.block(List.of(event));
+      }
+      event.delivered = true;
+      return null;
+    }
+  }
+
+  /** The asker is the thread that will receive a failure as an exception, or null. */
+  private R value(Thread asker) {
+    List<Step> rows;
+    synchronized (workflow) {
+      if (event instanceof Calling call) {
+        workflow.failures.throwIfAny(call.failures(), asker);
+      }
+      rows = event.deliver();
+    }
+    return decode.apply(rows);
   }
 }

@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import io.holdfast.v1.Step;
 import io.holdfast.v1.WorkResult;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -133,7 +134,7 @@ final class Invocation {
   Result failed(Throwable error) {
     Throwable inner = Futures.unwrap(Futures.unwrap(error));
     if (whole.workflow != null && inner instanceof ChildFailedException failure) {
-      return result(whole.workflow.buried(failure), null);
+      return result(whole.workflow.failures.buried(failure), null);
     }
     return result(Outcome.thrown(this, error), null);
   }
@@ -166,7 +167,7 @@ final class Invocation {
       error = thrown;
     }
     if (whole.workflow != null) {
-      whole.workflow.close();
+      whole.workflow.close(error == null);
     }
     Cancel reason = bind(null);
     Thread.interrupted();
@@ -198,9 +199,8 @@ final class Invocation {
       return true;
     }
     try {
-      var sent = whole.info().getStepsList();
-      (sent.isEmpty() ? StepRows.read(whole.settler.calls, whole.id()) : sent)
-          .forEach(whole.workflow("replay")::add);
+      List<Step> rows = whole.settler.rowCache.read(whole.settler.calls, whole.info());
+      whole.workflow("replay").load(rows);
       return true;
     } catch (HoldfastException error) {
       LOG.warn("{} goes back, because its steps could not be read: {}", whole, error.getMessage());
@@ -236,7 +236,8 @@ final class Invocation {
       Payloads.warnIfLost(result, job.queue(), binding.warnings());
     }
     job.done = true;
-    return Outcome.done(result, job.followUps());
+    Outcome outcome = Outcome.done(result, job.followUps.copy());
+    return job.workflow == null ? outcome : job.workflow.done(outcome);
   }
 
   private synchronized StackTraceElement[] stack() {

@@ -5,7 +5,7 @@ import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobProgress;
 import io.holdfast.v1.TypedAttribute;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -13,6 +13,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,7 +25,8 @@ import org.slf4j.LoggerFactory;
  * They require feature level 7. After each {@link Suspension} the handler runs again from the top,
  * and finished steps return their stored results. Steps match by name. A second use of a name in
  * one run fails the attempt, even if the handler catches the exception. Unnamed calls and sleeps
- * get a counter, as in QUEUE#2, so name those that different threads start.
+ * get a counter, as in QUEUE#2, so name those that different threads start. Timers, races,
+ * messages, attempts, restarts, cleanups and patches require level 8.
  *
  * <p>Those methods throw an IllegalStateException inside a step's function, in a handler for many
  * jobs, and after the handler has ended. A returned future must also end if its work throws a
@@ -78,11 +81,12 @@ public final class Job<T> {
   /** Set before a handler for one job starts. */
   Settler settler;
   final Payloads payloads;
+  final FollowUpList followUps = new FollowUpList();
+  volatile io.holdfast.v1.Job message; // After a restart, the body comes from the steps.
+  volatile Thread handlerThread;
+  volatile Supplier<CompletionStage<Boolean>> transaction = () -> null;
 
-  private final io.holdfast.v1.Job message;
   private final Class<T> type;
-  private final List<FollowUp> followUps = new ArrayList<>();
-  private long followUpBytes;
   private T data;
 
   Job(io.holdfast.v1.Job message, Class<T> type, Payloads payloads) {
@@ -158,14 +162,10 @@ public final class Job<T> {
 
   /** Returns the attributes as an unmodifiable map. */
   public Map<String, String> attributes() {
-    return message.getAttributesMap();
+    return WorkflowLife.withoutPath(message.getAttributesMap());
   }
 
-  /**
-   * Returns the attributes that are not plain text, as an unmodifiable list.
-   *
-   * <p>Short text of the type "String" is in {@link #attributes} instead.
-   */
+  /** Returns an unmodifiable list, without the short "String" texts of {@link #attributes}. */
   public List<TypedAttribute> typedAttributes() {
     return message.getTypedAttributesList();
   }
@@ -241,12 +241,12 @@ public final class Job<T> {
 
   /** Returns the data of the follow-ups that the handler has named for a queue, in order. */
   public <D> List<D> followUpsTo(String queue, Class<D> dataType) {
-    return followUps().stream().filter(one -> one.getQueue().equals(queue))
+    return followUps.copy().stream().filter(one -> one.getQueue().equals(queue))
         .map(one -> payloads.<D>decode(one.getJob().getBody(), dataType)).toList();
   }
 
   /**
-   * Calls a child in a queue. It does not block: the child is added at the next suspension. If the
+   * Calls a child in a queue. The child is added at the next step or suspension. If the
    * handler returns first, the job still waits for the child, and is buried if that fails.
    *
    * <p>The child inherits this job's group and priority, unless the data is a {@link NewJob} with
@@ -262,7 +262,7 @@ public final class Job<T> {
 
   /** Calls a child with options, or one whose result has a generic type. */
   public <R> Handle<R> call(ChildCall<R> call, Object data) {
-    return workflow("call").call(Checks.present(call, "call"), data);
+    return workflow("call").handles.call(call, data);
   }
 
   /**
@@ -276,19 +276,30 @@ public final class Job<T> {
 
   /** Maps with options, or to results of a generic type. */
   public <R> Handle<List<R>> map(ChildCall<R> call, Iterable<?> items) {
-    return workflow("map").map(Checks.present(call, "call"), items);
+    return workflow("map").handles.map(call, items, null);
+  }
+
+  /** Maps with steps named NAME[KEY], so that the list may change between runs. */
+  public <I, R> Handle<List<R>> map(ChildCall<R> call, Iterable<I> items, Function<I, String> key) {
+    return workflow("map").handles.map(call, items, Checks.present(key, "key"));
   }
 
   /**
    * Runs a function on this thread, at least once, and stores its value. A replay skips it. Each
    * run gets the value as it is decoded from the stored bytes.
    *
-   * <p>If the function throws, nothing is stored. A value that cannot be encoded and decoded, or
-   * has more than 256 KiB, buries the job. In a cancelled job, a step that is not stored throws a
-   * CancellationException.
+   * <p>An exception is stored if the handler goes on: see {@link StepFailedException#register}. A
+   * value that cannot be encoded and decoded, or has more than 256 KiB, buries the job. In a
+   * cancelled job, a step that is not stored throws a CancellationException.
    */
   public <R> R step(String name, Class<R> type, Callable<? extends R> function) throws Exception {
     return new StepRun<R>(this, name, type).run(function);
+  }
+
+  /** Tries a step up to this often, with the queue's backoff, before the handler sees an error. */
+  public <R> R step(String name, Class<R> type, int attempts, Callable<? extends R> function)
+      throws Exception {
+    return new StepRun<R>(this, name, type).attempts(attempts).run(function);
   }
 
   /** Runs a step whose value has a generic type. */
@@ -326,19 +337,67 @@ public final class Job<T> {
     return new StepRun<R>(this, name, type.getType()).runAsync(function);
   }
 
-  /**
-   * Waits for all calls so far, and then for this long, without a thread or a lease. The length is
-   * cut to between zero and 3,650 days. A kick ends the sleep early.
-   *
-   * @throws Suspension unless the sleep is over
-   */
+  /** Suspends the job for a length that is cut to 0 to 3,650 days. Calls and timers go on. */
   public void sleep(Duration length) {
-    workflow("sleep").sleep(Checks.present(length, "length"), "sleep", false);
+    workflow("sleep").handles.timer(Timing.sleep(length), null).result();
   }
 
   /** Sleeps as a step with this name. */
   public void sleep(Duration length, String name) {
-    workflow("sleep").sleep(Checks.present(length, "length"), name, true);
+    workflow("sleep").handles.timer(Timing.sleep(length), StepNames.check(name)).result();
+  }
+
+  /** Starts a timer at the next step or suspension. An unfinished one ends with the handler. */
+  public Handle<Void> timer(Duration length) {
+    return workflow("timer").handles.timer(Timing.after(length), null);
+  }
+
+  /** Starts a timer with this name. */
+  public Handle<Void> timer(Duration length, String name) {
+    return workflow("timer").handles.timer(Timing.after(length), StepNames.check(name));
+  }
+
+  /** Starts a timer that ends at a time within 3,650 days. The time of the first run counts. */
+  public Handle<Void> timer(Instant time, String name) {
+    return workflow("timer").handles.timer(Timing.at(time), StepNames.check(name));
+  }
+
+  /** Asks for the next {@link JobMessage} with this name. Only one thread should use each name. */
+  public <R> Handle<R> receive(String name, Class<R> type) {
+    return workflow("receive").handles.receive(name, type, null);
+  }
+
+  /** Asks for a message, and gives up with a {@link ReceiveTimeoutException}. */
+  public <R> Handle<R> receive(String name, Class<R> type, Duration timeout) {
+    return workflow("receive").handles.receive(name, type, Checks.present(timeout, "timeout"));
+  }
+
+  /**
+   * Waits for the handle that ends first, even with a failure, and stores that choice. The losers
+   * go on until the handler returns, and never fail the job. A receive that loses takes no message.
+   */
+  public Handle<?> first(String name, Handle<?>... handles) {
+    return workflow("first").handles.first(StepNames.check(name), List.of(handles));
+  }
+
+  /** Waits for the calls, and begins again without steps. Unread messages stay. Always throws. */
+  public Suspension restart(Object newData) {
+    throw workflow("restart").life.restart(newData);
+  }
+
+  /** Names the job to add if this one is cancelled, expires or fails for good. The last counts. */
+  public void onAbort(String queue, Object cleanup) {
+    workflow("onAbort").life.onAbort(payloads.followUp(queue, cleanup).build());
+  }
+
+  /** Returns false for a job that had passed this point before the call was deployed. */
+  public boolean patched(String name) {
+    return workflow("patched").life.patched(name);
+  }
+
+  /** Returns an idempotency key from the root's id, the path of names, and the restarts. */
+  public String stepKey(String name) {
+    return WorkflowLife.stepKey(this, name);
   }
 
   /**
@@ -394,19 +453,6 @@ public final class Job<T> {
     return workflow;
   }
 
-  synchronized int followUpCount() {
-    return followUps.size();
-  }
-
-  synchronized void keepFollowUps(int count) {
-    followUps.subList(Math.min(count, followUps.size()), followUps.size()).clear();
-    followUpBytes = followUps.stream().mapToLong(FollowUp::getSerializedSize).sum();
-  }
-
-  synchronized List<FollowUp> followUps() {
-    return List.copyOf(followUps);
-  }
-
   /** Rejects further follow-ups, steps, results and failures. */
   synchronized void end() {
     ended = true;
@@ -438,12 +484,7 @@ public final class Job<T> {
     if (ended) {
       throw new IllegalStateException(this + " takes follow-ups only while its handler runs");
     }
-    long bytes = followUpBytes + followUp.getSerializedSize();
-    Checks.range(followUps.size() + 1, 1, ServerLimits.FOLLOW_UPS_MAX, "the number of follow-ups");
-    Checks.that(followUps.isEmpty() || bytes <= ADDED_BYTES_MAX,
-        "the follow-ups of a job can have at most 15 MiB in all");
     followUps.add(followUp);
-    followUpBytes = bytes;
   }
 
   private void report(JobProgress.Builder progress, String text) {

@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param batch the name of its batch
  * @param readyTime when a delayed job becomes ready
  * @param expireTime when its ttl ends
- * @param suspended whether it waits for its children
+ * @param suspended whether it waits for children, timers or messages
  * @param failureRecords the first failure and the last four, oldest first. Empty in a handler
  * @param progress the latest one of its latest attempt. Empty in a handler
  * @param origin where a dead letter came from

@@ -17,6 +17,7 @@ import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.ListJobsRequest;
 import io.holdfast.v1.ListStepsRequest;
 import io.holdfast.v1.PeekRequest;
+import io.holdfast.v1.SendMessageRequest;
 import io.holdfast.v1.UpdateGroupRequest;
 import io.holdfast.v1.WaitForJobRequest;
 import java.time.Duration;
@@ -68,6 +69,8 @@ final class OldServers {
     } else if (unknownCall && (request instanceof AddStepsRequest
         || request instanceof ListStepsRequest || request instanceof FinishJobRequest)) {
       return tooOld(node, "workflows");
+    } else if (unknownCall && request instanceof SendMessageRequest) {
+      return tooOld(node, "messages");
     }
     return missesId(request, error.field()) ? tooOld(node, "naming a job by its dedup key") : error;
   }

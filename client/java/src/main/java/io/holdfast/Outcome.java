@@ -62,7 +62,7 @@ record Outcome(
   }
 
   boolean isPlainDelete() {
-    return ending == Ending.DONE && followUps.isEmpty();
+    return ending == Ending.DONE && followUps.isEmpty() && complete == null;
   }
 
   /** Turns the bury or skip of a shared call into a failure without a delay. */

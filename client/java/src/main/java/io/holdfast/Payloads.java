@@ -74,6 +74,15 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
     }
   }
 
+  /** Throws an IllegalArgumentException for a value that cannot be kept. */
+  WorkResult encodeOrThrow(Object value) {
+    WorkResult result = encodeResult(value);
+    if (result.getFormat() == ResultFormat.RESULT_FORMAT_LOST) {
+      throw new IllegalArgumentException(result.getValue().toStringUtf8());
+    }
+    return result;
+  }
+
   static void warnIfLost(WorkResult result, String queue, Warnings warnings) {
     if (result.getFormat() == ResultFormat.RESULT_FORMAT_LOST) {
       warnings.log(WarningKind.RESULT_LOST, queue,

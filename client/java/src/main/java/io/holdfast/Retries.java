@@ -55,7 +55,7 @@ final class Retries {
   }
 
   CompletableFuture<Outcome> apply(Job<?> job, Outcome failure) {
-    int failures = job.info().getFailures() + 1;
+    int failures = hasProgressed(job) ? 1 : job.info().getFailures() + 1;
     Deadline leaseEnd = Deadline.after(Leases.outageLimit(job));
     var known = Calls.outlast(leaseEnd, HoldfastException::retryable, () -> rules(job.queue()))
         .exceptionally(this::withoutRules);
@@ -98,12 +98,22 @@ final class Retries {
     return repeated;
   }
 
+  /** Blocks to learn whether a failure would end the job's retries. */
+  boolean isLast(Job<?> job) {
+    RetryRules rules = rules(job.queue()).exceptionally(this::withoutRules).join();
+    return hasProgressed(job) ? rules.limit() == 1 : rules.isLastAttempt(job);
+  }
+
   /** Reads a queue's current rules, which then also apply to its failures. */
   CompletableFuture<RetryRules> read(String queue) {
     return ask(queue).thenApply(rules -> {
       remember(queue, CompletableFuture.completedFuture(rules));
       return rules;
     });
+  }
+
+  private static boolean hasProgressed(Job<?> job) {
+    return job.workflow != null && job.workflow.store.progressed;
   }
 
   private boolean mayExpire(Attempt attempt, Outcome failure, RetryRules rules) {

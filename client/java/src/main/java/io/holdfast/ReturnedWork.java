@@ -68,7 +68,7 @@ final class ReturnedWork {
         case OTHER_WORK -> throw new IllegalStateException(
             "the handler returned work that has not run, or that is no Future: " + value);
         case FUTURE -> resolve(get(value), depth + 1);
-        case HANDLE -> get(((Handle<?>) value).future());
+        case HANDLE -> get(((Handle<?>) value).returned());
         default -> resolveParts(shape, value, depth + 1);
       };
     } catch (Exception | Error thrown) { // The other futures may still run.

@@ -3,7 +3,6 @@ package io.holdfast;
 import com.google.protobuf.Message;
 import io.grpc.MethodDescriptor;
 import io.holdfast.v1.AddStepsRequest;
-import io.holdfast.v1.AddStepsResponse;
 import io.holdfast.v1.BuryRequest;
 import io.holdfast.v1.BuryResponse;
 import io.holdfast.v1.CompleteRequest;
@@ -18,14 +17,15 @@ import io.holdfast.v1.Lease;
 import io.holdfast.v1.LeaseResult;
 import io.holdfast.v1.ReleaseRequest;
 import io.holdfast.v1.ReleaseResponse;
-import io.holdfast.v1.Step;
 import io.holdfast.v1.WorkResult;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -43,14 +43,16 @@ final class Settler {
   private static final Duration PATIENCE = Duration.ofMinutes(1);
   private static final Duration PAUSE = Duration.ofMillis(500);
   private static final Duration PAUSE_MAX = Duration.ofSeconds(2);
+  private static final CompleteRequest PLAIN = CompleteRequest.getDefaultInstance();
 
   private record Deletion(Job<?> job, WorkResult result, CompletableFuture<LeaseResult> answer) {}
 
   /** Once this is set, a job goes back instead of waiting for room for its follow-ups. */
   volatile boolean hurried;
   final Calls calls;
+  final Retries retries;
+  final RowCache rowCache = new RowCache();
 
-  private final Retries retries;
   private final String worker;
   private final Coalescer<Deletion> deletions = new Coalescer<>(Deletion::result, this::delete);
 
@@ -83,24 +85,26 @@ final class Settler {
   }
 
   /**
-   * Stores a step, and waits for room at a limit. Fails with a HoldfastException, or with a
-   * CancellationException if the job is cancelled during that wait.
+   * Stores rows, waits for room at a limit, and returns AddStepsResponse.step_count. Fails with a
+   * HoldfastException, or with a CancellationException if the job is cancelled during that wait.
    */
-  CompletableFuture<Void> addStep(Job<?> job, Step row) {
-    var request = AddStepsRequest.newBuilder().setLease(job.info().getLease()).addSteps(row);
-    var stored = new CompletableFuture<Void>();
-    addStep(job, request.build(), true, stored);
+  CompletableFuture<Integer> addSteps(Job<?> job, AddStepsRequest.Builder request) {
+    var stored = new CompletableFuture<Integer>();
+    addSteps(job, request.setLease(job.info().getLease()).build(), true, stored);
     return stored;
   }
 
-  private void addStep(
-      Job<?> job, AddStepsRequest request, boolean isFirst, CompletableFuture<Void> stored) {
-    var sent = send(HoldfastGrpc.getAddStepsMethod(), request,
-        AddStepsResponse::getResultsList, job);
+  private void addSteps(
+      Job<?> job, AddStepsRequest request, boolean isFirst, CompletableFuture<Integer> stored) {
+    var rows = new AtomicInteger();
+    var sent = send(HoldfastGrpc.getAddStepsMethod(), request, response -> {
+      rows.set(response.getStepCount());
+      return response.getResultsList();
+    }, job);
     sent.thenAccept(list -> check(list.get(0))).whenComplete((ok, thrown) -> {
       HoldfastException error = thrown == null ? null : HoldfastException.of(thrown);
       if (error == null) {
-        stored.complete(null);
+        stored.complete(rows.get());
       } else if (error.isUndecided()) {
         LOG.warn("{} goes back, because a step could not be stored: {}", job, error.getMessage());
         stored.completeExceptionally(error);
@@ -113,7 +117,7 @@ final class Settler {
         if (isFirst) {
           LOG.warn("{} waits to store a step: {}", job, error.getMessage());
         }
-        pauseAfter(error).thenRun(() -> addStep(job, request, false, stored));
+        pauseAfter(error).thenRun(() -> addSteps(job, request, false, stored));
       }
     });
   }
@@ -163,8 +167,8 @@ final class Settler {
   /** Repeats while a limit refuses the Complete. Refusals are remembered, so each id is new. */
   private void complete(Job<?> job, Outcome outcome, Consumer<HoldfastException> atLimit,
       CompletableFuture<CompletableFuture<Outcome>> decided) {
-    boolean inWorkflow = outcome.complete() != null;
-    var request = (inWorkflow ? outcome.complete().toBuilder() : CompleteRequest.newBuilder())
+    boolean inWorkflow = outcome.ending() != Ending.DONE;
+    var request = Objects.requireNonNullElse(outcome.complete(), PLAIN).toBuilder()
         .setLease(job.info().getLease())
         .addAllFollowUps(outcome.followUps())
         .setWorker(worker);
@@ -234,6 +238,10 @@ final class Settler {
 
   private static Outcome accepted(LeaseResult result, Outcome outcome) {
     check(result);
+    if (outcome.complete() != null && result.getState() == JobState.JOB_STATE_READY
+        && outcome.ending() == Ending.DONE) {
+      return Outcome.RETURNED; // A message has arrived meanwhile.
+    }
     return result.getState() == JobState.JOB_STATE_BURIED ? outcome.buried() : outcome;
   }
 }

@@ -22,12 +22,17 @@ final class StepNames {
     return name;
   }
 
-  /** Returns the first of NAME, NAME#2, NAME#3... that is unused, and uses it. */
-  String claim(String wanted) {
+  /** Returns the first of NAME, NAME#2, NAME#3... that is unused. */
+  String unused(String wanted) {
     String name = wanted;
     while (counters.containsKey(name)) {
       name = wanted + "#" + counters.merge(wanted, 1, Integer::sum);
     }
+    return name;
+  }
+
+  String claim(String wanted) {
+    String name = unused(wanted);
     counters.put(check(name), 1);
     inOrder.add(name);
     return name;
@@ -41,13 +46,15 @@ final class StepNames {
     return inOrder.size();
   }
 
-  /** Frees all later names, and returns them. */
-  List<String> keepFirst(int count) {
+  List<String> all() {
+    return inOrder;
+  }
+
+  /** Frees all later names. */
+  void keepFirst(int count) {
     List<String> later = inOrder.subList(Math.min(count, size()), size());
-    List<String> freed = List.copyOf(later);
+    later.forEach(counters::remove);
     later.clear();
-    freed.forEach(counters::remove);
     counters.replaceAll((name, counter) -> 1);
-    return freed;
   }
 }

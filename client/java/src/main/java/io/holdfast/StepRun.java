@@ -4,11 +4,9 @@ import io.holdfast.v1.ResultFormat;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.StepKind;
 import java.lang.reflect.Type;
-import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 
@@ -20,52 +18,175 @@ final class StepRun<R> {
   private final Workflow workflow;
   private final Type type;
   private final String name;
+  private int attempts = 1;
+  private boolean isAsync;
+  private boolean blocksHandler;
+  private int handlerMoves; // when the function began
+  private CompletionStage<Boolean> commit; // Null outside a transaction.
+  private volatile boolean misused;
 
   StepRun(Job<?> job, String name, Type type) {
     this.job = job;
     this.type = Checks.present(type, "type");
     workflow = job.workflow("step");
-    this.name = workflow.claim(name, true);
+    this.name = StepNames.check(name);
   }
 
   static void checkOutside(Job<?> job, String method) {
     StepRun<?> step = CURRENT.get();
     if (step != null && step.job == job) {
+      step.misused = true;
       throw new IllegalStateException(method + " was called inside the step \"" + step.name
           + "\", so a replay would skip it; call it from the handler");
     }
   }
 
+  static <R> R decode(Job<?> job, Step row, Type type) {
+    try {
+      return row.hasResult() && type != Void.class
+          ? job.payloads.decodeResult(row.getResult(), type) : null;
+    } catch (IllegalArgumentException misfit) {
+      throw new IllegalArgumentException(
+          "the result of the step \"" + row.getName() + "\": " + misfit.getMessage(), misfit);
+    }
+  }
+
+  StepRun<R> attempts(int most) {
+    Checks.range(most, 1, Integer.MAX_VALUE, "attempts");
+    if (most > 1) {
+      workflow.require("a step with attempts");
+    }
+    attempts = most;
+    return this;
+  }
+
   R run(Callable<?> function) throws Exception {
-    if (!workflow.startStep(name)) {
-      return stored();
+    Step stored = start();
+    if (stored != null) {
+      return replay(stored);
     }
     try {
-      Object value = finish(inside(function));
+      prepare();
+      Object value;
       try {
-        return store(value).join(); // The work is done, so an interrupt must not lose its value.
-      } catch (CompletionException failed) {
-        throw failed.getCause() instanceof Exception cause ? cause : failed;
+        value = finish(inside(function));
+      } catch (Exception error) {
+        failed(error);
+        throw error;
       }
+      return store(value);
     } finally {
-      workflow.endStep();
+      end();
     }
   }
 
   CompletableFuture<R> runAsync(Callable<? extends CompletionStage<?>> function) {
-    if (!workflow.startStep(name)) {
-      return new Handle<R>(asker -> stored()).future();
-    }
+    isAsync = true;
+    Step stored = start();
     CompletableFuture<?> work;
     try {
+      if (stored != null) {
+        return CompletableFuture.completedFuture(replay(stored));
+      }
+      prepare();
       work = Checks.present(inside(function), "the step's future").toCompletableFuture();
     } catch (Exception | Error thrown) {
+      if (stored != null) {
+        return CompletableFuture.failedFuture(thrown);
+      }
       work = CompletableFuture.failedFuture(thrown);
     }
     // Cancelling the copy does not keep the step from ending.
-    return work.thenComposeAsync(this::store, Futures.CALLBACKS)
-        .whenComplete((value, error) -> workflow.endStep())
+    return work.whenComplete((value, error) -> failed(Futures.unwrap(error)))
+        .thenApplyAsync(this::store, Futures.CALLBACKS)
+        .whenComplete((value, error) -> end())
         .copy();
+  }
+
+  /** Returns the row that decides the step. Without one, {@link #end} must follow. */
+  private Step start() {
+    synchronized (workflow) {
+      SeenFailures failures = workflow.failures;
+      failures.startsBranch = isAsync;
+      try {
+        workflow.begin(name, null);
+      } finally {
+        failures.startsBranch = false;
+      }
+      if (workflow.rows.get(name).end != null) {
+        return workflow.rows.get(name).end;
+      } else if (job.isCancelled()) { // Another worker may have the job.
+        throw new CancellationException(job + " was cancelled before the step \"" + name + "\"");
+      } else if (!workflow.hasRoom()) {
+        workflow.checkMark();
+      }
+      blocksHandler = !isAsync && workflow.branches.isHandlerThread();
+      failures.handlerIsInStep |= blocksHandler;
+      handlerMoves = failures.handlerMoves;
+      workflow.branches.runningSteps++;
+      return null;
+    }
+  }
+
+  private void prepare() {
+    workflow.store.sendBefore(name);
+    commit = job.transaction.get();
+  }
+
+  private void end() {
+    synchronized (workflow) {
+      if (blocksHandler) {
+        workflow.failures.handlerIsInStep = false;
+        workflow.failures.handlerMoves++;
+      }
+      workflow.branches.runningSteps--;
+      workflow.branches.activity++;
+      workflow.notifyAll();
+    }
+  }
+
+  private R replay(Step row) throws Exception {
+    if (ChildFailedException.isFailure(row)) {
+      throw new ChildFailedException(row, "", false);
+    } else if (row.getKind() != StepKind.STEP_KIND_ERROR) {
+      return decode(job, row, type);
+    }
+    StoredError stored = StoredError.in(row);
+    Exception error = stored.rebuild(name);
+    var seen = new SeenFailures.Seen(name, error, stored);
+    seen.stored = true;
+    seen.beside = stored.isHandledInBranch();
+    seen.inFuture = isAsync;
+    synchronized (workflow) {
+      workflow.failures.add(seen);
+    }
+    throw error;
+  }
+
+  /** Keeps the function's error, which may be null, or ends the run for the step's next attempt. */
+  private void failed(Throwable error) {
+    if (!(error instanceof Exception) || error instanceof CancellationException || misused
+        || job.isCancelled() || Verdicts.isInterrupt(error)) {
+      return;
+    }
+    Throwable decisive = Verdicts.decisive(error);
+    Ending ending = decisive instanceof Verdict verdict ? verdict.ending : Ending.FAILED;
+    boolean mayRetry = attempts > 1 && ending == Ending.FAILED && !job.settler.retries.isLast(job);
+    var seen = new SeenFailures.Seen(name, error, StoredError.of(error));
+    synchronized (workflow) {
+      StepRows rows = workflow.rows;
+      SeenFailures failures = workflow.failures;
+      if (mayRetry && rows.get(name).tries + 1 < attempts) {
+        rows.pend(StepRows.row(StepKind.STEP_KIND_ATTEMPT, name).setFailure(seen.step.report()));
+        workflow.hide(decisive);
+        workflow.checkMark();
+      } else if (ending.isFailure() && !rows.unstored.contains(name)) {
+        seen.step.setKnownRows(rows.count);
+        seen.beside = failures.handlerIsInStep || failures.handlerMoves != handlerMoves;
+        seen.inFuture = isAsync;
+        failures.add(seen);
+      }
+    }
   }
 
   private <V> V inside(Callable<V> function) throws Exception {
@@ -88,7 +209,7 @@ final class StepRun<R> {
     }
   }
 
-  private CompletableFuture<R> store(Object value) {
+  private R store(Object value) {
     Step.Builder row = Step.newBuilder().setKind(StepKind.STEP_KIND_VALUE).setName(name)
         .setResult(job.payloads.encodeResult(type == Void.class ? null : value));
     try {
@@ -101,19 +222,24 @@ final class StepRun<R> {
     if (row.getResult().getFormat() == ResultFormat.RESULT_FORMAT_NONE) {
       row.clearResult();
     }
-    return job.settler.addStep(job, row.build()).handle((ok, thrown) -> {
-      if (thrown == null) {
-        workflow.add(row.build());
-        return stored();
-      } else if (Futures.unwrap(thrown) instanceof CancellationException cancelled) {
-        throw cancelled;
-      }
-      throw workflow.fail(new HoldfastException(
-          "could not store the step \"" + name + "\": ", HoldfastException.of(thrown)));
-    });
+    if (commit == null) {
+      workflow.store.sendValue(row.build());
+    } else {
+      workflow.store.uncommitted.incrementAndGet();
+      commit.thenAccept(committed -> afterTransaction(row.build(), committed));
+    }
+    return decode(job, row.build(), type);
   }
 
-  private R stored() {
-    return workflow.<R>values(List.of(name), type, Thread.currentThread()).get(0);
+  /** A failure to store the value becomes the mark. */
+  private void afterTransaction(Step row, boolean committed) {
+    workflow.store.uncommitted.decrementAndGet();
+    if (committed) {
+      workflow.store.sendValue(row);
+    } else if (workflow.isSuspended()) {
+      workflow.overrule(Verdict.bury("a suspension has rolled back the transaction around the "
+          + "step \"" + name + "\", so each replay would repeat that step. Begin the transaction "
+          + "inside the step, or end it before the handler waits"));
+    }
   }
 }

@@ -52,7 +52,7 @@ public final class Verdict extends RuntimeException {
     return ending;
   }
 
-  /** Adds an exception to the failure record. */
+  /** Adds an exception to the failure record. A retry repeats the step or call that threw it. */
   public Verdict because(Throwable cause) {
     return new Verdict(ending, getMessage(), cause, release.toBuilder());
   }

@@ -3,8 +3,6 @@ package io.holdfast;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.stream.Stream;
 
 /**
  * Chooses the exception that decides a job. A verdict counts even if it is the cause of another
@@ -40,13 +38,8 @@ final class Verdicts {
 
   /** Returns whether an interrupt has caused the exception. */
   static boolean isInterrupt(Throwable error) {
-    try {
-      return Stream.iterate(error, Objects::nonNull, Throwable::getCause)
-          .limit(EXCEPTIONS_MAX)
-          .anyMatch(InterruptedException.class::isInstance);
-    } catch (RuntimeException unreadable) {
-      return false;
-    }
+    return Failures.chain(error, EXCEPTIONS_MAX).stream()
+        .anyMatch(InterruptedException.class::isInstance);
   }
 
   private Throwable search(Throwable error) {

@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
@@ -176,6 +177,20 @@ public final class WorkerBuilder {
   public WorkerBuilder use(Middleware around) {
     middleware.add(Checks.present(around, "middleware"));
     return this;
+  }
+
+  /**
+   * For frameworks: lets a step store its value only after the commit of the transaction around it.
+   * The function returns null if the calling thread has none. Otherwise that thread must complete
+   * the future when the transaction ends: with true if the step's writes are committed. This adds
+   * a middleware, so call it before {@link #use}.
+   */
+  public WorkerBuilder stepTransaction(Supplier<CompletionStage<Boolean>> current) {
+    Checks.present(current, "stepTransaction");
+    return use((job, next) -> {
+      job.transaction = current;
+      return next.call();
+    });
   }
 
   /** Sets how many handlers run at once, each on a thread. The default is 10. */

@@ -50,7 +50,7 @@ class BlockedQueuesTest extends WithNode implements WorkerListener {
     var job = new Job<>(io.holdfast.v1.Job.getDefaultInstance(), Integer.class, hf.payloads);
     IntStream.range(0, 10_000).forEach(n -> job.followUp("target", n));
     assertThrows(IllegalArgumentException.class, () -> job.followUp("target", 0));
-    job.keepFollowUps(0);
+    job.followUps.keepFirst(0);
     job.followUp("target", new byte[8 << 20]);
     assertThrows(IllegalArgumentException.class, () -> job.followUp("target", new byte[8 << 20]));
   }

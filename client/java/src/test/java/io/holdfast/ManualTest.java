@@ -215,8 +215,7 @@ class ManualTest extends WithWarnings {
       int[] sizes = job.step("probe", int[].class, () -> sizesOf(job.data()));
       var clips = Arrays.stream(sizes).mapToObj(size -> new Clip(job.data(), size)).toList();
       List<String> files = job.map("transcode", clips, String.class).result();
-      var approval = ChildCall.to("approvals", Boolean.class).named("editor");
-      boolean approved = job.call(approval, NewJob.of(files).ttl(Duration.ofDays(3))).result();
+      boolean approved = job.receive("approval", Boolean.class, Duration.ofDays(3)).result();
       return approved ? job.call("publish", files, String.class).result() : null;
     }).build().start();
 
@@ -224,10 +223,8 @@ class ManualTest extends WithWarnings {
         .on("transcode", Clip.class, job -> job.data().video() + job.data().size())
         .on("publish", String[].class, job -> String.join("+", job.data()))
         .build().start();
-    hf.updateQueue("approvals", unchanged -> {});
     long videoId = hf.enqueue("video", NewJob.of("v").keepFinished(PATIENCE)).id();
-    await(() -> hf.getQueue("approvals").getCounts().getReady() == 1);
-    hf.finishJob("approvals", videoId, "editor", true);
+    hf.send(JobMessage.of("approval", true).to(videoId));
     assertEquals("v480+v720", hf.result(videoId, String.class, PATIENCE).join());
   }
 

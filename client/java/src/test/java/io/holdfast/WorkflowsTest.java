@@ -3,13 +3,8 @@ package io.holdfast;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.core.type.TypeReference;
-import io.holdfast.v1.FailureRecord;
-import io.holdfast.v1.HoldfastGrpc;
-import io.holdfast.v1.JobState;
-import io.holdfast.v1.KickJobsRequest;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.StepKind;
 import java.io.IOException;
@@ -20,85 +15,16 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** Handlers that call children, store steps and sleep. Each worker has a single slot. */
-@Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class WorkflowsTest {
-  private static final Duration DAYS = Duration.ofDays(3);
+class WorkflowsTest extends WithWorkflow {
   private static final ChildCall<String> APPROVAL =
       ChildCall.to("approvals", String.class).named("manager");
 
   record Clip(String name, int size) {}
-
-  private final List<String> ran = new CopyOnWriteArrayList<>();
-  private volatile boolean broken = true;
-  private TemporaryNode node;
-  private Client hf;
-  private long root;
-
-  @BeforeEach
-  void start() throws IOException {
-    node = TemporaryNode.startWithClock();
-    hf = node.client();
-    root = hf.enqueue("root", NewJob.of("a").keepFinished(Duration.ofDays(30))).id();
-  }
-
-  @AfterEach
-  void stop() {
-    node.close();
-  }
-
-  /** The queue "upper" fails for data that begins with "bad", for as long as it is broken. */
-  private WorkerBuilder worker(ReturningHandler<String> handler) {
-    return Worker.builder(hf).concurrency(1).maxAttempts(1).on("root", String.class, handler)
-        .on("upper", String.class, job -> {
-          ran.add(job.data());
-          if (broken && job.data().startsWith("bad")) {
-            throw new IOException("no " + job.data());
-          }
-          return job.data().toUpperCase();
-        });
-  }
-
-  private DrainResult drain(WorkerBuilder worker) {
-    return node.drain(worker.build(), new DrainOptions().timeout(WithNode.PATIENCE));
-  }
-
-  private DrainResult drain(ReturningHandler<String> handler) {
-    return drain(worker(handler));
-  }
-
-  private Object result() {
-    return Futures.await(hf.result(root, Object.class, Duration.ofSeconds(5)));
-  }
-
-  private FailureRecord expectBuried(String text) {
-    var job = hf.getJob(root, String.class).info();
-    assertEquals(JobState.JOB_STATE_BURIED, job.getState());
-    FailureRecord last = job.getFailureRecords(job.getFailureRecordsCount() - 1);
-    assertTrue(last.getMessage().contains(text), last.getMessage());
-    return last;
-  }
-
-  private void kick(long id) {
-    hf.call(HoldfastGrpc.getKickJobsMethod(), KickJobsRequest.newBuilder().addJobIds(id).build());
-  }
-
-  private List<String> steps(StepKind kind) {
-    return hf.listSteps(root).stream().filter(row -> row.getKind() == kind).map(Step::getName)
-        .toList();
-  }
-
-  private static Handle<String> upper(Job<?> job, Object data) {
-    return job.call("upper", data, String.class);
-  }
 
   @Test
   void videoPipelineRunsEachStepOnce() {
@@ -205,7 +131,7 @@ class WorkflowsTest {
   }
 
   @Test
-  void sleepFollowsPendingCalls() {
+  void sleepRunsBesidePendingCalls() {
     Instant began = node.now();
     drain(job -> {
       upper(job, "x");
@@ -214,7 +140,7 @@ class WorkflowsTest {
       return Duration.between(began, node.now()).toDays();
     });
     assertEquals(3, result());
-    assertEquals(List.of("upper", "upper", "sleep", "sleep#2"),
+    assertEquals(List.of("sleep", "upper", "upper", "sleep", "sleep#2"),
         hf.listSteps(root).stream().map(Step::getName).toList());
   }
 

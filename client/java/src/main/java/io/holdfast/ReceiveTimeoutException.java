@@ -1,0 +1,10 @@
+package io.holdfast;
+
+/** The timeout of a {@link Job#receive} has passed. A later message goes to the next receive. */
+public final class ReceiveTimeoutException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  ReceiveTimeoutException(String name) {
+    super("no message with the name \"" + name + "\" arrived in time");
+  }
+}

@@ -1,0 +1,38 @@
+package io.holdfast;
+
+/**
+ * Stands for an exception that a step threw in an earlier run, and whose class this process does
+ * not know. It has the original's message.
+ */
+public final class StepFailedException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  private final String step;
+  private final String type;
+
+  StepFailedException(String step, String type, String message, Throwable cause) {
+    super(message, cause);
+    this.step = step;
+    this.type = type;
+  }
+
+  /**
+   * Lets all workers of this process throw this exact class in a replay. The copy has the message,
+   * three causes, and the fields that are numbers, booleans, enums or short strings. Other fields,
+   * and those with names like token or header, are null. The JDK's most common exceptions are
+   * already registered.
+   */
+  public static void register(Class<? extends Exception> type) {
+    ErrorClasses.register(Checks.present(type, "type"));
+  }
+
+  /** Returns the step's name. */
+  public String step() {
+    return step;
+  }
+
+  /** Returns the name of the original's class. */
+  public String type() {
+    return type;
+  }
+}

@@ -1,0 +1,153 @@
+package io.holdfast;
+
+import com.google.protobuf.ByteString;
+import io.holdfast.v1.FollowUp;
+import io.holdfast.v1.JobSpec;
+import io.holdfast.v1.ResultFormat;
+import io.holdfast.v1.Step;
+import io.holdfast.v1.StepKind;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** A workflow's restarts, cleanup, patches and step keys. Thread-safe. */
+final class WorkflowLife {
+  /** The attribute with a child's step key, unless its parent's id gives that. */
+  private static final String PATH = "holdfast-path";
+  private static final int KEY_BYTES_MAX = 200;
+  private static final int KEY_HASH_BYTES = 16;
+  private static final int RECEIVED_IDS_MAX = 1000;
+
+  /** The jobs that this run has named with onAbort. It needs the workflow's lock. */
+  final List<FollowUp> aborts = new ArrayList<>();
+
+  private final Workflow workflow;
+  private final StepRows rows;
+  private volatile ByteString nextBody;
+
+  WorkflowLife(Workflow workflow) {
+    this.workflow = workflow;
+    rows = workflow.rows;
+  }
+
+  static Map<String, String> withoutPath(Map<String, String> attributes) {
+    if (!attributes.containsKey(PATH)) {
+      return attributes;
+    }
+    var own = new LinkedHashMap<>(attributes);
+    own.remove(PATH);
+    return Collections.unmodifiableMap(own);
+  }
+
+  static String stepKey(Job<?> job, String name) {
+    String base = job.parentId() == 0 ? Long.toString(job.id()) : job.info()
+        .getAttributesOrDefault(PATH, join(Long.toString(job.parentId()), job.stepName()));
+    String round = job.workflow == null ? "" : job.workflow.rows.round();
+    return join(base + round, Checks.text(name, "name"));
+  }
+
+  /** Gives a child the base of its step keys, unless it can derive that or has no room. */
+  void passPath(JobSpec.Builder child, String name) {
+    if (workflow.allowsWaits && (workflow.job.parentId() != 0 || !rows.round().isEmpty())) {
+      try {
+        child.putAttributes(PATH, stepKey(workflow.job, name));
+        FollowUps.check(workflow.job.queue(), child.build());
+      } catch (IllegalArgumentException full) {
+        child.removeAttributes(PATH);
+      }
+    }
+  }
+
+  boolean patched(String patch) {
+    String name = StepNames.check("patched:" + Checks.nonEmpty(patch, "name"));
+    synchronized (workflow) {
+      workflow.require("patched").admit(name);
+      if (rows.get(name).end == null) {
+        rows.pend(StepRows.row(StepKind.STEP_KIND_CHOICE, name, ResultFormat.RESULT_FORMAT_JSON,
+            Boolean.toString(!hasLaterSteps())));
+      }
+      return Boolean.parseBoolean(StepRows.text(rows.get(name).end));
+    }
+  }
+
+  /** Returns whether an earlier run has come further. It needs the workflow's lock. */
+  boolean hasLaterSteps() {
+    var later = new HashMap<>(rows.steps);
+    for (String name : workflow.names.all()) {
+      later.remove(name);
+      later.remove(name + rows.round());
+    }
+    // A wait for a message leaves only its note. An END without a CALL is from a stray child.
+    return !rows.receives.isEmpty() && !rows.inbox.asked || later.values().stream().anyMatch(
+        step -> step.call != null || step.hasBegun() && !step.endsWith(StepKind.STEP_KIND_CHOICE)
+            && !step.endsWith(StepKind.STEP_KIND_END));
+  }
+
+  void onAbort(FollowUp cleanup) {
+    synchronized (workflow) {
+      workflow.require("onAbort").admit("on_abort");
+      aborts.add(cleanup);
+      if (aborts.size() > rows.aborts) {
+        rows.pend(abortRow("on_abort"));
+      }
+    }
+  }
+
+  Suspension restart(Object data) {
+    Checks.that(!(data instanceof NewJob), "restart takes plain data: the job keeps its options");
+    ByteString body = workflow.job.payloads.spec(data).getBody();
+    Checks.range(body.size(), 0, ServerLimits.RESULT_BYTES_MAX, "the data's size in bytes");
+    if (workflow.job.followUps.size() > 0) {
+      throw new IllegalStateException("restart would drop the job's follow-ups; use call instead");
+    }
+    synchronized (workflow) {
+      workflow.require("restart").admit("restart");
+      workflow.finishCalls();
+      nextBody = body;
+      workflow.leave();
+      return workflow.branches.unwind();
+    }
+  }
+
+  boolean isRestarting() {
+    return nextBody != null;
+  }
+
+  /** Returns the rows with which the job begins again. It needs the workflow's lock. */
+  List<Step> restartRows() {
+    var kept = new ArrayList<Step>();
+    var ids = new ArrayList<>(rows.restart.getReceivedIdsList());
+    for (Inbox.Item item : rows.inbox.items) {
+      if (!item.taken) {
+        kept.add(item.row.toBuilder().clearTime().clearLogMicros().build());
+      } else if (!item.row.getMessageId().isEmpty()) {
+        ids.add(item.row.getMessageId());
+      }
+    }
+    Step.Builder first = StepRows.row(StepKind.STEP_KIND_RESTART, "restart")
+        .setRestarts(rows.restart.getRestarts() + 1)
+        .addAllReceivedIds(ids.subList(Math.max(ids.size() - RECEIVED_IDS_MAX, 0), ids.size()));
+    first.getResultBuilder().setFormat(ResultFormat.RESULT_FORMAT_BYTES).setValue(nextBody);
+    kept.add(0, first.build());
+    if (!aborts.isEmpty()) {
+      kept.add(abortRow(StepRows.CARRIED).build());
+    }
+    return kept;
+  }
+
+  private Step.Builder abortRow(String name) {
+    FollowUp last = aborts.get(aborts.size() - 1);
+    return StepRows.row(StepKind.STEP_KIND_ON_ABORT, name).setOnAbort(last);
+  }
+
+  private static String join(String base, String name) {
+    String key = base + "/" + name.replace("%", "%25").replace("/", "%2F").replace("@", "%40");
+    byte[] bytes = key.getBytes(StandardCharsets.UTF_8);
+    return bytes.length <= KEY_BYTES_MAX
+        ? key : key.split("[/@]", 2)[0] + "/" + Children.sha256(bytes, KEY_HASH_BYTES);
+  }
+}
