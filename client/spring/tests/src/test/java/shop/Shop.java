@@ -13,6 +13,7 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.slf4j.MDC;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.SpringBootConfiguration;
@@ -27,6 +28,8 @@ import org.springframework.transaction.event.TransactionalEventListener;
 @EnableAutoConfiguration
 @Import({Shop.Listeners.class, Shop.Inherited.class})
 class Shop {
+  static volatile Consumer<Job<?>> workflow;
+
   record Line(String itemName, BigDecimal price) {}
 
   record Paid(String name) {}
@@ -73,6 +76,11 @@ class Shop {
       if (left > 0) {
         jobs.enqueue("countdown", NewJob.of(left - 1).delay(Duration.ofHours(1)));
       }
+    }
+
+    @HoldfastListener("workflow")
+    void runWorkflow(Job<?> job) {
+      workflow.accept(job);
     }
 
     @HoldfastListener("observed")

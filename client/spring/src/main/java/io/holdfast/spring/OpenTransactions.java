@@ -10,12 +10,15 @@ final class OpenTransactions {
 
   private OpenTransactions() {}
 
-  /** Returns whether this thread has a transaction whose writes can still roll back. */
   static boolean isBypassedByMistake() {
+    return ON_PURPOSE.get() == null && canRollBack();
+  }
+
+  /** Returns whether this thread has a transaction whose writes can still roll back. */
+  static boolean canRollBack() {
     return TransactionSynchronizationManager.isActualTransactionActive()
         && TransactionSynchronizationManager.isSynchronizationActive()
         && !TransactionSynchronizationManager.isCurrentTransactionReadOnly()
-        && ON_PURPOSE.get() == null
         && !hasEnded();
   }
 
