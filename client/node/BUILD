@@ -9,7 +9,7 @@ filegroup(
             "*.md",
             "*.mjs",
             ".prettier*",
-            "examples/*",
+            "examples/**",
             "src/**",
             "test/**",
         ],

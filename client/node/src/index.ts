@@ -2,8 +2,8 @@
 
 export type { Batch } from './client/batch';
 export type { BatchOptions } from './client/calls/batches';
-export type { CallOptions } from './job/calls';
-export { ChildFailed } from './job/child_failed';
+export type { CallOptions, MapOptions } from './job/workflow/calls';
+export { ChildFailed } from './job/workflow/child_failed';
 export { Client } from './client/client';
 export type { ClientOptions } from './client/client_options';
 export { type Codec, TypedJson } from './model/codec';
@@ -23,7 +23,7 @@ export type { FailureRecord } from './job/failures';
 export { FakeHoldfast, type DrainOptions } from './testing/fake_holdfast';
 export type { FollowUp, FollowUpOptions } from './model/follow_ups';
 export type { GroupInfo, ListGroupsOptions, UpdateGroupOptions } from './client/calls/groups';
-export type { Handle } from './job/handle';
+export type { CancellableHandle, Handle } from './job/workflow/handle';
 export type { Handler } from './job/handler';
 export type { ListJobsOptions } from './client/calls/history';
 export { Item } from './model/item';
@@ -60,7 +60,9 @@ export type {
 } from './client/calls/queues';
 export type { RetryPolicy } from './client/retry_policy';
 export type { ScheduleInfo, ScheduleOptions, Timing } from './client/calls/schedules';
-export type { StepInfo } from './client/calls/steps';
+export { ReceiveTimeout } from './job/workflow/receive_timeout';
+export { StepFailed, registerErrors } from './job/workflow/step_errors';
+export type { SendOptions, StepInfo } from './client/calls/steps';
 export type { Match, MatchValue, Subscriber, SubscriberInfo } from './model/subscribers';
 export { type Task, TaskFailed } from './model/task_info';
 export type { TaskJobState, TaskOptions } from './client/task_spec';

@@ -177,7 +177,9 @@ test('the page states the lowest versions of the dependencies', () => {
 });
 
 test('every piece of code on the pages is that of an example', () => {
-  const examples = readdirSync(EXAMPLES).map((name) => readFileSync(join(EXAMPLES, name), 'utf8'));
+  const examples = readdirSync(EXAMPLES)
+    .filter((name) => name !== 'workflows')
+    .map((name) => readFileSync(join(EXAMPLES, name), 'utf8'));
   let pieces = 0;
   for (const page of PAGES) {
     for (const [, code] of readFileSync(page, 'utf8').matchAll(/```[jt]s\n(.*?)```/gs)) {

@@ -43,7 +43,7 @@ import type { JobState, PurgeOptions, QueueInfo, UpdateQueueOptions } from './ca
 import * as scheduleCalls from './calls/schedules';
 import type { ScheduleInfo, ScheduleOptions, Timing } from './calls/schedules';
 import * as stepCalls from './calls/steps';
-import type { StepInfo } from './calls/steps';
+import type { SendOptions, StepInfo } from './calls/steps';
 import * as taskCalls from './calls/tasks';
 import { CLIENT_OPTIONS, type ClientOptions, checkTlsNames } from './client_options';
 import { ClusterBackend } from './cluster_backend';
@@ -390,23 +390,45 @@ export class Client {
    * id. `result` goes to its parent and its record, as if a handler had returned it.
    *
    * Rejects with `JOB_RESERVED` while a worker has the job. Rejects with `JOB_NOT_FOUND` if it has
-   * ended, or is a child that has not arrived yet, so repeat an answer that may be early. A result
+   * ended, or is a child that its parent has not called yet. Use `send` for such an answer. A result
    * that cannot be encoded or has more than 256 KiB is a TypeError.
    */
   finishJob(id: number | JobKey | ChildKey, options?: { result?: unknown }): Promise<number> {
     return stepCalls.finishJob(this, id, options);
   }
 
-  // Single jobs and their leases
-
-  /** Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. */
-  kick(queue: string, maxJobs: number): Promise<number> {
-    return jobCalls.kick(this, queue, maxJobs);
+  /**
+   * Sends a message to a workflow, where it waits for `job.receive(name)`. Resolves with the job's id
+   * once the message is stored. Retries never add it twice.
+   *
+   * Rejects with `JOB_NOT_FOUND` if the job has ended, and with `TOO_MANY_MESSAGES` if it has 1,000
+   * unread ones. Data that cannot be encoded or has more than 256 KiB is a TypeError.
+   */
+  send(
+    to: number | JobKey | ChildKey,
+    name: string,
+    data?: unknown,
+    options?: SendOptions,
+  ): Promise<number> {
+    return stepCalls.send(this, to, name, data, options);
   }
 
-  /** Makes buried or delayed jobs ready. For each: undefined, or why it was not done. */
-  kickJobs(ids: number[]): Promise<(HoldfastError | undefined)[]> {
-    return jobCalls.kickJobs(this, ids);
+  // Single jobs and their leases
+
+  /**
+   * Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. It ends the sleeps of
+   * workflows only with `includeSleeping`.
+   */
+  kick(queue: string, maxJobs: number, options?: { includeSleeping?: boolean }): Promise<number> {
+    return jobCalls.kick(this, queue, maxJobs, options);
+  }
+
+  /**
+   * Makes buried or delayed jobs ready. For each: undefined, or why it was not done. For one job,
+   * `steps` names failed steps that run again, although its handler has acted on their failure.
+   */
+  kickJobs(ids: number[], options?: { steps?: string[] }): Promise<(HoldfastError | undefined)[]> {
+    return jobCalls.kickJobs(this, ids, options);
   }
 
   /** Deletes jobs without a lease. For each: undefined, or why it was not done. */

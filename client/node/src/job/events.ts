@@ -15,7 +15,7 @@ export interface HoldfastEvent {
    * - `call_failed`: a call of `Worker.jobs` threw `error`, and its jobs run again alone
    * - `buried`: `job` was set aside: no more attempts
    * - `returned`: `job` was given back without a failure
-   * - `suspended`: `job` waits for its children or sleeps, and will run again
+   * - `suspended`: `job` waits for children, timers or messages, and will run again
    * - `lease_lost`: the lease of `job` has ended: it was deleted, or another worker may run it
    * - `cancelled`: `job` was cancelled in a queue with `cancelMode: 'wait'`, and has now ended
    * - `queue_blocked`: jobs of `queue` wait, because the limit in `error` rejects their follow-ups

@@ -6,6 +6,7 @@ import { describeError } from '../model/error_text';
 import { checkEnd } from './handler_end';
 import type { Job } from './job';
 import { awaitWork } from './returned_work';
+import { noteSuspension, runDeferred, watchForStall } from './workflow/cleanup';
 import { toFunction } from '../model/values';
 import { Unfinished, type Verdict, verdictIn } from '../model/verdicts';
 
@@ -101,22 +102,29 @@ export async function callHandler(handler: Handler, job: Job): Promise<unknown> 
   // Middleware may call the handler again. That is a new run, unless the job is suspended.
   if (job.suspension !== undefined) return undefined;
   job.forgetRun();
+  const watch = watchForStall(job);
   try {
     let result: unknown;
     try {
       result = await new Promise((resolve, reject) => {
         job.unwind = resolve;
-        awaitWork(handler(job), job).then(resolve, reject);
+        awaitWork(handler(job), job).then((value) => {
+          job.durable?.control.warnIfSuspended('the return');
+          resolve(value);
+        }, reject);
       });
       unlessCancelled(result, job);
     } catch (error) {
-      if (job.durable !== undefined) return await job.durable.threw(error);
+      if (job.durable !== undefined) return await job.durable.control.threw(error);
       // A child process may have suspended the job.
       if (!job.suspended) throw error;
     }
-    return job.durable === undefined ? result : await job.durable.returned(result);
+    return job.durable === undefined ? result : await job.durable.control.returned(result);
   } finally {
     job.unwind = undefined;
+    clearInterval(watch);
+    if (job.durable !== undefined && job.suspended) noteSuspension(job);
+    if (job.deferred !== undefined) await runDeferred(job);
   }
 }
 

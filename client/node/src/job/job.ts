@@ -1,10 +1,12 @@
 // A job in the hands of a handler.
 
+import { setImmediate } from 'node:timers';
 import { format } from 'node:util';
 import { AttemptNotes } from './attempt_notes';
 import type { Cancellation } from './cancellation';
 import { PLAIN_JSON } from '../model/codec';
-import { DurableJob } from './durable_job';
+import { DurableJob } from './workflow/durable_job';
+import { PATH_ATTRIBUTE } from './workflow/step_key';
 import { fromDuration, fromTimestamp, toDuration, toTimestamp } from '../model/duration';
 import type { Report } from './events';
 import { type FollowUpOptions, append, encodeFollowUp } from '../model/follow_ups';
@@ -63,7 +65,7 @@ export class Job<T = unknown> extends DurableJob {
   readonly origin: JobOrigin | undefined;
   /** For the `onSuccess` or `onEnd` job of a batch: its final counts. */
   readonly endedBatch: BatchInfo | undefined;
-  /** Exactly what was enqueued. */
+  /** Exactly what was enqueued, or passed to `restart`. */
   readonly body: Buffer;
   /**
    * Rises each time the job is handed out. If your store keeps the largest token of each job and
@@ -71,6 +73,10 @@ export class Job<T = unknown> extends DurableJob {
    */
   readonly token: bigint;
   readonly createdAt: Date;
+  /** @internal Those that count toward its attempts. A stored step resets them. */
+  countedFailures: number;
+  /** @internal The beginning of its step keys, if its parent has set one. */
+  readonly path: string | undefined;
   /** @internal */
   readonly leaseMs: number;
   /** @internal */
@@ -112,6 +118,9 @@ export class Job<T = unknown> extends DurableJob {
   /** @internal */
   failure: { error: unknown } | undefined;
   private readonly report: Report | undefined;
+  /** @internal It has stored steps, and its handler has not started a new one yet. */
+  isReplaying = false;
+  private laterReport: NodeJS.Immediate | undefined;
   private parsed: { data: T } | undefined;
 
   /** @internal */
@@ -120,9 +129,13 @@ export class Job<T = unknown> extends DurableJob {
     this.id = Number(message.id);
     this.queue = message.queue ?? '';
     this.attempt = message.attempts ?? 1;
-    this.failures = message.failures ?? 0;
+    this.failures = this.countedFailures = message.failures ?? 0;
     this.priority = message.priority ?? 0;
     this.attributes = message.attributes ?? {};
+    if (message.parentId && PATH_ATTRIBUTE in this.attributes) {
+      const { [PATH_ATTRIBUTE]: path, ...own } = this.attributes;
+      [this.path, this.attributes] = [path, own];
+    }
     this.typedAttributes = fromTypedMessages(message.typedAttributes);
     this.envelope = envelopeOf(message);
     this.group = message.group || undefined;
@@ -171,7 +184,7 @@ export class Job<T = unknown> extends DurableJob {
    * body between that limit and 64 MiB fails the job after the handler has ended.
    */
   followUp(queue: string, data?: unknown, options?: FollowUpOptions): void {
-    this.durable?.refuseInStep('job.followUp');
+    this.durable?.control.refuseInStep('job.followUp');
     this.refuseIfEnded('a follow-up');
     const next = encodeFollowUp(queue, data, options, this.encoder);
     if (next.joinBatch && this.batch !== undefined && next.queue !== this.queue) {
@@ -231,7 +244,13 @@ export class Job<T = unknown> extends DurableJob {
     }
     if (this.ended) return;
     (this.notes ??= new AttemptNotes()).add(message);
-    deliver(message, this.reporter);
+    if (!('progress' in message) || !this.isReplaying) return deliver(message, this.reporter);
+    // A replay passes its old reports in one turn of the event loop, and only the last one is true.
+    this.laterReport ??= setImmediate(() => {
+      this.laterReport = undefined;
+      const progress = this.ended ? undefined : this.notes?.progress;
+      if (progress !== undefined) this.reporter?.report(progress);
+    });
   }
 
   /** @internal */

@@ -80,7 +80,11 @@ export interface JobInfo {
   stepCount?: number;
   /** Its children that have not ended yet. */
   openChildren?: number;
-  /** Since when it has waited for its children, in the state `delayed`. */
+  /** The messages that its handler has not received. */
+  unreadMessages?: number;
+  /** When a timer ends its suspension. */
+  wakesAt?: Date | undefined;
+  /** Since when it has waited for children, timers or messages, in the state `delayed`. */
   suspendedAt?: Date | undefined;
   /** The latest of its latest attempt, until it has finished. */
   progress?: Progress | undefined;
@@ -186,6 +190,8 @@ export function toJobInfo(job: JobMessage, codec: Codec): JobInfo {
     stepName: job.step || undefined,
     stepCount: job.stepCount ?? 0,
     openChildren: job.openChildren ?? 0,
+    unreadMessages: job.unreadMessages ?? 0,
+    wakesAt: fromTimestamp(job.wakeTime),
     suspendedAt: fromTimestamp(job.suspendTime),
     progress: progress && {
       fraction: progress.fraction,

@@ -22,7 +22,10 @@ export interface Holds {
 }
 
 /** @internal */
-export interface Suspension extends Pick<CompleteRequest, 'children' | 'steps' | 'delay'> {
+export interface Suspension extends Pick<
+  CompleteRequest,
+  'children' | 'steps' | 'delay' | 'wait' | 'cancel' | 'progress' | 'unreadMessages'
+> {
   kind: 'suspend';
 }
 
@@ -172,7 +175,11 @@ export class Unfinished extends Error {
  * @internal
  */
 export function asBurial(error: Error, resets: string[] | undefined): Error {
-  const value: Verdict = { kind: 'bury', error, resets };
+  return withVerdict(error, { kind: 'bury', error, resets });
+}
+
+/** @internal */
+export function withVerdict(error: Error, value: Verdict): Error {
   return Object.defineProperty(error, VERDICT, { value, enumerable: false, configurable: true });
 }
 

@@ -5,7 +5,7 @@ import { Client } from '../client/client';
 import type { ClientOptions } from '../client/client_options';
 import { JobState } from '../generated/holdfast/v1/job';
 import { Cancellation } from '../job/cancellation';
-import type { StepKeeper } from '../job/durable';
+import type { StepKeeper } from '../job/workflow/keeper';
 import { toReport } from '../job/failures';
 import { runHandler } from '../job/handler';
 import { Job } from '../job/job';
@@ -54,7 +54,11 @@ function refuseWorkflows(): never {
   throw notModelled('workflows');
 }
 
-const NO_WORKFLOWS: StepKeeper = { storedSteps: refuseWorkflows, storeStep: refuseWorkflows };
+const NO_WORKFLOWS: StepKeeper = {
+  state: refuseWorkflows,
+  exchange: refuseWorkflows,
+  isLastAttempt: refuseWorkflows,
+};
 
 /**
  * Replaces a `Client` in tests. Its workers do not start by themselves: `drain` runs their

@@ -91,7 +91,7 @@ export class RetryRules {
       return verdict;
     }
     const { maxAttempts = DEFAULT_MAX_ATTEMPTS } = this.options;
-    if (policy !== undefined && maxAttempts > 0 && job.failures + 1 >= maxAttempts) {
+    if (policy !== undefined && maxAttempts > 0 && job.countedFailures + 1 >= maxAttempts) {
       const detail = `The worker's maxAttempts is ${maxAttempts}.`;
       if (policy.deadLetterQueue) job.logWarning('worker_skips_dead_letters', detail);
       return { kind: 'bury', error: verdict.error };
@@ -99,11 +99,16 @@ export class RetryRules {
     return verdict.delayMs === undefined ? { ...verdict, ...this.ownWait(job) } : verdict;
   }
 
+  /** False if the queue's policy cannot be read. */
+  async isLastAttempt({ queue, countedFailures }: Job): Promise<boolean> {
+    return countedFailures + 1 >= ((await this.policyOf(queue))?.attemptsMax ?? Infinity);
+  }
+
   /** About how long the job would wait if it failed now. */
   backoffMs(job: Job, { serverDecides, retryPolicy }: Policy): number {
     if (!serverDecides) return this.ownWait(job).delayMs;
     const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
-    const growth = ((multiplierPercent || 200) / 100) ** Math.min(job.failures, 60);
+    const growth = ((multiplierPercent || 200) / 100) ** Math.min(job.countedFailures, 60);
     return Math.min(fromDuration(backoffMin) * growth, fromDuration(backoffMax) || Infinity);
   }
 
@@ -147,7 +152,7 @@ export class RetryRules {
     return { serverDecides, attemptsMax, isHidden, retryPolicy, deadLetterQueue, runsGoOn, readAt };
   }
 
-  private ownWait({ failures }: Job): { delayMs: number; error?: unknown } {
+  private ownWait({ countedFailures: failures }: Job): { delayMs: number; error?: unknown } {
     const { backoff = DEFAULT_BACKOFF } = this.options;
     try {
       return { delayMs: waitMs(backoff, failures + 1, this.random) };

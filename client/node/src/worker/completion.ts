@@ -1,4 +1,4 @@
-// Ends a job that has follow-ups, suspends a job, or stores its steps.
+// Ends a job that has follow-ups or messages, suspends a job, or stores its steps.
 //
 //   done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
 //              ▲   │ OUTBOX_FULL: a pause, then a new request id
@@ -12,9 +12,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from '../model/errors';
 import { resultBeside } from '../model/follow_ups';
 import { toReport } from '../job/failures';
-import { type Step, StepKind } from '../generated/holdfast/v1/job';
-import { CompleteMode, type CompleteRequest } from '../generated/holdfast/v1/settle';
+import { JobState, StepKind } from '../generated/holdfast/v1/job';
+import {
+  type AddStepsResponse,
+  CompleteMode,
+  type CompleteRequest,
+} from '../generated/holdfast/v1/settle';
 import type { Job } from '../job/job';
+import type { Change } from '../job/workflow/keeper';
 import type { Service } from '../transport/nodes';
 import { RequestSlot } from '../transport/request_slot';
 import type { Tried } from './settlements';
@@ -32,6 +37,8 @@ interface Sending {
   method: 'complete' | 'addSteps';
   subject: 'follow-ups' | 'suspension' | 'steps';
   request: CompleteRequest;
+  /** The latest one. */
+  response?: AddStepsResponse;
 }
 
 /** `bury`: the server has buried the job. Any other verdict is still to be sent. */
@@ -41,15 +48,11 @@ export type GoOn = (error: HoldfastError) => boolean;
 /** undefined: there is no stream. */
 export type TryOnStream = (request: CompleteRequest) => Promise<Tried> | undefined;
 
-async function attempt(
-  service: Service,
-  { method, request }: Sending,
-  requestId: string,
-): Promise<unknown> {
+async function attempt(service: Service, sending: Sending, requestId: string): Promise<unknown> {
   try {
     const options = { requestId, inSlot: true, waitForRoom: false };
-    const { results } = await service.call(method, request, options);
-    const error = results?.[0]?.error;
+    sending.response = await service.call(sending.method, sending.request, options);
+    const error = sending.response.results?.[0]?.error;
     return error && fromStatus(error);
   } catch (error) {
     return error;
@@ -72,15 +75,21 @@ function afterRefusal(error: unknown, { subject }: Sending): End {
 /** Whether the verdict needs a Complete, because a settlement cannot carry it. */
 export function needsComplete(job: Job, verdict: Verdict): boolean {
   if (verdict.kind === 'bury') return Boolean(verdict.resets?.length);
-  return verdict.kind === 'done' ? job.followUps.length > 0 : verdict.kind === 'suspend';
+  if (verdict.kind !== 'done') return verdict.kind === 'suspend';
+  return job.followUps.length > 0 || job.unreadMessages !== undefined;
+}
+
+function rowsOf({ keeper }: Job): number | undefined {
+  return keeper?.state().rows.length;
 }
 
 function toSending(job: Job, verdict: Verdict, worker: string): Sending {
   const lease = { jobId: BigInt(job.id), token: job.token };
   if (verdict.kind === 'suspend') {
-    const { children, steps, delay } = verdict;
-    const seenSteps = job.keeper?.storedSteps().length;
-    const request = { lease, mode: CompleteMode.SUSPEND, children, steps, delay, seenSteps };
+    const request = Object.assign(
+      { lease, mode: CompleteMode.SUSPEND, seenSteps: rowsOf(job) },
+      verdict,
+    );
     return { method: 'complete', subject: 'suspension', request };
   }
   if (verdict.kind === 'bury') {
@@ -90,9 +99,11 @@ function toSending(job: Job, verdict: Verdict, worker: string): Sending {
     return { method: 'complete', subject: 'steps', request };
   }
   const result = verdict.kind === 'done' ? verdict.result : undefined;
+  const { unreadMessages } = job;
   const request = {
     lease,
     followUps: job.followUps,
+    ...(unreadMessages !== undefined && { unreadMessages, seenSteps: rowsOf(job) }),
     ...(result && { result: resultBeside(job.followUps, result), worker }),
   };
   return { method: 'complete', subject: 'follow-ups', request };
@@ -100,6 +111,7 @@ function toSending(job: Job, verdict: Verdict, worker: string): Sending {
 
 /**
  * Tries for as long as `goOn` says so, while the caller renews the lease. Never rejects.
+ * `replay`: the job is not done, because it has rows that its handler has not seen.
  * REQUIRES: `needsComplete(job, verdict)`.
  */
 export async function sendComplete(
@@ -109,10 +121,14 @@ export async function sendComplete(
   worker: string,
   goOn: GoOn,
   tryOnStream?: TryOnStream,
-): Promise<End> {
+): Promise<End | 'replay'> {
   const sending = toSending(job, verdict, worker);
   const trying = isSmallSuspension(verdict) ? tryOnStream?.(sending.request) : undefined;
-  if (trying === undefined) return send(service, sending, goOn);
+  if (trying === undefined) {
+    const end = await send(service, sending, goOn);
+    const isReady = sending.response?.results?.[0]?.state === JobState.READY;
+    return end === 'done' && verdict.kind === 'done' && isReady ? 'replay' : end;
+  }
   const tried = await trying;
   if (tried === undefined) return 'done';
   if (tried !== 'unanswered' && BURIED.includes(tried.reason)) return afterRefusal(tried, sending);
@@ -124,19 +140,30 @@ export async function sendComplete(
 
 function isSmallSuspension(verdict: Verdict): boolean {
   if (verdict.kind !== 'suspend') return false;
-  let bytes = 0;
+  let bytes = 400 * (verdict.cancel?.length ?? 0) + (verdict.progress?.text?.length ?? 0);
+  for (const { kind, result } of verdict.steps ?? []) {
+    if (kind === StepKind.ON_ABORT || kind === StepKind.RESTART) return false;
+    bytes += 200 + (result?.value?.length ?? 0);
+  }
   for (const { job } of verdict.children ?? []) {
     if (job?.typedAttributes?.length) return false;
     bytes += 200 + (job?.body?.length ?? 0) + JSON.stringify(job?.attributes ?? {}).length;
     if (bytes > SMALL_SUSPENSION_BYTES) return false;
   }
-  return true;
+  return bytes <= SMALL_SUSPENSION_BYTES;
 }
 
 /** Tries as `sendComplete` does. */
-export function sendStep(service: Service, job: Job, step: Step, goOn: GoOn): Promise<End> {
-  const request = { lease: { jobId: BigInt(job.id), token: job.token }, steps: [step] };
-  return send(service, { method: 'addSteps', subject: 'steps', request }, goOn);
+export async function sendSteps(
+  service: Service,
+  job: Job,
+  { steps, children, cancel }: Change,
+  goOn: GoOn,
+): Promise<{ end: End; stepCount: number }> {
+  const request = { lease: { jobId: BigInt(job.id), token: job.token }, steps, children, cancel };
+  const sending: Sending = { method: 'addSteps', subject: 'steps', request };
+  const end = await send(service, sending, goOn);
+  return { end, stepCount: sending.response?.stepCount ?? 0 };
 }
 
 async function send(service: Service, sending: Sending, goOn: GoOn): Promise<End> {

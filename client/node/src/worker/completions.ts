@@ -1,9 +1,9 @@
 // The jobs of a worker whose Completes have no answer yet, and what they cost it in credits.
 
 import { Blocked } from './blocked';
-import { type End, type GoOn, type TryOnStream, sendComplete, sendStep } from './completion';
+import { type End, type GoOn, type TryOnStream, sendComplete, sendSteps } from './completion';
 import { describeError } from '../model/error_text';
-import type { Step } from '../generated/holdfast/v1/job';
+import type { Change } from '../job/workflow/keeper';
 import type { HeldJob } from './held_job';
 import type { LoopSetup } from './loop_setup';
 import type { Service } from '../transport/nodes';
@@ -30,7 +30,7 @@ export class Completions {
   }
 
   /** Resolves as `sendComplete` does. */
-  async send(held: HeldJob, verdict: Verdict, onStream: TryOnStream): Promise<End> {
+  async send(held: HeldJob, verdict: Verdict, onStream: TryOnStream): Promise<End | 'replay'> {
     this.jobs.add(held);
     const goOn: GoOn = (error) => {
       if (!this.mayRepeat(held)) return false;
@@ -45,10 +45,10 @@ export class Completions {
   }
 
   /** The job keeps its slot while it waits. Rejects with the error that must end the attempt. */
-  async storeStep(held: HeldJob, step: Step): Promise<void> {
+  async addSteps(held: HeldJob, change: Change): Promise<number> {
     const goOn = (): boolean => !held.decided && this.mayRepeat(held);
-    const end = await sendStep(this.service, held.job, step, goOn);
-    if (end === 'done') return;
+    const { end, stepCount } = await sendSteps(this.service, held.job, change, goOn);
+    if (end === 'done') return stepCount;
     if (end === 'lost') {
       const why = 'its step could not be stored';
       // If the worker itself has stopped the retries, the lease may still be valid.

@@ -6,16 +6,18 @@
 // verdict.
 
 import { Cancellation, type CancelledBy } from '../job/cancellation';
-import type { StepKeeper } from '../job/durable';
+import type { RetryRules } from './backoff';
+import type { Change } from '../job/workflow/keeper';
 import { fromDuration } from '../model/duration';
-import type { Job as JobMessage, Lease, Step } from '../generated/holdfast/v1/job';
+import type { Job as JobMessage, Lease } from '../generated/holdfast/v1/job';
 import { CancelReason, type CancelledLease } from '../generated/holdfast/v1/work';
 import { Job, type JobHost } from '../job/job';
 import type { HeldLease } from '../job/renewal/lease_table';
 import type { Leases } from '../job/renewal/leases';
 import type { Service } from '../transport/nodes';
 import { Relay } from '../job/progress';
-import { readSteps } from '../client/calls/steps';
+import { JobRows } from './job_rows';
+import type { RowCache } from './row_cache';
 import type { Verdict } from '../model/verdicts';
 
 const CANCEL_REASONS: Readonly<Record<CancelReason, string>> = {
@@ -34,12 +36,13 @@ export interface Holder {
   readonly onLost: (held: HeldJob, why: string) => void;
   readonly onCancel: (held: HeldJob) => void;
   readonly service: Service;
-  readonly storeStep: (held: HeldJob, step: Step) => Promise<void>;
+  readonly rules: RetryRules;
+  readonly rowCache: RowCache;
+  /** Resolves with AddStepsResponse.stepCount. */
+  readonly addSteps: (held: HeldJob, change: Change) => Promise<number>;
 }
 
-const NO_STEPS: readonly Step[] = [];
-
-export class HeldJob implements StepKeeper {
+export class HeldJob {
   job: Job;
   readonly lease: Lease;
   /** The lease seems to be over. */
@@ -62,7 +65,7 @@ export class HeldJob implements StepKeeper {
   runsAlone: boolean;
   /** The server has buried it, because it has broken a limit of workflows. */
   burial: Verdict | undefined;
-  private steps: Step[] | undefined;
+  readonly rows: JobRows;
   private readonly renewed: HeldLease;
 
   constructor(
@@ -72,7 +75,7 @@ export class HeldJob implements StepKeeper {
   ) {
     const { leases, owner, host } = holder;
     this.lease = message.lease ?? {};
-    if (message.steps?.length) this.steps = message.steps.splice(0);
+    this.rows = new JobRows(this, message, holder);
     this.job = new Job(message, new Cancellation(), host);
     this.runsAlone = Boolean(message.losses);
     this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, owner, (news) => {
@@ -123,21 +126,8 @@ export class HeldJob implements StepKeeper {
     return this.holder.leases.table.wasTaken(this.renewed);
   }
 
-  get lacksSteps(): boolean {
-    return Boolean(this.message.stepCount) && this.steps === undefined;
-  }
-
-  async loadSteps(): Promise<void> {
-    this.steps = await readSteps(this.holder.service, BigInt(this.job.id));
-  }
-
-  storedSteps(): readonly Step[] {
-    return this.steps ?? NO_STEPS;
-  }
-
-  async storeStep(step: Step): Promise<void> {
-    await this.holder.storeStep(this, step);
-    (this.steps ??= []).push(step);
+  get hasRows(): boolean {
+    return Boolean(this.message.stepCount);
   }
 
   start(): void {

@@ -85,7 +85,7 @@ export class SingleSlots implements Slots {
   private async loadSteps(held: HeldJob): Promise<Verdict | undefined> {
     const { job } = held;
     try {
-      await held.loadSteps();
+      await held.rows.load();
     } catch (error) {
       const why = `its steps could not be read: ${describeError(error).message}`;
       const message = `${held.describe()} is given back, because ${why}`;
@@ -100,9 +100,9 @@ export class SingleSlots implements Slots {
     this.running.add(held);
     // The start of a child does not count toward the timeout. If it fails, the pool tries again.
     if (pool !== undefined) await pool.grow(this.running.active.size).catch(() => undefined);
-    let verdict = held.lacksSteps ? await this.loadSteps(held) : undefined;
+    let verdict = held.hasRows ? await this.loadSteps(held) : undefined;
     if (verdict === undefined) {
-      held.job.keeper = held;
+      held.job.keeper = held.rows;
       held.start();
       verdict = await this.context.runInAsyncScope(() => runHandler(this.calls.handler, held.job));
     }
@@ -111,6 +111,7 @@ export class SingleSlots implements Slots {
       report({ kind: 'no_child', message, job: held.job });
       verdict = { kind: 'return' };
     }
+    if (verdict.kind !== 'done' && verdict.kind !== 'bury') held.rows.remember();
     if (!held.decided) {
       if (held.wasTaken) this.running.reportStuck(held, 'it has returned, but too late');
       await this.loop.conclude(held, verdict);

@@ -16,6 +16,7 @@ import type { LoopSetup } from './loop_setup';
 import type { Nodes } from '../transport/nodes';
 import { PrefetchCheck } from './prefetch_check';
 import { ABANDONED_MAX, type RunningJobs } from './running_jobs';
+import { RowCache } from './row_cache';
 import { Runs } from './runs';
 import { Settlements, settleAlone } from './settlements';
 import { SharedSlots, sharedJobsMax } from './shared_slots';
@@ -83,7 +84,9 @@ export class WorkLoop implements Conversation, Loop {
       onLost,
       onCancel,
       service: nodes,
-      storeStep: (held, step) => this.completions.storeStep(held, step),
+      rules: options.rules,
+      rowCache: new RowCache(),
+      addSteps: (held, change) => this.completions.addSteps(held, change),
     };
     this.watchForBlocks('keep');
     this.connection = new Connection(nodes, this, options.report, followerOf(nodes, options));
@@ -152,7 +155,9 @@ export class WorkLoop implements Conversation, Loop {
     if (!stream.subscribed) {
       stream.subscribed = true;
       const maxAttempts = this.options.rules.limitsOf(this.options.queues);
-      return { subscribe: { ...subscribeMessage(this.options, credits), maxAttempts }, health };
+      const knowsWaits = this.options.calls.maxJobs === undefined;
+      const subscribe = { ...subscribeMessage(this.options, credits), maxAttempts, knowsWaits };
+      return { subscribe, health };
     }
     const settlements = this.settlements.take(stream);
     const stopPushing = (stopping || stream.follows) && !stream.askedToStop;
@@ -226,7 +231,8 @@ export class WorkLoop implements Conversation, Loop {
       return trying;
     });
     if (typeof end !== 'string' && end.kind === 'bury') held.burial = end;
-    if (typeof end === 'string') this.settled(held, verdict, end);
+    if (end === 'replay') this.settled(held, { kind: 'suspend' }, 'done');
+    else if (typeof end === 'string') this.settled(held, verdict, end);
     else await this.conclude(held, end);
     this.completions.jobs.delete(held);
     this.changed();

@@ -178,12 +178,13 @@ test('one approval is answered after a kick of its parent, and one times out', a
   assert.deepEqual(await rows(answered), ['call manager', 'end manager']);
 });
 
-test('a sleep of days begins after the calls have ended', async (t) => {
+test('a sleep of days runs beside an open call', async (t) => {
   const { node, add, drain, rows } = await start(t);
   const [id, began] = [await add('sleeper'), await node.now()];
   await drain();
   assert.equal(Math.floor(((await node.now()) - began) / DAY_MS), 3);
-  assert.deepEqual(await rows(id), ['call echo', 'end echo', 'sleep sleep', 'sleep sleep#2']);
+  const first = ['timer sleep', 'call echo', 'end echo', 'fired sleep'];
+  assert.deepEqual(await rows(id), [...first, 'timer sleep#2']);
 });
 
 test('with onFailure wait, the parent waits for a kick of its child', async (t) => {

@@ -85,6 +85,8 @@ const COMPLETE_OPTIONS = new OptionNames<CompleteOptions>('complete', [
 const DONE_OPTIONS = new OptionNames<{ result?: unknown }>('delete', ['result']);
 const MODES = { delete: CompleteMode.DELETE, fail: CompleteMode.FAIL, bury: CompleteMode.BURY };
 const BURY_OPTIONS = new OptionNames<{ error?: unknown }>('bury', ['error']);
+const KICK_OPTIONS = new OptionNames<{ includeSleeping?: boolean }>('kick', ['includeSleeping']);
+const KICK_JOBS_OPTIONS = new OptionNames<{ steps?: string[] }>('kickJobs', ['steps']);
 const DELETE_OPTIONS = new OptionNames<{ cancelReserved?: boolean }>('deleteJobs', [
   'cancelReserved',
 ]);
@@ -126,13 +128,21 @@ export function reporterOf(service: Service, job: Job): Reporter {
 }
 
 /** @internal */
-export async function kick(client: Caller, queue: string, maxJobs: number): Promise<number> {
+export async function kick(
+  client: Caller,
+  queue: string,
+  maxJobs: number,
+  options?: { includeSleeping?: boolean },
+): Promise<number> {
+  const { includeSleeping: given } = KICK_OPTIONS.read(options);
+  const includeSleeping = optional(toFlag, given, 'includeSleeping');
   const name = toText(queue, 'queue');
   const most = maxJobs === Infinity ? maxJobs : Number(toUint64(numeric(maxJobs), 'maxJobs'));
   let kicked = 0;
   while (kicked < most) {
     const step = Math.min(KICKED_PER_CALL, most - kicked);
-    const { kickedJobs } = await client.service.call('kick', { queue: name, maxJobs: step });
+    const request = { queue: name, maxJobs: step, includeSleeping };
+    const { kickedJobs } = await client.service.call('kick', request);
     kicked += Number(kickedJobs);
     if (Number(kickedJobs) < step) break;
   }
@@ -143,8 +153,10 @@ export async function kick(client: Caller, queue: string, maxJobs: number): Prom
 export async function kickJobs(
   client: Caller,
   ids: number[],
+  options?: { steps?: string[] },
 ): Promise<(HoldfastError | undefined)[]> {
-  const request = { jobIds: toList(ids, 'ids', toUint64) };
+  const steps = toList(KICK_JOBS_OPTIONS.read(options).steps ?? [], 'steps', toText);
+  const request = { jobIds: toList(ids, 'ids', toUint64), steps };
   return errorsOf((await client.service.call('kickJobs', request)).results);
 }
 

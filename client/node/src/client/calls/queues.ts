@@ -41,8 +41,12 @@ export interface QueueCounts {
   /** Groups that have their own limits or are paused, with or without jobs. */
   overriddenGroups?: number;
   pausedGroups?: number;
-  /** Those among the delayed jobs that wait for their children. */
+  /** Those among the delayed jobs that wait for children, timers or messages. */
   suspended?: number;
+  /** Those among the delayed jobs that wait for a worker with a newer library. */
+  setAside?: number;
+  /** The messages that jobs had not received when they ended. */
+  totalUnreadMessages?: number;
 }
 
 export interface UpdateQueueOptions extends QueueOptions {
@@ -126,6 +130,8 @@ function fromCounts(counts: CountsMessage = {}): QueueCounts {
     overriddenGroups: Number(counts.overriddenGroups ?? 0),
     pausedGroups: Number(counts.pausedGroups ?? 0),
     suspended: Number(counts.suspended ?? 0),
+    setAside: Number(counts.setAside ?? 0),
+    totalUnreadMessages: Number(counts.totalUnreadMessages ?? 0),
   };
 }
 

@@ -1,28 +1,46 @@
-// The calls for workflows: to read a job's steps, and to finish a job in place of a worker.
+// The calls for workflows: to read a job's steps, to send it a message, and to finish it in place of a worker.
 
 import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { type JobOutcome, toOutcome } from '../../job/job_info';
+import { toStepName } from '../../job/workflow/step_names';
 import type { Codec } from '../../model/codec';
 import { fromDuration, fromTimestamp } from '../../model/duration';
 import { type HoldfastError, tooOld } from '../../model/errors';
 import { type ChildKey, type JobKey, asKey } from '../../model/job_key';
+import { encodeItem } from '../../model/item';
 import { OptionNames } from '../../model/options';
 import { decodeResult, encodeResult } from '../../model/results';
-import { toUint64 } from '../../model/values';
+import { optional, toText, toUint64 } from '../../model/values';
 import type { Service } from '../../transport/nodes';
 import type { Caller } from '../caller';
 
 /** One row of a job's steps. A call has two: `call`, and later `end`. */
 export interface StepInfo {
   /** After a `reset`, the earlier rows with that name no longer count. */
-  kind: 'value' | 'call' | 'end' | 'sleep' | 'reset' | 'unknown';
+  kind:
+    | 'value'
+    | 'call'
+    | 'end'
+    | 'sleep'
+    | 'reset'
+    | 'error'
+    | 'timer'
+    | 'fired'
+    | 'choice'
+    | 'cancel'
+    | 'attempt'
+    | 'note'
+    | 'message'
+    | 'restart'
+    | 'on_abort'
+    | 'unknown';
   name: string;
   time: Date | undefined;
-  /** With `value` and `end`. */
+  /** With `value`, `end`, `message` and others. */
   result?: unknown;
   /** Why the result could not be kept or read. */
   resultLost?: string | undefined;
-  /** With `sleep`, in milliseconds. */
+  /** With `sleep` and `timer`, in milliseconds. */
   delay: number | undefined;
   /** With `call`. */
   queue: string | undefined;
@@ -32,12 +50,33 @@ export interface StepInfo {
   failure: { type: string; message: string; stack: string } | undefined;
 }
 
+export interface SendOptions {
+  /** The handler receives only the first message with this id, such as a webhook's event id. */
+  messageId?: string;
+  /**
+   * With a dedup key: if no job has that key, this one is added and gets the message. Pass its data,
+   * or an `Item` with options.
+   */
+  orEnqueue?: unknown;
+}
+
+const SEND_OPTIONS = new OptionNames<SendOptions>('send', ['messageId', 'orEnqueue']);
 const KINDS: Readonly<Partial<Record<StepKind, StepInfo['kind']>>> = {
   [StepKind.VALUE]: 'value',
   [StepKind.CALL]: 'call',
   [StepKind.END]: 'end',
   [StepKind.SLEEP]: 'sleep',
   [StepKind.RESET]: 'reset',
+  [StepKind.ERROR]: 'error',
+  [StepKind.TIMER]: 'timer',
+  [StepKind.FIRED]: 'fired',
+  [StepKind.CHOICE]: 'choice',
+  [StepKind.CANCEL]: 'cancel',
+  [StepKind.ATTEMPT]: 'attempt',
+  [StepKind.NOTE]: 'note',
+  [StepKind.MESSAGE]: 'message',
+  [StepKind.RESTART]: 'restart',
+  [StepKind.ON_ABORT]: 'on_abort',
 };
 const FINISH_OPTIONS = new OptionNames<{ result?: unknown }>('finishJob', ['result']);
 
@@ -61,23 +100,54 @@ function explain(error: unknown): never {
 }
 
 /**
- * Reads all pages.
+ * Reads all pages from `offset` on. `logMicros` is the time of the last read.
  * @internal
  */
-export async function readSteps(service: Service, jobId: bigint): Promise<Step[]> {
+export async function readSteps(
+  service: Service,
+  jobId: bigint,
+  offset = 0,
+): Promise<{ rows: Step[]; logMicros: bigint }> {
   const rows: Step[] = [];
   for (;;) {
-    const request = { jobId, offset: rows.length };
-    const { steps = [], stepCount = 0 } = await service.call('listSteps', request);
+    const request = { jobId, offset: offset + rows.length };
+    const { steps = [], stepCount = 0, logMicros = 0n } = await service.call('listSteps', request);
     rows.push(...steps);
-    if (steps.length === 0 || rows.length >= stepCount) return rows;
+    if (steps.length === 0 || offset + rows.length >= stepCount) return { rows, logMicros };
   }
 }
 
 /** @internal */
 export async function listSteps(client: Caller, id: number): Promise<StepInfo[]> {
-  const rows = await readSteps(client.service, toUint64(id, 'id')).catch(explain);
+  const { rows } = await readSteps(client.service, toUint64(id, 'id')).catch(explain);
   return rows.map((row) => toStepInfo(row, client.codec));
+}
+
+/** @internal */
+export async function send(
+  client: Caller,
+  to: number | JobKey | ChildKey,
+  name: string,
+  value: unknown,
+  options?: SendOptions,
+): Promise<number> {
+  const { messageId } = SEND_OPTIONS.read(options);
+  const data = encodeResult(value, client.codec);
+  if (data.format === ResultFormat.LOST)
+    throw new TypeError(String(data.value).replace(/\bresult\b/g, 'message'));
+  const key = asKey(to);
+  // Null is valid data.
+  const item = options?.orEnqueue;
+  if (item !== undefined && !key?.dedupKey)
+    throw new TypeError('orEnqueue: name the job by { queue, dedupKey }');
+  const { jobId } = await client.service.call('sendMessage', {
+    ...(key ? { key } : { jobId: toUint64(to, 'id') }),
+    name: toStepName(name, 'name'),
+    data,
+    messageId: optional(toText, messageId, 'messageId'),
+    orEnqueue: item === undefined ? undefined : encodeItem(key?.queue ?? '', item, {}, client).spec,
+  });
+  return Number(jobId);
 }
 
 /** @internal */

@@ -5,6 +5,8 @@ import type { Socket } from 'node:net';
 import { deserialize } from 'node:v8';
 import {
   type FromChild,
+  type KeeperRequest,
+  type KeeperResponse,
   LIFELINE_FD,
   type ToChild,
   packError,
@@ -15,8 +17,9 @@ import { describe } from '../../model/duration';
 import { describeError } from '../../model/error_text';
 import { append } from '../../model/follow_ups';
 import { CHILD_MAIN } from '../../generated/child_main_source';
-import type { Step, WorkResult } from '../../generated/holdfast/v1/job';
+import type { WorkResult } from '../../generated/holdfast/v1/job';
 import type { Job } from '../../job/job';
+import type { Change, StepKeeper, StepState } from '../../job/workflow/keeper';
 import { checkNewJob } from '../../model/job_rules';
 import { toAttributes } from '../../model/job_spec';
 import { hasGuardedNumbers } from '../../model/json_numbers';
@@ -77,19 +80,35 @@ function adopt(job: Job, { followUps, serialized }: FollowUps): void {
   }
 }
 
-function adoptSuspension(job: Job, suspension: Suspension): void {
-  const { inject } = job.encoder;
-  for (const { job: spec = {} } of (inject && suspension.children) ?? []) {
-    inject?.((spec.attributes ??= {}));
+/** Adds the client's attributes to the new jobs in a workflow's request. */
+function withAttributes<T extends Partial<Change>>({ encoder: { inject } }: Job, request: T): T {
+  if (inject === undefined) return request;
+  const { children = [], steps = [] } = request;
+  for (const { job: spec = {} } of [...children, ...steps.flatMap((row) => row.onAbort ?? [])]) {
+    inject((spec.attributes ??= {}));
     spec.attributes = toAttributes(spec.attributes);
   }
-  job.suspension = suspension;
+  return request;
+}
+
+async function respond(job: Job, { holdfast, id, about }: KeeperRequest): Promise<KeeperResponse> {
+  const keeper = job.keeper as StepKeeper;
+  try {
+    if (about === 'lastAttempt')
+      return { holdfast, id, isLastAttempt: await keeper.isLastAttempt() };
+    const state = keeper.state();
+    const known = state.rows.length;
+    await keeper.exchange(withAttributes(job, about));
+    return { holdfast, id, news: { ...state, rows: state.rows.slice(known) } };
+  } catch (error) {
+    return { holdfast, id, error: packError(error) };
+  }
 }
 
 /** Returns the error's message instead, so that only a handler that needs steps gets it. */
-function stepsOf({ keeper }: Job): readonly Step[] | string {
+function stepsOf({ keeper }: Job): StepState | string {
   try {
-    return keeper?.storedSteps() ?? [];
+    return (keeper as StepKeeper).state();
   } catch (error) {
     return describeError(error).message;
   }
@@ -159,7 +178,7 @@ export class Child {
 
   /** Ends as the handler does. Rejects with Unfinished if the process ends first. */
   async run(job: Job): Promise<unknown> {
-    const { signal } = job;
+    const { signal, origin, endedBatch, needsResult, path, isReplaying } = job;
     this.job = job;
     this.jobs += 1;
     this.wasInterrupted = false;
@@ -172,7 +191,7 @@ export class Child {
     const answer = this.ask({
       holdfast: 'job',
       job: job.message,
-      facts: { origin: job.origin, endedBatch: job.endedBatch, needsResult: job.needsResult },
+      facts: { origin, endedBatch, needsResult, path, isReplaying },
       codec: kindOf(job.encoder.codec),
       decoded: decode(job),
       steps: stepsOf(job),
@@ -188,7 +207,7 @@ export class Child {
       signal.removeEventListener('abort', cancel);
       const { followUps, suspension } = this;
       this.followUps = this.suspension = this.encoded = undefined;
-      if (suspension !== undefined) adoptSuspension(job, suspension);
+      if (suspension !== undefined) job.suspension = withAttributes(job, suspension);
       else if (followUps !== undefined) adopt(job, followUps);
     }
   }
@@ -225,7 +244,8 @@ export class Child {
     else if (message?.holdfast === 'interrupted') this.wasInterrupted = true;
     else if (message?.holdfast === 'followUps') this.followUps = message;
     else if (message?.holdfast === 'suspended') this.suspension = message.suspension;
-    else if (message?.holdfast === 'step') this.store(message.id, message.step);
+    else if (message?.holdfast === 'keeper') void this.serve(message);
+    else if (message?.holdfast === 'unread' && this.job) this.job.unreadMessages = message.messages;
     else if (message?.holdfast === 'warning') this.warn?.(...message.warning);
     else if (message?.holdfast === 'report') this.job?.note(message.relayed);
     else if (message?.holdfast === 'returned') this.take()?.resolve(message.result);
@@ -233,11 +253,8 @@ export class Child {
     else if (message?.holdfast === 'crashing') this.crash = unpackError(message.error);
   }
 
-  private store(id: number, step: Step): void {
-    this.job?.keeper?.storeStep(step).then(
-      () => this.send({ holdfast: 'stored', id, error: undefined }),
-      (error: unknown) => this.send({ holdfast: 'stored', id, error: packError(error) }),
-    );
+  private async serve(request: KeeperRequest): Promise<void> {
+    if (this.job !== undefined) this.send(await respond(this.job, request));
   }
 
   private take(): typeof this.waiter {

@@ -4,17 +4,9 @@
 
 import { Worker as Thread } from 'node:worker_threads';
 import { Cancellation } from '../../job/cancellation';
-import {
-  type FromChild,
-  IN_CHILD,
-  LIFELINE_FD,
-  type ToChild,
-  packError,
-  unpackError,
-} from './child_messages';
+import { type FromChild, IN_CHILD, LIFELINE_FD, type ToChild, packError } from './child_messages';
 import { ChildSignals } from './child_signals';
 import { type Codec, PLAIN_JSON, TypedJson } from '../../model/codec';
-import type { StepKeeper } from '../../job/durable';
 import { type Report, logEvent } from '../../job/events';
 import { serializeExactly } from './exact_copy';
 import type { WorkResult } from '../../generated/holdfast/v1/job';
@@ -23,6 +15,7 @@ import { checkEnd } from '../../job/handler_end';
 import { watchStart } from '../../job/handler_start';
 import { Job } from '../../job/job';
 import { Relay } from '../../job/progress';
+import { receiveResponse, remoteKeeper } from './remote_keeper';
 import { encodeResult, unencodable } from '../../model/results';
 import { verdictIn } from '../../model/verdicts';
 import type { Warn } from '../../model/warning_log';
@@ -56,28 +49,6 @@ function standInCodec({ decoded, codec }: ToChild & { holdfast: 'job' }): Codec 
   return { encode: serializeExactly, decode };
 }
 
-/** The steps that wait for the worker's response, by id. */
-const storing = new Map<number, (error: Error | undefined) => void>();
-let lastStepId = 0;
-
-function keeperFor({ encoder }: Job, { steps }: ToChild & { holdfast: 'job' }): StepKeeper {
-  return {
-    storedSteps() {
-      if (typeof steps === 'string') throw new Error(steps);
-      if (encoder.codec.encode !== serializeExactly) return steps;
-      throw new TypeError(
-        "a workflow in a child process needs the worker's codec; export it as `codec` from the handler's module",
-      );
-    },
-    storeStep: (step) =>
-      new Promise((resolve, reject) => {
-        storing.set(++lastStepId, (error) => (error ? reject(error) : resolve()));
-        send({ holdfast: 'step', id: lastStepId, step });
-      }),
-    marked: (suspension) => send({ holdfast: 'suspended', suspension }),
-  };
-}
-
 function encode({ needsResult, encoder }: Job, result: unknown): WorkResult | undefined {
   if (!needsResult) return undefined;
   if (encoder.codec.encode !== serializeExactly) return encodeResult(result, encoder.codec);
@@ -93,7 +64,8 @@ function encode({ needsResult, encoder }: Job, result: unknown): WorkResult | un
 async function run(handler: Handler, job: Job): Promise<FromChild> {
   const end = (): void => {
     job.ended = true;
-    const { followUps, encoder, notes } = job;
+    const { followUps, encoder, notes, unreadMessages } = job;
+    if (unreadMessages !== undefined) send({ holdfast: 'unread', messages: unreadMessages });
     // The Relay may still hold back the last progress, which a failure record shows with the log.
     if (notes?.progress && notes.log !== undefined) {
       send({ holdfast: 'report', relayed: { progress: notes.progress } });
@@ -147,16 +119,15 @@ function serve(handler: Handler, codec: Codec | undefined): void {
       job.reporter = new Relay((relayed) => {
         if (!job.ended) send({ holdfast: 'report', relayed });
       });
-      job.keeper = keeperFor(job, message);
+      job.keeper = remoteKeeper(job, message.steps, send);
       signals.startJob();
       void run(handler, Object.assign(job, message.facts)).then((ending) => {
         // The signal's listeners may hold the handler's variables.
         cancellation = undefined;
         return finish(ending, message);
       });
-    } else if (message.holdfast === 'stored') {
-      storing.get(message.id)?.(message.error && unpackError(message.error));
-      storing.delete(message.id);
+    } else if (message.holdfast === 'keeper') {
+      receiveResponse(message);
     } else {
       cancellation?.cancel(Object.assign(new Error(), message.reason.fields));
     }

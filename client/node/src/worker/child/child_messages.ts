@@ -1,13 +1,9 @@
 // What a worker and its child processes say to each other. Messages are structured clones.
 
 import { describeError, isError } from '../../model/error_text';
-import type {
-  FollowUp,
-  Job as JobMessage,
-  Step,
-  WorkResult,
-} from '../../generated/holdfast/v1/job';
+import type { FollowUp, Job as JobMessage, WorkResult } from '../../generated/holdfast/v1/job';
 import type { Job } from '../../job/job';
+import type { Change, StepState } from '../../job/workflow/keeper';
 import type { Relayed } from '../../job/progress';
 import {
   Bury,
@@ -44,21 +40,37 @@ export interface PackedError {
     | undefined;
 }
 
+/** A call of the job's StepKeeper. */
+export interface KeeperRequest {
+  holdfast: 'keeper';
+  id: number;
+  about: Change | 'lastAttempt';
+}
+
+export interface KeeperResponse {
+  holdfast: 'keeper';
+  id: number;
+  /** The state after an exchange, with only its new rows. */
+  news?: StepState;
+  isLastAttempt?: boolean;
+  error?: PackedError;
+}
+
 export type ToChild =
   | {
       holdfast: 'job';
       job: JobMessage;
-      facts: Pick<Job, 'origin' | 'endedBatch' | 'needsResult'>;
+      facts: Pick<Job, 'origin' | 'endedBatch' | 'needsResult' | 'path' | 'isReplaying'>;
       /** The codec of the worker's client. A child has the first two, and cannot get another. */
       codec: 'plain' | 'typed' | 'other';
       /** Undefined: the body is plain JSON that nobody has read. `body`: the data, encoded again. */
       decoded: { data: unknown } | { body: Buffer } | { error: PackedError } | undefined;
       /** A text: why workflows cannot run. */
-      steps: readonly Step[] | string;
+      steps: StepState | string;
       /** The child is to report its `memory` before the handler's result. */
       measures: boolean;
     }
-  | { holdfast: 'stored'; id: number; error: PackedError | undefined }
+  | KeeperResponse
   | { holdfast: 'cancel'; reason: PackedError }
   | { holdfast: 'stop' };
 
@@ -74,8 +86,8 @@ export type FromChild =
       /** Each body is the data as V8 serializes it, for the worker's codec. */
       serialized: boolean;
     }
-  /** The worker responds with `stored`. */
-  | { holdfast: 'step'; id: number; step: Step }
+  | KeeperRequest
+  | { holdfast: 'unread'; messages: number }
   | { holdfast: 'suspended'; suspension: Suspension }
   | { holdfast: 'warning'; warning: Parameters<Warn> }
   | { holdfast: 'report'; relayed: Relayed }

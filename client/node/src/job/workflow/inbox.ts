@@ -1,0 +1,158 @@
+// Matches messages to receives. The receives of a name form a line, and take its messages in order.
+// One that times out, is cancelled or loses a `first` leaves the line without a message.
+
+import type { Step } from '../../generated/holdfast/v1/job';
+import { ReceiveTimeout } from './receive_timeout';
+import type { Run } from './run';
+import type { Timer } from './timers';
+import { AT_ONCE, type Position, Wait, atRow, cancelledError, compare } from './wait';
+
+/** So many ids of received messages survive a restart. */
+const IDS_MAX = 1_000;
+
+interface Line {
+  /** The rows of the messages that no receive has taken. */
+  readonly unread: Set<number>;
+  readonly receives: Set<Receive>;
+}
+
+interface Match {
+  position: Position;
+  by: 'message' | 'timeout' | 'cancel';
+}
+
+export class Receive extends Wait {
+  private end: Match | undefined;
+
+  constructor(
+    name: string,
+    readonly message: string,
+    readonly timeout: Timer | undefined,
+    private readonly inbox: Inbox,
+  ) {
+    super(name);
+    this.join();
+  }
+
+  position(): Position | undefined {
+    return (this.end ?? this.match())?.position;
+  }
+
+  read(): unknown {
+    const { by, position } = this.end as Match;
+    if (by === 'cancel') throw cancelledError(this);
+    if (by === 'timeout') throw new ReceiveTimeout(this.message);
+    return this.inbox.run.resultOf(this.inbox.rowAt(position[0])) ?? null;
+  }
+
+  override finish(): void {
+    if (this.end === undefined) this.leave(this.match() as Match);
+  }
+
+  override join(): void {
+    if (this.end === undefined) this.line.receives.add(this);
+  }
+
+  override lose(): void {
+    if (this.waiters === undefined) this.line.receives.delete(this);
+  }
+
+  override cancel(): void {
+    if (this.end === undefined) this.leave({ position: AT_ONCE, by: 'cancel' });
+  }
+
+  private get line(): Line {
+    return this.inbox.lineOf(this.message);
+  }
+
+  private leave(end: Match): void {
+    this.end = end;
+    this.line.receives.delete(this);
+    if (end.by === 'message') this.line.unread.delete(end.position[0]);
+    if (end.by === 'timeout') this.timeout?.finish();
+    else this.timeout?.drop();
+  }
+
+  /** What it gets if the line stays as it is. */
+  private match(): Match | undefined {
+    const unread = this.line.unread.values();
+    let row = unread.next().value;
+    for (const receive of this.line.receives) {
+      const due = receive.timeout?.position();
+      const message = row === undefined ? undefined : atRow(row);
+      if (message && (!due || compare(message, due) < 0)) {
+        if (receive === this) return { position: message, by: 'message' };
+        row = unread.next().value;
+      } else if (receive === this) {
+        return due && { position: due, by: 'timeout' };
+      }
+    }
+    return undefined;
+  }
+}
+
+export class Inbox {
+  private readonly lines = new Map<string, Line>();
+  /** Of all messages so far, oldest first. */
+  private ids: Set<string> | undefined;
+  private sorted = 0;
+
+  constructor(readonly run: Run) {}
+
+  get hasReceives(): boolean {
+    return [...this.lines.values()].some(({ receives }) => receives.size > 0);
+  }
+
+  /** Undefined: the job has nothing to do with messages. */
+  get unreadCount(): number | undefined {
+    const isUsed = this.lines.size + this.run.history.messages.length > 0;
+    return isUsed ? this.unread().length : undefined;
+  }
+
+  lineOf(name: string): Line {
+    this.sort();
+    return this.entry(name);
+  }
+
+  rowAt(index: number): Step {
+    return this.run.history.state.rows[index] as Step;
+  }
+
+  /** What a restart keeps. */
+  carry(): { messages: Step[]; receivedIds: string[] } {
+    const messages = this.unread().map((index) => {
+      const { kind, name, result, messageId } = this.rowAt(index);
+      return { kind, name, result, messageId };
+    });
+    const received = new Set(this.knownIds);
+    for (const { messageId = '' } of messages) received.delete(messageId);
+    return { messages, receivedIds: [...received].slice(-IDS_MAX) };
+  }
+
+  private get knownIds(): Set<string> {
+    return (this.ids ??= new Set(this.run.history.state.rows[0]?.receivedIds));
+  }
+
+  private unread(): number[] {
+    this.sort();
+    return [...this.lines.values()].flatMap(({ unread }) => [...unread]).sort((a, b) => a - b);
+  }
+
+  /** Puts new messages into their lines, and drops repeated ones. */
+  private sort(): void {
+    const { messages } = this.run.history;
+    for (const index of messages.slice(this.sorted)) {
+      const { name = '', messageId = '' } = this.rowAt(index);
+      if (this.knownIds.has(messageId)) continue;
+      if (messageId !== '') this.knownIds.add(messageId);
+      this.entry(name).unread.add(index);
+    }
+    this.sorted = messages.length;
+  }
+
+  private entry(name: string): Line {
+    const line = this.lines.get(name) ?? { unread: new Set(), receives: new Set() };
+    this.lines.set(name, line);
+    return line;
+  }
+}

@@ -1,0 +1,73 @@
+// What all parts of one run of a handler share.
+
+import type { Step } from '../../generated/holdfast/v1/job';
+import { HoldfastError } from '../../model/errors';
+import { decodeResult } from '../../model/results';
+import { Unfinished } from '../../model/verdicts';
+import type { Job } from '../job';
+import { History } from './history';
+import type { StepKeeper } from './keeper';
+import { StepNames } from './step_names';
+import type { Turns } from './turns';
+
+export class Run {
+  readonly history: History;
+  readonly names = new StepNames();
+  readonly allowsWaits: boolean;
+  /** The handler can start nothing more. Steps that are running still finish. */
+  isOver = false;
+  /** Ends the attempt, even if the handler catches it. */
+  fatal: Error | undefined;
+
+  constructor(
+    readonly job: Job,
+    readonly keeper: StepKeeper,
+    readonly turns: Turns,
+  ) {
+    this.history = new History(keeper.state());
+    this.allowsWaits = this.history.state.allowsWaits;
+  }
+
+  /** Returns the error to throw. */
+  fail(error: Error): Error {
+    return (this.fatal ??= error);
+  }
+
+  /** Stops waiting for the handler, which cannot catch that. */
+  abandon(): void {
+    this.isOver = true;
+    this.job.unwind?.(undefined);
+  }
+
+  /** A counter follows timing, so it would swap the results of concurrent branches. */
+  claim(name: string, isExplicit: boolean): string {
+    if (!isExplicit || !this.names.has(name)) return this.names.claim(name);
+    throw this.fail(
+      new Unfinished(
+        `the name '${name}' is used twice in one run; each step, call, map and sleep needs a ` +
+          "distinct name, so put the loop's index or the item's id into the name",
+      ),
+    );
+  }
+
+  /** Whether an earlier run has used a name that this one has not reached. */
+  isBehind(): boolean {
+    for (const name of this.history.steps.keys()) if (!this.names.has(name)) return true;
+    return false;
+  }
+
+  /** The error is fatal, because a handler could mistake it for a timeout or a failed step. */
+  requireWaits(feature: string): void {
+    if (this.allowsWaits) return;
+    const message = `${feature} needs feature level 8; upgrade all nodes, and run \`holdfast cluster upgrade\``;
+    throw this.fail(
+      new HoldfastError(message, { reason: 'SERVER_TOO_OLD', code: 'UNIMPLEMENTED' }),
+    );
+  }
+
+  resultOf({ name = '', result }: Step): unknown {
+    const decoded = decodeResult(result, this.job.encoder.codec);
+    if (decoded.resultLost === undefined) return decoded.result;
+    throw this.fail(new Unfinished(`the step '${name}' has no value: ${decoded.resultLost}`));
+  }
+}

@@ -1,0 +1,277 @@
+// Drives one run of a handler: releases its results, and decides how it ends.
+//
+//   running ──all branches are blocked, and no step runs──────────────▶ suspended
+//      ├──returns or restarts──▶ finishing ──calls are unfinished─────▶ suspended
+//      │                             └──────nothing is left───────────▶ over
+//      └──throws──────────────────────────────────────────────────────▶ over
+//
+// The suspension is a mark on the job, which wins over all that the handler does later.
+
+import { type Step, StepKind } from '../../generated/holdfast/v1/job';
+import { type Suspension, Unfinished, verdictIn } from '../../model/verdicts';
+import { describeError } from '../../model/error_text';
+import type { Job } from '../job';
+import { excuseRejections } from './abandoned_branches';
+import { Call } from './call';
+import { ChildFailed } from './child_failed';
+import { judgeFailure } from './failed_run';
+import { type HandleOwner, never } from './handle';
+import { textRow } from './history';
+import type { StepKeeper } from './keeper';
+import { LocalStep, UNSTORED } from './local_step';
+import { Outgoing } from './outgoing';
+import { Reactions } from './reactions';
+import { Run } from './run';
+import { StepRunner } from './step_runner';
+import { Turns } from './turns';
+import type { Wait, Work } from './wait';
+
+export class RunControl implements HandleOwner {
+  readonly run: Run;
+  readonly outgoing: Outgoing;
+  readonly steps: StepRunner;
+  /** The results that the handler has received. */
+  turnCount = 0;
+  /** Returns the rows that replace the job's. Undefined: the handler has not asked to restart. */
+  restart: (() => Step[]) | undefined;
+  private readonly reactions: Reactions;
+  private hasReturned = false;
+  private onEnd: (() => void) | undefined;
+
+  constructor(job: Job, keeper: StepKeeper) {
+    const turns = new Turns(
+      (wait) => this.release(wait),
+      () => this.idle(),
+    );
+    this.run = new Run(job, keeper, turns);
+    this.outgoing = new Outgoing(this.run);
+    this.steps = new StepRunner(this.run, this.outgoing);
+    this.reactions = new Reactions(this.run);
+  }
+
+  refuseInStep(what: string): void {
+    if (!this.steps.isInside) return;
+    throw new TypeError(
+      `${what} is not allowed inside a step, because a replay would skip it; move it out of the step`,
+    );
+  }
+
+  warnIfSuspended(what: string): void {
+    const { job } = this.run;
+    if (job.suspended)
+      job.logWarning('branch_outside_step', `In job ${job.id}, ${what} came too late.`);
+  }
+
+  /** False: the run is over, so the action must do nothing. */
+  begin(what: string): boolean {
+    const { isOver, fatal } = this.run;
+    this.refuseInStep(what);
+    this.warnIfSuspended(what);
+    if (isOver) return false;
+    if (fatal !== undefined) throw fatal;
+    if (this.steps.interrupted !== undefined) throw this.steps.interrupted.error;
+    return true;
+  }
+
+  /** For a new step, call, map, timer or receive. False: it must have no effect. */
+  admit(wait: Wait): boolean {
+    if (!this.reactions.wentOn(wait)) this.run.abandon();
+    if (this.steps.isBusy) this.run.turns.schedule();
+    return !this.run.isOver;
+  }
+
+  awaited(wait: Wait): Promise<unknown> {
+    if (!(wait instanceof LocalStep) && !this.begin('awaiting a handle')) return never();
+    this.reactions.awaited();
+    return new Promise((resolve, reject) => {
+      const waiter = { resolve, reject, isInStep: this.steps.isInside };
+      if (wait.waiters?.push(waiter)) return;
+      wait.waiters = [waiter];
+      wait.join?.();
+      this.run.turns.add(wait);
+    });
+  }
+
+  cancel(wait: Wait): void {
+    if (!this.begin('handle.cancel')) return;
+    this.run.requireWaits('handle.cancel');
+    wait.cancel();
+    this.run.turns.changed();
+  }
+
+  /** For a handler that has returned or was abandoned. Ends as the run does. */
+  async returned(result: unknown): Promise<unknown> {
+    const { run } = this;
+    if (run.job.suspended) return undefined;
+    if (verdictIn(result) !== undefined) {
+      return this.threw(result).catch((error: unknown) => {
+        if (error === result) return result;
+        throw error;
+      });
+    }
+    this.hasReturned = true;
+    run.isOver ||= this.reactions.unconfirmed.size > 0;
+    if (await this.end()) return undefined;
+    const unasked = this.reactions.work.find(
+      (work) => !work.isAsked && !work.isExcused && work.failure(),
+    );
+    if (unasked !== undefined) return this.threw(unasked.failure()?.error);
+    // If a message has arrived meanwhile, the server has the job replayed.
+    const mayReplay = this.restart !== undefined || this.outgoing.inbox.unreadCount !== undefined;
+    if (mayReplay && this.outgoing.errors.size > 0) await this.save([]);
+    run.job.unreadMessages = this.outgoing.inbox.unreadCount;
+    if (this.restart !== undefined) this.suspend({ kind: 'suspend', steps: this.restart() });
+    return result;
+  }
+
+  /** For a handler that has thrown. Ends as the run does. */
+  async threw(thrown: unknown): Promise<unknown> {
+    this.run.isOver = true;
+    excuseRejections(this.reactions.errors);
+    if (await this.end()) return undefined;
+    const { error, repeated } = judgeFailure(this.run, this.reactions, thrown);
+    if (error instanceof ChildFailed && this.suspendForSiblings()) return undefined;
+    await this.save(repeated);
+    this.run.job.unreadMessages = this.outgoing.inbox.unreadCount;
+    throw error;
+  }
+
+  /** Waits for the run's end. True: it is suspended. Throws an error that overrides the handler. */
+  private async end(): Promise<boolean> {
+    const { run, steps, reactions } = this;
+    const { job } = run;
+    await new Promise<void>((resolve) => {
+      this.onEnd = resolve;
+      run.turns.schedule();
+      // A failed run waits for its steps, which the next attempt would repeat, until the signal.
+      if (!run.isOver || !steps.isBusy) return;
+      if (job.signal.aborted) resolve();
+      else job.signal.addEventListener('abort', () => resolve(), { once: true });
+    });
+    if (job.suspended) return true;
+    if (run.fatal !== undefined) throw run.fatal;
+    if (steps.retried !== undefined) {
+      await this.save([]);
+      const { error } = steps.retried;
+      const { type, message } = describeError(error);
+      // Middleware must not forgive it, because the handler has not run to its end.
+      throw verdictIn(error)
+        ? error
+        : Object.assign(new Unfinished(message, { cause: error }), { name: type });
+    }
+    if (reactions.unconfirmed.size === 0) return false;
+    if (job.cancellation.reason !== undefined) throw job.cancellation.reason;
+    this.repeatUnconfirmed();
+    return true;
+  }
+
+  /** Lets the other open calls end before a burial, so that one kick repeats all failures. */
+  private suspendForSiblings(): boolean {
+    const { outgoing } = this;
+    const calls = outgoing.children.unfinished;
+    const isNeeded = (call: Call): boolean => !call.isExcused && call.open().length > 0;
+    if (this.steps.isBusy || !calls.some(isNeeded)) return false;
+    for (const call of calls) if (!isNeeded(call)) call.lose();
+    outgoing.dropLosers();
+    this.suspend(outgoing.suspension('keep'));
+    return true;
+  }
+
+  /** The handler did not recognize a rebuilt error. The next run gets a real one, or a value. */
+  private repeatUnconfirmed(): void {
+    const { job, history } = this.run;
+    // These rows may come from the wrong path.
+    history.pending.length = 0;
+    const steps = this.outgoing.takeRows();
+    for (const { name } of this.reactions.unconfirmed) {
+      job.logWarning(
+        'step_error_not_rebuilt',
+        `This concerns the step '${name}' of job ${job.id}.`,
+      );
+      steps.push({ kind: StepKind.RESET, name }, textRow(StepKind.NOTE, name, UNSTORED));
+    }
+    this.suspend({
+      kind: 'suspend',
+      steps,
+      wait: { openChildren: history.openChildren, wakeAtMicros: 1n },
+    });
+  }
+
+  /** Stores what the next attempt must know. The `repeated` ones will run again. */
+  private async save(repeated: Work[]): Promise<void> {
+    const { outgoing, run } = this;
+    if (!run.allowsWaits || this.steps.isBusy || run.job.cancellation.by === 'lease') return;
+    for (const work of repeated) if (work instanceof LocalStep) outgoing.errors.delete(work);
+    const resets = repeated.flatMap((work) => work.resets());
+    const steps = outgoing
+      .takeRows()
+      .concat(resets.map((name) => ({ kind: StepKind.RESET, name })));
+    if (steps.length > 0) await this.steps.store({ steps, children: [], cancel: [] });
+  }
+
+  /** Timers, receives and losers end with the handler. Steps always reach their waiters. */
+  private isWanted(wait: Wait): boolean {
+    if (wait instanceof LocalStep) return true;
+    return !this.run.isOver && (!this.hasReturned || (wait instanceof Call && !wait.isExcused));
+  }
+
+  private release(wait: Wait): void {
+    if (!this.isWanted(wait)) return;
+    this.turnCount += 1;
+    try {
+      wait.finish?.();
+      const value = wait.read();
+      for (const waiter of wait.waiters ?? []) waiter.resolve(value);
+      wait.waiters = undefined;
+    } catch (error) {
+      this.reject(wait, error);
+    }
+    if (!this.run.isOver) this.reactions.released(wait);
+  }
+
+  private reject(wait: Wait, error: unknown): void {
+    const isHidden = wait instanceof LocalStep && wait.isHidden;
+    wait.rejection = { error };
+    for (const waiter of wait.waiters ?? []) if (waiter.isInStep || !isHidden) waiter.reject(error);
+    wait.waiters = undefined;
+    if (this.run.isOver || this.run.fatal !== undefined) excuseRejections([error]);
+  }
+
+  private idle(): void {
+    const { run, outgoing } = this;
+    const { blocked } = run.turns;
+    for (const wait of blocked) if (!this.isWanted(wait)) blocked.delete(wait);
+    if (this.hasReturned && !run.isOver) outgoing.dropLosers();
+    if (this.steps.isBusy) return this.steps.advance();
+    this.steps.stopPolling();
+    if (!run.isOver && run.fatal === undefined && this.mustWait()) {
+      try {
+        this.suspend(outgoing.suspension(this.restart ? 'cancel' : 'keep'));
+      } catch (error) {
+        run.fail(error as Error);
+      }
+    }
+    if (run.fatal !== undefined) {
+      for (const wait of blocked) this.reject(wait, run.fatal);
+      blocked.clear();
+    }
+    run.isOver ||= this.hasReturned;
+    if (run.isOver) this.onEnd?.();
+  }
+
+  private mustWait(): boolean {
+    if (!this.hasReturned) return this.run.turns.blocked.size > 0;
+    if (this.restart !== undefined && this.run.history.openChildren > 0) return true;
+    return this.outgoing.children.unfinished.some(({ isExcused }) => !isExcused);
+  }
+
+  private suspend(suspension: Suspension): void {
+    const { job, keeper, allowsWaits } = this.run;
+    if (allowsWaits) suspension.progress = job.notes?.progress;
+    suspension.unreadMessages = this.outgoing.inbox.unreadCount;
+    job.suspension = suspension;
+    keeper.marked?.(suspension);
+    excuseRejections(this.reactions.errors);
+    this.run.abandon();
+  }
+}

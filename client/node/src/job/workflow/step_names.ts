@@ -1,0 +1,44 @@
+// The names of a workflow's steps.
+
+import { STEP_NAME_BYTES_MAX } from '../../model/limits';
+import { show, toText } from '../../model/values';
+
+/** Leaves room for a counter and an index. */
+export const DEFAULT_NAME_BYTES_MAX = 180;
+
+export function toStepName(value: unknown, what: string): string {
+  const name = toText(value, what);
+  if (/^[ -~\x80-\uffff]+$/.test(name)) return name;
+  throw new TypeError(`${what}: ${show(name)} is empty or has a control character`);
+}
+
+/** The names that one run of a handler has used. */
+export class StepNames {
+  /** For each name, the last counter that was tried with it. */
+  private readonly used = new Map<string, number>();
+
+  has(name: string): boolean {
+    return this.used.has(name);
+  }
+
+  /** Undoes `claim(wanted)`, which has returned `name`. */
+  free(name: string, wanted: string): void {
+    this.used.set(wanted, 1);
+    this.used.delete(name);
+  }
+
+  /** Returns the first unused one of NAME, NAME#2, NAME#3 and so on. */
+  claim(wanted: string): string {
+    let name = wanted;
+    let counter = this.used.get(wanted);
+    if (counter !== undefined) {
+      while (this.used.has(name)) name = `${wanted}#${++counter}`;
+      this.used.set(wanted, counter);
+    }
+    if (3 * name.length > STEP_NAME_BYTES_MAX && Buffer.byteLength(name) > STEP_NAME_BYTES_MAX) {
+      throw new TypeError(`name: ${show(name)} has more than ${STEP_NAME_BYTES_MAX} bytes`);
+    }
+    this.used.set(name, 1);
+    return name;
+  }
+}
