@@ -53,7 +53,7 @@ class Trial:
         with self._output.open("ab") as output, self._log.open("ab") as log:
             process = subprocess.Popen(
                 [*map(str, command), self.node.address, QUEUE], stdin=subprocess.DEVNULL,
-                stdout=output, stderr=log, env={"INTERPRETER_REPLAY": "always", **os.environ})
+                stdout=output, stderr=log)
         self._workers.append(process)
         try:
             self._await_workers()
@@ -70,7 +70,8 @@ class Trial:
     def _await_workers(self) -> None:
         def are_connected() -> bool:
             self.check_workers()
-            return len(self.call("Manage/ListWorkers")["workers"]) == len(self._workers)
+            states = [one["state"] for one in self.call("Manage/ListWorkers")["workers"]]
+            return states.count("WORKER_STATE_ACTIVE") == len(self._workers)
 
         wait_until(are_connected, f"{len(self._workers)} connected interpreters")
 

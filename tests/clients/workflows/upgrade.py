@@ -1,5 +1,6 @@
 """Runs generated workflows with the server and the libraries of 0.3.0."""
 
+import base64
 import contextlib
 import dataclasses
 from collections.abc import Sequence
@@ -42,15 +43,24 @@ def _after(opening: list[Op], workflow: Workflow) -> Workflow:
 
 
 def _staggered(seed: int) -> Workflow:
-    """Sleeps first, so that each stage of the upgrade meets workflows at every point.
-
-    A node with a test clock cannot restart. Kicks end the sleeps, so all happens in hour 0.
-    """
+    """Sleeps first, so that each stage of the upgrade meets workflows at every point."""
     naps: list[Op] = []
     for i in range(seed % 7):
         naps += [{"op": "step", "name": f"early{i}"},
                  {"op": "sleep", "name": f"nap{i}", "hours": 1, "unnamed": seed % 2 == 0}]
-    workflow = _after(naps, generate(seed, _STRAIGHT))
+    return _after(naps, generate(seed, _STRAIGHT))
+
+
+def _branched(seed: int) -> Workflow:
+    """Concurrent chains of calls, which 0.3.0 ran in lockstep. At level 8, they need new rows."""
+    branches = [[{"op": "call", "name": f"c{i}", "body": _staggered(seed + i).body} for i in chain]
+                for chain in ((0, 1), (2, 3))]
+    body: list[Op] = [{"op": "all", "branches": branches}, {"op": "step", "name": "joined"}]
+    return Workflow(f"branched{seed}", body, [], predict(f"branched{seed}", body))
+
+
+def _timeless(workflow: Workflow) -> Workflow:
+    """A node with a test clock cannot restart. Kicks end the sleeps, so all happens in hour 0."""
     effects = [one._replace(hour=0) for one in workflow.expected.effects]
     return dataclasses.replace(workflow,
                                expected=workflow.expected._replace(effects=effects, hour=0))
@@ -64,6 +74,14 @@ def _is_asleep(trial: Trial) -> bool:
     return counts == trial.counts()
 
 
+def _sleeping_jobs(trial: Trial) -> list[str]:
+    """Also checks that straight code can still run on old workers."""
+    jobs = trial.call("ListJobs", queue=QUEUE, state="DELAYED", view="FULL", page_size=1000)["jobs"]
+    for job in jobs:
+        assert not job.get("needs_waits") or b"branches" in base64.b64decode(job["body"]), job
+    return [job["id"] for job in jobs if "suspend_time" not in job and not job.get("set_aside")]
+
+
 def _work(trial: Trial, workers: Sequence[Command], rounds: int = 1) -> None:
     """In each round, every sleeping job wakes and runs until its workflow sleeps again."""
     with contextlib.ExitStack() as stack:
@@ -72,18 +90,17 @@ def _work(trial: Trial, workers: Sequence[Command], rounds: int = 1) -> None:
             stack.enter_context(trial.worker(command))
         before = trial.counts()["total_deleted"]
         for _ in range(rounds):
-            delayed = trial.call("ListJobs", queue=QUEUE, state="DELAYED", page_size=1000)["jobs"]
-            if sleeping := [job["id"] for job in delayed if "suspend_time" not in job]:
+            if sleeping := _sleeping_jobs(trial):
                 trial.call("KickJobs", job_ids=sleeping)
             trial.call("ResumeQueue", queue=QUEUE)
             wait_until(lambda: _is_asleep(trial), "all workflows to sleep")
-            assert not trial.counts().get("set_aside"), "straight code has stored new rows"
         assert trial.counts()["total_deleted"] > before, "this stage had no work"
 
 
 def check_upgrade(old_server: str, holdfast: str, old: Command, new: Command) -> None:
     """Workflows that 0.3.0 began pass between old and new workers, at both feature levels."""
-    workflows = [_staggered(seed) for seed in range(100)]
+    workflows = [*map(_staggered, range(90)), *map(_branched, range(10))]
+    workflows = [_timeless(one) for one in workflows]
     with Node(old_server, *NODE_FLAGS) as node:
         trial = Trial(node)
         trial.enqueue(workflows)
