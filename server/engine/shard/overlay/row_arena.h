@@ -15,7 +15,7 @@ namespace holdfast {
 class RowArena {
  public:
   static constexpr size_t kGranule = 16;
-  static constexpr size_t kBlockBytesMax = 288;
+  static constexpr size_t kBlockBytesMax = 320;
 
   RowArena() = default;
   RowArena(const RowArena&) = delete;
