@@ -12,7 +12,8 @@
 namespace holdfast {
 
 void Oracle::FreeKey(Job* job) {
-  if (std::exchange(job->key_scope, DedupScope::kWindow) == DedupScope::kWindow) return;
+  if (job->key_scope == DedupScope::kWindow) return;
+  job->key_scope = DedupScope::kWindow;
   for (auto& [key, entry] : dedups_) {
     if (entry.job != job->id || entry.window_end <= now_) continue;
     entry.expires = std::exchange(entry.window_end, LogTime());
