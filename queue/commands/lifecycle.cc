@@ -155,15 +155,6 @@ void Lifecycle::MakeReadyAt(QueueState* queue, JobNode* node, LogTime due) {
   Link(queue, node);
 }
 
-void Lifecycle::MakeSuspended(QueueState* queue, JobNode* node, uint32_t rows) {
-  Job& job = node->job;
-  const LogDuration span = job.delay == LogDuration() ? kSuspensionSpan : job.delay;
-  SetUnreserved(JobState::kDelayed, BuriedReason::kNone, globals_->now() + span, &job);
-  job.flow.is_suspended = 1;
-  SetRowsUntilWake(rows, &job);
-  Link(queue, node);
-}
-
 void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   SetUnreserved(JobState::kBuried, reason, globals_->now(), &node->job);
   ++node->job.buries;

@@ -114,8 +114,6 @@ class Lifecycle {
   void MakeReadyUndelivered(QueueState* queue, JobNode* node);
   // Delayed until `due`; ready if that is not later than now.
   void MakeReadyAt(QueueState* queue, JobNode* node, LogTime due);
-  // Until `rows` have arrived (RowsUntilWake), but at most for its `delay`, unless that is 0.
-  void MakeSuspended(QueueState* queue, JobNode* node, uint32_t rows);
   void Bury(QueueState* queue, JobNode* node, BuriedReason reason);
   // After a failure, which is counted already: ready, delayed or buried by the queue's retry
   // policy.

@@ -79,7 +79,13 @@ void BeginWait(const SuspensionWait& wait, int64_t unseen, QueueState* queue, Jo
   }
   if (MutantIs(Mutant::kTimeWakeLost)) job.delay = LogDuration();
   const auto rows = static_cast<uint32_t>(wait.wake_after == 0 ? 0 : wait.wake_after - unseen);
-  machine->lifecycle.MakeSuspended(queue, node, rows);
+  const LogDuration span = job.delay == LogDuration() ? kSuspensionSpan : job.delay;
+  // Every change of state clears the mark, so the mark comes second.
+  machine->lifecycle.MakeReadyAt(queue, node, machine->now() + span);
+  machine->lifecycle.Unlink(queue, node);
+  job.flow.is_suspended = 1;
+  SetRowsUntilWake(rows, &job);
+  machine->lifecycle.Link(queue, node);
 }
 
 }  // namespace holdfast

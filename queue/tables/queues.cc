@@ -125,7 +125,9 @@ std::vector<std::string> Queues::TakeWakeups() {
     QueueState* queue = Find(id);
     if (queue == nullptr) continue;
     queue->wakeup = false;
-    if (queue->jobs_in(JobState::kReady) > 0) names.push_back(queue->record.name);
+    if (queue->jobs_in(JobState::kReady) > 0 || queue->record.flow->set_aside > 0) {
+      names.push_back(queue->record.name);
+    }
   }
   wakeups_.clear();
   return names;

@@ -125,7 +125,7 @@ class Queues {
     queue->wakeup = true;
     wakeups_.push_back(queue->record.id);
   }
-  // The names of the woken queues that have ready jobs, each once.
+  // The names of the woken queues with jobs that are ready or set aside, each once.
   std::vector<std::string> TakeWakeups();
 
   // Reports each queue that has changed since the last call.

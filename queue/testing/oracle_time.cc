@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "queue/model/lost_jobs.h"
+#include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
@@ -243,6 +244,9 @@ void Oracle::CollectWakeups(const std::vector<JobId>& ready_before,
   for (const auto& [name, queue] : queues_) {
     if (!IsOpen(queue)) continue;
     const bool opened = open_before.count(queue.id) == 0 || resumed_.count(queue.id) != 0;
+    if (opened && std::ranges::any_of(Range(queue.id, JobState::kDelayed), IsSetAside)) {
+      wakeups_.insert(name);
+    }
     for (const Job& job : Range(queue.id, JobState::kReady)) {
       const bool new_ready = !std::binary_search(ready_before.begin(), ready_before.end(), job.id);
       if (opened || new_ready) wakeups_.insert(name);

@@ -110,6 +110,7 @@ void Oracle::SetAsideFirstJobs(const std::set<std::string_view>& names) {
         continue;
       }
       Use("job is set aside");
+      wakeups_.insert(queue->name);
       Find(job.id)->state = JobState::kDelayed;
       Find(job.id)->due = LogTime::Never();
       UpdateGroups(*queue, GroupModel::Visited::kChanged);
