@@ -1,12 +1,14 @@
 """Workflows through restarts with cold rows, and lost leaders: child_faults_test.py HOLDFAST"""
 
+import os
 import sys
 import unittest
 from typing import Any
 
 from tests.api.contract.calls import HOUR, Caller
-from tests.api.contract.nodes import Nodes
+from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
+from tests.harness.process import temporary_folder
 from tests.harness.wait import wait_until
 
 HOLDFAST = sys.argv.pop(1)
@@ -91,6 +93,35 @@ class ChildFaults(unittest.TestCase):
         restart()
         wait_until(lambda: counts("children").total_enqueued == 3 * count + 999
                    and counts("children").bytes == counts("children").ready == 0)
+
+    def test_a_cleanup_waits_for_a_child_for_at_most_a_day(self) -> None:
+        folder = self.enterContext(temporary_folder())
+        os.mkfifo(f"{folder}/in")
+        node = Node(HOLDFAST, "--test-clock", folder=folder,
+                    prefix=("sh", "-c", 'exec "$@" <"$0/in" >"$0/out"', folder))
+        self.addCleanup(node.close)
+        clock = self.enterContext((node.folder / "in").open("w"))
+        caller = Caller([node.wait_ready()])
+        node.cli("queue", "set", "children", "--cancel", "wait")
+        caller.add("roots")
+        root = caller.take("roots")
+        caller.call("AddSteps", lease=root.lease,
+                    children=[{"step": "a", "queue": "children", "job": {}}],
+                    steps=[{"kind": v1.STEP_KIND_ON_ABORT, "name": "on_abort",
+                            "on_abort": {"queue": "undos", "job": {}}}])
+        caller.call("Touch", leases=[caller.take("children").lease], lease={"seconds": 500_000})
+        caller.call("DeleteJobs", job_ids=[root.id], cancel_reserved=True)
+
+        def advance(hours: int) -> None:
+            before = (node.folder / "out").read_text()
+            print("advance", hours * 3_600_000_000, file=clock, flush=True)
+            wait_until(lambda: (node.folder / "out").read_text() != before)
+            caller.add("roots")  # the leader looks at the time after each command
+
+        advance(23)
+        advance(2)
+        waited = caller.take("undos").create_time.seconds - root.create_time.seconds
+        self.assertEqual(round(waited / 3600), 25)
 
     def test_each_child_and_result_arrives_once_while_nodes_are_killed(self) -> None:
         nodes = self.enterContext(Nodes(HOLDFAST, 3, "--shards=2"))

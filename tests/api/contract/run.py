@@ -31,6 +31,8 @@ MODULES = (
     "group_override_promises",
     "complete_promises",
     "child_promises",
+    "message_promises",
+    "ending_promises",
     "child_crossing_promises",
     "step_promises",
     "wake_promises",

@@ -61,6 +61,25 @@ class Children(InFolder):
         self.assertEqual(approver.call("FinishJob", key=self.key)["job_id"], child)
         self.assertEqual(approver.code("ListSteps", job_id=self.lease["job_id"]), "NOT_FOUND")
 
+    def test_a_cleanup_needs_the_permission_to_enqueue(self) -> None:
+        client = self.node.grpc(self.node.token("w", "work:a,enqueue:b"))
+        for queue, code in ("a", DENIED), ("b", "OK"):
+            step = {"kind": "STEP_KIND_ON_ABORT", "name": "on_abort",
+                    "on_abort": {"queue": queue, "job": {}}}
+            self.assertEqual(client.code("AddSteps", lease=self.lease, steps=[step]), code)
+
+    def test_a_kick_of_a_step_needs_only_manage_and_shows_others_nothing(self) -> None:
+        node = self.node
+        node.admin.call("Complete", lease=self.lease, mode="COMPLETE_MODE_BURY",
+                        steps=[{"kind": "STEP_KIND_ERROR", "name": "hotel"}])
+        stranger = node.grpc(node.token("stranger", "manage:b"))
+        ids = [self.lease["job_id"]]
+        for name in "hotel", "other":
+            (result,) = stranger.call("KickJobs", job_ids=ids, steps=[name])["results"]
+            self.assertEqual(result["error"]["code"], 5)
+        owner = node.grpc(node.token("owner", "manage:a"))
+        self.assertEqual(owner.call("KickJobs", job_ids=ids, steps=["hotel"])["results"], [{}])
+
     def test_a_cancel_needs_a_permission_only_for_the_root(self) -> None:
         node, child = self.node, self.suspend()
         node.grpc(node.token("m", "manage:a")).call("DeleteJobs", job_ids=[self.lease["job_id"]])
