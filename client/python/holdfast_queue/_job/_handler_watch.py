@@ -108,6 +108,9 @@ class HandlerWatch:
         self.handler = None
         return [error for one in self._errors.copy() if (error := one()) is not None]
 
+    def warn(self, code: str, detail: str) -> None:
+        self._warnings.warn(code, self._queue, detail)
+
     def note_error(self, error: BaseException) -> None:
         self._errors.add(weakref.ref(error, self._errors.discard))
 

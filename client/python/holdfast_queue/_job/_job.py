@@ -20,12 +20,12 @@ from .._model._job_fields import JobOptions
 from .._model._job_rules import check_job, check_queue
 from .._model._limits import BATCH_JOB_BYTES_MAX
 from .._model._specs import make_spec, make_specs
-from .._model._warnings import Warnings
 from .._model._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
 from ._child_calls import Order, item_keys
 from ._durable import Flow, Handle
 from ._failures import message_of
 from ._follow_ups import FollowUp, FollowUps, to_message
+from ._handler_watch import HandlerWatch
 from ._log_tail import LOG_BYTES_MAX, LogTail
 from ._outcomes import as_outcome, decisive
 from ._progress import Reported, to_reported
@@ -89,7 +89,7 @@ class Job:
     _handed: tuple[list[Any], int, int, int] | None = None
     _history: History | None = None
     _store: Store | None = None
-    _warnings: Warnings | None = None
+    _watch: HandlerWatch | None = None
     _allows_waits = False  # The cluster has feature level 8.
     _resends_children = False
     _path = ""  # the key of the call that has made it, unless its parent is a plain root

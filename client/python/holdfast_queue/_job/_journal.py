@@ -153,9 +153,10 @@ class Journal:
     def _children(self, resends: bool) -> list[Any]:
         """Open children come first. The rest of a long map waits for a later round."""
         again, new, unsent = [], [], 0
+        earlier = self._history.open.keys() - self._run.sent if resends else set()
         for calls in self._calls:
-            if resends:
-                again += [(calls, i) for i, s in enumerate(calls.steps) if s in self._history.open]
+            if earlier:
+                again += [(calls, i) for i, s in enumerate(calls.steps) if s in earlier]
             waiting = calls.unsent
             unsent += len(waiting)
             room = max(calls.window - len(calls.open), 0) if calls.window else CHILDREN_MAX

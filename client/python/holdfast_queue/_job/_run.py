@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn, Protocol
 from .._model._codecs import PLAIN_JSON
 from .._model._errors import HoldfastError, too_old
 from .._model._protocol import messages
-from ._handler_watch import current_watch
 from ._outcomes import Suspended
 from ._results import TEXT, decode_result
 from ._step_history import History
@@ -70,7 +69,7 @@ class Run:
         self.history = job._history or History()
         self.codec = job._codec
         self.allows_waits = job._allows_waits
-        self.watch = current_watch()
+        self.watch = job._watch
         self.signal: Callable[[], BaseException] | None = None
         self.has_ended = self.is_interrupted = False
         self.blocked: list[Wait] = []
@@ -88,8 +87,8 @@ class Run:
         return job
 
     def warn(self, code: str, detail: str) -> None:
-        if (warnings := self.job._warnings) is not None:
-            warnings.warn(code, self.job.queue, detail)
+        if self.watch is not None:
+            self.watch.warn(code, detail)
 
     def require_waits(self, feature: str) -> None:
         if not self.allows_waits:
@@ -104,6 +103,9 @@ class Run:
     def block(self, wait: Wait) -> NoReturn:
         """Unwinds the calling thread, which cannot go on without the wait's result."""
         self.blocked.append(wait)
+        self._unwind()
+
+    def _unwind(self) -> NoReturn:
         self._unwound[threading.current_thread()] = Suspended()
         raise self._unwound[threading.current_thread()]
 
@@ -112,7 +114,9 @@ class Run:
         if self.signal is not None:
             raise self.signal()
         if self.blocked and not self._is_free_thread():
-            raise Suspended
+            if self._unwound and threading.current_thread() not in self._unwound:
+                self.warn("branch_out_of_step", f"{method} was called after a thread's suspension.")
+            self._unwind()
         if self.running:
             self.check_outside_step(method)
         if self.has_ended:
@@ -128,7 +132,7 @@ class Run:
 
     def _is_free_thread(self) -> bool:
         """The handler's own thread is never free, because it may have joined an unwound one."""
-        if self.watch is None or self.watch.thread == threading.get_ident() or running_task():
+        if self.watch is None or self.watch.thread in (0, threading.get_ident()) or running_task():
             return False
         if (unwinding := self._unwound.get(threading.current_thread())) is None:
             return True

@@ -21,7 +21,7 @@ from collections.abc import Generator
 from typing import Any, Callable
 
 from .._model._steps import Alarm
-from ._handler_watch import watch_in
+from ._handler_watch import current_watch, watch_in
 from ._journal import Journal
 from ._loop import outlast
 from ._outcomes import Suspended
@@ -37,6 +37,7 @@ GRACE_S = 2.0  # for a task that awaits something else than steps, before the jo
 # Functions of asyncio in which a task waits for other tasks. It is safe to raise in the first ones.
 _INTERRUPTIBLE = ("_wait", "Event.wait", "Queue.get", "Queue.put")
 _JOINS = (*_INTERRUPTIBLE, "wait_for", "TaskGroup.", "Lock.", "Semaphore.", "Condition.")
+_TIMEOUTS = ("_release_waiter", "Timeout._on_timeout")
 
 
 async def off_loop(function: Callable[[], None]) -> bool:
@@ -97,8 +98,9 @@ class Scheduler:
     def _has_callbacks(self) -> bool:
         if self._ready is None or len(self._ready) > _SCAN_MAX:
             return True
+        watch = current_watch()
         # Other threads append to it.
-        ours = (one for one in self._ready.copy() if watch_in(one._context) is self._run.watch)
+        ours = (one for one in self._ready.copy() if watch_in(one._context) is watch)
         return any(not one.cancelled() for one in ours)
 
     def is_alone(self) -> bool:
@@ -158,6 +160,7 @@ class Scheduler:
             elif self._has_other_work():
                 self._next = self._loop.call_later(_RECHECK_S, self._turn, 0)
             else:
+                self._warn_of_timeouts()
                 self._unwind()
 
     def _release(self) -> bool:
@@ -213,6 +216,14 @@ class Scheduler:
             return True
         self._run.warn("branch_outside_step", "")
         return False
+
+    def _warn_of_timeouts(self) -> None:
+        """Those of wait_for(), wait() and timeout() end with this run, so they would never fire."""
+        for timer in getattr(self._loop, "_scheduled", [])[-_SCAN_MAX:]:
+            is_timeout = getattr(timer._callback, "__qualname__", "") in _TIMEOUTS
+            if is_timeout and watch_in(timer._context) is self._run.watch:
+                detail = "A timeout of asyncio ends with the run; use timeout= or job.timer."
+                self._run.warn("branch_outside_step", detail)
 
     def _unwind(self) -> None:
         """Also raises in gather() and wait(), which would hand the exception over as a value."""

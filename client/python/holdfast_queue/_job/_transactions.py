@@ -22,7 +22,13 @@ def open_transactions() -> list[Any]:
     connections = getattr(sys.modules.get("django.db"), "connections", None)
     if connections is None or not sys.modules["django.conf"].settings.configured:
         return []
-    return [one for one in connections.all() if one.in_atomic_block or not _autocommits(one)]
+    # Creating an unused connection would load its driver, which may be missing.
+    used = [
+        connections[alias]
+        for alias, options in connections.databases.items()
+        if hasattr(connections._connections, alias) or not options.get("AUTOCOMMIT", True)
+    ]
+    return [one for one in used if one.in_atomic_block or not _autocommits(one)]
 
 
 @contextlib.contextmanager

@@ -42,9 +42,8 @@ class Runner:
         excuse_suspensions()
 
     def chain(self, job: Job) -> Chain:
-        job._warnings = self._warnings
         steps = self._handlers.of(job).steps
-        watch = HandlerWatch(self._warnings, job.queue, self._handlers.share_slots)
+        watch = job._watch = HandlerWatch(self._warnings, job.queue, self._handlers.share_slots)
         if isinstance(job, JobList):
             return ListChain(steps, job, self._find_loop, self._threads.start, watch)
         return Chain(steps, job, self._find_loop, self._threads.start, watch)

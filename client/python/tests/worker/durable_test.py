@@ -133,7 +133,8 @@ class ExamplesTest(FlowCase):
         self.drain()
         facts = [self.root, "t", 0, "src"]
         self.assertEqual(self.result(), [["users", *facts], ["orders", *facts]])
-        self.assertEqual(self.kinds().count("suspended"), 3)
+        kinds = [row.kind for row in self.hf.list_steps(self.root)]
+        self.assertEqual(kinds, ["call", "end", "call", "call", "end", "end", "call", "end"])
 
     @staticmethod
     async def approve(job: Job) -> Any:
@@ -177,7 +178,7 @@ class ExamplesTest(FlowCase):
 
 
 class ReplayTest(FlowCase):
-    def test_a_sleep_waits_for_calls_and_then_for_days(self) -> None:
+    def test_a_sleep_needs_a_timer_only_beside_a_call(self) -> None:
         async def root(job: Job) -> None:
             job.call("part", "first")
             for _ in range(2):
@@ -188,9 +189,8 @@ class ReplayTest(FlowCase):
         self.start(root)
         self.assertGreaterEqual(self.node.now() - before, timedelta(days=6))
         rows = [(row.kind, row.name) for row in self.hf.list_steps(self.root)]
-        self.assertEqual(
-            rows, [("call", "part"), ("end", "part"), ("sleep", "sleep"), ("sleep", "sleep#2")]
-        )
+        beside = [("timer", "sleep"), ("call", "part"), ("end", "part"), ("fired", "sleep")]
+        self.assertEqual(rows, [*beside, ("sleep", "sleep#2")])
         self.assertEqual(self.hf.get_queue("after").counts.ready, 1)
 
     def test_a_long_map_takes_two_rounds(self) -> None:
@@ -275,10 +275,12 @@ class ReplayTest(FlowCase):
             return "slow"
 
         async def root(job: Job) -> Any:
-            return await asyncio.gather(job.step("s", slow), job.call("part", "p"))
+            return await asyncio.gather(job.step("s", slow), job.call("inbox", 0))
 
         self.start(root)
-        self.assertEqual((self.result(), self.runs), (["slow", "p"], {"slow": 1, "p": 1}))
+        self.hf.finish_job("inbox", parent=self.root, step="inbox", result="p")
+        self.drain()
+        self.assertEqual((self.result(), self.runs), (["slow", "p"], {"slow": 1}))
         self.assertEqual(self.kinds().count("suspended"), 1)
 
     async def slow_step(self, job: Job) -> None:
@@ -308,7 +310,7 @@ class ReplayTest(FlowCase):
         self.start(root)
         self.assertEqual((self.result(), self.runs), (None, {"slow": 1, "p": 1}))
 
-    def test_gathered_coroutines_share_their_suspensions(self) -> None:
+    def test_gathered_coroutines_send_their_calls_together(self) -> None:
         async def branch(job: Job, n: int) -> Any:
             return await job.call("part", await job.call("part", n) + 10)
 
@@ -317,7 +319,8 @@ class ReplayTest(FlowCase):
 
         self.start(root)
         self.assertEqual(self.result(), [10, 11, 12, 13, 14])
-        self.assertEqual(self.kinds().count("suspended"), 2)
+        kinds = [row.kind for row in self.hf.list_steps(self.root)]
+        self.assertEqual((kinds[:5], sum(self.runs.values())), (["call"] * 5, 10))
 
     def test_middleware_can_repeat_a_handler_without_repeating_its_steps(self) -> None:
         def twice(job: Job, run: Callable[[], Any]) -> Any:
@@ -363,7 +366,8 @@ class FailuresTest(FlowCase):
         self.start(root)
         facts = self.caught.step, self.caught.queue, self.caught.outcome, self.caught.cause_message
         self.assertEqual(facts, ("part", "part", "failed", "caught is broken"))
-        self.assertRegex(self.failure(), "^ChildFailed: the step 'part#4' .* a is broken")
+        first = next(name for name in self.names("end") if name in ("part#4", "part#5"))
+        self.assertRegex(self.failure(), f"^ChildFailed: the step '{first}' .* [ab] is broken")
         self.broken = set()
         self.kick()
         self.assertEqual(self.result(), ["good", "a", "b"])
@@ -425,7 +429,7 @@ class FailuresTest(FlowCase):
         cases: list[tuple[Handler, str]] = [
             (lambda job: job.step("s", lambda: job.call("part", 0)), "call .* inside the step 's'"),
             (lambda job: job.step("s", lambda: job.follow_up("q", 0)), "follow_up .* inside"),
-            (lambda job: job.step("s", job.call("part", 0).result), "result .* inside"),
+            (lambda job: job.step("s", job.map("part", []).result), "result .* inside"),
             (lambda job: job.step("s", lambda: 1 / 0), "^ZeroDivisionError"),
             (lambda job: job.step("s", lambda: asyncio.sleep(0)), "needs an `async def`"),
             (lambda job: job.call("part", 0, name="n" * 201), "more than 200 bytes"),

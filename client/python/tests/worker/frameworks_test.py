@@ -13,7 +13,7 @@ from unittest import mock
 
 import pydantic
 import sentry_sdk
-from django.conf import settings
+from django import conf, setup
 from django.db import connection, transaction
 from durable_test import FlowCase, Handler
 from node_case import main
@@ -50,11 +50,13 @@ class TransactionsTest(FlowCase):
         folder = tempfile.TemporaryDirectory()
         cls.addClassCleanup(folder.cleanup)
         database = {"ENGINE": "django.db.backends.sqlite3", "NAME": f"{folder.name}/db"}
-        settings.configure(DATABASES={"default": database})
+        conf.settings.configure(DATABASES={"default": database})
+        setup()
         sql("CREATE TABLE invoices (job integer)")
 
     def expect(self, root: Handler, invoices: int, steps: list[str]) -> None:
         self.hf.update_queue("root", retry_policy=RetryPolicy(max_attempts=2))
+        sql("DELETE FROM invoices")
         self.start(root)
         found = sql(f"SELECT * FROM invoices WHERE job = {self.root}")
         self.assertEqual((len(found), self.names("value")), (invoices, steps))

@@ -26,7 +26,8 @@ class Declined(Exception):
 class StepCase(FlowCase):
     def setUp(self) -> None:
         super().setUp()
-        self.hf.update_queue("root", retry_policy=RetryPolicy(max_attempts=3, backoff_min="1h"))
+        policy = RetryPolicy(max_attempts=3, backoff_min="1h", backoff_max="1d", multiplier=2)
+        self.hf.update_queue("root", retry_policy=policy)
 
     def step(self, job: Job, name: str, failures: int = 0, **options: Any) -> Any:
         def work() -> str:

@@ -223,6 +223,14 @@ class BranchesTest(FlowCase):
         self.assertEqual(self.names("call"), ["fast"])
         self.assertIn("[branch_outside_step]", str(logs.output))
 
+    def test_a_timeout_of_asyncio_warns(self) -> None:
+        async def root(job: Job) -> None:
+            await asyncio.wait_for(job.receive("m"), 3600)
+
+        with self.assertLogs("holdfast_queue") as logs:
+            self.assertEqual(self.start(root).left, 1)
+        self.assertIn("use timeout= or job.timer", str(logs.output))
+
     def test_a_pool_starts_all_branches_but_none_goes_on_after_its_suspension(self) -> None:
         def root(job: Job) -> None:
             def branch(name: str) -> None:
