@@ -155,7 +155,7 @@ void WorkflowJudge::JudgeComplete(const AppliedCommand& command, const CompleteC
     ++stats.lost_results;
     return Expect(plan_->full_shards != 0, kSequentialResult, member);
   }
-  Expect(complete.result.value == member.routine->ResultOf(Evaluate(member)), kSequentialResult,
+  Expect(complete.result.value == member.current().ResultOf(Evaluate(member)), kSequentialResult,
          member);
   if (member.parent == JobId()) ++stats.evaluated_roots;
 }
@@ -301,20 +301,21 @@ void WorkflowJudge::TakeChange(const AppliedCommand& command,
                                const AppliedCommand::JobChange& change, const Machine& machine) {
   Member& member = members_[change.id];
   if (!member.is_over()) ++changes_;
+  // A root without a record leaves without an ending.
+  const bool leaves = !change.after.has_value() || IsHidden(*change.after);
+  if (leaves && !member.queue.empty() && !IsHidden(member.row)) {
+    const QueueRecord* const queue = machine.FindQueue(member.row.queue);
+    const bool waits = queue != nullptr && queue->options.cancel_mode == CancelMode::kWait;
+    member.awaits_descendants |= member.fold.has_cleanup() || (waits && IsChild(member.row));
+    member.is_done =
+        ResultFor(change.id, command) != nullptr && command.outcome.code == OutcomeCode::kOk;
+  }
   if (!change.after.has_value()) {
-    member.is_done |= member.is_queued() && ResultFor(change.id, command) != nullptr &&
-                      command.outcome.code == OutcomeCode::kOk;
     member.is_gone = true;
     return JudgeDeparture(member);
   }
   const Job& row = *change.after;
   const bool ends = member.row.ending == Ending::kNone && row.ending != Ending::kNone;
-  if (ends) {
-    const QueueRecord* const queue = machine.FindQueue(member.row.queue);
-    const bool waits = queue != nullptr && queue->options.cancel_mode == CancelMode::kWait;
-    member.awaits_descendants |= member.fold.has_cleanup() || (waits && IsChild(row));
-    member.is_done = row.ending == Ending::kDone;
-  }
   member.row = row;
   member.queue = change.queue;
   if (ends && row.ending == Ending::kDone) {

@@ -112,7 +112,7 @@ class WorkflowDrawer {
     const bool is_new = routine->needs_waits && random_.Chance(2, 3);
     if (plan_.routines.size() < tree_end_ && random_.Chance(own.depth == 1 ? 3 : 2, 4)) {
       statement.kind = random_.Chance(1, 2) ? kCalls : kMap;
-      if (is_new) statement.kind = random_.Chance(1, 2) ? kWindow : kRace;
+      if (is_new) statement.kind = random_.Chance(1, 3) ? kWindow : kRace;
       statement.catches = random_.Chance(1, 2);
       statement.is_eager = routine->needs_waits && random_.Chance(1, 3);
       for (uint64_t left = statement.kind == kWindow ? random_.Between(3, 4)
