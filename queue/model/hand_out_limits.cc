@@ -79,7 +79,8 @@ void TakeToken(LogTime now, QueueRecord* queue) {
   queue->bucket.level = level - std::min(level, TokenCost(queue->options.max_rate));
   queue->bucket.time = now;
   // The last wake served only as many reserves as there were tokens, so others may still wait.
-  const bool jobs_wait = queue->counts[static_cast<int>(JobState::kReady)] > 0;
+  const bool jobs_wait =
+      queue->counts[static_cast<int>(JobState::kReady)] > 0 || queue->flow->set_aside > 0;
   if (jobs_wait || IsBucketEmpty(*queue, now)) PlanBucketWake(now, queue);
 }
 
