@@ -166,9 +166,12 @@ class _Job:
     def _handle_job(self, body: list[Op], last: str) -> Branch:
         try:
             last = yield from self._run(body, last, catches=False)
-        except _Failure:
-            self._cancel_children()
+        except _Failure as failure:
             self._cancel_losers()
+            if str(failure) == "buried":
+                self._cancel_children()
+            # After a child's failure, the other calls finish, so one kick repeats all failures.
+            yield from (child.end for child in self._children)
             raise _Failure("child:failed") from None
         self._cancel_losers()
         yield from (child.end for child in self._children)

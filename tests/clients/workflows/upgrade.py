@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import dataclasses
+import json
 from collections.abc import Sequence
 
 from tests.clients.workflows.compare import check_agreement, workflows_of
@@ -75,10 +76,12 @@ def _is_asleep(trial: Trial) -> bool:
 
 
 def _sleeping_jobs(trial: Trial) -> list[str]:
-    """Also checks that straight code can still run on old workers."""
+    """Also checks that code with one wait at a time can still run on old workers."""
     jobs = trial.call("ListJobs", queue=QUEUE, state="DELAYED", view="FULL", page_size=1000)["jobs"]
     for job in jobs:
-        assert not job.get("needs_waits") or b"branches" in base64.b64decode(job["body"]), job
+        data = json.loads(base64.b64decode(job["body"]))
+        is_parallel = any(op["op"] in ("all", "start") for op in data["body"])
+        assert is_parallel or not job.get("needs_waits"), f"{data['id']} needs a new worker"
     return [job["id"] for job in jobs if "suspend_time" not in job and not job.get("set_aside")]
 
 
