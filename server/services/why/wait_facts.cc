@@ -124,8 +124,10 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
       const JobView& view = facts_.job.emplace(std::move(result.jobs.front()));
       facts_.queue_name = view.queue;
       if (view.job.ending == Ending::kNone) return PlanQueue();
-      if (view.job.ending == Ending::kMoved || view.job.ending == Ending::kLetter)
+      if (view.job.ending == Ending::kMoved || view.job.ending == Ending::kLetter ||
+          view.job.flow.awaits_descendants != 0) {
         PlanOutboxEntry();
+      }
       if (!view.batch.empty()) PlanBatches({.queue = view.queue, .name = view.batch});
     });
   }

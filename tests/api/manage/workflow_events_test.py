@@ -220,7 +220,7 @@ class CrossingsTest(EventCase):
         job = self.listen(TIMER)
         self.cli("queue", "set", "flows", "--max-jobs", 1)
         new = {"key": {"queue": "flows", "dedup_key": "new"}, "name": "paid", "or_enqueue": {}}
-        self.node.post("Holdfast/SendMessage", 429, **new)
+        self.node.post("Holdfast/SendMessage", 507, **new)
         self.send(job, data={"text": "x" * (256 << 10)})
         self.node.post("Holdfast/SendMessage", 400, job_id=job, name="paid",
                        data={"text": "x" * ((256 << 10) + 1)})

@@ -75,7 +75,7 @@ class Waits(_Replaying):
             expect(self._take(queue, knows_waits=True), [])
         self._settle("Complete", self._reserve("rivals"))
         race = self._resume("racers")
-        expect((race["id"], race["open_children"], race["progress"]["text"]),
+        expect((race["id"], race["open_children"], self._peek(race["id"])["progress"]["text"]),
                (notes["race"], 1, "racing"))
         self._suspend(race, wait={"open_children": 1},
                       cancel=[{"step": "loser", "queue": self._name("rivals")}])
