@@ -213,7 +213,7 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   if (!IsChild(*job) && !IsNamedByKey(*job)) FreeKey(job);
   FailInBatch(job);
   news_.push_back({job->id, JobNews::Kind::kBuried});
-  const bool is_letter = job->kin.empty() && reason != BuriedReason::kByWorker;
+  const bool is_letter = !IsInWorkflow(*job) && reason != BuriedReason::kByWorker;
   const bool stops = HasGroup(*job) && QueueOf(*job)->options.group_failure == GroupFailure::kStop;
   const bool fails =
       (IsChild(*job) || job->flow.has_on_abort != 0) && job->kin.stays_buried == 0 && !stops;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
@@ -123,7 +124,7 @@ void Oracle::Finish(JobId id, Ending ending, const JobNote& note) {
   QueueRecord* const queue = QueueOf(*Find(id));
   Job job = TakeOut(id, ending, note);
   MarkEnd(&job, ending);
-  if (ending != Ending::kPurged && job.flow.unread_messages != 0 && !job.kin.empty()) {
+  if (ending != Ending::kPurged && job.flow.unread_messages != 0 && IsInWorkflow(job)) {
     queue->flow.Mutable().total_unread_messages += job.flow.unread_messages;
   }
   job.due = now_;

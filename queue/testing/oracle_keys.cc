@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
@@ -71,7 +72,7 @@ std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, const QueueRecord
   if (by_name && last == nullptr) {
     for (const Job* const job : EarlierNamesakes(queue.id, key.second)) newest = job;
   }
-  if (replaces && (is_taken || by_name) && newest != nullptr && newest->kin.empty() &&
+  if (replaces && (is_taken || by_name) && newest != nullptr && !IsInWorkflow(*newest) &&
       (newest->state == JobState::kReady || newest->state == JobState::kDelayed)) {
     if (!is_taken) Use("replace after the window");
     *replaced = newest;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
@@ -170,7 +171,7 @@ OutcomeCode Oracle::MoveOne(const MoveCommand& command, const MoveCommand::Move&
   if (job == nullptr || job->queue != queue->id) return OutcomeCode::kJobNotFound;
   if (!command.as_letters) job = Refreshed(move.job);
   if (job == nullptr || job->state != command.state) return OutcomeCode::kJobNotFound;
-  if (!job->kin.empty()) {
+  if (IsInWorkflow(*job)) {
     Use("job of a workflow is not moved");
     return OutcomeCode::kJobNotFound;
   }

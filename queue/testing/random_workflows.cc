@@ -43,6 +43,12 @@ void RandomWorkflows::AddTo(CommandBody* body) {
 }
 
 void RandomWorkflows::AddWaitsTo(CommandBody* body) {
+  if (std::holds_alternative<ReserveJobCommand>(*body) && prng_.Chance(1, 3)) {
+    const Job* const job =
+        AnyOf(oracle_.jobs(), [](const Job& any) { return IsSleeping(any) || HasWakeTime(any); });
+    if (job != nullptr)
+      *body = KickCommand{Intern(oracle_.QueueNameOf(*job)), 5, KickFrom::kDelayed};
+  }
   if (const auto* by_id = std::get_if<ReserveJobCommand>(body)) {
     const Job* const job = oracle_.FindJob(by_id->job);
     if (job == nullptr || job->flow.needs_waits == 0 || prng_.Chance(1, 10)) return;
