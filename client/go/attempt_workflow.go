@@ -9,7 +9,7 @@ import (
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
 
-// loadSteps reads the job's steps. Its error is a verdict that gives the job back.
+// loadSteps reads the job's steps. If that fails, it returns a verdict that gives the job back.
 func (a *attempt) loadSteps(ctx context.Context) error {
 	rows, err := a.w.rows.read(ctx, a.w.client, a.lease.job)
 	if err != nil {
@@ -17,13 +17,14 @@ func (a *attempt) loadSteps(ctx context.Context) error {
 		return Snooze(stepsRetryDelay)
 	}
 	a.flow.mu.Lock()
-	defer a.flow.mu.Unlock()
 	a.flow.rows.load(rows, a.lease.job.LogMicros)
-	if restart := a.flow.rows.restart; restart != nil {
-		a.job.Body = slices.Clone(restart.Result.GetValue())
+	restart := a.flow.rows.restart
+	a.flow.mu.Unlock()
+	if restart != nil {
 		a.job.round = fmt.Sprint("@", restart.Restarts)
+		a.job.Body, err = bodyOf(a.w.client.codec, restart.Result)
 	}
-	return nil
+	return err
 }
 
 // store sends what take returns under the workflow's lock, unless that is empty. Its error has

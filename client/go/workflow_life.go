@@ -11,7 +11,6 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/jobspec"
-	"holdfast.example/holdfast/internal/limits"
 	"holdfast.example/holdfast/internal/warnings"
 )
 
@@ -117,10 +116,8 @@ func Restart(ctx context.Context, job AnyJob, data any) error {
 	if err != nil {
 		return err
 	}
-	spec, err := w.job.client.newJobSpec(warnings.Tolerate(ctx), w.job.Queue, data, nil)
-	if size := len(spec.GetBody()); size > limits.ResultBytesMax {
-		err = invalid("data", "of Restart has %d bytes, and the limit is 256 KiB", size)
-	} else if w.job.hasFollowUps() {
+	result, err := w.job.client.dataOf(warnings.Tolerate(ctx), w.job.Queue, data)
+	if w.job.hasFollowUps() {
 		err = invalid("follow_ups", "would be dropped by Restart; use Call instead")
 	}
 	w.mu.Lock()
@@ -131,11 +128,30 @@ func Restart(ctx context.Context, job AnyJob, data any) error {
 	if err := w.finishCalls(); err != nil && !w.suspended {
 		return err
 	} else if err == nil {
-		w.restart = &pb.WorkResult{Format: pb.ResultFormat_RESULT_FORMAT_BYTES, Value: spec.Body}
+		w.restart = cmp.Or(result, noResult)
 		w.leave()
 	}
 	w.branches.tell(currentBranch())
 	return w.stopped()
+}
+
+// bodyOf returns the body that has the data of a RESTART row.
+func bodyOf(codec Codec, data *pb.WorkResult) (body []byte, _ error) {
+	var value any
+	switch cmp.Or(data, noResult).Format {
+	case pb.ResultFormat_RESULT_FORMAT_NONE:
+	case pb.ResultFormat_RESULT_FORMAT_TEXT:
+		value = string(data.Value)
+	case pb.ResultFormat_RESULT_FORMAT_BYTES:
+		if value = data.Value; writesJSON(codec) {
+			break
+		}
+		fallthrough
+	default:
+		return slices.Clone(data.Value), nil
+	}
+	err := catch(func() (err error) { body, err = codec.Encode(value); return err })
+	return body, err
 }
 
 // restartRows returns the rows with which the job begins again. The caller holds mu.

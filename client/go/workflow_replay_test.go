@@ -261,6 +261,7 @@ func TestRestartKeepsUnreadMessagesAndChangesStepKeys(t *testing.T) {
 	on(f, "q", func(ctx context.Context, job *textJob) (string, error) {
 		item, err := holdfast.Receive[string](ctx, job, "item", holdfast.Timeout(day)).Result()
 		if errors.Is(err, holdfast.ErrReceiveTimeout) {
+			is(t, f.act(ctx, job, "close", 0), nil)
 			if f.count("end") == 1 {
 				send("too late")
 			}

@@ -39,7 +39,7 @@ func TestVideoPipelineNeedsOnlyOneSlot(t *testing.T) {
 	equal(t, len(must(f.hf.ListSteps(f.ctx, id))), 7)
 }
 
-func TestDiamondRunsItsBranchesInOneSuspension(t *testing.T) {
+func TestDiamondWakesForEachAwaitedBranch(t *testing.T) {
 	f := startFlows(t)
 	on(f, "double", double)
 	on(f, "nested", func(ctx context.Context, job *intJob) (int, error) {
@@ -52,7 +52,7 @@ func TestDiamondRunsItsBranchesInOneSuspension(t *testing.T) {
 			return nil, err
 		}
 		left := holdfast.Call[int](ctx, job, "double", dump)
-		right := holdfast.Call[int](ctx, job, "nested", dump, holdfast.Priority(10))
+		right := holdfast.Call[int](ctx, job, "nested", dump, holdfast.Priority(10), holdfast.Delay(day))
 		a, errLeft := left.Result()
 		b, errRight := right.Result()
 		if err := errors.Join(errLeft, errRight); err != nil {
@@ -64,7 +64,7 @@ func TestDiamondRunsItsBranchesInOneSuspension(t *testing.T) {
 	id := f.root(1)
 	equal(t, f.drain(), drained{Done: 8})
 	hasResult(f, id, []int{8, 48})
-	equal(t, f.runs, map[string]int{"q": 4, "double": 5, "nested": 2, "next": 1})
+	equal(t, f.runs, map[string]int{"q": 5, "double": 5, "nested": 2, "next": 1})
 }
 
 func TestApprovalIsAnsweredCancelledOrTimesOut(t *testing.T) {
@@ -270,7 +270,7 @@ func TestMisuseFailsTheJobEvenIfItIsIgnored(t *testing.T) {
 			holdfast.Call[int](ctx, job, "double", make([]byte, 2<<20))
 		},
 		"Result cannot be used inside": func(ctx context.Context, job *textJob) {
-			child := holdfast.Call[int](ctx, job, "double", 1)
+			child := holdfast.Map[int](ctx, job, "double", []int{})
 			inStep(func(context.Context, *textJob) { _, _ = child.Result() })(ctx, job)
 		},
 		"waits for nothing": func(_ context.Context, job *textJob) { job.Fail(holdfast.ErrSuspended) },

@@ -83,6 +83,17 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
     return result;
   }
 
+  /** Returns the body that has the same data as a result. */
+  ByteString bodyOf(WorkResult data) {
+    ByteString value = data.getValue();
+    return switch (data.getFormat()) {
+      case RESULT_FORMAT_NONE -> encode(null);
+      case RESULT_FORMAT_TEXT -> encode(value.toStringUtf8());
+      case RESULT_FORMAT_BYTES -> writesJson() ? encode(value.toByteArray()) : value;
+      default -> value;
+    };
+  }
+
   static void warnIfLost(WorkResult result, String queue, Warnings warnings) {
     if (result.getFormat() == ResultFormat.RESULT_FORMAT_LOST) {
       warnings.log(WarningKind.RESULT_LOST, queue,

@@ -3,6 +3,7 @@ package io.holdfast;
 import io.grpc.Status;
 import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.Step;
+import io.holdfast.v1.WorkResult;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -47,10 +48,12 @@ final class Workflow {
     rows.now = job.info().getLogMicros();
   }
 
-  synchronized void load(List<Step> stored) {
+  /** It precedes the handler, so it needs no lock. */
+  void load(List<Step> stored) {
     stored.forEach(rows::add);
     if (rows.restart.getRestarts() > 0) {
-      job.message = job.message.toBuilder().setBody(rows.restart.getResult().getValue()).build();
+      WorkResult data = rows.restart.hasResult() ? rows.restart.getResult() : Payloads.NO_RESULT;
+      job.message = job.message.toBuilder().setBody(job.payloads.bodyOf(data)).build();
     }
   }
 

@@ -1,11 +1,11 @@
 package io.holdfast;
 
-import com.google.protobuf.ByteString;
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobSpec;
 import io.holdfast.v1.ResultFormat;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.StepKind;
+import io.holdfast.v1.WorkResult;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -27,7 +27,7 @@ final class WorkflowLife {
 
   private final Workflow workflow;
   private final StepRows rows;
-  private volatile ByteString nextBody;
+  private volatile WorkResult nextData;
 
   WorkflowLife(Workflow workflow) {
     this.workflow = workflow;
@@ -99,22 +99,21 @@ final class WorkflowLife {
 
   Suspension restart(Object data) {
     Checks.that(!(data instanceof NewJob), "restart takes plain data: the job keeps its options");
-    ByteString body = workflow.job.payloads.spec(data).getBody();
-    Checks.range(body.size(), 0, ServerLimits.RESULT_BYTES_MAX, "the data's size in bytes");
+    WorkResult encoded = workflow.job.payloads.encodeOrThrow(data);
     if (workflow.job.followUps.size() > 0) {
       throw new IllegalStateException("restart would drop the job's follow-ups; use call instead");
     }
     synchronized (workflow) {
       workflow.require("restart").admit("restart");
       workflow.finishCalls();
-      nextBody = body;
+      nextData = encoded;
       workflow.leave();
       return workflow.branches.unwind();
     }
   }
 
   boolean isRestarting() {
-    return nextBody != null;
+    return nextData != null;
   }
 
   /** Returns the rows with which the job begins again. It needs the workflow's lock. */
@@ -128,10 +127,9 @@ final class WorkflowLife {
         ids.add(item.row.getMessageId());
       }
     }
-    Step.Builder first = StepRows.row(StepKind.STEP_KIND_RESTART, "restart")
+    Step.Builder first = StepRows.row(StepKind.STEP_KIND_RESTART, "restart").setResult(nextData)
         .setRestarts(rows.restart.getRestarts() + 1)
         .addAllReceivedIds(ids.subList(Math.max(ids.size() - RECEIVED_IDS_MAX, 0), ids.size()));
-    first.getResultBuilder().setFormat(ResultFormat.RESULT_FORMAT_BYTES).setValue(nextBody);
     kept.add(0, first.build());
     if (!aborts.isEmpty()) {
       kept.add(abortRow(StepRows.CARRIED).build());

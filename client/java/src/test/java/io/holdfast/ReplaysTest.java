@@ -227,6 +227,7 @@ class ReplaysTest extends WithWorkflow {
         String item = job.receive("item", String.class, DAYS).result();
         throw job.restart(job.data() + job.call("key", item, String.class).result());
       } catch (ReceiveTimeoutException idle) {
+        job.step("close", () -> {});
         if (ran.add("end") && ran.size() == 1) {
           send.apply("too late");
         }
