@@ -390,16 +390,16 @@ export class Client {
    * id. `result` goes to its parent and its record, as if a handler had returned it.
    *
    * Rejects with `JOB_RESERVED` while a worker has the job. Rejects with `JOB_NOT_FOUND` if it has
-   * ended, or is a child that its parent has not called yet. Use `send` for such an answer. A result
-   * that cannot be encoded or has more than 256 KiB is a TypeError.
+   * ended, or is a child that its parent has not called yet. Use `send` for such an answer. A
+   * result that cannot be encoded or has more than 256 KiB is a TypeError.
    */
   finishJob(id: number | JobKey | ChildKey, options?: { result?: unknown }): Promise<number> {
     return stepCalls.finishJob(this, id, options);
   }
 
   /**
-   * Sends a message to a workflow, where it waits for `job.receive(name)`. Resolves with the job's id
-   * once the message is stored. Retries never add it twice.
+   * Sends a message to a workflow, where it waits for `job.receive(name)`. Resolves with the job's
+   * id once the message is stored. Retries never add it twice.
    *
    * Rejects with `JOB_NOT_FOUND` if the job has ended, and with `TOO_MANY_MESSAGES` if it has 1,000
    * unread ones. Data that cannot be encoded or has more than 256 KiB is a TypeError.
@@ -416,8 +416,8 @@ export class Client {
   // Single jobs and their leases
 
   /**
-   * Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. It ends the sleeps of
-   * workflows only with `includeSleeping`.
+   * Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. It ends the sleeps
+   * of workflows only with `includeSleeping`.
    */
   kick(queue: string, maxJobs: number, options?: { includeSleeping?: boolean }): Promise<number> {
     return jobCalls.kick(this, queue, maxJobs, options);

@@ -36,6 +36,9 @@ export interface JobHost extends Omit<Encoder, 'giveWarning'> {
   readonly warningLog: { readonly log: Warn };
 }
 
+/** A longer turn of the event loop is real work, and not only a replay. */
+const BLOCKED_MS = 250;
+
 export class Job<T = unknown> extends DurableJob {
   /** Below 2^53. */
   readonly id: number;
@@ -120,7 +123,8 @@ export class Job<T = unknown> extends DurableJob {
   private readonly report: Report | undefined;
   /** @internal It has stored steps, and its handler has not started a new one yet. */
   isReplaying = false;
-  private laterReport: NodeJS.Immediate | undefined;
+  /** When a replay began to hold back its progress. */
+  private heldSince: number | undefined;
   private parsed: { data: T } | undefined;
 
   /** @internal */
@@ -246,8 +250,13 @@ export class Job<T = unknown> extends DurableJob {
     (this.notes ??= new AttemptNotes()).add(message);
     if (!('progress' in message) || !this.isReplaying) return deliver(message, this.reporter);
     // A replay passes its old reports in one turn of the event loop, and only the last one is true.
-    this.laterReport ??= setImmediate(() => {
-      this.laterReport = undefined;
+    if (this.heldSince !== undefined) {
+      if (performance.now() - this.heldSince > BLOCKED_MS) deliver(message, this.reporter);
+      return;
+    }
+    this.heldSince = performance.now();
+    setImmediate(() => {
+      this.heldSince = undefined;
       const progress = this.ended ? undefined : this.notes?.progress;
       if (progress !== undefined) this.reporter?.report(progress);
     });

@@ -4,7 +4,7 @@ import type { Step } from '../generated/holdfast/v1/job';
 
 const BYTES_MAX = 32 << 20;
 /** About what a decoded row takes without its result and its stack. */
-const ROW_BYTES = 600;
+const ROW_BYTES = 1_000;
 
 function bytesOf({ result, failure }: Step): number {
   return ROW_BYTES + (result?.value?.length ?? 0) + (failure?.stack?.length ?? 0);

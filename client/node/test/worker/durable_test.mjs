@@ -55,7 +55,8 @@ for (const processes of [false, true]) {
     const inject = (attributes) => (attributes.trace = 't');
     const { hf, add, drain, run, count } = await start(t, { processes, inject, codec: TypedJson });
     assert.deepEqual(await run('diamond', 1), [2, 4]);
-    assert.equal(count('suspended'), 3);
+    // The first side wakes the job, unless both have ended by then.
+    assert.ok([3, 4].includes(count('suspended')));
     assert.equal(await run('nested', 3), 3);
     const id = await add('family', 0, { group: 'g', priority: 7 });
     await drain();

@@ -177,6 +177,24 @@ test('unnamed calls that change their order keep their results', async (t) => {
   assert.deepEqual([end.join(''), tries.join('')], ['cabd', 'abcd']);
 });
 
+test('a wrapper that retries the handler gets a warning for the calls that it repeats', async (t) => {
+  const { child, run, warnings } = await start(t);
+  const handler = async (job) => [await job.call(child, 'ok'), await job.call(child, 'bad')];
+  await run((job) => handler(job).catch(() => handler(job)));
+  assert.match(warnings.join(), /^holdfast: .* repeats a finished call as 'child\d+#3'/);
+});
+
+test('changed data is noticed in a cached row too', async (t) => {
+  const { child, run } = await start(t);
+  const data = inTurn('a', 'a', 'a', 'b');
+  const end = await run(async (job) => {
+    await job.step('large', () => 'x'.repeat(9_000));
+    await job.call(child, data());
+    for (let i = 0; i < 3; ++i) await job.sleep('1h');
+  });
+  assert.match(end, /^buried .* first called with other data/);
+});
+
 test('a map that times out sends no more items, and a cancelled call is never sent', async (t) => {
   const { id, run, rows, day } = await start(t);
   const end = await run(async (job) => {

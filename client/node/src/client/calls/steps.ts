@@ -1,4 +1,5 @@
-// The calls for workflows: to read a job's steps, to send it a message, and to finish it in place of a worker.
+// The calls for workflows: to read a job's steps, to send it a message, and to finish it in place
+// of a worker.
 
 import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { type JobOutcome, toOutcome } from '../../job/job_info';
@@ -54,8 +55,8 @@ export interface SendOptions {
   /** The handler receives only the first message with this id, such as a webhook's event id. */
   messageId?: string;
   /**
-   * With a dedup key: if no job has that key, this one is added and gets the message. Pass its data,
-   * or an `Item` with options.
+   * With a dedup key: if no job has that key, this one is added and gets the message. Pass its
+   * data, or an `Item` with options.
    */
   orEnqueue?: unknown;
 }

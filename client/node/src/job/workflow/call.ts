@@ -3,7 +3,7 @@
 import { JobOutcome, type Step, StepKind } from '../../generated/holdfast/v1/job';
 import type { Child } from '../../generated/holdfast/v1/settle';
 import { ChildFailed, isFailure } from './child_failed';
-import type { StoredStep } from './history';
+import type { StoredStep } from './fold';
 import type { Run } from './run';
 import type { Timer } from './timers';
 import { AT_ONCE, type Position, type Thrown, Work, atRow, compare } from './wait';

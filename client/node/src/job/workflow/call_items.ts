@@ -1,11 +1,11 @@
 // Names the items of a call or a map, and checks their data against that of earlier runs.
 
 import type { Step } from '../../generated/holdfast/v1/job';
-import { toBody } from '../../model/codec';
 import { dataOf } from '../../model/item';
 import { Unfinished } from '../../model/verdicts';
 import type { CallItem } from './call';
 import { type CallSetup, digestOf, toChildSpec } from './calls';
+import { digestFor } from './row_memo';
 import type { Run } from './run';
 import { passPath } from './step_key';
 import { toStepName } from './step_names';
@@ -15,7 +15,9 @@ function wireName({ history: { restarts } }: Run, name: string): string {
   return restarts === 0 ? name : `${name}@${restarts}`;
 }
 
-/** Encodes the data only to send it, or for a digest if `isChecked`. REQUIRES: `name` is claimed. */
+/**
+ * Encodes the data only to send it, or for a digest if `isChecked`. REQUIRES: `name` is claimed.
+ */
 function toItem(
   run: Run,
   name: string,
@@ -28,8 +30,9 @@ function toItem(
   const stored = history.steps.get(step);
   const call = stored?.call;
   if (stored?.end || (call && !history.state.resendsChildren)) {
-    const body = isChecked && call?.digest ? toBody(dataOf(data), job.encoder.codec) : undefined;
-    return { step, stored, child: undefined, isSent: true, digest: body ? digestOf(body) : '' };
+    const digest =
+      isChecked && call?.digest ? digestFor(call, dataOf(data), job.encoder.codec) : '';
+    return { step, stored, child: undefined, isSent: true, digest };
   }
   const spec = toChildSpec(job, data, setup);
   if (run.allowsWaits) passPath(job, history.restarts, name, spec);

@@ -31,14 +31,16 @@ export interface CallOptions extends Omit<EnqueueOptions, DedupOption | 'timeout
    */
   onFailure?: 'fail' | 'wait';
   /**
-   * Cancels the child after this time, even while it runs. The handle then rejects with a ChildFailed
-   * whose outcome is `timeout`. In a map, the time covers all items together.
+   * Cancels the child after this time, even while it runs. The handle then rejects with a
+   * ChildFailed whose outcome is `timeout`. In a map, the time covers all items together.
    */
   timeout?: Span;
 }
 
 export interface MapOptions<T = unknown> extends CallOptions {
-  /** Gives each item's data a distinct id. A replay then matches items by id instead of position. */
+  /**
+   * Gives each item's data a distinct id. A replay then matches items by id instead of position.
+   */
   key?: (data: T) => string | number;
   /** At most so many children are open at a time, from 1 to 1,000. Each end starts the next. */
   concurrency?: number;

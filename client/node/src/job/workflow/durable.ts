@@ -16,7 +16,8 @@ import { itemsOfCall, itemsOfMap } from './call_items';
 import { type MapOptions, digestOf, toCallSetup } from './calls';
 import { First } from './first';
 import { type CancellableHandle, WaitHandle, never } from './handle';
-import { CARRIED, jsonRow, textOf } from './history';
+import { CARRIED, textOf } from './fold';
+import { jsonRow } from './history';
 import { Receive } from './inbox';
 import { LocalStep } from './local_step';
 import type { Run } from './run';
@@ -152,7 +153,7 @@ export class Durable {
       Buffer.concat([Buffer.from(`${queue}\0`), spec.body ?? Buffer.alloc(0)]),
     );
     this.lastOnAbort = { kind: StepKind.ON_ABORT, name: 'on_abort', onAbort, digest };
-    if (++this.onAborts > history.onAborts) history.pending.push(this.lastOnAbort);
+    if (++this.onAborts > history.fold.onAborts) history.pending.push(this.lastOnAbort);
   }
 
   restart(data: unknown): Promise<never> {

@@ -15,17 +15,17 @@ import type { Job } from '../job';
 import type { Suspension } from '../../model/verdicts';
 
 /**
- * When every branch of a handler waits for a handle and no step runs, its job is suspended and frees
- * its slot. Later the handler runs again from the top, and gets the stored results and errors in
- * their original order. So clocks, random numbers and side effects belong in steps.
+ * When every branch of a handler waits for a handle and no step runs, its job is suspended and
+ * frees its slot. Later the handler runs again from the top, and gets the stored results and errors
+ * in their original order. So clocks, random numbers and side effects belong in steps.
  *
  * Steps match by name. A second use of a name in one run fails the attempt, even if the handler
  * catches the error. Unnamed calls and sleeps get a counter, as in `QUEUE#2`, so name them in
  * concurrent branches, whose order can change.
  *
- * At a suspension, the awaited promises stay pending, so `catch` and `finally` blocks do not run. Use
- * `defer` for cleanup. While one handle is awaited, the job does not wait for other promises outside
- * steps. Follow-ups and the result are sent only when the last run completes.
+ * At a suspension, the awaited promises stay pending, so `catch` and `finally` blocks do not run.
+ * Use `defer` for cleanup. While one handle is awaited, the job does not wait for other promises
+ * outside steps. Follow-ups and the result are sent only when the last run completes.
  *
  * These methods work only in a handler of one job. In a child process, a codec other than TypedJson
  * must be exported as `codec` from the handler's module.
@@ -57,8 +57,8 @@ export abstract class DurableJob {
 
   /**
    * Notes a child job, and returns a handle for what its handler returns. The child is added before
-   * the next step starts, or when the job is suspended. A handler that returns with unfinished calls
-   * is suspended too. If it throws, the children that were not added are dropped.
+   * the next step starts, or when the job is suspended. A handler that returns with unfinished
+   * calls is suspended too. If it throws, the children that were not added are dropped.
    *
    * The handle resolves with null if the child returns nothing. It rejects with ChildFailed if the
    * child fails, is cancelled or expires.
@@ -89,12 +89,13 @@ export abstract class DurableJob {
 
   /**
    * Runs `work` at least once, and stores its value. Resolves with the value as it was encoded and
-   * decoded, so a Date becomes a string unless the codec keeps it. A value that cannot be encoded or
-   * has more than 256 KiB buries the job.
+   * decoded, so a Date becomes a string unless the codec keeps it. A value that cannot be encoded
+   * or has more than 256 KiB buries the job.
    *
-   * If `work` throws and the handler goes on, replays get that error again: see `registerErrors`. If
-   * the error ends the handler at once, the job's retry runs `work` again. With `attempts`, the job is
-   * retried until `work` has failed so often, or has no retries left, before the handler sees an error.
+   * If `work` throws and the handler goes on, replays get that error again: see `registerErrors`.
+   * If the error ends the handler at once, the job's retry runs `work` again. With `attempts`, the
+   * job is retried until `work` has failed so often, or has no retries left, before the handler
+   * sees an error.
    *
    * Steps may run concurrently. Inside `work`, it is a TypeError to start a step, to create or
    * await a handle, or to use `followUp`. After the job's signal, no new step starts. Running
@@ -147,17 +148,17 @@ export abstract class DurableJob {
 
   /**
    * Ends this run as a return does, and starts the job again with `data` and without its steps. The
-   * job keeps its id, key, parent and unread messages. Write `return job.restart(data)`. Throws if the
-   * data has more than 256 KiB, or the run has follow-ups.
+   * job keeps its id, key, parent and unread messages. Write `return job.restart(data)`. Throws if
+   * the data has more than 256 KiB, or the run has follow-ups.
    */
   restart(this: Job, data?: unknown): Promise<never> {
     return this.run('restart').restart(data);
   }
 
   /**
-   * Names a job to add if this one is cancelled, expires or fails for good, once its descendants have
-   * stopped. It is stored before the next step or suspension, and replaces an earlier one. A root that
-   * has one ends as failed instead of being buried.
+   * Names a job to add if this one is cancelled, expires or fails for good, once its descendants
+   * have stopped. It is stored before the next step or suspension, and replaces an earlier one. A
+   * root that has one ends as failed instead of being buried.
    */
   onAbort(
     this: Job,

@@ -3,7 +3,8 @@
 import { StepKind } from '../../generated/holdfast/v1/job';
 import { Unfinished } from '../../model/verdicts';
 import type { WaitHandle } from './handle';
-import { textOf, textRow } from './history';
+import { textOf } from './fold';
+import { textRow } from './history';
 import type { Run } from './run';
 import { type Position, Wait, compare } from './wait';
 

@@ -15,8 +15,9 @@ export type Handle<R = unknown> = Promise<R>;
 export interface CancellableHandle<R = unknown> extends Promise<R> {
   /**
    * Cancels its unfinished children, its timer or its receive. It then never fails or delays the
-   * job, unless you await it. A call rejects with ChildFailed once its child has stopped, or resolves
-   * if the child was faster. A timer or a receive rejects with an error named `AbortError`.
+   * job, unless you await it. A call rejects with ChildFailed once its child has stopped, or
+   * resolves if the child was faster. A timer or a receive rejects with an error named
+   * `AbortError`.
    */
   cancel(): void;
 }

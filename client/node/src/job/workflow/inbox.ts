@@ -105,7 +105,7 @@ export class Inbox {
 
   /** Undefined: the job has nothing to do with messages. */
   get unreadCount(): number | undefined {
-    const isUsed = this.lines.size + this.run.history.messages.length > 0;
+    const isUsed = this.lines.size + this.run.history.fold.messages.length > 0;
     return isUsed ? this.unread().length : undefined;
   }
 
@@ -140,7 +140,7 @@ export class Inbox {
 
   /** Puts new messages into their lines, and drops repeated ones. */
   private sort(): void {
-    const { messages } = this.run.history;
+    const { messages } = this.run.history.fold;
     for (const index of messages.slice(this.sorted)) {
       const { name = '', messageId = '' } = this.rowAt(index);
       if (this.knownIds.has(messageId)) continue;

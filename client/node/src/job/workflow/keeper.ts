@@ -1,4 +1,5 @@
-// How a run reaches the rows of its job. The handler may be in a child process, so all data is plain.
+// How a run reaches the rows of its job. The handler may be in a child process, so all data is
+// plain.
 
 import type { Step } from '../../generated/holdfast/v1/job';
 import type { Child, ChildRef } from '../../generated/holdfast/v1/settle';
@@ -30,8 +31,8 @@ export interface StepKeeper {
   /** Throws where workflows cannot run. */
   state(): StepState;
   /**
-   * Stores the change, and brings the state at least up to its last row. An empty change only reads.
-   * Rejects with the error that must end the attempt. REQUIRES: one call at a time.
+   * Stores the change, and brings the state at least up to its last row. An empty change only
+   * reads. Rejects with the error that must end the attempt. REQUIRES: one call at a time.
    */
   exchange(change: Change): Promise<void>;
   /** Whether a failure would now end the job's retries. Never rejects. */

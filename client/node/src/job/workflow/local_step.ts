@@ -3,7 +3,8 @@
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { cut } from '../attempt_notes';
 import { FAILURE_MESSAGE_BYTES_MAX } from '../../model/limits';
-import { jsonRow, textOf } from './history';
+import { textOf } from './fold';
+import { jsonRow } from './history';
 import type { Run } from './run';
 import {
   type StoredError,
@@ -25,7 +26,9 @@ export class LocalStep extends Work {
   next = '';
   /** Its rebuilt error lacks something, so the handler may react differently. */
   isApproximate = false;
-  /** Its error reaches only the steps that await it. The run would otherwise wait for them forever. */
+  /**
+   * Its error reaches only the steps that await it. The run would otherwise wait for them forever.
+   */
   isHidden = false;
   private thrown: (Thrown & { position: Position }) | undefined;
   /** Taken before the handler can change the error. */
@@ -47,7 +50,7 @@ export class LocalStep extends Work {
 
   /** False: the step runs again in each replay until it succeeds. */
   get keepsError(): boolean {
-    return this.run.allowsWaits && this.run.history.notes.get(this.name) !== UNSTORED;
+    return this.run.allowsWaits && this.run.history.fold.notes.get(this.name) !== UNSTORED;
   }
 
   /** The error comes after all rows that the run knows. */

@@ -144,9 +144,10 @@ export class Outgoing {
   }
 
   private noteReceives(awaited: Wait[]): void {
-    const { notes, pending } = this.run.history;
+    const { fold, pending } = this.run.history;
     const names = awaited.filter((wait) => wait instanceof Receive).map(({ message }) => message);
     const text = [...new Set(names)].sort().slice(0, RECEIVES_MAX).join('\n');
-    if (text !== (notes.get(RECEIVES) ?? '')) pending.push(textRow(StepKind.NOTE, RECEIVES, text));
+    if (text !== (fold.notes.get(RECEIVES) ?? ''))
+      pending.push(textRow(StepKind.NOTE, RECEIVES, text));
   }
 }

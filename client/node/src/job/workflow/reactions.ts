@@ -1,23 +1,30 @@
-// Follows what a handler does after a step or a call has failed. Once it has acted on a failure, for
-// example by an undo, the failed work must not run again.
+// Follows what a handler does after a step or a call has failed. Once it has acted on a failure,
+// for example by an undo, the failed work must not run again.
 
+import { JobOutcome } from '../../generated/holdfast/v1/job';
+import { warnOnce } from '../../model/options';
 import { Call } from './call';
 import { LocalStep } from './local_step';
 import type { Run } from './run';
 import { type Wait, Work } from './wait';
 
-/** V8 shows such a frame in a function whose promise is one of several that are awaited together. */
+/**
+ * V8 shows such a frame in a function whose promise is one of several that are awaited together.
+ */
 const BRANCH = /^ +at async (Promise\.(all|allSettled|any)|\w*Search\.follow) /m;
 
 export class Reactions {
-  /** All steps, calls and maps, in the order of their creation. */
+  /** The steps, calls and maps, in order. Of the replayed successes, only the first is needed. */
   readonly work: Work[] = [];
-  /** Steps with approximate errors, until the handler reaches the name that followed them before. */
+  /**
+   * Steps with approximate errors, until the handler reaches the name that followed them before.
+   */
   readonly unconfirmed = new Set<LocalStep>();
   /** The failures that reached the handler, each with the count of `actions` until then. */
   private readonly delivered = new Map<Work, number>();
   private readonly unanswered = new Set<Work>();
   private readonly answers = new Map<Work, Wait>();
+  private hasSuccess = false;
   private actions = 0;
   /** Its result began this turn. */
   private current: Wait | undefined;
@@ -52,7 +59,7 @@ export class Reactions {
   /** The handler has created `wait`. Returns false if it has left the path of an earlier run. */
   wentOn(wait: Wait): boolean {
     this.actions += 1;
-    if (wait instanceof Work) this.work.push(wait);
+    if (wait instanceof Work) this.add(wait);
     if (this.unanswered.size + this.unconfirmed.size === 0) return true;
     const { run } = this;
     const isOtherBranch = this.isDirect && BRANCH.test(String(new Error().stack));
@@ -89,5 +96,25 @@ export class Reactions {
   followsSuccess(failed: Work): boolean {
     const limit = this.answers.get(failed)?.serial ?? Infinity;
     return this.work.some((work) => work.serial < limit && work.hasSucceeded());
+  }
+
+  private add(work: Work): void {
+    const hasEnded = work.position() !== undefined;
+    if (this.hasSuccess && hasEnded && !work.failure()) return;
+    this.hasSuccess ||= hasEnded && work.hasSucceeded();
+    this.work.push(work);
+    if (this.unanswered.size > 0 && work instanceof Call) this.warnIfRepeated(work);
+  }
+
+  /** A wrapper that retries the handler within one run gives its unnamed calls new numbers. */
+  private warnIfRepeated({ name, shape }: Call): void {
+    const { step = '', child } = shape.items[0] ?? {};
+    const { call, end } = this.run.history.steps.get(step.replace(/#\d+/, '')) ?? {};
+    if (!child?.digest || child.digest !== call?.digest || end?.outcome !== JobOutcome.DONE) return;
+    warnOnce(
+      `after a failure, a handler of ${this.run.job.queue} repeats a finished call as '${name}'; ` +
+        "to retry a workflow, use middleware or the job's retries instead of a wrapper, " +
+        'and give a name to a call that should repeat',
+    );
   }
 }

@@ -2,11 +2,11 @@
 
 import type { Step } from '../../generated/holdfast/v1/job';
 import { HoldfastError } from '../../model/errors';
-import { decodeResult } from '../../model/results';
 import { Unfinished } from '../../model/verdicts';
 import type { Job } from '../job';
 import { History } from './history';
 import type { StepKeeper } from './keeper';
+import { decodeRow } from './row_memo';
 import { StepNames } from './step_names';
 import type { Turns } from './turns';
 
@@ -65,9 +65,11 @@ export class Run {
     );
   }
 
-  resultOf({ name = '', result }: Step): unknown {
-    const decoded = decodeResult(result, this.job.encoder.codec);
+  resultOf(row: Step): unknown {
+    const decoded = decodeRow(row, this.job.encoder.codec);
     if (decoded.resultLost === undefined) return decoded.result;
-    throw this.fail(new Unfinished(`the step '${name}' has no value: ${decoded.resultLost}`));
+    throw this.fail(
+      new Unfinished(`the step '${row.name ?? ''}' has no value: ${decoded.resultLost}`),
+    );
   }
 }

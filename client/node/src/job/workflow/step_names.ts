@@ -12,6 +12,20 @@ export function toStepName(value: unknown, what: string): string {
   throw new TypeError(`${what}: ${show(name)} is empty or has a control character`);
 }
 
+/** By name and counter. Each replay would otherwise build and hash all these strings again. */
+const numberedNames = new Map<string, string[]>();
+const NUMBERED_MAX = 50_000;
+let numberedCount = 0;
+
+function numbered(name: string, counter: number): string {
+  const known = numberedNames.get(name)?.[counter];
+  if (known !== undefined) return known;
+  if (++numberedCount % NUMBERED_MAX === 0) numberedNames.clear();
+  const names = numberedNames.get(name) ?? [];
+  numberedNames.set(name, names);
+  return (names[counter] = `${name}#${counter}`);
+}
+
 /** The names that one run of a handler has used. */
 export class StepNames {
   /** For each name, the last counter that was tried with it. */
@@ -32,7 +46,8 @@ export class StepNames {
     let name = wanted;
     let counter = this.used.get(wanted);
     if (counter !== undefined) {
-      while (this.used.has(name)) name = `${wanted}#${++counter}`;
+      do name = numbered(wanted, ++counter);
+      while (this.used.has(name));
       this.used.set(wanted, counter);
     }
     if (3 * name.length > STEP_NAME_BYTES_MAX && Buffer.byteLength(name) > STEP_NAME_BYTES_MAX) {

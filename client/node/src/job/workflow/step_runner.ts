@@ -39,7 +39,9 @@ interface Ended {
 export class StepRunner {
   /** The error of a step with attempts left. It fails the job without reaching the handler. */
   retried: Thrown | undefined;
-  /** The error of a step that the job's signal has cut short. The handler must not go on from it. */
+  /**
+   * The error of a step that the job's signal has cut short. The handler must not go on from it.
+   */
   interrupted: Thrown | undefined;
   private readonly starting: (() => void)[] = [];
   /** Includes those that are starting. */
