@@ -74,7 +74,7 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
   }
   ItemOutcome item = Done(AddJob(job.id, spec, replaces ? &earlier : nullptr, queue));
   item.replaced = replaces;
-  if (IsInWorkflow(entry)) {
+  if (!entry.kin.empty()) {
     Find(job.id)->kin = entry.kin;
     Find(job.id)->part_of = BatchOrParent::OfParent(ParentInKey(spec.dedup_key));
   }
