@@ -1,36 +1,21 @@
 // The calls that reach into a workflow from outside: messages, answers and kicks of steps.
 
-#include <algorithm>
-#include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <optional>
-#include <string>
-#include <utility>
-#include <vector>
 
-#include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "base/status_macros.h"
 #include "server/api/call_warnings.h"
+#include "server/api/child_search.h"
+#include "server/api/kicked_steps.h"
 #include "server/api/message_key.h"
 #include "server/api/message_queue.h"
 #include "server/api/message_send.h"
 #include "server/api/message_step.h"
-#include "server/engine/codec/step_codec.h"
-#include "server/engine/failed_steps.h"
-#include "server/engine/step_scan.h"
 #include "server/services/calls/unary.h"
-#include "server/services/jobs/child_search.h"
 #include "server/services/jobs/key_delete.h"
 #include "server/services/jobs/service.h"
 
 namespace holdfast {
 namespace {
-
-constexpr int kKickedStepsMax = 100;
-constexpr size_t kListedFailedStepsMax = 10;
 
 // For a call that names one job, by id or by key. nullopt if it has succeeded.
 template <class Request>
@@ -55,35 +40,6 @@ void ExplainMissingChild(ChildCall state, Failure* failure) {
         "The queue has no such child, because it has already ended. "
         "`holdfast jobs tree` shows the parent's steps.";
   }
-}
-
-Violation CheckKickedSteps(const v1::KickJobsRequest& request) {
-  if (request.job_ids_size() != 1) return MakeViolation("steps", "requires exactly one job");
-  if (request.steps_size() > kKickedStepsMax) {
-    return MakeViolation(
-        "steps", absl::StrCat("has ", request.steps_size(), " items, more than ", kKickedStepsMax));
-  }
-  for (const std::string& name : request.steps()) {
-    if (Violation violation = CheckStepName("steps", name)) return violation;
-  }
-  return nullptr;
-}
-
-Violation AddKickedSteps(const v1::KickJobsRequest& request, const FailedSteps& failed,
-                         EncodedParts* parts, KickJobsCommand* out) {
-  for (const std::string& name : request.steps()) {
-    std::optional<std::vector<std::string>> resets = failed.ResetsOf(name);
-    if (!resets.has_value()) {
-      std::vector<std::string> names = failed.Names();
-      names.resize(std::min(names.size(), kListedFailedStepsMax));
-      return MakeViolation(
-          "steps", absl::StrCat("the job has no stored failure of '", name, "'; ",
-                                names.empty() ? "kick it without a step" : "these have failed: ",
-                                absl::StrJoin(names, ", ")));
-    }
-    for (std::string& reset : *resets) out->steps.push_back(parts->emplace_back(std::move(reset)));
-  }
-  return nullptr;
 }
 
 }  // namespace
@@ -137,29 +93,11 @@ void HoldfastService::KickSteps(rpc::Call* call, const v1::KickJobsRequest* requ
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
   if (const Violation violation = CheckKickedSteps(*request)) return Refuse(call, *violation);
   command.rejects = RejectionsOf(call);
-  const auto failed = std::make_shared<FailedSteps>();
-  const JobId id(request->job_ids(0));
-  // The permission to kick is enough, so the steps are read without the caller's limits.
-  StepScan scan = {.engine = environment_.engine, .loop = call->loop(), .query = {.job = id}};
-  scan.take = [failed](const std::vector<std::string>& rows) -> absl::Status {
-    for (const std::string& row : rows) {
-      ASSIGN_OR_RETURN(const StepView step, DecodeStepRow(row));
-      failed->Add(step);
-    }
-    return absl::OkStatus();
-  };
-  scan.done = [=, engine = EngineOf(call)](const absl::Status& status, const Job* job) {
-    if (!status.ok()) return call->Finish(FailureOf(status).ToGrpc());
+  const auto execute = [call, response, command, engine = EngineOf(call)](
+                           const std::optional<Failure>& failure, const KickJobsCommand& kick) {
+    if (failure.has_value()) return call->Finish(failure->ToGrpc());
     Command whole = command;
-    EncodedParts parts;
-    // Without a job, the shard reports that, or replays its answer.
-    if (job != nullptr) {
-      auto& kick = std::get<KickJobsCommand>(whole.body);
-      kick.token = job->token;
-      if (const Violation violation = AddKickedSteps(*request, *failed, &parts, &kick)) {
-        return Refuse(call, *violation);
-      }
-    }
+    whole.body = kick;
     ExecuteUnary(engine, call, whole, 1, [response](const Outcome& outcome) {
       v1::JobResult* const result = response->add_results();
       const OutcomeCode code = outcome.items.front().code;
@@ -168,10 +106,16 @@ void HoldfastService::KickSteps(rpc::Call* call, const v1::KickJobsRequest* requ
       FillWarnings(outcome.warnings, response->mutable_warnings());
     });
   };
-  EngineOf(call)->Ask(JobQuery{.job = id, .with_payload = false}, [scan](const JobResult& found) {
-    if (!found.jobs.empty()) return ScanSteps(scan);
-    scan.loop->Post([scan, status = found.status] { scan.done(status, nullptr); });
-  });
+  const JobId id(request->job_ids(0));
+  const auto read = [call, request, id, execute,
+                     engine = environment_.engine](const JobResult& found) {
+    if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
+    // Without a job, the shard reports that, or replays its answer.
+    if (found.jobs.empty()) return execute(std::nullopt, KickJobsCommand{.jobs = {id}});
+    // The permission to kick is enough, so this engine is not confined.
+    ReadKickedSteps(engine, call->loop(), request, execute);
+  };
+  EngineOf(call)->Ask(JobQuery{.job = id, .with_payload = false}, read);
 }
 
 }  // namespace holdfast

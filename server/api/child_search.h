@@ -3,8 +3,8 @@
 // Bounds: kChildSearchMicrosMax, ten lookups, and one pass over the parent's steps.
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_SERVICES_JOBS_CHILD_SEARCH_H_
-#define HOLDFAST_SERVER_SERVICES_JOBS_CHILD_SEARCH_H_
+#ifndef HOLDFAST_SERVER_API_CHILD_SEARCH_H_
+#define HOLDFAST_SERVER_API_CHILD_SEARCH_H_
 
 #include <cstdint>
 #include <functional>
@@ -32,4 +32,4 @@ void AwaitChild(Engine* engine, Executor* loop, SoughtChild* child, std::functio
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_JOBS_CHILD_SEARCH_H_
+#endif  // HOLDFAST_SERVER_API_CHILD_SEARCH_H_

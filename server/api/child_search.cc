@@ -1,4 +1,4 @@
-#include "server/services/jobs/child_search.h"
+#include "server/api/child_search.h"
 
 #include <algorithm>
 #include <cstdint>
