@@ -59,7 +59,7 @@ type workflow struct {
 	line     []*receiving // Those that may take a message, in order.
 	failures []*seenFailure
 	aborts   []*pb.FollowUp
-	restart  *pb.WorkResult
+	restart  *pb.Step
 	resets   []*pb.Step // To be stored if a ChildFailed buries the job.
 	branches branches
 

@@ -128,7 +128,10 @@ func Restart(ctx context.Context, job AnyJob, data any) error {
 	if err := w.finishCalls(); err != nil && !w.suspended {
 		return err
 	} else if err == nil {
-		w.restart = cmp.Or(result, noResult)
+		w.restart = &pb.Step{
+			Kind: pb.StepKind_STEP_KIND_RESTART, Name: "restart", Result: result,
+			Restarts: w.rows.restart.GetRestarts() + 1,
+		}
 		w.leave()
 	}
 	w.branches.tell(currentBranch())
@@ -156,10 +159,7 @@ func bodyOf(codec Codec, data *pb.WorkResult) (body []byte, _ error) {
 
 // restartRows returns the rows with which the job begins again. The caller holds mu.
 func (w *workflow) restartRows() []*pb.Step {
-	rows := []*pb.Step{{
-		Kind: pb.StepKind_STEP_KIND_RESTART, Name: "restart", Result: w.restart,
-		Restarts: w.rows.restart.GetRestarts() + 1,
-	}}
+	rows := []*pb.Step{w.restart}
 	ids := slices.Clone(w.rows.restart.GetReceivedIds())
 	for _, message := range w.rows.messages {
 		if row := message.row; !message.taken {

@@ -127,10 +127,10 @@ final class WorkflowLife {
         ids.add(item.row.getMessageId());
       }
     }
-    Step.Builder first = StepRows.row(StepKind.STEP_KIND_RESTART, "restart").setResult(nextData)
+    Step.Builder first = StepRows.row(StepKind.STEP_KIND_RESTART, "restart")
         .setRestarts(rows.restart.getRestarts() + 1)
         .addAllReceivedIds(ids.subList(Math.max(ids.size() - RECEIVED_IDS_MAX, 0), ids.size()));
-    kept.add(0, first.build());
+    kept.add(0, (nextData == Payloads.NO_RESULT ? first : first.setResult(nextData)).build());
     if (!aborts.isEmpty()) {
       kept.add(abortRow(StepRows.CARRIED).build());
     }

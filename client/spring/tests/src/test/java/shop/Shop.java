@@ -28,8 +28,6 @@ import org.springframework.transaction.event.TransactionalEventListener;
 @EnableAutoConfiguration
 @Import({Shop.Listeners.class, Shop.Inherited.class})
 class Shop {
-  static volatile Consumer<Job<?>> workflow;
-
   record Line(String itemName, BigDecimal price) {}
 
   record Paid(String name) {}
@@ -48,6 +46,8 @@ class Shop {
   }
 
   static class Listeners {
+    static volatile Consumer<Job<?>> workflow;
+
     @Autowired EntityManager entities;
     @Autowired HoldfastTemplate jobs;
     @Autowired Tracer tracer;

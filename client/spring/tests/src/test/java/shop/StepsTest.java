@@ -13,7 +13,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 /** A step inside a transaction is stored only if its writes are. */
 class StepsTest extends ShopCase {
   private long run(Consumer<Job<?>> workflow) {
-    Shop.workflow = workflow;
+    Shop.Listeners.workflow = workflow;
     long id = client.enqueue("workflow", "").id();
     holdfast.drain();
     return id;
