@@ -278,7 +278,7 @@ class Caught:
 
     def open_calls(self) -> list[Calls]:
         waits = (wait for wait in self._waits().values() if isinstance(wait, Calls))
-        return [calls for calls in waits if not calls.is_dismissed and calls.open]
+        return [calls for calls in waits if calls.open]
 
     def free(self) -> None:
         for part in (self._all, self.open, self._unstored, self._dropped):

@@ -138,24 +138,37 @@ class Calls(Wait):
         return run.decode(run.history.decided[self.steps[0]])
 
 
+class Succeeded(Wait):
+    """A call whose result is in the row `index`."""
+
+    def __init__(self, run: Run, name: str, index: int) -> None:
+        self._run, self.name, self.index = run, name, index
+
+    def position(self) -> Position:
+        return self._run.history.times[self.index], self.index
+
+    def value(self) -> Any:
+        return self._run.decode(self.index)
+
+
 class Caller:
     """Turns orders into Calls. It encodes only what it has to compare or to send."""
 
     def __init__(self, run: Run, names: Names) -> None:
         self._run, self._history, self._names = run, run.history, names
 
-    def finished(self, queue: str, data: Any, name: str | None) -> Calls | None:
+    def finished(self, queue: str, data: Any, name: str | None) -> Succeeded | None:
         """The shortcut for a call that has succeeded. A long loop spends most of its time here."""
-        history = self._history
+        history, used = self._history, self._names.used
         if name is None:
             name = self._names.automatic(queue)
             if history.checked_data.get(name) != hash(snapshot([data])):
                 return None
-        step, used = name + history.suffix, self._names.used
+        step = name + history.suffix
         if step not in history.decided or name in used or step in history.failed:
             return None
-        calls = used[name] = Calls(self._run, name, (step,), queue)
-        return calls
+        used[name] = None
+        return Succeeded(self._run, name, history.decided[step])
 
     def add(self, order: Order) -> Calls:
         base = order.queue[:BASE_BYTES_MAX]

@@ -14,13 +14,14 @@ from __future__ import annotations
 
 import asyncio
 import json
+import threading
 from collections.abc import Generator, Sequence
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
 from .._model._protocol import messages
 from .._model._steps import Steps
 from ._caught import Caught, Failure
-from ._child_calls import Caller, Calls, Order
+from ._child_calls import Caller, Calls, Order, Succeeded
 from ._endings import Ending
 from ._journal import Journal
 from ._outcomes import HandlerCancelled, Suspended
@@ -80,6 +81,7 @@ class Flow:
         self._ending = Ending(run, self._caught, self._journal)
         self._reentry = Reentry.of(run.watch)
         self._schedulers: dict[asyncio.AbstractEventLoop, Scheduler] = {}
+        self._loop: Any = None  # of the newest scheduler
         self._patches: dict[str, bool] = {}
         self._aborts = 0
 
@@ -202,9 +204,13 @@ class Flow:
     # --- Handles.
 
     def _scheduler(self) -> Scheduler:
+        # Before Python 3.12, get_running_loop makes a system call.
+        if getattr(loop := self._loop, "_thread_id", None) == threading.get_ident():
+            return self._schedulers[loop]
         loop = asyncio.get_running_loop()
         if loop not in self._schedulers:
             self._schedulers[loop] = Scheduler(self.run, self._journal, loop)
+            self._loop = loop
         return self._schedulers[loop]
 
     def result(self, wait: Wait) -> Any:
@@ -221,6 +227,8 @@ class Flow:
         """job: is kept for as long as a task waits."""
         self.run.check("Handle.result")
         scheduler = self._scheduler()
+        if type(wait) is Succeeded and scheduler.is_alone():
+            return self.run.decode(wait.index)
         with self.run.lock:
             wait.enter()
             if wait.position() is not None and scheduler.is_alone():

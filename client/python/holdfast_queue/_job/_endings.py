@@ -123,10 +123,12 @@ class Ending:
         if len(failures) < len(parts):
             return error, None
         # The others may fail too, and one kick should repeat them all.
-        if run.allows_waits and (others := self._caught.open_calls()):
+        others = self._caught.open_calls() if run.allows_waits else []
+        if needed := [calls for calls in others if not calls.is_dismissed]:
             for calls in others:
-                calls.is_dropped, run.live[calls] = False, None
-            run.blocked += others
+                calls.is_dropped, calls.is_cancelled = False, calls.is_dismissed
+                run.live[calls] = None
+            run.blocked += needed
             self.for_all = True
             return error, None
         names = self._caught.calls_to_repeat({one.step for f in failures for one in f.failures})
