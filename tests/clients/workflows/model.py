@@ -60,6 +60,7 @@ class _Handle:
     child: "_Job | None" = None
     unread: str = ""  # the name of the message that it has yet to take
     has_lost: bool = False
+    was_awaited: bool = False
 
 
 class _World:
@@ -136,11 +137,7 @@ class _Job:
         if self.end.moment is None:
             self._cancelled_at = self._world.now
             self._world.end(self.end, _Failure(failure))
-            self._cancel_children()
-
-    def _cancel_children(self) -> None:
-        for child in self._children:
-            if child.end.moment is None:
+            for child in self._children:
                 child.cancel()
 
     def _spawn(self, branch: Branch) -> Future:
@@ -169,7 +166,9 @@ class _Job:
         except _Failure as failure:
             self._cancel_losers()
             if str(failure) == "buried":
-                self._cancel_children()
+                for handle in self._handles.values():
+                    if handle.child and not handle.was_awaited:
+                        handle.child.cancel()
             # After a child's failure, the other calls finish, so one kick repeats all failures.
             yield from (child.end for child in self._children)
             raise _Failure("child:failed") from None
@@ -279,7 +278,7 @@ class _Job:
         yield handle.future
         if handle.unread:
             self.mail[handle.unread].remove(handle.future)
-        handle.unread, handle.has_lost = "", False
+        handle.unread, handle.has_lost, handle.was_awaited = "", False, True
         return (yield from _values(handle.future))
 
     def _await_for(self, handle: _Handle, hours: int) -> Branch:

@@ -49,8 +49,11 @@ class Model(unittest.TestCase):
         self.assertEqual(predict("w", body, messages), ([], "one", 4))
 
     def test_ties_and_endless_waits_are_undecided(self) -> None:
+        grandchild = op("start", source=op("call", "g", body=nap(2)))
         for body in (first(op("timer", "t", hours=2), op("call", "c", body=nap(2))),
                      [op("call", "c", timeout=2, body=nap(2) + nap(1))],
+                     [*first(op("call", "c", body=[grandchild, *nap(9)]), op("timer", hours=1)),
+                      *nap(1), op("call", "late", body=[])],
                      [op("receive", message="never")]):
             with self.subTest(body), self.assertRaises(Undecided):
                 predict("w", body)
