@@ -173,6 +173,9 @@ Violation ReadCancels(const google::protobuf::RepeatedPtrField<v1::ChildRef>& ch
                       EncodedParts* parts, CompleteCommand* out) {
   if (Violation violation = CheckListSize("cancel", children.size(), kChildrenMax))
     return violation;
+  // The handler may clean up once it has the child's end, so the descendants must stop first.
+  JobSpec awaited;
+  awaited.priority = kAwaitedCancelPriority;
   for (int i = 0; i < children.size(); ++i) {
     const v1::ChildRef& child = children[i];
     Violation violation = CheckStepName("step", child.step());
@@ -182,7 +185,7 @@ Violation ReadCancels(const google::protobuf::RepeatedPtrField<v1::ChildRef>& ch
       return violation;
     }
     const std::string& bytes = parts->emplace_back(
-        EncodeChild(JobRole::kCancel, child.queue(), out->held.job, child.step()));
+        EncodeChild(JobRole::kCancel, child.queue(), out->held.job, child.step(), awaited));
     out->follow_ups.push_back(DecodeAddressedJob(bytes).value());
   }
   return nullptr;

@@ -70,6 +70,15 @@ class Endings(child_promises.ChildContract):
         self.stop_last(leaf)
         self.resumed(root, middle=CANCELLED)
 
+    @promise("CompleteRequest.cancel", "Each stays open until its END arrives.")
+    def test_a_child_that_its_parent_cancels_ends_after_its_descendants(self) -> None:
+        root, _, leaf = self.running_grandchild()
+        self.call("KickJobs", job_ids=[root])
+        self.suspend(self.take(self.queue), wait={"open_children": 1},
+                     cancel=[{"step": "middle", "queue": self.target}])
+        self.stop_last(leaf)
+        self.assertEqual(self.take(self.queue).id, root)
+
     @CLEANS
     def test_the_last_cleanup_starts_after_all_descendants_have_stopped(self) -> None:
         root, _, leaf = self.running_grandchild(self.cleanup(b"old"), self.cleanup())
