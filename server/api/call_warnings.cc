@@ -36,7 +36,7 @@ void CallWarnings::Add(const WarningKind& kind, std::string_view queue, const st
   const auto is_same = [&](const Found& one) { return one.kind == &kind && one.queue == queue; };
   if (std::ranges::any_of(found_, is_same)) return;
   Found found = {&kind, std::string(queue), kind.Message(detail)};
-  // Only the table's text has the placeholder. The detail may quote the caller's words.
+  // Search only the table's text, because the detail may quote the caller's words.
   constexpr std::string_view kPlaceholder = "QUEUE";
   if (const size_t at = found.message.find(kPlaceholder, detail.size());
       at != std::string::npos && !queue.empty()) {
