@@ -224,7 +224,9 @@ class RoutineReplayer {
   }
 
   void Cancel(const Routine& child) {
-    Send(EncodeChild(JobRole::kCancel, child.queue, run_.held.job, child.step));
+    JobSpec spec;
+    spec.priority = kAwaitedCancelPriority;
+    Send(EncodeChild(JobRole::kCancel, child.queue, run_.held.job, child.step, spec));
     AddStep({.kind = StepKind::kCancel, .name = child.step});
   }
 

@@ -115,9 +115,10 @@ void WorkflowJudge::NoteAddressedJobs(const AppliedCommand& command) {
 void WorkflowJudge::NoteCancel(const AddressedJob& cancel, const ItemOutcome& item) {
   const Member& parent = members_.at(ParentInKey(cancel.spec.dedup_key));
   Expect(item.is_outbox_entry, "a cancel reaches its child", parent);
+  // A handler's own cancel is always awaited.
   calls_[std::string(cancel.spec.dedup_key)].cancels[item.job] =
-      parent.awaits_descendants && !parent.is_queued() && !parent.is_done &&
-      !parent.fold.open().empty();
+      parent.is_queued() ||
+      (parent.awaits_descendants && !parent.is_done && !parent.fold.open().empty());
 }
 
 void WorkflowJudge::NoteArrivedCancel(const Arrival& arrival) {

@@ -74,6 +74,12 @@ void WorkflowWorkload::Interfere(const AppliedCommand& command) {
       const Member& member = judge_->members().at(id);
       if (!member.is_queued()) return;
       if (IsSleeping(member.row)) return KickQueue(member.routine->queue);
+      // The parent may then send the call again while its end is in transit, and get a second
+      // child.
+      if (IsChild(member.row) && member.row.state == JobState::kReserved && random_.Chance(1, 4)) {
+        Send(PutOutboxCommand{.pause = LogDuration::Millis(40)});
+        return Send(KickJobsCommand{{member.parent}});
+      }
       if (member.routine->needs_waits || random_.Chance(1, 4)) SendMailTo(member);
     });
   }
