@@ -53,22 +53,26 @@ void AppendHistoryRows(const Verdict& verdict, std::string* table) {
 }
 
 // The title of each row, and its rule.
-std::vector<std::pair<std::string, std::string>> RulesCheckedIn(const Verdict& verdict) {
-  std::vector<std::pair<std::string, std::string>> rules;
+using RuleRows = std::vector<std::pair<std::string, std::string>>;
+
+RuleRows RulesOfPlainJobs(const Verdict& verdict) {
   if (verdict.one_attempt) {
-    rules = {{"stranded jobs", kStrandedRule}, {"jobs charged or buried", kChargedRule}};
-  } else {
-    rules = {{"lost", "nothing acknowledged is lost"},
-             {"duplicated", "an enqueue is done once"},
-             {"ids used twice", "an id is never reused"},
-             {"invented or changed", "nothing is invented"},
-             {"overlapping leases", "leases do not overlap"},
-             {"stale tokens accepted", "a stale token never succeeds"},
-             {"handed out after acknowledged delete", "a delete is final"},
-             {"handed out before the delay", "nothing is handed out before its delay"},
-             {"clusters with wrong durations", DurationErrors::kRule},
-             {"counts that do not add up", "counts conserve"}};
+    return {{"stranded jobs", kStrandedRule}, {"jobs charged or buried", kChargedRule}};
   }
+  return {{"lost", "nothing acknowledged is lost"},
+          {"duplicated", "an enqueue is done once"},
+          {"ids used twice", "an id is never reused"},
+          {"invented or changed", "nothing is invented"},
+          {"overlapping leases", "leases do not overlap"},
+          {"stale tokens accepted", "a stale token never succeeds"},
+          {"handed out after acknowledged delete", "a delete is final"},
+          {"handed out before the delay", "nothing is handed out before its delay"},
+          {"clusters with wrong durations", DurationErrors::kRule},
+          {"counts that do not add up", "counts conserve"}};
+}
+
+RuleRows RulesCheckedIn(const Verdict& verdict) {
+  RuleRows rules = RulesOfPlainJobs(verdict);
   if (!verdict.checked.empty()) {
     rules.insert(rules.end(), {{"stream messages out of order", kStreamOrderRule},
                                {"revoked streams that got new jobs", kRevokedStreamRule},
