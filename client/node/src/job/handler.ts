@@ -123,6 +123,7 @@ export async function callHandler(handler: Handler, job: Job): Promise<unknown> 
   } finally {
     job.unwind = undefined;
     clearInterval(watch);
+    job.durable?.control.dispose();
     if (job.durable !== undefined && job.suspended) noteSuspension(job);
     if (job.deferred !== undefined) await runDeferred(job);
   }

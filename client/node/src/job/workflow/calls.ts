@@ -1,6 +1,6 @@
 // The options of `job.call` and `job.map`, and the children that they become.
 
-import { createHash } from 'node:crypto';
+import crypto from 'node:crypto';
 import { type Span, toWaitMs } from '../../model/duration';
 import { JOB_HINTS } from '../../model/foreign_options';
 import type { JobSpec } from '../../generated/holdfast/v1/job';
@@ -110,9 +110,13 @@ export function toChildSpec(parent: Job, item: unknown, setup: CallSetup): JobSp
   return spec;
 }
 
+/** Since Node.js 20.12. It leaves no native object for the garbage collector. */
+const { hash } = crypto as { hash?: (algorithm: string, data: Buffer) => string };
+
 /** @internal */
 export function digestOf(body: Buffer = Buffer.alloc(0)): string {
-  return createHash('sha256').update(body).digest('hex').slice(0, 16);
+  const hex = hash?.('sha256', body) ?? crypto.createHash('sha256').update(body).digest('hex');
+  return hex.slice(0, 16);
 }
 
 /**

@@ -34,7 +34,7 @@ export class RunControl implements HandleOwner {
   turnCount = 0;
   /** Returns the rows that replace the job's. Undefined: the handler has not asked to restart. */
   restart: (() => Step[]) | undefined;
-  private readonly reactions: Reactions;
+  private reactions: Reactions;
   private hasReturned = false;
   private onEnd: (() => void) | undefined;
 
@@ -136,6 +136,12 @@ export class RunControl implements HandleOwner {
     throw error;
   }
 
+  /** Frees the handler's variables, because the job may wait long for its settlement. */
+  dispose(): void {
+    for (const wait of this.run.turns.blocked) if (!this.isWanted(wait)) this.forget(wait);
+    this.reactions = new Reactions(this.run);
+  }
+
   /** Waits for the run's end. True: it is suspended. Throws an error that overrides the handler. */
   private async end(): Promise<boolean> {
     const { run, steps, reactions } = this;
@@ -215,8 +221,16 @@ export class RunControl implements HandleOwner {
     return !this.run.isOver && (!this.hasReturned || (wait instanceof Call && !wait.isExcused));
   }
 
+  private forget(wait: Wait): void {
+    wait.waiters = undefined;
+    this.run.turns.blocked.delete(wait);
+  }
+
   private release(wait: Wait): void {
-    if (!this.isWanted(wait)) return;
+    if (!this.isWanted(wait)) {
+      this.forget(wait);
+      return;
+    }
     this.turnCount += 1;
     try {
       wait.finish?.();
@@ -240,7 +254,7 @@ export class RunControl implements HandleOwner {
   private idle(): void {
     const { run, outgoing } = this;
     const { blocked } = run.turns;
-    for (const wait of blocked) if (!this.isWanted(wait)) blocked.delete(wait);
+    for (const wait of blocked) if (!this.isWanted(wait)) this.forget(wait);
     if (this.hasReturned && !run.isOver) outgoing.dropLosers();
     if (this.steps.isBusy) return this.steps.advance();
     this.steps.stopPolling();
