@@ -124,7 +124,8 @@ Outcome SendChildren(const CompleteCommand& command, size_t dropped, const Job& 
     const FollowUpTerms terms = {.source = source,
                                  .depth = cancels ? 0 : job.kin.depth + 1U,
                                  .may_inherit = job.flow.has_kept_steps != 0 && job.kicks != 0};
-    const bool adds = i >= dropped && !(cancels && MutantIs(Mutant::kWaitCancelIgnored));
+    bool adds = i >= dropped;
+    if (cancels && MutantIs(Mutant::kWaitCancelIgnored)) adds = false;
     outcome.items.push_back(adds ? AddFollowUp(next, terms, machine)
                                  : ItemOutcome{.deduplicated = true, .job = {}, .due = {}});
   }

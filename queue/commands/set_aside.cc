@@ -34,7 +34,8 @@ void SetAside(QueueState* queue, JobNode* node, MachineParts* machine) {
 
 QueueState* FindQueueWithSetAside(const ReserveCommand& command, const NamedQueues& queues,
                                   LogTime now) {
-  if (!command.knows_waits || MutantIs(Mutant::kSetAsideForever)) return nullptr;
+  if (!command.knows_waits) return nullptr;
+  if (MutantIs(Mutant::kSetAsideForever)) return nullptr;
   for (QueueState* const queue : queues) {
     if (queue->record.flow->set_aside > 0 && HandOutRoom(queue->record, now) > 0) return queue;
   }

@@ -16,7 +16,8 @@ namespace {
 
 bool WakesAtRow(const Job& job, ArrivedRow row) {
   if (!IsSuspended(job)) return false;
-  if (RowsUntilWake(job) != 0) return RowsUntilWake(job) == 1 && !MutantIs(Mutant::kRowWakeLost);
+  if (RowsUntilWake(job) != 0 && MutantIs(Mutant::kRowWakeLost)) return false;
+  if (RowsUntilWake(job) != 0) return RowsUntilWake(job) == 1;
   return row == ArrivedRow::kEnd &&
          job.kin.open_children <= (MutantIs(Mutant::kWakesOneEarly) ? 2 : 1);
 }
