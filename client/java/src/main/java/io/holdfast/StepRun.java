@@ -9,9 +9,12 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** One use of {@link Job#step}: returns the stored value, or runs the function and stores it. */
 final class StepRun<R> {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final ThreadLocal<StepRun<?>> CURRENT = new ThreadLocal<>();
 
   private final Job<?> job;
@@ -129,8 +132,8 @@ final class StepRun<R> {
   }
 
   private void prepare() {
-    workflow.store.sendBefore(name);
     commit = job.transaction.get();
+    workflow.store.sendBefore(name, commit != null);
   }
 
   private void end() {
@@ -240,6 +243,10 @@ final class StepRun<R> {
       workflow.overrule(Verdict.bury("a suspension has rolled back the transaction around the "
           + "step \"" + name + "\", so each replay would repeat that step. Begin the transaction "
           + "inside the step, or end it before the handler waits"));
+    } else {
+      LOG.warn("the transaction around the step \"{}\" of {} did not commit, so another run would "
+          + "repeat the step. If it has effects outside the database, move it out of the "
+          + "transaction", name, job);
     }
   }
 }

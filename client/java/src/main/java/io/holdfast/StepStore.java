@@ -39,11 +39,12 @@ final class StepStore {
     return unsure;
   }
 
-  void sendBefore(String step) {
+  void sendBefore(String step, boolean inTransaction) {
     send("what precedes the step \"" + step + "\"", () -> {
       workflow.failures.storeHandled();
-      // A child could otherwise get data from a step that is then rolled back.
-      return uncommitted.get() > 0 ? pending() : new Outgoing(workflow).beforeStep();
+      // A child could otherwise run before the commit, or get data that is then rolled back.
+      return inTransaction || uncommitted.get() > 0
+          ? pending() : new Outgoing(workflow).beforeStep();
     });
   }
 

@@ -7,6 +7,9 @@ import io.holdfast.Job;
 import java.time.Duration;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -31,7 +34,8 @@ class StepsTest extends ShopCase {
   }
 
   @Test
-  void stepRepeatsAfterRollbackButNotAfterCommit() {
+  @ExtendWith(OutputCaptureExtension.class)
+  void stepRepeatsAfterRollbackButNotAfterCommit(CapturedOutput log) {
     run(job -> {
       jpa.executeWithoutResult(transaction -> {
         insert(job, "anna");
@@ -44,6 +48,16 @@ class StepsTest extends ShopCase {
     });
     assertThat(SEEN).containsExactly("anna", "anna", "done");
     assertThat(customers()).containsExactly("anna");
+    assertThat(log).containsOnlyOnce("the transaction around the step \"anna\"");
+  }
+
+  @Test
+  void stepSendsNoChildBeforeTheCommit() {
+    long id = run(job -> jpa.executeWithoutResult(transaction -> {
+      job.call("inbox", "", Void.class);
+      insert(job, "anna");
+    }));
+    assertThat(client.listSteps(id)).extracting("name").containsExactly("anna", "inbox");
   }
 
   @Test
