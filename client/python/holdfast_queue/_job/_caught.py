@@ -25,7 +25,7 @@ from ._results import JSON
 from ._run import Run, running_task, text_row
 from ._step_errors import find_class
 from ._step_names import Names
-from ._step_rows import ERROR, NOTE, RESET, ChildFailed
+from ._step_rows import ERROR, NOTE, RESET, ChildFailed, ReceiveTimeout
 from ._waits import First, Wait
 
 UNSTORED = "unstored"  # the note of a step whose errors are no longer stored
@@ -37,7 +37,7 @@ _received = contextvars.ContextVar[frozenset[int]]("holdfast_failures", default=
 
 @dataclass(eq=False)
 class Failure:
-    """facts: for a step, the description of its error. None for a child.
+    """facts: for a step, the description of its error. None for a child or a receive.
 
     is_replayed: it is from an earlier run. is_exact: the error is as good as the original.
     branch: the task that received it. others: the tasks that were busy with other steps then.
@@ -182,9 +182,10 @@ class Caught:
         return {**self._names.used, **self._dropped}
 
     def _with_races(self, steps: list[str]) -> list[str]:
-        """Adds the names of the races that these calls have won."""
+        """Adds the names of the races that these calls or receives have won."""
         races = (wait for wait in self._waits().values() if isinstance(wait, First))
-        won = [(race.name, getattr(race.winner, "steps", ())) for race in races]
+        winners = [(race.name, race.winner) for race in races if race.winner is not None]
+        won = [(name, getattr(winner, "steps", [winner.name])) for name, winner in winners]
         return steps + [name for name, calls in won if not set(calls).isdisjoint(steps)]
 
     def _was_acted_on(self, failure: Failure) -> bool:
@@ -232,7 +233,8 @@ class Caught:
             return error
         causes = _causes(error, implicit=False)
         fatal = [one for one in self._all if self._is_in(one, causes if one.facts else parts)]
-        undone = next(filter(self._may_be_undone, fatal), None)
+        late = [one for one in fatal if not one.facts and isinstance(one.error, ReceiveTimeout)]
+        undone = next((one for one in fatal if one not in late and self._may_be_undone(one)), None)
         if undone is not None and self._run.allows_waits:
             return self._burial(error, undone)
         if undone is not None:
@@ -241,7 +243,18 @@ class Caught:
         for failure in fatal:
             if failure.facts is not None:
                 self._forget(failure)
-        return error
+        return self._timeout_burial(late) if late else error
+
+    def _timeout_burial(self, late: list[Failure]) -> Bury:
+        """A retry would only replay the timeouts of these receives."""
+        advice = "The handler has acted on that, so a kick does not wait again"
+        if not any(map(self._was_acted_on, late)):
+            advice = f"To wait again, run: holdfast jobs kick {self._run.job.id}"
+            for failure in late:
+                self._forget(failure)
+        burial = Bury(f"{late[0].error}. {advice}")
+        attach_report(burial, {**describe_error(late[0].error), "message": str(burial)})
+        return burial
 
     @staticmethod
     def _is_in(failure: Failure, errors: set[int]) -> bool:

@@ -31,7 +31,7 @@ from ._run import Run, running_task, text_row
 from ._scheduler import Scheduler
 from ._step_history import TIMEOUT
 from ._step_names import BASE_BYTES_MAX, DuplicateStep, Names, StepMismatch, checked_name
-from ._step_rows import CHOICE, ON_ABORT, ChildFailed
+from ._step_rows import CHOICE, ON_ABORT, ChildFailed, ReceiveTimeout
 from ._step_runner import StepRunner
 from ._waits import First, Receive, Timer, Wait
 
@@ -88,7 +88,7 @@ class Flow:
     def enter(self, method: str) -> None:
         """The handler has called a method of its job."""
         self.run.check(method)
-        if (reentry := self._reentry) is not None and reentry.is_retry(self.used):
+        if (reentry := self._reentry) is not None and reentry.is_retry(self.run.job, self.used):
             failed = self.run.history.failed
             for name, wait in self._rewind(RuntimeError(), reentry.before).items():
                 # The retry of a failed call without a name needs the next number.
@@ -234,16 +234,17 @@ class Flow:
             if wait.position() is not None and scheduler.is_alone():
                 wait.take()
                 return self._value(wait)
-        yield from scheduler.wait(wait)
+        yield from self._steps.wait(scheduler, wait)
         with self.run.lock:
             return self._value(wait)
 
     def _value(self, wait: Wait) -> Any:
         try:
             return wait.value()
-        except ChildFailed as error:
+        except (ChildFailed, ReceiveTimeout) as error:
             busy = self._scheduler().busy_tasks if running_task() else ()
-            self._caught.add(Failure(error.step, error), busy)
+            name = error.step if isinstance(error, ChildFailed) else wait.name
+            self._caught.add(Failure(name, error), busy)
             raise
 
     def cancel(self, wait: Wait) -> None:
@@ -342,6 +343,7 @@ class Flow:
         try:
             return (yield from self._ending.finish(error))
         finally:
+            self._steps.log_uncommitted()
             with run.lock:
                 self._reentry = None
                 self._names.used.clear()

@@ -62,6 +62,8 @@ class Journal:
         starts: also starts and cancels children and timers. reads: also looks for new rows.
         """
         run = self._run
+        # A child must not get the id of a row that may be rolled back.
+        starts = starts and not run.uncommitted
         with self._sending:
             with run.lock:
                 fields = self._start() if starts and run.allows_waits and not run.signal else {}

@@ -18,6 +18,7 @@ from ._step_history import History
 
 if TYPE_CHECKING:
     from ._job import Job
+    from ._transactions import Commit
     from ._waits import Wait
 
 # The step whose function is running: the id() of its Run, and its name.
@@ -61,6 +62,7 @@ class Run:
     running: the steps in progress. storing: those of them that have a value, but no position yet.
     is_interrupted: a step has failed after the job was cancelled, so its error does not count.
     changes: rises whenever the position of a wait may have changed.
+    commits: the steps whose values wait for a transaction, or were dropped by its rollback.
     """
 
     def __init__(self, job: Job) -> None:
@@ -77,6 +79,7 @@ class Run:
         self.live: dict[Wait, None] = {}
         self.sent: set[str] = set()
         self.closed: set[str] = set()
+        self.commits: dict[str, Commit] = {}
         self.running = self.storing = self.changes = 0
         self._unwound: dict[threading.Thread, Suspended] = {}
 
@@ -85,6 +88,11 @@ class Run:
         job = self._find_job()
         assert job is not None, "every caller holds the job"
         return job
+
+    @property
+    def uncommitted(self) -> str:
+        """The name of a step whose transaction is still open, or ""."""
+        return next((name for name, one in list(self.commits.items()) if one.is_open), "")
 
     def warn(self, code: str, detail: str) -> None:
         if self.watch is not None:
@@ -167,5 +175,5 @@ class Run:
     def free(self) -> None:
         """Breaks the reference cycles, which would keep the handler's data."""
         self.job._note_errors(*self._unwound.values())
-        for part in (self._unwound, self.live, self.blocked, self.pending):
+        for part in (self._unwound, self.live, self.blocked, self.pending, self.commits):
             part.clear()

@@ -7,6 +7,7 @@ import contextlib
 import functools
 import inspect
 import json
+import logging
 import types
 from collections.abc import Awaitable, Generator, Iterator
 from typing import Any, Callable
@@ -18,14 +19,16 @@ from ._caught import Caught, Failure
 from ._failures import describe_error
 from ._journal import Journal
 from ._loop import outcome_of, start_task
-from ._outcomes import Bury, HandlerCancelled, Outcome, Retry
+from ._outcomes import Bury, HandlerCancelled, Outcome, Retry, Suspended
 from ._results import JSON, decode_result, encode_result
 from ._run import Run, inside_step, text_row
 from ._scheduler import Scheduler, off_loop
 from ._step_history import Position
 from ._step_rows import ATTEMPT, ERROR, VALUE, child_failed
-from ._transactions import Commit, watch_writes
+from ._transactions import Commit, Transactions
 from ._waits import AFTER_ALL, Pause, Turn, Wait
+
+log = logging.getLogger("holdfast_queue")
 
 CANCEL_CHECK_S = 0.1
 
@@ -40,20 +43,21 @@ class StepRunner:
     def __init__(self, run: Run, caught: Caught, journal: Journal) -> None:
         self._run, self._history = run, run.history
         self._caught, self._journal = caught, journal
-        self._commits: dict[str, Commit] = {}
         self.abandoned: list[str] = []
 
     def check_committed(self) -> None:
         """Call it before a suspension unwinds the calling thread."""
-        if name := self._uncommitted():
+        if name := self._run.uncommitted:
             why = (
-                f"the step {name!r} has written in a transaction that is still open, so waiting "
+                f"the step {name!r} has run in a transaction that is still open, so waiting "
                 "would roll it back; end the atomic block before a call, a sleep or a receive"
             )
-            self._run.stop(lambda: RuntimeError(why))
+            self._run.stop(lambda: Bury(why))  # Each retry would repeat the step.
 
-    def _uncommitted(self) -> str:
-        return next((name for name, one in list(self._commits.items()) if one.is_open), "")
+    def log_uncommitted(self) -> None:
+        for name in list(self._run.commits)[:1]:
+            why = "the step %r of %r is not stored, because its transaction has not committed"
+            log.warning(why, name, self._run.job)
 
     # --- On a thread.
 
@@ -65,12 +69,12 @@ class StepRunner:
                     self._run.block(pause)
             with self._running(name):
                 if self._journal.may_have_news:
-                    # A child must not get the id of a row that may be rolled back.
-                    self._journal.flush(starts=not self._uncommitted())
+                    self._journal.flush(starts=True)
                 if name in self._history.decided:
                     break
+                transactions = Transactions()
                 try:
-                    with self._inside(name), watch_writes() as written:
+                    with self._inside(name), transactions.watch():
                         value = function()
                 except Exception as error:
                     if self._may_retry(name, error, attempts):
@@ -83,19 +87,19 @@ class StepRunner:
                     why = f"the step {name!r} is async, so it needs an `async def` handler"
                     raise TypeError(why)
                 row = self._row(name, value)
-                if written:
-                    self._store_after_commit(row, written)
+                if connections := transactions.uncommitted:
+                    self._store_after_commit(row, connections)
                     return decode_result(self._run.codec, row)[0]
                 self._store(row)
         return self._result(name, self._stored_failure(name), ())
 
     def _store_after_commit(self, row: Any, connections: list[Any]) -> None:
         def store() -> None:
-            self._commits.pop(row.name, None)
+            self._run.commits.pop(row.name, None)
             if not self._run.has_ended:
                 self._store(row)
 
-        self._commits[row.name] = Commit(connections, store)
+        self._run.commits[row.name] = Commit(connections, store)
 
     # --- On an event loop.
 
@@ -112,7 +116,9 @@ class StepRunner:
             try:
                 scheduler.stepping.add(task)
                 with self._running(name):
-                    failure = await self._try_async(name, function, attempts)
+                    failure, unstored = await self._try_async(name, function, attempts)
+                if unstored is not None:
+                    return decode_result(self._run.codec, unstored)[0]
             except asyncio.CancelledError:
                 if releases == scheduler.releases and name not in self._history.decided:
                     self.abandoned.append(name)
@@ -131,27 +137,41 @@ class StepRunner:
             raise asyncio.CancelledError
         self._run.check("job.step")
         if wait.position() is None or not scheduler.is_alone():
+            yield from self.wait(scheduler, wait)
+
+    def wait(self, scheduler: Scheduler, wait: Wait) -> Generator[Any, None, None]:
+        try:
             yield from scheduler.wait(wait)
+        except Suspended:
+            self.check_committed()
+            raise
 
     async def _try_async(
         self, name: str, function: Callable[[], Any], attempts: int
-    ) -> Failure | None:
-        run, was_cancelled = self._run, False
+    ) -> tuple[Failure | None, Any]:
+        """Also returns the step's row if it waits for a commit."""
+        run, was_cancelled, transactions = self._run, False, Transactions()
         if self._journal.may_have_news and await off_loop(lambda: self._journal.flush(starts=True)):
             raise asyncio.CancelledError
         if name in self._history.decided:
-            return None
+            return None, None
         try:
-            with self._inside(name):
+            with self._inside(name), transactions.watch():
                 value = function()
                 if inspect.isawaitable(value):
                     value, was_cancelled = await self._outlast_suspension(value)
         except Exception as error:
             if not self._may_retry(name, error, attempts):
-                return self._failure(name, error)
+                return self._failure(name, error), None
             store = functools.partial(self._store_attempt, name, error)
         else:
-            store = functools.partial(self._store, self._row(name, value))
+            row = self._row(name, value)
+            if connections := transactions.uncommitted:
+                self._store_after_commit(row, connections)
+                if was_cancelled:
+                    raise asyncio.CancelledError
+                return None, row
+            store = functools.partial(self._store, row)
         with run.lock:
             run.storing += 1
         try:
@@ -161,7 +181,7 @@ class StepRunner:
         finally:
             with run.lock:
                 run.storing -= 1
-        return None
+        return None, None
 
     async def _outlast_suspension(self, work: Awaitable[Any]) -> tuple[Any, bool]:
         """Returns the work's value, and whether this task was cancelled in the meantime.

@@ -1,8 +1,9 @@
-"""Keeps a step's value from outliving the rollback of the Django transaction that it wrote in."""
+"""Keeps a step's value from outliving the rollback of the Django transaction around it."""
 
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import functools
 import re
 import sys
@@ -10,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any, Callable
 
 _CHANGES_NOTHING = re.compile(r"[\s(]*(SELECT|SAVEPOINT|RELEASE)\b", re.IGNORECASE)
+_watching = contextvars.ContextVar[Any]("holdfast_transactions", default=None)
 
 
 def _autocommits(connection: Any) -> bool:
@@ -17,44 +19,80 @@ def _autocommits(connection: Any) -> bool:
     return bool(connection.autocommit if is_connected else connection.settings_dict["AUTOCOMMIT"])
 
 
-def open_transactions() -> list[Any]:
-    """This thread's connections that are in a transaction. It never imports Django."""
-    connections = getattr(sys.modules.get("django.db"), "connections", None)
-    if connections is None or not sys.modules["django.conf"].settings.configured:
-        return []
-    # Creating an unused connection would load its driver, which may be missing.
-    used = [
-        connections[alias]
-        for alias, options in connections.databases.items()
-        if hasattr(connections._connections, alias) or not options.get("AUTOCOMMIT", True)
-    ]
-    return [one for one in used if one.in_atomic_block or not _autocommits(one)]
+def _is_in_transaction(connection: Any) -> bool:
+    """That of Django's TestCase does not count, because it never commits."""
+    blocks = getattr(connection, "atomic_blocks", ())
+    if any(getattr(block, "_from_testcase", False) for block in blocks):
+        return False
+    return connection.in_atomic_block or not _autocommits(connection)
 
 
-@contextlib.contextmanager
-def watch_writes() -> Iterator[list[Any]]:
-    """Yields a list. Afterwards it has the connections on which a rollback would undo the block.
+@functools.cache
+def _report_lookups(kind: Any) -> None:
+    """An async step uses the connections of other threads, and Django has no list of those."""
+    look_up = kind.__getitem__
 
-    A step that writes nothing is stored at once, so a rollback does not repeat a payment.
+    def report(connections: Any, alias: str) -> Any:
+        connection = look_up(connections, alias)
+        if (transactions := _watching.get()) is not None:
+            transactions.note(connection, is_used=True)
+        return connection
+
+    kind.__getitem__ = report
+
+
+class Transactions:
+    """Those around one step. It never imports Django.
+
+    An atomic block on the step's thread always counts, because a write through the driver leaves no
+    sign. Other threads' connections, and those without autocommit, count once the step uses them.
     """
-    written: list[Any] = []
-    connections = open_transactions()
-    callbacks = [len(one.run_on_commit) for one in connections]
-    writes: dict[Any, Commit] = {}  # The block may also commit by itself.
 
-    def note(execute: Any, sql: Any, params: Any, many: bool, context: dict[str, Any]) -> Any:
-        one = context["connection"]
-        if not (one in writes and writes[one].is_open) and not _CHANGES_NOTHING.match(str(sql)):
-            writes[one] = Commit([one], lambda: None)
+    def __init__(self) -> None:
+        self._is_outer: dict[Any, bool] = {}  # by connection: it was in a transaction at first
+        self._marks: dict[Any, Commit] = {}
+        self._has_ended = False
+
+    @contextlib.contextmanager
+    def watch(self) -> Iterator[None]:
+        connections = getattr(sys.modules.get("django.db"), "connections", None)
+        if connections is not None and sys.modules["django.conf"].settings.configured:
+            _report_lookups(connections.__class__)
+            for alias in connections.databases:
+                # Creating an unused connection would load its driver, which may be missing.
+                if (one := getattr(connections._connections, alias, None)) is not None:
+                    self.note(one, is_used=one.in_atomic_block)
+        before = _watching.set(self)
+        try:
+            yield
+        finally:
+            self._has_ended = True
+            for one in filter(self._is_outer.get, list(self._is_outer)):
+                one.execute_wrappers.remove(self._execute)
+            with contextlib.suppress(ValueError):  # The garbage collector has another context.
+                _watching.reset(before)
+
+    def note(self, connection: Any, *, is_used: bool) -> None:
+        if self._has_ended:
+            return
+        if connection not in self._is_outer:
+            self._is_outer[connection] = _is_in_transaction(connection)
+            if self._is_outer[connection]:
+                connection.execute_wrappers.insert(0, self._execute)
+        if is_used and self._is_outer[connection] and connection not in self._marks:
+            self._marks[connection] = Commit([connection], lambda: None)
+
+    def _execute(self, execute: Any, sql: Any, params: Any, many: bool, context: Any) -> Any:
+        """Without autocommit, a step can commit by itself, and then write again."""
+        mark = self._marks.get(one := context["connection"])
+        if mark is None or not (mark.is_open or _CHANGES_NOTHING.match(str(sql))):
+            self._marks[one] = Commit([one], lambda: None)
         return execute(sql, params, many, context)
 
-    with contextlib.ExitStack() as stack:
-        for connection in connections:
-            stack.enter_context(connection.execute_wrapper(note))
-        yield written
-    for one, before in zip(connections, callbacks):
-        if (one in writes and writes[one].is_open) or len(one.run_on_commit) > before:
-            written.append(one)
+    @property
+    def uncommitted(self) -> list[Any]:
+        """The connections on which a rollback would undo the step."""
+        return [one for one, mark in self._marks.items() if mark.is_open]
 
 
 class _Savepoints:

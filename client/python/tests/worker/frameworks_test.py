@@ -13,6 +13,7 @@ from unittest import mock
 
 import pydantic
 import sentry_sdk
+from asgiref.sync import async_to_sync, sync_to_async
 from django import conf, setup
 from django.db import connection, transaction
 from durable_test import FlowCase, Handler
@@ -61,16 +62,51 @@ class TransactionsTest(FlowCase):
         found = sql(f"SELECT * FROM invoices WHERE job = {self.root}")
         self.assertEqual((len(found), self.names("value")), (invoices, steps))
 
-    def test_a_rollback_repeats_only_the_steps_that_it_has_undone(self) -> None:
-        @transaction.atomic
+    def test_a_rollback_repeats_only_the_steps_of_its_transaction(self) -> None:
         def root(job: Job) -> None:
-            insert(job)
-            job.step("charge", lambda: self.runs.update(["charge"]) or sql("SELECT 1"))
-            job.step("mail", lambda: transaction.on_commit(lambda: self.runs.update(["mail"])))
-            assert job.attempt > 1
+            job.step("charge", lambda: self.runs.update(["charge"]))
+            with transaction.atomic():
+                insert(job)
+                job.step("mail", lambda: transaction.on_commit(lambda: self.runs.update(["mail"])))
+                assert job.attempt > 1
 
         self.expect(root, 1, ["charge", "insert", "mail"])
         self.assertEqual((self.result(), self.runs), (None, {"charge": 1, "mail": 1}))
+
+    def test_a_write_through_the_driver_or_a_select_does_not_outlive_a_rollback(self) -> None:
+        @transaction.atomic
+        def root(job: Job) -> None:
+            driver = connection.connection
+
+            def add() -> None:
+                driver.execute(f"INSERT INTO invoices VALUES ({job.id})")
+
+            driver.create_function("add_invoice", 0, add)
+            job.step("driver", add)
+            job.step("select", lambda: sql("SELECT add_invoice()"))
+            assert job.attempt > 1
+
+        with self.assertLogs("holdfast_queue") as logs:
+            self.expect(root, 2, ["driver", "select"])
+        self.assertRegex(str(logs.output), "'driver' of .* is not stored")
+
+    def test_an_async_step_does_not_outlive_a_rollback(self) -> None:
+        async def flow(job: Job) -> None:
+            write = sync_to_async(transaction.atomic(sql))
+            await job.step("insert", lambda: write(f"INSERT INTO invoices VALUES ({job.id})"))
+            if self.broken:
+                await job.sleep(1)
+            assert job.attempt > 1
+
+        @transaction.atomic
+        def root(job: Job) -> None:
+            async_to_sync(flow)(job)
+
+        self.expect(flow, 1, ["insert"])
+        self.expect(root, 1, ["insert"])
+        self.broken.add("waits")
+        self.expect(root, 0, [])
+        self.assertRegex(self.failure(), "'insert' has run in a transaction")
 
     def test_a_commit_stores_the_step_although_a_callback_fails(self) -> None:
         @transaction.atomic
@@ -110,11 +146,12 @@ class TransactionsTest(FlowCase):
         def root(job: Job) -> None:
             insert(job)
             child = job.call("part", 0)
-            job.step("other", int)
+            job.step("other", lambda: self.runs.update(["other"]))
             child.result()
 
-        self.expect(root, 0, ["other"])
-        self.assertRegex(self.failure(), "'insert' has written in a transaction")
+        self.expect(root, 0, [])
+        self.assertEqual(self.runs, {"other": 1})
+        self.assertRegex(self.failure(), "'insert' has run in a transaction")
         self.assertEqual(self.names("call"), [])
 
 

@@ -14,13 +14,24 @@ from unittest import mock
 from durable_test import FlowCase, Handler
 from node_case import main
 
-from holdfast_queue import ChildFailed, Job, Retry, RetryPolicy, Snooze
+from holdfast_queue import ChildFailed, Job, ReceiveTimeout, Retry, RetryPolicy, Snooze
 
 
 class Declined(Exception):
     def __init__(self, code: int) -> None:
         super().__init__(f"code {code}")
         self.code = code
+
+
+def bare_retry(function: Handler, *, sleeps: bool = False) -> Handler:
+    def wrapper(*args: Any) -> Any:
+        with contextlib.suppress(Declined):
+            return function(*args)
+        if sleeps:
+            args[0].sleep(1)
+        return function(*args)
+
+    return wrapper
 
 
 class StepCase(FlowCase):
@@ -205,10 +216,42 @@ class ErrorsTest(StepCase):
                 return await awaiting(job)
             return await awaiting(job)
 
-        for handler in (retry, retry_async):
+        bare = bare_retry(blocking)
+        for handler in (retry, retry_async, bare, bare_retry(bare)):
             self.runs.clear()
             self.assertEqual(self.start(handler).failed, 0)
             self.assertEqual((self.result(), self.runs), (["p", "s"], {"p": 1, "s": 2}))
+
+    def test_a_loop_that_sleeps_between_its_tries_is_no_retry_decorator(self) -> None:
+        def poll(job: Job) -> None:
+            job.call("part", "p").result()
+            raise Declined(1)
+
+        self.start(bare_retry(poll, sleeps=True))
+        self.assertEqual(self.runs, {"p": 2})
+
+    def test_an_uncaught_receive_timeout_buries_at_once_and_a_kick_waits_again(self) -> None:
+        self.start(lambda job: job.receive("m", timeout="1h").result())
+        self.assertRegex(self.failure(), "ReceiveTimeout: .* To wait again")
+        self.assertEqual(len(self.hf.get_job(self.root).failure_records), 1)
+        self.hf.kick_jobs([self.root])
+        self.hf.send(self.root, name="m", data="late")
+        self.drain()
+        self.assertEqual(self.result(), "late")
+
+    def test_a_kick_keeps_a_receive_timeout_that_the_handler_has_acted_on(self) -> None:
+        def root(job: Job) -> None:
+            try:
+                job.receive("m", timeout="1h").result()
+            except ReceiveTimeout:
+                job.step("undo", int)
+                raise
+
+        self.start(root)
+        self.hf.kick_jobs([self.root])
+        self.hf.send(self.root, name="m")
+        self.drain()
+        self.assertRegex(self.failure(), "a kick does not wait again")
 
     def test_a_decorator_may_call_a_handler_twice_on_purpose(self) -> None:
         def once(job: Job) -> Any:
