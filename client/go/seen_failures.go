@@ -62,7 +62,7 @@ func (w *workflow) goOn(name string) {
 // checkPath ends a replay in which an incomplete error has led the handler elsewhere. The caller
 // holds mu.
 func (w *workflow) checkPath(f *seenFailure) {
-	if f.step == nil || f.step.recognized.Load() || w.fatal != nil ||
+	if f.step == nil || f.step.recognized.Load() && !f.step.partial.Load() || w.fatal != nil ||
 		f.step.record.Next == "" || f.step.record.Next == f.next {
 		return
 	}

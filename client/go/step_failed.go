@@ -42,6 +42,7 @@ type StepFailed struct {
 
 	record     errorRecord
 	recognized atomic.Bool // The handler has found an error in it that is complete.
+	partial    atomic.Bool // The handler has got an error from it that lacks fields.
 }
 
 // errorRecord is the result of an ERROR row.
@@ -110,6 +111,8 @@ func (e *StepFailed) As(target any) bool {
 	}
 	if complete {
 		e.recognized.Store(true)
+	} else {
+		e.partial.Store(true)
 	}
 	return true
 }

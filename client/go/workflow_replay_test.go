@@ -85,6 +85,23 @@ func TestStepRepeatsIfItsReplayedErrorLeadsElsewhere(t *testing.T) {
 	equal(t, f.runs, map[string]int{"q": 3, "card": 2, "wallet": 1})
 }
 
+func TestMatchingSentinelDoesNotHideALostField(t *testing.T) {
+	f := startFlows(t)
+	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
+		_, err := holdfast.Step(ctx, job, "card", func(context.Context) (int, error) {
+			return f.count("card"), &bankError{402, "hunter2", errDeclined}
+		})
+		is(t, err, errDeclined)
+		if bank, _ := errors.AsType[*bankError](err); bank.AuthToken == "" {
+			return 0, f.act(ctx, job, "wrong", 0)
+		}
+		return 0, errors.Join(f.act(ctx, job, "wallet", 0), holdfast.Sleep(ctx, job, day))
+	})
+	f.root(1)
+	equal(t, f.drain(), drained{Done: 1})
+	equal(t, f.runs, map[string]int{"q": 3, "card": 2, "wallet": 1})
+}
+
 func TestHandledFailureRepeatsOnlyOnRequestOrWithNothingToUndo(t *testing.T) {
 	f := startFlows(t)
 	on(f, "charge", f.failOnce)
