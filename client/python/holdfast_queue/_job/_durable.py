@@ -64,6 +64,11 @@ class Handle:
         """
         self._flow.cancel(self._wait)
 
+    def __bool__(self) -> bool:
+        if self._wait.has_won:
+            raise TypeError("job.first returns a handle, not its result: compare it with `is`")
+        return True
+
     def __await__(self) -> Generator[Any, None, Any]:
         return self._flow.await_result(self._job, self._wait)
 
@@ -176,7 +181,8 @@ class Flow:
             if (row := run.history.row(name)) is not None:
                 return bool(row.result.value == b"true")
             if name not in self._patches:
-                self._patches[name] = is_new = self._names.has_caught_up
+                is_new = self._names.has_caught_up and self._ending.has_reached_receives
+                self._patches[name] = is_new
                 run.pending.append(text_row(CHOICE, name, json.dumps(is_new), JSON))
             return self._patches[name]
 

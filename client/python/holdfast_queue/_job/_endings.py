@@ -75,6 +75,11 @@ class Ending:
             self._mailboxes[name] = Mailbox(self._run, name)
         return self._mailboxes[name]
 
+    @property
+    def has_reached_receives(self) -> bool:
+        """Whether this run has asked for each name of a message that earlier runs waited for."""
+        return self._history.awaited <= self._mailboxes.keys()
+
     def finish(self, error: BaseException | None) -> Steps[BaseException | None]:
         """Sets the job's ending, if it needs one. Returns the error of the attempt."""
         run = self._run
@@ -96,6 +101,8 @@ class Ending:
                 error, request = Suspended(), self._suspension()
             elif error is None and has_messages:
                 request = messages.CompleteRequest()
+                if unread := len(self._unread()):
+                    log.warning("the handler of %r has left %d messages unread", run.job, unread)
             if run.signal is not None and run.signal is not Suspended:
                 return run.signal()
             if request is not None and request.mode != COMPLETE_BURY:

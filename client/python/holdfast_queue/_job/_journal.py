@@ -12,6 +12,7 @@ from ._caught import Caught
 from ._child_calls import Calls
 from ._outcomes import Bury
 from ._run import Run, text_row
+from ._step_history import RECEIVES
 from ._step_rows import ATTEMPT, CANCEL, FIRED, NOTE, SLEEP, TIMER
 from ._waits import First, Receive, Timer, Wait
 
@@ -19,7 +20,6 @@ _CHILDREN_BYTES_MAX = 15 << 20
 _BATCH_BYTES_MAX = 512 << 10  # of the rows in one request, which one row may exceed
 _BATCH_ROWS_MAX = 5000
 _ROWS_MAX = 20_000  # the server's limit for one job
-_RECEIVES = "receives"  # the note from which `why` and the tree learn the awaited messages
 _NOTED_NAMES_MAX = 10
 
 
@@ -225,8 +225,8 @@ class Journal:
     def _note_receives(self, waits: list[Wait]) -> None:
         names = sorted({wait.mailbox.name for wait in waits if isinstance(wait, Receive)})
         text = "\n".join(names[:_NOTED_NAMES_MAX])
-        if text != self._history.notes.get(_RECEIVES, ""):
-            self._run.pending.append(text_row(NOTE, _RECEIVES, text))
+        if text != self._history.notes.get(RECEIVES, ""):
+            self._run.pending.append(text_row(NOTE, RECEIVES, text))
 
     def _is_lone_sleep(self, waits: list[Wait]) -> bool:
         if len(waits) != 1 or not isinstance(sleep := waits[0], Timer) or self._history.open:

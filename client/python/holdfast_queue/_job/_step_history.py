@@ -12,6 +12,7 @@ from . import _step_rows as kinds
 Position = tuple[float, ...]
 TIMEOUT = ":timeout"  # ends the name of the timer that limits a call or a receive
 CARRIED = "carried"  # names the ON_ABORT row that a restart has kept
+RECEIVES = "receives"  # the note that lists the messages for which a suspension waits
 _ROW_OVERHEAD_BYTES = 1000
 
 
@@ -40,6 +41,7 @@ class History:
         self.messages: dict[str, list[int]] = {}  # without repeats
         self.message_ids: dict[str, None] = {}  # the oldest first
         self.reached: set[str] = set()  # the handler's names for all that it has begun
+        self.awaited: set[str] = set()  # messages; a receive has no row of its own
         self.aborts = 0
         self.restarts = 0
         self.suffix = ""  # of the stored names of calls
@@ -102,6 +104,8 @@ class History:
             self.attempts.setdefault(name, []).append(index)
         elif kind == kinds.NOTE:
             self.notes[name] = row.result.value.decode(errors="replace")
+            if name == RECEIVES:
+                self.awaited.update(filter(None, self.notes[name].split("\n")))
         elif kind == kinds.MESSAGE and row.message_id not in self.message_ids:
             self.messages.setdefault(name, []).append(index)
             if row.message_id:

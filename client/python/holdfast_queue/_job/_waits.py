@@ -38,7 +38,7 @@ class Wait:
     """is_dismissed: it has lost a race or was cancelled, so the handler may return without it."""
 
     name = ""
-    is_dismissed = is_cancelled = False
+    is_dismissed = is_cancelled = has_won = False
 
     def position(self) -> Position | None:
         """Where its result stands among all results of the job. None: it has none yet."""
@@ -258,6 +258,7 @@ class First(Wait):
         if self.winner is None:
             self.winner = min(self.parts, key=lambda part: part.position() or AFTER_ALL)
             self._run.pending.append(text_row(CHOICE, self.name, self.winner.name))
+        self.winner.has_won = True
         self.winner.take()
         for part in self.parts:
             if part is not self.winner:

@@ -261,6 +261,29 @@ class ErrorsTest(StepCase):
         self.assertEqual(self.runs, {"p": 2})
 
 
+class MessagesTest(StepCase):
+    def test_patched_is_false_before_the_receive_in_which_a_job_waits(self) -> None:
+        self.start(lambda job: job.receive("m").result())
+        self.current = self.worker(
+            {"root": lambda job: [job.patched("a"), job.receive("m").result(), job.patched("b")]}
+        )
+        self.hf.send(self.root, name="m", data=1)
+        self.drain()
+        self.assertEqual(self.result(), [False, 1, True])
+
+    def test_unread_messages_are_logged(self) -> None:
+        self.start(lambda job: job.receive("m").result())
+        for _ in range(3):
+            self.hf.send(self.root, name="m")
+        with self.assertLogs("holdfast_queue") as logs:
+            self.drain()
+        self.assertIn("has left 2 messages unread", str(logs.output))
+
+    def test_the_winner_of_a_race_is_not_taken_for_a_yes(self) -> None:
+        self.start(lambda job: bool(job.first(job.receive("approved"), job.timer("1h"))))
+        self.assertRegex(self.failure(), "TypeError: job.first returns a handle")
+
+
 class MatchingTest(StepCase):
     def changing(self, first: list[Any], later: list[Any], **options: Any) -> Handler:
         lists = itertools.chain([first], itertools.repeat(later))
