@@ -23,7 +23,7 @@ export type { FailureRecord } from './job/failures';
 export { FakeHoldfast, type DrainOptions } from './testing/fake_holdfast';
 export type { FollowUp, FollowUpOptions } from './model/follow_ups';
 export type { GroupInfo, ListGroupsOptions, UpdateGroupOptions } from './client/calls/groups';
-export type { CancellableHandle, Handle } from './job/workflow/handle';
+export type { CallHandle, CancellableHandle, Handle } from './job/workflow/handle';
 export type { Handler } from './job/handler';
 export type { ListJobsOptions } from './client/calls/history';
 export { Item } from './model/item';

@@ -148,11 +148,23 @@ test('bundles of both kinds renew leases and start children, away from node_modu
 test('TypeScript, as strict as it can be', () => {
   const tsc = join(TOOLS, 'typescript/bin/tsc');
   for (const name of ['typed.mts', 'typed.cts']) writeFileSync(join(folder, name), TYPED);
+  writeFileSync(
+    join(folder, 'flow.mts'),
+    readFileSync(new URL('workflow_types.mts', import.meta.url)),
+  );
   const strict = ['--strict', '--exactOptionalPropertyTypes', '--noEmit', '--types', 'node'];
   const es2022 = ['--target', 'es2022', '--lib', 'es2022'];
   const check = (...words) => run(process.execPath, tsc, ...strict, ...es2022, ...words);
   check('--skipDefaultLibCheck', '--module', 'node16', 'typed.mts', 'typed.cts');
   // The other settings must find the same declarations, which are checked by now.
   check('--skipLibCheck', '--module', 'nodenext', 'typed.mts', 'typed.cts');
-  check('--skipLibCheck', '--module', 'esnext', '--moduleResolution', 'bundler', 'typed.mts');
+  check(
+    '--skipLibCheck',
+    '--module',
+    'esnext',
+    '--moduleResolution',
+    'bundler',
+    'typed.mts',
+    'flow.mts',
+  );
 });

@@ -277,7 +277,7 @@ export class Job<T = unknown> extends DurableJob {
   toResult(value: unknown): WorkResult | undefined {
     if (!this.needsResult) return undefined;
     if (this.encoded && Object.is(value, this.encoded.value)) return this.encoded.result;
-    return encodeResult(value, this.encoder.codec);
+    return encodeResult(value, this.encoder.codec, this.parentId !== undefined);
   }
 
   /**

@@ -67,6 +67,14 @@ const TYPED: Extension = {
   object: (fields) => ('$type' in fields ? { $type: 'object', value: fields } : fields),
 };
 
+/**
+ * See `toJsonText`. REQUIRES: the codec is plain or typed.
+ * @internal
+ */
+export function toSimplifiedBody(data: unknown, codec: Codec): Buffer {
+  return Buffer.from(toJsonText(data, kindOf(codec) === 'typed' ? TYPED : undefined, true));
+}
+
 function toDate(text: string): Date | undefined {
   const match = /^\d{4}-\d\d-\d\dT[\d:.]+(.*)$|^[+-]\d{6}-.*Z$/.exec(text);
   // Date would read a time without an offset in this machine's zone.

@@ -52,13 +52,26 @@ function adviceFor(value: unknown): string {
   return ADVICE[tagOf(value)] ?? '';
 }
 
+/** The nearest form in JSON that keeps all of the contents, or else the value itself. */
+function simplified(value: unknown): unknown {
+  if (value === undefined) return null;
+  if (typeof value === 'bigint') return String(value);
+  if (types.isSet(value)) return [...value];
+  if (!types.isMap(value) || ![...value.keys()].every(isScalar)) return value;
+  const fields = Object.fromEntries(value as Map<string, unknown>);
+  return Object.keys(fields).length === value.size ? fields : value;
+}
+
 class Converter {
   /** Begins each string that stands for a large number. Undefined: there is none. */
   mark: string | undefined;
   private readonly path: (string | number)[] = [];
-  private readonly ancestors: object[] = [];
+  private readonly ancestors: unknown[] = [];
 
-  constructor(private readonly extension: Extension | undefined) {}
+  constructor(
+    private readonly extension: Extension | undefined,
+    private readonly simplifies: boolean,
+  ) {}
 
   /** Returns a copy that holds only what JSON has. */
   convert(given: unknown): unknown {
@@ -80,9 +93,11 @@ class Converter {
     if (isScalar(value) || isRawJson?.(value)) return value;
     // A property that is left out reads as undefined again. In an array it would turn into null.
     if (value === undefined && typeof this.path.at(-1) === 'string') return undefined;
+    const original = value;
+    if (this.simplifies && isScalar((value = simplified(value)))) return value;
     if (typeof value !== 'object' || value === null) throw this.refusal(value);
-    if (this.ancestors.includes(value)) throw new TypeError(`${this.where()} contains itself`);
-    this.ancestors.push(value);
+    if (this.ancestors.includes(original)) throw new TypeError(`${this.where()} contains itself`);
+    this.ancestors.push(original);
     const marked = isGuarded ? this.markNumbers(value) : value;
     const copy = Array.isArray(marked) ? this.items(marked) : this.fields(marked);
     this.ancestors.pop();
@@ -135,10 +150,11 @@ class Converter {
 
 /**
  * Throws a TypeError with the path of the first value that would not arrive.
+ * `simplifies`: a Map, a Set, a BigInt or an undefined item may arrive as another type.
  * @internal
  */
-export function toJsonText(data: unknown, extension?: Extension): string {
-  const converter = new Converter(extension);
+export function toJsonText(data: unknown, extension?: Extension, simplifies = false): string {
+  const converter = new Converter(extension, simplifies);
   const text = JSON.stringify(converter.convert(data ?? null));
   const { mark } = converter;
   return mark === undefined ? text : text.replace(new RegExp(`"${mark}(-?\\d+)"`, 'g'), '$1');

@@ -1,7 +1,15 @@
 // How the value that a handler returns becomes the result of its job, and back.
 
 import { types } from 'node:util';
-import { type Codec, PLAIN_JSON, TypedJson, isBytes, kindOf, toBody } from './codec';
+import {
+  type Codec,
+  PLAIN_JSON,
+  TypedJson,
+  isBytes,
+  kindOf,
+  toBody,
+  toSimplifiedBody,
+} from './codec';
 import { describeError } from './error_text';
 import { ResultFormat, type WorkResult } from '../generated/holdfast/v1/job';
 import { RESULT_BYTES_MAX } from './limits';
@@ -31,24 +39,26 @@ export function checkResult(result: WorkResult | undefined, queue: string, warn:
   warn('result_lost', queue, `${String(result.value).replace(/^the /, 'The ')}.`);
 }
 
-function encode(value: unknown, codec: Codec): WorkResult {
+function encode(value: unknown, codec: Codec, isForParent: boolean): WorkResult {
   // Such a codec may encrypt, so nothing bypasses it.
   if (kindOf(codec) === 'other') return { format: ResultFormat.BYTES, value: toBody(value, codec) };
   if (typeof value === 'string' || types.isStringObject(value)) {
     return { format: ResultFormat.TEXT, value: Buffer.from(toText(String(value), 'result')) };
   }
   if (isBytes(value)) return { format: ResultFormat.BYTES, value: toBody(value, PLAIN_JSON) };
-  return { format: ResultFormat.JSON, value: toBody(value, codec) };
+  // A parent takes a lost result for a failure, and might undo work that has succeeded.
+  const json = isForParent ? toSimplifiedBody(value, codec) : toBody(value, codec);
+  return { format: ResultFormat.JSON, value: json };
 }
 
 /**
  * Never throws: a value that cannot be kept becomes a lost result that says why.
  * @internal
  */
-export function encodeResult(value: unknown, codec: Codec): WorkResult {
+export function encodeResult(value: unknown, codec: Codec, isForParent = false): WorkResult {
   if (value === undefined) return NO_RESULT;
   try {
-    const result = encode(value, codec);
+    const result = encode(value, codec, isForParent);
     const bytes = result.value?.length ?? 0;
     if (bytes <= RESULT_BYTES_MAX) return result;
     return lostResult(`the result has ${bytes} bytes, and the limit is 256 KiB`);

@@ -184,6 +184,41 @@ test('a wrapper that retries the handler gets a warning for the calls that it re
   assert.match(warnings.join(), /^holdfast: .* repeats a finished call as 'child\d+#3'/);
 });
 
+test('a wrapper that retries after an error outside steps gets that warning too', async (t) => {
+  const { child, run, warnings } = await start(t);
+  const flaky = inTurn(new Error('once'), 'fine');
+  const handler = async (job) => [await job.call(child, 'ok'), flaky()];
+  await run((job) => handler(job).catch(() => handler(job)));
+  assert.match(warnings.join(), /^holdfast: .* repeats a finished call as 'child\d+#2'/);
+});
+
+test('a branch that awaits an earlier handle before its undo has acted on the failure', async (t) => {
+  const { run, step, tries } = await start(t);
+  async function saga(job) {
+    const [hotel, flight] = [step(job, 'ok'), step(job, 'bad')];
+    try {
+      return await flight;
+    } catch (error) {
+      await hotel;
+      await step(job, 'undo');
+      throw error;
+    }
+  }
+  assert.match(String(await run((job) => Promise.all([saga(job)]))), /^buried .*--step bad$/);
+  assert.equal(tries.join(' '), 'ok bad undo');
+});
+
+test("a child's result is simplified for JSON, unless that would drop contents", async (t) => {
+  const { id, queue, child, drain, end } = await start(t);
+  const nested = new Map([[7, new Set([2n ** 64n])]]);
+  const results = [nested, [undefined], new Map([[{}, 1]]), new Map().set(1, 'a').set('1', 'b')];
+  await drain({
+    [queue]: (job) => results.map((_, i) => job.call(child, i).catch(({ outcome }) => outcome)),
+    [child]: ({ data }) => results[data],
+  });
+  assert.deepEqual(await end(id), [{ 7: ['18446744073709551616'] }, [null], 'lost', 'lost']);
+});
+
 test('changed data is noticed in a cached row too', async (t) => {
   const { child, run } = await start(t);
   const data = inTurn('a', 'a', 'a', 'b');

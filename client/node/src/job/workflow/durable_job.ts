@@ -10,7 +10,7 @@ import { stepKey } from './step_key';
 import { toStepName } from './step_names';
 import { toFunction } from '../../model/values';
 import type { Span } from '../../model/duration';
-import type { CancellableHandle } from './handle';
+import type { CallHandle, CancellableHandle } from './handle';
 import type { Job } from '../job';
 import type { Suspension } from '../../model/verdicts';
 
@@ -68,7 +68,7 @@ export abstract class DurableJob {
     queue: string,
     data?: unknown,
     options?: CallOptions,
-  ): CancellableHandle<R> {
+  ): CallHandle<R> {
     return this.run('call').call('call', queue, data, options);
   }
 
@@ -81,9 +81,10 @@ export abstract class DurableJob {
   map<R = unknown, T = unknown>(
     this: Job,
     queue: string,
-    items: Iterable<T>,
+    // No T can be inferred from a union of arrays.
+    items: Iterable<T> | Iterable<unknown>,
     options?: MapOptions<T>,
-  ): CancellableHandle<R[]> {
+  ): CallHandle<R[]> {
     return this.run('map').call('map', queue, items, options as MapOptions | undefined);
   }
 

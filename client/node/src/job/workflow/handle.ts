@@ -11,7 +11,16 @@ import type { Wait } from './wait';
  */
 export type Handle<R = unknown> = Promise<R>;
 
-/** The handle of a call, a map, a timer or a receive. */
+/** The handle of a call or a map. */
+export interface CallHandle<R = unknown> extends Promise<R> {
+  /**
+   * See CancellableHandle. It always exists, and is optional only so that a variable or an array
+   * that begins with a call can also hold other promises.
+   */
+  cancel?(): void;
+}
+
+/** The handle of a timer or a receive. Those of calls and maps behave the same. */
 export interface CancellableHandle<R = unknown> extends Promise<R> {
   /**
    * Cancels its unfinished children, its timer or its receive. It then never fails or delays the

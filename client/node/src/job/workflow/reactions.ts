@@ -22,7 +22,8 @@ export class Reactions {
   readonly unconfirmed = new Set<LocalStep>();
   /** The failures that reached the handler, each with the count of `actions` until then. */
   private readonly delivered = new Map<Work, number>();
-  private readonly unanswered = new Set<Work>();
+  /** Each with the waits whose results resume the branch that has received it. */
+  private readonly unanswered = new Map<Work, Set<Wait | undefined>>();
   private readonly answers = new Map<Work, Wait>();
   private hasSuccess = false;
   private actions = 0;
@@ -42,7 +43,7 @@ export class Reactions {
     this.current = wait;
     if (wait.rejection && wait.isAsked && wait instanceof Work && !this.delivered.has(wait)) {
       this.delivered.set(wait, this.actions);
-      this.unanswered.add(wait);
+      this.unanswered.set(wait, new Set([wait]));
       if (wait instanceof LocalStep && wait.isApproximate && wait.next !== '')
         this.unconfirmed.add(wait);
     }
@@ -52,8 +53,9 @@ export class Reactions {
     queueMicrotask(() => queueMicrotask(() => (this.isDirect = false)));
   }
 
-  awaited(): void {
+  awaited(wait: Wait): void {
     this.actions += 1;
+    for (const branch of this.unanswered.values()) if (branch.has(this.current)) branch.add(wait);
   }
 
   /** The handler has created `wait`. Returns false if it has left the path of an earlier run. */
@@ -63,8 +65,8 @@ export class Reactions {
     if (this.unanswered.size + this.unconfirmed.size === 0) return true;
     const { run } = this;
     const isOtherBranch = this.isDirect && BRANCH.test(String(new Error().stack));
-    for (const failed of this.unanswered) {
-      if (failed !== this.current && isOtherBranch) continue;
+    for (const [failed, branch] of this.unanswered) {
+      if (!branch.has(this.current) && isOtherBranch) continue;
       this.unanswered.delete(failed);
       this.answers.set(failed, wait);
       if (!(failed instanceof LocalStep)) continue;
@@ -98,19 +100,29 @@ export class Reactions {
     return this.work.some((work) => work.serial < limit && work.hasSucceeded());
   }
 
+  /** For a handler that has returned. An error outside steps leaves only this trace of a retry. */
+  warnOfStrayRepeats(): void {
+    const { history, names } = this.run;
+    for (const [name, { call }] of history.steps) {
+      if (!names.has(name)) this.warnIfRepeated(name, call?.digest);
+    }
+  }
+
   private add(work: Work): void {
     const hasEnded = work.position() !== undefined;
     if (this.hasSuccess && hasEnded && !work.failure()) return;
     this.hasSuccess ||= hasEnded && work.hasSucceeded();
     this.work.push(work);
-    if (this.unanswered.size > 0 && work instanceof Call) this.warnIfRepeated(work);
+    const item = this.unanswered.size > 0 && work instanceof Call && work.shape.items[0];
+    if (item) this.warnIfRepeated(item.step, item.child?.digest);
   }
 
   /** A wrapper that retries the handler within one run gives its unnamed calls new numbers. */
-  private warnIfRepeated({ name, shape }: Call): void {
-    const { step = '', child } = shape.items[0] ?? {};
-    const { call, end } = this.run.history.steps.get(step.replace(/#\d+/, '')) ?? {};
-    if (!child?.digest || child.digest !== call?.digest || end?.outcome !== JobOutcome.DONE) return;
+  private warnIfRepeated(name: string, digest: string | undefined): void {
+    const first = name.replace(/#\d+/, '');
+    const { call, end } = this.run.history.steps.get(first) ?? {};
+    if (first === name || !digest || digest !== call?.digest) return;
+    if (end?.outcome !== JobOutcome.DONE) return;
     warnOnce(
       `after a failure, a handler of ${this.run.job.queue} repeats a finished call as '${name}'; ` +
         "to retry a workflow, use middleware or the job's retries instead of a wrapper, " +

@@ -82,7 +82,7 @@ export class RunControl implements HandleOwner {
 
   awaited(wait: Wait): Promise<unknown> {
     if (!(wait instanceof LocalStep) && !this.begin('awaiting a handle')) return never();
-    this.reactions.awaited();
+    this.reactions.awaited(wait);
     return new Promise((resolve, reject) => {
       const waiter = { resolve, reject, isInStep: this.steps.isInside };
       if (wait.waiters?.push(waiter)) return;
@@ -116,6 +116,7 @@ export class RunControl implements HandleOwner {
       (work) => !work.isAsked && !work.isExcused && work.failure(),
     );
     if (unasked !== undefined) return this.threw(unasked.failure()?.error);
+    this.reactions.warnOfStrayRepeats();
     // If a message has arrived meanwhile, the server has the job replayed.
     const mayReplay = this.restart !== undefined || this.outgoing.inbox.unreadCount !== undefined;
     if (mayReplay && this.outgoing.errors.size > 0) await this.save([]);

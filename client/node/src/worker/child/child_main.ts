@@ -49,9 +49,11 @@ function standInCodec({ decoded, codec }: ToChild & { holdfast: 'job' }): Codec 
   return { encode: serializeExactly, decode };
 }
 
-function encode({ needsResult, encoder }: Job, result: unknown): WorkResult | undefined {
+function encode({ needsResult, encoder, parentId }: Job, result: unknown): WorkResult | undefined {
   if (!needsResult) return undefined;
-  if (encoder.codec.encode !== serializeExactly) return encodeResult(result, encoder.codec);
+  if (encoder.codec.encode !== serializeExactly) {
+    return encodeResult(result, encoder.codec, parentId !== undefined);
+  }
   try {
     serializeExactly(result);
     return undefined;
