@@ -219,6 +219,34 @@ test("a child's result is simplified for JSON, unless that would drop contents",
   assert.deepEqual(await end(id), [{ 7: ['18446744073709551616'] }, [null], 'lost', 'lost']);
 });
 
+test('a job that waits for a message has passed a patch, and unread ones get a warning', async (t) => {
+  const { hf, id, run, warnings } = await start(t);
+  await run((job) => job.receive('m'), { advance: false });
+  for (const data of [1, 2]) await hf.send(id, 'm', data);
+  const end = await run(async (job) => [
+    job.patched('a'),
+    await job.receive('m'),
+    job.patched('b'),
+  ]);
+  assert.deepEqual(end, [false, 1, true]);
+  assert.match(warnings.join(), /left messages unread/);
+});
+
+for (const undoes of [false, true]) {
+  test(`the timeout of a receive buries, and a kick ${undoes ? 'respects an undo' : 'waits again'}`, async (t) => {
+    const { hf, id, run, step } = await start(t);
+    const handler = (job) =>
+      job.receive('m', { timeout: '1d' }).catch(async (error) => {
+        if (undoes) await step(job, 'undo');
+        throw error;
+      });
+    assert.match(await run(handler), /^buried no message 'm'.* wait again/);
+    await hf.kickJobs([id]);
+    await hf.send(id, 'm', 'late');
+    assert.match(await run(handler), undoes ? /^buried/ : /^late$/);
+  });
+}
+
 test('changed data is noticed in a cached row too', async (t) => {
   const { child, run } = await start(t);
   const data = inTurn('a', 'a', 'a', 'b');

@@ -137,7 +137,10 @@ export class Durable {
     let isPatched = this.patches.get(name);
     if (isPatched !== undefined) return isPatched;
     const stored = run.history.steps.get(run.claim(name, true))?.end;
-    isPatched = stored === undefined ? !run.isBehind() : textOf(stored) === 'true';
+    isPatched =
+      stored === undefined
+        ? !run.isBehind() && !this.control.outgoing.inbox.isBehind
+        : textOf(stored) === 'true';
     if (stored === undefined) run.history.pending.push(jsonRow(StepKind.CHOICE, name, isPatched));
     this.patches.set(name, isPatched);
     return isPatched;

@@ -7,6 +7,7 @@ import { Call } from './call';
 import { ChildFailed } from './child_failed';
 import { LocalStep } from './local_step';
 import type { Reactions } from './reactions';
+import { ReceiveTimeout } from './receive_timeout';
 import type { Run } from './run';
 import type { Work } from './wait';
 
@@ -45,8 +46,19 @@ function afterUndo({ job }: Run, failed: Work, error: unknown): Error {
   return Object.assign(burial, { name: type || burial.name });
 }
 
-/** `error` may also be a verdict that the handler has returned. */
-export function judgeFailure(run: Run, reactions: Reactions, error: unknown): FailedRun {
+/** A retry would only replay the timeout. */
+function afterTimeout({ job }: Run, { timeouts }: Reactions, error: ReceiveTimeout): Error {
+  const name = timeouts.get(error);
+  const advice = name
+    ? `To wait again, run: holdfast jobs kick ${job.id}`
+    : 'The handler has acted on that, so a kick does not wait again';
+  const burial = new Error(`${error.message}. ${advice}`, { cause: error });
+  return asBurial(Object.assign(burial, { name: error.name }), name ? [name] : []);
+}
+
+/** `thrown` may also be a verdict that the handler has returned. */
+export function judgeFailure(run: Run, reactions: Reactions, thrown: unknown): FailedRun {
+  const error = thrown instanceof ReceiveTimeout ? afterTimeout(run, reactions, thrown) : thrown;
   const failed = reactions.work.filter((work) => work.failure());
   const kind = verdictIn(error)?.kind;
   if (failed.length === 0 || kind === 'done') return { error, repeated: [] };

@@ -17,6 +17,8 @@ export interface StoredStep {
 
 /** The name of an ON_ABORT row that comes from before a restart. */
 export const CARRIED = 'carried';
+/** The NOTE that lists the messages for which a suspension waits. */
+export const RECEIVES = 'receives';
 
 export function textOf(row: Step): string {
   return row.result?.value?.toString() ?? '';
@@ -31,6 +33,8 @@ export class Fold {
   /** The indexes of the MESSAGE rows, including repeated ones. */
   readonly messages: number[] = [];
   readonly notes = new Map<string, string>();
+  /** The names in all RECEIVES notes. A receive has no row of its own. */
+  readonly awaited = new Set<string>();
   openChildren = 0;
   onAborts = 0;
   lastDueMicros = 0n;
@@ -88,6 +92,8 @@ export class Fold {
         break;
       case StepKind.NOTE:
         this.notes.set(name, textOf(row));
+        if (name !== RECEIVES) break;
+        for (const message of textOf(row).split('\n')) if (message) this.awaited.add(message);
         break;
       case StepKind.MESSAGE:
         this.messages.push(this.folded);

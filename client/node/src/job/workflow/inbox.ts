@@ -31,6 +31,7 @@ export class Receive extends Wait {
     private readonly inbox: Inbox,
   ) {
     super(name);
+    inbox.asked.add(message);
     this.join();
   }
 
@@ -92,12 +93,19 @@ export class Receive extends Wait {
 }
 
 export class Inbox {
+  /** The names of the messages that this run has asked for. */
+  readonly asked = new Set<string>();
   private readonly lines = new Map<string, Line>();
   /** Of all messages so far, oldest first. */
   private ids: Set<string> | undefined;
   private sorted = 0;
 
   constructor(readonly run: Run) {}
+
+  /** Whether an earlier run has waited for a message that this one has not asked for. */
+  get isBehind(): boolean {
+    return [...this.run.history.fold.awaited].some((name) => !this.asked.has(name));
+  }
 
   get hasReceives(): boolean {
     return [...this.lines.values()].some(({ receives }) => receives.size > 0);

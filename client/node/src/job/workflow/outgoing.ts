@@ -5,6 +5,7 @@ import type { Suspension } from '../../model/verdicts';
 import { Call } from './call';
 import { Children } from './children';
 import { First } from './first';
+import { RECEIVES } from './fold';
 import { textRow } from './history';
 import { Inbox, Receive } from './inbox';
 import type { Change } from './keeper';
@@ -13,8 +14,6 @@ import type { Run } from './run';
 import { Timer, Timers } from './timers';
 import type { Wait } from './wait';
 
-/** The NOTE that lets `holdfast why` name the awaited messages. */
-const RECEIVES = 'receives';
 const RECEIVES_MAX = 10;
 
 export class Outgoing {

@@ -5,6 +5,7 @@ import { JobOutcome } from '../../generated/holdfast/v1/job';
 import { warnOnce } from '../../model/options';
 import { Call } from './call';
 import { LocalStep } from './local_step';
+import { ReceiveTimeout } from './receive_timeout';
 import type { Run } from './run';
 import { type Wait, Work } from './wait';
 
@@ -20,6 +21,8 @@ export class Reactions {
    * Steps with approximate errors, until the handler reaches the name that followed them before.
    */
   readonly unconfirmed = new Set<LocalStep>();
+  /** By error: the receives that have timed out since the handler last went on. */
+  readonly timeouts = new Map<unknown, string>();
   /** The failures that reached the handler, each with the count of `actions` until then. */
   private readonly delivered = new Map<Work, number>();
   /** Each with the waits whose results resume the branch that has received it. */
@@ -41,6 +44,8 @@ export class Reactions {
   /** Call it after the waiters were notified. */
   released(wait: Wait): void {
     this.current = wait;
+    const error = wait.rejection?.error;
+    if (error instanceof ReceiveTimeout) this.timeouts.set(error, wait.name);
     if (wait.rejection && wait.isAsked && wait instanceof Work && !this.delivered.has(wait)) {
       this.delivered.set(wait, this.actions);
       this.unanswered.set(wait, new Set([wait]));
@@ -61,6 +66,7 @@ export class Reactions {
   /** The handler has created `wait`. Returns false if it has left the path of an earlier run. */
   wentOn(wait: Wait): boolean {
     this.actions += 1;
+    if (this.timeouts.size > 0) this.timeouts.clear();
     if (wait instanceof Work) this.add(wait);
     if (this.unanswered.size + this.unconfirmed.size === 0) return true;
     const { run } = this;

@@ -10,6 +10,7 @@
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { type Suspension, Unfinished, verdictIn } from '../../model/verdicts';
 import { describeError } from '../../model/error_text';
+import { warnOnce } from '../../model/options';
 import type { Job } from '../job';
 import { excuseRejections } from './abandoned_branches';
 import { Call } from './call';
@@ -122,6 +123,11 @@ export class RunControl implements HandleOwner {
     if (mayReplay && this.outgoing.errors.size > 0) await this.save([]);
     run.job.unreadMessages = this.outgoing.inbox.unreadCount;
     if (this.restart !== undefined) this.suspend({ kind: 'suspend', steps: this.restart() });
+    else if (run.job.unreadMessages) {
+      warnOnce(
+        `a handler of ${run.job.queue} has left messages unread, which are dropped with its job`,
+      );
+    }
     return result;
   }
 
