@@ -11,6 +11,7 @@
 #include "queue/commands/departures.h"
 #include "queue/commands/key_owners.h"
 #include "queue/commands/waits.h"
+#include "queue/model/retiming.h"
 #include "queue/model/workflow.h"
 
 namespace holdfast {
@@ -41,7 +42,15 @@ JobNode* FindRecipient(const SendCommand& command, MachineParts* machine) {
     node = FindJobOfKey(*queue, command.key, machine->now(), *machine, &missing);
     CHECK(missing.empty());
   }
-  if (node == nullptr || machine->tables.queues.FindOwner(node->job) == nullptr) return nullptr;
+  if (node == nullptr) return nullptr;
+  const QueueState* const owner = machine->tables.queues.FindOwner(node->job);
+  if (owner == nullptr) return nullptr;
+  // A message never ends a lease.
+  const bool waits = node->job.state == JobState::kReady || node->job.state == JobState::kDelayed;
+  if (waits && ExpiryOf(node->job, owner->record) <= machine->now()) {
+    node = machine->lifecycle.BringUpToDate(node);
+    if (node == nullptr) return nullptr;
+  }
   // A dead letter takes no steps along.
   return node->job.is_cancelled || node->job.awaits_outbox ? nullptr : node;
 }

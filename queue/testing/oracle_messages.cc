@@ -30,6 +30,7 @@ Outcome Oracle::Do(const SendCommand& command) {
   }
   if (!AreValidFollowUps(command.follow_ups, 1)) return Just(OutcomeCode::kInvalidArgument);
   Job* job = RecipientOf(command);
+  if (job != nullptr && TtlEnded(*job)) job = Refreshed(job->id);
   ItemOutcome item = Refused(JobId(), OutcomeCode::kJobNotFound);
   item.deduplicated = job != nullptr && !job->is_cancelled && !job->awaits_outbox;
   if (!item.deduplicated) job = nullptr;
