@@ -97,7 +97,10 @@ func (w *workflow) addReceive(
 		return err
 	}
 	if r.timeout, err = w.timeoutOf(r.name, settings.timeout); err == nil {
-		w.events, w.line, w.receives = append(w.events, r), append(w.line, r), true
+		if w.asked == nil {
+			w.asked = map[string]bool{}
+		}
+		w.events, w.line, w.asked[r.wanted] = append(w.events, r), append(w.line, r), true
 	}
 	return err
 }
@@ -168,7 +171,7 @@ func (r *receiving) needs(wake *wakeNeeds) {
 
 // unread returns nil for a job that has nothing to do with messages. The caller holds mu.
 func (w *workflow) unread() *uint32 {
-	if !w.receives && len(w.rows.messageIDs) == 0 {
+	if len(w.asked) == 0 && len(w.rows.messageIDs) == 0 {
 		return nil
 	}
 	var count uint32

@@ -57,6 +57,7 @@ type stepRows struct {
 	restart    *pb.Step
 	aborts     int      // The ON_ABORT rows since the restart.
 	receives   string   // The text of the last receivesNote.
+	awaited    []string // The names in all receivesNotes.
 	late       []string // The names in all branchesNotes.
 	lateNotes  int
 }
@@ -152,6 +153,7 @@ func (r *stepRows) foldForJob(row *pb.Step, at position) {
 		r.aborts++
 	case kind == pb.StepKind_STEP_KIND_NOTE && row.Name == receivesNote:
 		r.receives = textOf(row)
+		r.awaited = append(r.awaited, strings.Split(r.receives, "\n")...)
 	case kind == pb.StepKind_STEP_KIND_NOTE && row.Name == branchesNote:
 		r.late = append(r.late, strings.Split(textOf(row), "\n")...)
 		r.lateNotes++

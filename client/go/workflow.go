@@ -62,11 +62,11 @@ type workflow struct {
 	restart  *pb.Step
 	resets   []*pb.Step // To be stored if a ChildFailed buries the job.
 	branches branches
+	asked    map[string]bool // The names that the handler has given to Receive.
 
 	running       int // The count of storing.
 	handlerMoves  int // Rises when the handler's goroutine works beside a running step.
 	handlerInStep bool
-	receives      bool // The handler has called Receive.
 	progressed    bool // A value was stored, so the job's earlier failures no longer count.
 	returned      bool // The handler has only its calls left to wait for.
 	closed        bool // The handler has returned.

@@ -176,6 +176,9 @@ func (w *workflow) overrule(verdict Verdict) (Verdict, *pb.CompleteRequest) {
 	case failed && len(w.resets) > 0:
 		return verdict, &pb.CompleteRequest{Mode: pb.CompleteMode_COMPLETE_MODE_BURY, Steps: w.resets}
 	case verdict.outcome == Done && w.unread() != nil:
+		if unread := *w.unread(); unread > 0 {
+			w.job.attempt.warn("the handler has left messages unread", "count", unread)
+		}
 		return verdict, &pb.CompleteRequest{SeenSteps: uint32(w.rows.count), UnreadMessages: w.unread()}
 	}
 	return verdict, nil

@@ -73,7 +73,8 @@ func (w *workflow) hasLaterSteps() bool {
 		}
 	}
 	// A wait for a message leaves only its note.
-	return w.rows.receives != "" && !w.receives
+	isAhead := func(name string) bool { return name != "" && !w.asked[name] }
+	return slices.ContainsFunc(w.rows.awaited, isAhead)
 }
 
 // OnAbort names a job of up to 64 KiB that is added if this one is cancelled, expires or fails for
@@ -99,6 +100,9 @@ func OnAbort(ctx context.Context, job AnyJob, queue string, data any, options ..
 	w.aborts = append(w.aborts, &pb.FollowUp{Queue: queue, Job: spec})
 	if len(w.aborts) > w.rows.aborts {
 		w.rows.pend(w.abortRow("on_abort"))
+		if len(w.aborts) == 2 {
+			w.job.attempt.warn("a second OnAbort replaces the first, so its job must undo everything")
+		}
 	}
 	return nil
 }

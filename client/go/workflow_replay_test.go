@@ -318,3 +318,47 @@ func TestPatchSparesOlderJobsAndAbortCleansUp(t *testing.T) {
 	equal(t, f.runs["clean"], 1)
 	equal(t, f.node.Now().Sub(due).Round(time.Hour), 0)
 }
+
+func TestPatchIsFalseBeforeTheReceiveInWhichAJobWaits(t *testing.T) {
+	f := startFlows(t)
+	deployed := false
+	on(f, "q", func(ctx context.Context, job *intJob) (answers []bool, _ error) {
+		for _, name := range []string{"a", "b"} {
+			answers = append(answers, deployed && must(holdfast.Patched(ctx, job, name)))
+			if _, err := holdfast.Receive[int](ctx, job, name).Result(); err != nil {
+				return nil, err
+			}
+		}
+		return append(answers, must(holdfast.Patched(ctx, job, "end"))), nil
+	})
+	id := f.root(1)
+	for _, name := range []string{"a", "b"} {
+		must(f.hf.Send(f.ctx, holdfast.Message{JobID: id, Name: name, Data: 1}))
+		f.drainNow()
+		deployed = true
+	}
+	hasResult(f, id, []bool{false, false, true})
+}
+
+func TestUnreadMessagesAndAReplacedAbortAreLogged(t *testing.T) {
+	f := startFlows(t)
+	var log logBuffer
+	f.hf = f.node.Client(holdfast.WithLogger(log.logger()), holdfast.WithTimeout(patience))
+	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
+		for i := range job.Data {
+			is(t, holdfast.OnAbort(ctx, job, "clean", i), nil)
+		}
+		return holdfast.Receive[int](ctx, job, "m").Result()
+	})
+	for warnings, count := range []int{1, 3} {
+		id := f.root(count)
+		f.drainNow()
+		for range count {
+			must(f.hf.Send(f.ctx, holdfast.Message{JobID: id, Name: "m", Data: 1}))
+		}
+		f.drain()
+		equal(t, log.count("messages unread"), warnings)
+		equal(t, log.count("replaces the first"), warnings)
+	}
+	equal(t, log.count("count=2"), 1)
+}

@@ -28,8 +28,10 @@ final class Inbox {
   final Set<String> ids = new HashSet<>();
   /** The receives that may take a message, in order. */
   final Set<Receiving> line = new LinkedHashSet<>();
-  /** Whether the handler has called receive. */
-  boolean asked;
+  /** The names that this run has given to receive. */
+  final Set<String> asked = new HashSet<>();
+  /** The names for which the job has waited. */
+  final Set<String> awaited = new HashSet<>();
 
   void add(Step row, Position at) {
     if (ids.add(row.getMessageId()) || row.getMessageId().isEmpty()) {
@@ -38,13 +40,16 @@ final class Inbox {
   }
 
   boolean isUsed() {
-    return asked || !ids.isEmpty();
+    return !asked.isEmpty() || !ids.isEmpty();
+  }
+
+  int unread() {
+    return (int) items.stream().filter(item -> !item.taken).count();
   }
 
   /** Lets the server count the unread messages, and look for new ones. */
   CompleteRequest.Builder report(CompleteRequest.Builder request) {
-    long unread = items.stream().filter(item -> !item.taken).count();
-    return isUsed() ? request.setUnreadMessages((int) unread) : request;
+    return isUsed() ? request.setUnreadMessages(unread()) : request;
   }
 
   /** Returns the message that a receive gets after those ahead of it, or null. */

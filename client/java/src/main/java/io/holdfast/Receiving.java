@@ -54,7 +54,7 @@ final class Receiving extends Awaitable {
 
   @Override
   void ask() {
-    rows.inbox.asked = true;
+    rows.inbox.asked.add(wanted);
     if (!settled && !dropped && !cancelled) {
       rows.inbox.line.add(this);
     }

@@ -194,6 +194,7 @@ final class StepRows {
     }
     if (name.equals(RECEIVES)) {
       receives = text;
+      text.lines().forEach(inbox.awaited::add);
     } else if (name.equals(BRANCHES)) {
       late.addAll(List.of(text.split("\n")));
       lateNotes++;

@@ -8,6 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Admits the steps of one attempt, and decides how the attempt ends. Thread-safe. Its lock also
@@ -17,6 +19,7 @@ import java.util.stream.Stream;
  * decides the attempt, whatever the handler then catches, returns or throws.
  */
 final class Workflow {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final int ROWS_MAX = 20_000; // the server's limit for one job
 
   /** How far a run had come when a handler or middleware began. */
@@ -315,6 +318,9 @@ final class Workflow {
   /** Adds the check for messages that have arrived meanwhile. */
   synchronized Outcome done(Outcome plain) {
     job.settler.rowCache.take(job.id());
+    if (rows.inbox.unread() > 0) {
+      LOG.warn("the handler of {} has left {} messages unread", job, rows.inbox.unread());
+    }
     var check = rows.inbox.report(CompleteRequest.newBuilder().setSeenSteps(rows.count));
     return rows.inbox.isUsed() ? plain.sentAs(check.build()) : plain;
   }

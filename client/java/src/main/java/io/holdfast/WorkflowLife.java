@@ -13,9 +13,12 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A workflow's restarts, cleanup, patches and step keys. Thread-safe. */
 final class WorkflowLife {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   /** The attribute with a child's step key, unless its parent's id gives that. */
   private static final String PATH = "holdfast-path";
   private static final int KEY_BYTES_MAX = 200;
@@ -82,7 +85,7 @@ final class WorkflowLife {
       later.remove(name + rows.round());
     }
     // A wait for a message leaves only its note. An END without a CALL is from a stray child.
-    return !rows.receives.isEmpty() && !rows.inbox.asked || later.values().stream().anyMatch(
+    return !rows.inbox.asked.containsAll(rows.inbox.awaited) || later.values().stream().anyMatch(
         step -> step.call != null || step.hasBegun() && !step.endsWith(StepKind.STEP_KIND_CHOICE)
             && !step.endsWith(StepKind.STEP_KIND_END));
   }
@@ -93,6 +96,10 @@ final class WorkflowLife {
       aborts.add(cleanup);
       if (aborts.size() > rows.aborts) {
         rows.pend(abortRow("on_abort"));
+        if (aborts.size() == 2) {
+          LOG.warn("a second onAbort of {} replaces the first, so its job must undo everything",
+              workflow.job);
+        }
       }
     }
   }

@@ -245,6 +245,38 @@ class ReplaysTest extends WithWorkflow {
   }
 
   @Test
+  void patchIsFalseBeforeTheReceiveInWhichTheJobWaits() {
+    for (String name : List.of("a", "b")) {
+      hf.send(JobMessage.of(name, name).to(root));
+      drainNow(worker(job -> List.of(
+          !broken && job.patched("a"), job.receive("a", String.class).result(),
+          !broken && job.patched("b"), job.receive("b", String.class).result(),
+          job.patched("end"))));
+      broken = false;
+    }
+    assertEquals(List.of(false, "a", false, "b", true), result());
+  }
+
+  @Test
+  void unreadMessagesAndReplacedAbortsAreLogged() {
+    ReturningHandler<String> handler = job -> {
+      job.data().chars().forEach(letter -> job.onAbort("upper", "clean " + letter));
+      return job.receive("m", String.class).result();
+    };
+    try (var log = new Log()) {
+      long careless = hf.enqueue("root", "abc").id();
+      drainNow(worker(handler));
+      for (long id : List.of(root, careless, careless, careless)) {
+        hf.send(JobMessage.of("m", "x").to(id));
+      }
+      drain(handler);
+      assertEquals(1, log.with("messages unread").size());
+      assertEquals(1, log.with("has left 2 messages").size());
+      assertEquals(1, log.with("replaces the first").size());
+    }
+  }
+
+  @Test
   void patchSparesOlderJobsAndAbortCleansUp() {
     Instant due = node.now().plus(DAYS);
     ReturningHandler<String> handler = job -> {
