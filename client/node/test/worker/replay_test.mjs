@@ -232,6 +232,19 @@ test('a job that waits for a message has passed a patch, and unread ones get a w
   assert.match(warnings.join(), /left messages unread/);
 });
 
+for (const count of [1, 2]) {
+  test(`only a second onAbort gets a warning: ${count}`, async (t) => {
+    const { run, warnings } = await start(t);
+    await run(async (job) => {
+      for (let i = 0; i < count; i++) {
+        job.onAbort('cleanups', i);
+        await job.sleep('1h');
+      }
+    });
+    assert.equal(warnings.filter((text) => /replaces the first/.test(text)).length, count - 1);
+  });
+}
+
 for (const undoes of [false, true]) {
   test(`the timeout of a receive buries, and a kick ${undoes ? 'respects an undo' : 'waits again'}`, async (t) => {
     const { hf, id, run, step } = await start(t);

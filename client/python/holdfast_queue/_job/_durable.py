@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import logging
 import threading
 from collections.abc import Generator, Sequence
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
@@ -37,6 +38,8 @@ from ._waits import First, Receive, Timer, Wait
 
 if TYPE_CHECKING:
     from ._job import Job
+
+log = logging.getLogger("holdfast_queue")
 
 # The errors were released under this module's name.
 DuplicateStep.__module__ = StepMismatch.__module__ = __name__
@@ -194,6 +197,9 @@ class Flow:
             if self._aborts > run.history.aborts:
                 row = messages.Step(kind=ON_ABORT, name="on_abort", on_abort=follow_up)
                 run.pending.append(row)
+                if self._aborts == 2:
+                    why = "a second on_abort of %r replaces the first, so it must undo everything"
+                    log.warning(why, run.job)
 
     def defer(self, function: Callable[[], Any]) -> None:
         if self.run.has_ended:

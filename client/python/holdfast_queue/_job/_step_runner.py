@@ -74,7 +74,7 @@ class StepRunner:
                     break
                 transactions = Transactions()
                 try:
-                    with self._inside(name), transactions.watch():
+                    with self._inside(name), transactions.watch(function):
                         value = function()
                 except Exception as error:
                     if self._may_retry(name, error, attempts):
@@ -156,7 +156,7 @@ class StepRunner:
         if name in self._history.decided:
             return None, None
         try:
-            with self._inside(name), transactions.watch():
+            with self._inside(name), transactions.watch(function):
                 value = function()
                 if inspect.isawaitable(value):
                     value, was_cancelled = await self._outlast_suspension(value)

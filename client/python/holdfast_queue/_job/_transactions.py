@@ -1,16 +1,21 @@
-"""Keeps a step's value from outliving the rollback of the Django transaction around it."""
+"""Keeps a step's value from outliving the rollback of the Django transaction that it used."""
 
 from __future__ import annotations
 
 import contextlib
 import contextvars
 import functools
+import gc
+import importlib
 import re
 import sys
 from collections.abc import Iterator
+from types import BuiltinMethodType, CellType, FunctionType, MethodType
 from typing import Any, Callable
 
 _CHANGES_NOTHING = re.compile(r"[\s(]*(SELECT|SAVEPOINT|RELEASE)\b", re.IGNORECASE)
+_DEPTH_MAX, _WIDTH_MAX = 8, 200  # of the search in a step's function
+_HOLDERS = (BuiltinMethodType, CellType, MethodType, functools.partial, tuple)
 _watching = contextvars.ContextVar[Any]("holdfast_transactions", default=None)
 
 
@@ -27,25 +32,50 @@ def _is_in_transaction(connection: Any) -> bool:
     return connection.in_atomic_block or not _autocommits(connection)
 
 
-@functools.cache
-def _report_lookups(kind: Any) -> None:
-    """An async step uses the connections of other threads, and Django has no list of those."""
-    look_up = kind.__getitem__
-
-    def report(connections: Any, alias: str) -> Any:
-        connection = look_up(connections, alias)
+def _reporting(name: str) -> property:
+    def read(connection: Any) -> Any:
+        if name not in vars(connection):
+            raise AttributeError(name)
         if (transactions := _watching.get()) is not None:
-            transactions.note(connection, is_used=True)
-        return connection
+            before = _watching.set(None)  # note() reads these attributes too.
+            try:
+                transactions.note(connection, is_used=True)
+            finally:
+                _watching.reset(before)
+        return vars(connection)[name]
 
-    kind.__getitem__ = report
+    return property(read, lambda connection, value: vars(connection).update({name: value}))
+
+
+@functools.cache
+def _report_uses() -> None:
+    """Each use of a connection reads one of these attributes, on whichever thread it happens."""
+    kind = importlib.import_module("django.db.backends.base.base").BaseDatabaseWrapper
+    for name in ("connection", "execute_wrappers", "run_on_commit"):
+        setattr(kind, name, _reporting(name))
+
+
+def _holds(function: Any, driver: Any) -> bool:
+    """Whether a function was given the driver's connection or a cursor, which bypass Django."""
+    level = [function]
+    for _ in range(_DEPTH_MAX):
+        held: list[Any] = []
+        for one in level[:_WIDTH_MAX]:
+            is_cursor = hasattr(type(one), "fetchone")
+            if (getattr(one, "connection", None) if is_cursor else one) is driver:
+                return True
+            if type(one) is FunctionType:
+                held += [*(one.__closure__ or ()), *(one.__defaults__ or ())]
+            elif type(one) in _HOLDERS:
+                held += gc.get_referents(one)
+        level = held
+    return False
 
 
 class Transactions:
-    """Those around one step. It never imports Django.
+    """Those that one step uses. It does nothing unless the program has loaded Django.
 
-    An atomic block on the step's thread always counts, because a write through the driver leaves no
-    sign. Other threads' connections, and those without autocommit, count once the step uses them.
+    A step that uses none is stored at once, so a rollback does not repeat a payment.
     """
 
     def __init__(self) -> None:
@@ -54,14 +84,15 @@ class Transactions:
         self._has_ended = False
 
     @contextlib.contextmanager
-    def watch(self) -> Iterator[None]:
+    def watch(self, function: Callable[[], Any]) -> Iterator[None]:
         connections = getattr(sys.modules.get("django.db"), "connections", None)
         if connections is not None and sys.modules["django.conf"].settings.configured:
-            _report_lookups(connections.__class__)
+            _report_uses()
             for alias in connections.databases:
                 # Creating an unused connection would load its driver, which may be missing.
-                if (one := getattr(connections._connections, alias, None)) is not None:
-                    self.note(one, is_used=one.in_atomic_block)
+                one = getattr(connections._connections, alias, None)
+                if one is not None and one.connection is not None and _is_in_transaction(one):
+                    self.note(one, is_used=_holds(function, one.connection))
         before = _watching.set(self)
         try:
             yield

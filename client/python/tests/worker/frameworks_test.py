@@ -15,7 +15,7 @@ import pydantic
 import sentry_sdk
 from asgiref.sync import async_to_sync, sync_to_async
 from django import conf, setup
-from django.db import connection, transaction
+from django.db import connection, connections, transaction
 from durable_test import FlowCase, Handler
 from node_case import main
 
@@ -62,16 +62,47 @@ class TransactionsTest(FlowCase):
         found = sql(f"SELECT * FROM invoices WHERE job = {self.root}")
         self.assertEqual((len(found), self.names("value")), (invoices, steps))
 
-    def test_a_rollback_repeats_only_the_steps_of_its_transaction(self) -> None:
+    def test_a_rollback_repeats_only_the_steps_that_it_has_undone(self) -> None:
+        @transaction.atomic
         def root(job: Job) -> None:
+            insert(job)
             job.step("charge", lambda: self.runs.update(["charge"]))
-            with transaction.atomic():
-                insert(job)
-                job.step("mail", lambda: transaction.on_commit(lambda: self.runs.update(["mail"])))
-                assert job.attempt > 1
+            job.step("mail", lambda: transaction.on_commit(lambda: self.runs.update(["mail"])))
+            assert job.attempt > 1
 
         self.expect(root, 1, ["charge", "insert", "mail"])
         self.assertEqual((self.result(), self.runs), (None, {"charge": 1, "mail": 1}))
+
+    def test_a_wait_may_follow_a_step_without_the_database(self) -> None:
+        def blocking(job: Job) -> Any:
+            job.step("charge", lambda: self.runs.update(["charge"]))
+            job.sleep(1)
+            return "paid"
+
+        async def awaiting(job: Job) -> Any:
+            await job.step("charge", sync_to_async(lambda: self.runs.update(["charge"])))
+            await job.sleep(1)
+            return "paid"
+
+        for root in (blocking, async_to_sync(awaiting)):
+            self.runs.clear()
+            self.expect(transaction.atomic(root), 0, ["charge"])
+            self.assertEqual((self.result(), self.runs), ("paid", {"charge": 1}))
+
+    def test_each_use_of_the_connection_ties_a_step_to_the_transaction(self) -> None:
+        @transaction.atomic
+        def root(job: Job) -> None:
+            held = connections["default"]
+            cursor, raw = held.cursor(), held.connection.cursor()
+            job.step("cursor", lambda: held.cursor().close())
+            job.step("driver", lambda: held.connection.execute("SELECT 1").fetchall())
+            job.step("hook", lambda: held.on_commit(int))
+            job.step("select", lambda: cursor.execute("SELECT 1").fetchall())
+            job.step("raw", lambda: raw.execute("SELECT 1").fetchall())
+            job.step("unused", lambda: connection.vendor)
+            transaction.set_rollback(True)
+
+        self.expect(root, 0, ["unused"])
 
     def test_a_write_through_the_driver_or_a_select_does_not_outlive_a_rollback(self) -> None:
         @transaction.atomic
@@ -149,7 +180,7 @@ class TransactionsTest(FlowCase):
             job.step("other", lambda: self.runs.update(["other"]))
             child.result()
 
-        self.expect(root, 0, [])
+        self.expect(root, 0, ["other"])
         self.assertEqual(self.runs, {"other": 1})
         self.assertRegex(self.failure(), "'insert' has run in a transaction")
         self.assertEqual(self.names("call"), [])

@@ -168,6 +168,17 @@ class MessagesTest(FlowCase):
         self.start(root)
         self.assertEqual(self.runs, {"a": 1})
 
+    def test_a_second_on_abort_gets_one_warning(self) -> None:
+        def root(job: Job) -> None:
+            for data in range(count):
+                job.on_abort("part", data)
+                job.sleep(1)
+
+        with self.assertLogs("holdfast_queue") as logs:
+            for count in (1, 2, 3):
+                self.start(root)
+                self.assertEqual(str(logs.output).count("replaces the first"), count - 1)
+
     def test_wrong_arguments_are_named(self) -> None:
         cases: list[tuple[Handler, str]] = [
             (lambda job: job.first(), "at least one handle"),

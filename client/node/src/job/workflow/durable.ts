@@ -8,7 +8,7 @@ import { type FollowUpOptions, encodeFollowUp } from '../../model/follow_ups';
 import { toItems } from '../../model/item';
 import { checkNewJob } from '../../model/job_rules';
 import { RESULT_BYTES_MAX } from '../../model/limits';
-import { OptionNames } from '../../model/options';
+import { OptionNames, warnOnce } from '../../model/options';
 import { optional, toFunction, toList, wholeNumber } from '../../model/values';
 import { cut } from '../attempt_notes';
 import { Call } from './call';
@@ -156,7 +156,14 @@ export class Durable {
       Buffer.concat([Buffer.from(`${queue}\0`), spec.body ?? Buffer.alloc(0)]),
     );
     this.lastOnAbort = { kind: StepKind.ON_ABORT, name: 'on_abort', onAbort, digest };
-    if (++this.onAborts > history.fold.onAborts) history.pending.push(this.lastOnAbort);
+    if (++this.onAborts <= history.fold.onAborts) return;
+    history.pending.push(this.lastOnAbort);
+    if (this.onAborts === 2) {
+      warnOnce(
+        `a second onAbort in a handler of ${job.queue} replaces the first, ` +
+          'so its job must undo everything',
+      );
+    }
   }
 
   restart(data: unknown): Promise<never> {
