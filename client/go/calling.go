@@ -15,7 +15,6 @@ type calling struct {
 
 	failure *ChildFailed // Of the first child that has failed. Set by deliver.
 	asked   bool         // The handler has received the failure.
-	won     []string     // The names of the races that it has won.
 }
 
 // calls iterates over the calls and maps of this run. The caller holds mu.
@@ -132,7 +131,11 @@ func (c *calling) resets() (rows []*pb.Step) {
 	for _, item := range c.failure.All {
 		rows = append(rows, resetRow(item.Step))
 	}
-	for _, race := range c.won {
+	return append(rows, c.raceResets()...)
+}
+
+func (s *eventState) raceResets() (rows []*pb.Step) {
+	for _, race := range s.won {
 		rows = append(rows, resetRow(race))
 	}
 	return rows

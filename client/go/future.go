@@ -30,7 +30,8 @@ type awaitable interface {
 type eventState struct {
 	w         *workflow
 	name      string
-	lost      bool // It has lost a First.
+	won       []string // The names of the races that it has won.
+	lost      bool     // It has lost a First.
 	cancelled bool
 	delivered bool
 	dropped   bool // Its run has failed, and middleware may have begun another.
@@ -120,6 +121,12 @@ func (w *workflow) await(e awaitable) ([]*pb.Step, error) {
 	if call, isCall := e.(*calling); isCall && err != nil && !call.asked {
 		call.asked = true
 		w.release(&seenFailure{name: call.failure.Step, err: err, call: call})
+	} else if r, isReceive := e.(*receiving); isReceive && err != nil {
+		if r.failure == nil {
+			r.failure = err
+			w.release(&seenFailure{name: r.name, err: err, receive: r})
+		}
+		return nil, r.failure
 	}
 	return rows, err
 }
@@ -189,10 +196,10 @@ func (w *workflow) race(name string, runners []awaitable) (winner awaitable, _ e
 	if winner == nil {
 		return nil, w.block(runners...)
 	}
-	winner.state().delivered = true
+	winner.state().delivered, winner.state().won = true, append(winner.state().won, name)
 	_, _ = winner.deliver() // The handler gets a failure only from Result.
 	if call, isCall := winner.(*calling); isCall {
-		call.won, call.delivered = append(call.won, name), false // Cancel can still dismiss a failure.
+		call.delivered = false // Cancel can still dismiss a failure.
 	}
 	if choice == nil {
 		w.rows.pend(textRow(pb.StepKind_STEP_KIND_CHOICE, name, winner.state().name))

@@ -10,7 +10,8 @@ import (
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
 
-// ErrReceiveTimeout means that the [Timeout] of a [Receive] has passed without a message.
+// ErrReceiveTimeout means that the [Timeout] of a [Receive] has passed without a message. If the
+// handler returns it, the job is buried. A kick waits again, unless the handler has acted on it.
 var ErrReceiveTimeout = errors.New("holdfast: no message arrived in time")
 
 // A Message goes to a workflow, which gets it with [Receive].
@@ -82,7 +83,10 @@ type receiving struct {
 	timeout *timer         // Nil: none.
 	settled bool           // It has its message, or has timed out.
 	message *storedMessage // Nil unless it is settled.
+	failure error          // The timeout, once the handler has got it.
 }
+
+func (r *receiving) resets() []*pb.Step { return append(r.raceResets(), resetRow(r.name)) }
 
 func (w *workflow) addReceive(
 	ctx context.Context, r *receiving, settings callSettings,

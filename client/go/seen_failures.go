@@ -11,14 +11,15 @@ import (
 	"holdfast.example/holdfast/internal/warnings"
 )
 
-// A seenFailure is the error of a step or call that this run has given to the handler. The handler
+// A seenFailure is the error of a step or wait that this run has given to the handler. The handler
 // has acted on it once the code that got it begins another step, call or wait.
 type seenFailure struct {
-	name   string
-	err    error
-	call   *calling    // Nil for a step.
-	step   *StepFailed // Nil for a call.
-	stored bool        // The step has an ERROR row.
+	name    string
+	err     error
+	call    *calling // Only one of these three is set.
+	receive *receiving
+	step    *StepFailed
+	stored  bool // The step has an ERROR row.
 
 	branch branch
 	beside bool   // The handler's goroutine was another branch, not one that waits for this one.
@@ -139,10 +140,13 @@ func (w *workflow) judge(err error, since runPoint) error {
 	defer func() { w.failures = w.failures[:first] }()
 	if undone := w.undoneStep(end); undone != "" {
 		w.pendErrors(allErrors)
-		return Bury(&actedOn{err, undone, w.job.ID})
+		return Bury(&advised{err, sagaAdvice(undone, w.job.ID)})
 	}
 	for _, f := range w.failures[first:] {
 		w.keepOrReset(f, end)
+	}
+	if !verdict.isExplicit() || verdict.outcome == Buried {
+		err = w.buryAtTimeout(err, causes)
 	}
 	if !end.buries {
 		return err
@@ -153,6 +157,25 @@ func (w *workflow) judge(err error, since runPoint) error {
 		}
 	}
 	return Bury(err)
+}
+
+// buryAtTimeout returns err unless a receive has caused it, whose timeout a retry would only
+// replay. The caller holds mu.
+func (w *workflow) buryAtTimeout(err error, causes []*seenFailure) error {
+	var resets []*pb.Step
+	for _, f := range causes {
+		if f.receive == nil {
+			continue
+		} else if w.hasActedOn(f) {
+			return Bury(&advised{err, "The handler has acted on that, so a kick does not wait again"})
+		}
+		resets = append(resets, f.receive.resets()...)
+	}
+	if resets == nil {
+		return err
+	}
+	w.resets = append(w.resets, resets...)
+	return Bury(&advised{err, fmt.Sprint("To wait again, run: holdfast jobs kick ", w.job.ID)})
 }
 
 // failedRun describes the error with which a layer has ended.
@@ -187,7 +210,8 @@ func (w *workflow) awaitSentCalls() (suspended bool) {
 // caller holds mu.
 func (w *workflow) undoneStep(end failedRun) string {
 	for _, f := range end.causes {
-		if !end.retries && w.hasActedOn(f) && w.hasSuccess(w.names[:min(f.before, len(w.names))]) {
+		if !end.retries && f.receive == nil && w.hasActedOn(f) &&
+			w.hasSuccess(w.names[:min(f.before, len(w.names))]) {
 			if w.allowsWaits {
 				return f.name
 			}
@@ -201,6 +225,12 @@ func (w *workflow) undoneStep(end failedRun) string {
 func (w *workflow) keepOrReset(f *seenFailure, end failedRun) {
 	isCause := slices.Contains(end.causes, f)
 	switch {
+	case f.receive != nil:
+		if isCause && end.retries {
+			for _, row := range f.receive.resets() {
+				w.rows.pend(row)
+			}
+		}
 	case f.call != nil && isCause && end.buries:
 		w.resets = append(w.resets, f.call.resets()...)
 	case !w.allowsWaits, f.call != nil && !(isCause && end.retries):
@@ -247,20 +277,20 @@ func (w *workflow) hasSuccess(names []string) bool {
 	})
 }
 
-// actedOn is the reason with which an undone saga is buried.
-type actedOn struct {
-	cause error
-	step  string
-	job   uint64
+// advised is the reason for a burial, and what a kick would do.
+type advised struct {
+	cause  error
+	advice string
 }
 
-func (e *actedOn) Unwrap() error { return e.cause }
+func (e *advised) Unwrap() error { return e.cause }
 
-func (e *actedOn) Error() string {
-	return fmt.Sprintf("%s. The handler has acted on the failure of the step %q, so a retry or a "+
+func (e *advised) Error() string { return cut(fmt.Sprint(e.cause), 380) + ". " + e.advice }
+
+func sagaAdvice(step string, job uint64) string {
+	return fmt.Sprintf("The handler has acted on the failure of the step %q, so a retry or a "+
 		"kick does not repeat it. To run it again, return holdfast.Retry(err) from the handler, or "+
-		"run: holdfast jobs kick %d --step %s",
-		cut(fmt.Sprint(e.cause), 380), e.step, e.job, shellWord(e.step))
+		"run: holdfast jobs kick %d --step %s", step, job, shellWord(step))
 }
 
 var plainWord = regexp.MustCompile(`^[\w./:@-]+$`)

@@ -158,7 +158,8 @@ func (w *workflow) mustStoreFirst(verdict Verdict) bool {
 
 // overrule returns the attempt's verdict, and the request if the workflow needs a Complete for it.
 func (w *workflow) overrule(verdict Verdict) (Verdict, *pb.CompleteRequest) {
-	failed := verdict.outcome == Buried && childFailedIn(verdict.cause) != nil
+	failed := verdict.outcome == Buried &&
+		(childFailedIn(verdict.cause) != nil || wraps(verdict.cause, ErrReceiveTimeout))
 	w.sending.Lock()
 	defer w.sending.Unlock()
 	w.mu.Lock()

@@ -145,6 +145,47 @@ func TestHandledFailureRepeatsOnlyOnRequestOrWithNothingToUndo(t *testing.T) {
 	}
 }
 
+func TestReceiveTimeoutBuriesAndAKickWaitsAgain(t *testing.T) {
+	f := startFlows(t)
+	on(f, "q", func(ctx context.Context, job *textJob) (int, error) {
+		is(t, f.act(ctx, job, "ask", 0), nil)
+		answer := holdfast.Receive[int](ctx, job, "m", holdfast.Timeout(day))
+		if job.Data == "race" {
+			other := holdfast.Receive[int](ctx, job, "other")
+			if winner, err := holdfast.First(ctx, job, "", answer, other); err != nil {
+				return 0, err
+			} else if winner == other {
+				return other.Result()
+			}
+		}
+		if _, err := answer.Result(); errors.Is(err, holdfast.ErrReceiveTimeout) {
+			if job.Data == "acted" {
+				is(t, f.act(ctx, job, "undo", 0), nil)
+			} else if job.Data == "retry" && f.count("retry") == 1 {
+				return 0, holdfast.Retry(err)
+			}
+		}
+		return answer.Result()
+	})
+	for kind, name := range map[string]string{"plain": "m", "race": "other", "acted": "m"} {
+		id := f.root(kind)
+		equal(t, f.drain(), drained{Failed: 1, Buried: 1})
+		equal(t, strings.Contains(f.lastFailure(id).Message, "To wait again"), kind != "acted")
+		f.kick(id)
+		must(f.hf.Send(f.ctx, holdfast.Message{JobID: id, Name: name, Data: 7}))
+		if end := f.drain(); kind == "acted" {
+			equal(t, end, drained{Failed: 1, Buried: 1})
+			is(t, f.hf.CancelJob(f.ctx, id), nil)
+		} else {
+			hasResult(f, id, 7)
+		}
+	}
+	begin := f.node.Now()
+	f.root("retry")
+	equal(t, f.drain(), drained{Failed: 2, Buried: 1})
+	equal(t, f.node.Now().Sub(begin).Round(time.Hour), 2*day)
+}
+
 func TestEachStepHasItsOwnAttempts(t *testing.T) {
 	f := startFlows(t)
 	f.options.MaxAttempts = 3

@@ -2,12 +2,15 @@ package io.holdfast;
 
 import io.holdfast.StepRows.Position;
 import io.holdfast.v1.Step;
+import java.util.ArrayList;
 import java.util.List;
 
 /** A call, map, timer or receive of one run. Its methods need the workflow's lock. */
 abstract sealed class Awaitable permits Calling, Receiving, Timing {
   final StepRows rows;
   final String name;
+  /** The names of the races that it has won. */
+  final List<String> won = new ArrayList<>();
   /** Null without a timeout. */
   Timing timeout;
   /** Whether it has lost a race. */

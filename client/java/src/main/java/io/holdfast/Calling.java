@@ -11,8 +11,6 @@ import java.util.List;
 /** One call or map. */
 final class Calling extends Awaitable {
   final List<Child> children = new ArrayList<>();
-  /** The names of the races that it has won. */
-  final List<String> won = new ArrayList<>();
 
   private final int window; // The most children that may be open, or 0.
 

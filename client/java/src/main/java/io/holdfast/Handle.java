@@ -113,6 +113,9 @@ public final class Handle<R> {
         workflow.failures.throwIfAny(call.failures(), asker);
       }
       rows = event.deliver();
+      if (event instanceof Receiving receive && rows.isEmpty()) {
+        throw workflow.failures.timeoutOf(receive);
+      }
     }
     return decode.apply(rows);
   }

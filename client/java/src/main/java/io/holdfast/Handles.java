@@ -82,8 +82,8 @@ final class Handles {
       receive.timeout = timeout(name, timeout);
       receive.ask();
       workflow.events.add(receive);
-      return new Handle<>(workflow, receive, found -> StepRun.decode(workflow.job,
-          found.stream().findAny().orElseThrow(() -> new ReceiveTimeoutException(message)), type));
+      return new Handle<>(workflow, receive,
+          found -> StepRun.decode(workflow.job, found.get(0), type));
     }
   }
 
@@ -129,9 +129,7 @@ final class Handles {
   private void win(String race, Awaitable winner, List<Handle<?>> handles) {
     winner.deliver();
     winner.delivered = true;
-    if (winner instanceof Calling call) {
-      call.won.add(race);
-    }
+    winner.won.add(race);
     handles.stream().map(one -> one.event).filter(event -> event != winner).forEach(loser -> {
       loser.lost = true;
       loser.withdraw();

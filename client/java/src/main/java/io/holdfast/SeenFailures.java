@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The errors of steps and calls that one run has given to its handler. It decides which of them a
+ * The errors of steps and waits that one run has given to its handler. It decides which of them a
  * later run sees again. Unless a method says otherwise, it needs the workflow's lock.
  *
  * <p>The handler has acted on a failure once the code that got it begins another step, call or
@@ -39,7 +39,7 @@ final class SeenFailures {
   static final class Seen {
     final String name;
     final Throwable error;
-    /** Null for a call. */
+    /** Null for a call or receive. */
     final StoredError step;
     /** Whether the step has an ERROR row. */
     boolean stored;
@@ -50,6 +50,7 @@ final class SeenFailures {
 
     private final Thread thread = Thread.currentThread();
     private final List<StackTraceElement> place = ownFrames();
+    private Receiving receive; // Null unless this is its timeout.
     private String next = "";
     private int namesBefore;
 
@@ -78,6 +79,7 @@ final class SeenFailures {
   private final Workflow workflow;
   private final StepRows rows;
   private final List<Seen> seen = new ArrayList<>();
+  private List<Seen> fatalTimeouts = List.of(); // Middleware may still act on them.
   // The failed calls that were asked for, oldest first, each with the thread that got its failure.
   // That is null if the failure went into a future, which may have dropped it.
   private final Map<String, Thread> asked = new LinkedHashMap<>();
@@ -107,6 +109,20 @@ final class SeenFailures {
     }
   }
 
+  ReceiveTimeoutException timeoutOf(Receiving receive) {
+    var error = new ReceiveTimeoutException(receive.wanted);
+    var failure = new Seen(receive.name, error, null);
+    failure.receive = receive;
+    add(failure);
+    return error;
+  }
+
+  /** The attempt has failed. */
+  void resetFatalTimeouts() {
+    fatalTimeouts.forEach(this::waitAgain);
+    fatalTimeouts = List.of();
+  }
+
   void throwIfIgnored() {
     throwIfAny(workflow.calls().filter(Calling::counts).flatMap(call -> call.failures().stream())
         .filter(failure -> !asked.containsKey(failure.step())).toList(), null);
@@ -114,6 +130,7 @@ final class SeenFailures {
 
   /** Notes that the calling thread has claimed this name. */
   void goOn(String name) {
+    fatalTimeouts = List.of();
     boolean isHandler = workflow.branches.isHandlerThread();
     handlerMoves += isHandler && !startsBranch ? 1 : 0;
     for (Seen one : seen) {
@@ -157,7 +174,7 @@ final class SeenFailures {
         && own.stream().noneMatch(one -> one.error == verdict);
     List<Seen> causes = own.stream().filter(one -> isCause(one, end, retries)).toList();
     Seen undone = causes.stream().filter(one -> !retries && isActedOn(one) && followsSuccess(one))
-        .findFirst().orElse(null);
+        .filter(one -> one.receive == null).findFirst().orElse(null);
     Throwable decided = end.error;
     if (undone != null && workflow.allowsWaits) {
       storeAll();
@@ -170,9 +187,30 @@ final class SeenFailures {
           workflow.warn(WarningKind.RETRY_KEEPS_FAILURE, one.name, "stays failed");
         }
       }
+      if (Futures.unwrap(Futures.unwrap(end.error)) instanceof ReceiveTimeoutException) {
+        decided = buryAtTimeout(end, causes.stream().filter(one -> one.receive != null).toList());
+      }
     }
     own.clear();
     return decided;
+  }
+
+  /** A retry would only replay the timeouts of these receives. */
+  private Throwable buryAtTimeout(FailedRun end, List<Seen> late) {
+    if (late.isEmpty()) {
+      return end.error;
+    }
+    boolean hasActed = seen.stream().anyMatch(
+        one -> late.stream().anyMatch(fatal -> fatal.receive == one.receive) && isActedOn(one));
+    fatalTimeouts = hasActed ? List.of() : late;
+    return Verdict.bury(late.get(0).error.getMessage() + (hasActed
+        ? ". The handler has acted on that, so a kick does not wait again"
+        : ". To wait again, run: holdfast jobs kick " + workflow.job.id())).because(end.error);
+  }
+
+  private void waitAgain(Seen timeout) {
+    Stream.concat(Stream.of(timeout.name), timeout.receive.won.stream())
+        .forEach(name -> rows.pend(StepRows.row(StepKind.STEP_KIND_RESET, name)));
   }
 
   /**
@@ -224,7 +262,9 @@ final class SeenFailures {
   /** Returns whether a step's error stays. */
   private boolean keepOrReset(Seen one, boolean isCause, boolean retries) {
     if (one.step == null) {
-      if (isCause && retries) {
+      if (isCause && retries && one.receive != null) {
+        waitAgain(one);
+      } else if (isCause && retries) {
         ((ChildFailedException) one.error).failures()
             .forEach(item -> resets(item.step()).forEach(rows::pend));
       }

@@ -282,6 +282,7 @@ final class Workflow {
       branches.release();
       if (!suspended && (isMarked() || !hasReturned || job.isCancelled())) {
         failures.storeHandled();
+        failures.resetFatalTimeouts();
       } else if (suspended ? life.isRestarting() || new Outgoing(this).loneSleep() != null
           : rows.inbox.isUsed()) {
         failures.storeAll(); // The server ignores these requests if a message has arrived.

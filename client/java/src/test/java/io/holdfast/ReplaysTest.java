@@ -131,6 +131,46 @@ class ReplaysTest extends WithWorkflow {
   }
 
   @Test
+  void receiveTimeoutBuriesAndKickWaitsAgain() {
+    hf.cancelJob(root);
+    ReturningHandler<String> handler = job -> {
+      act(job, "ask", 0);
+      Handle<String> answer = job.receive("m", String.class, DAYS);
+      if (job.data().equals("race")) {
+        return job.first("race", answer, job.receive("other", String.class));
+      }
+      try {
+        return answer.result();
+      } catch (ReceiveTimeoutException late) {
+        if (job.data().equals("acted")) {
+          act(job, "undo", 0);
+        } else if (job.data().equals("retry") && broken) {
+          broken = false;
+          throw Verdict.retry("again").because(late);
+        }
+        return answer.result();
+      }
+    };
+    for (String kind : List.of("plain", "race", "acted")) {
+      begin(kind);
+      assertEquals(new DrainResult(0, 1, 1, 0), drain(worker(handler).maxAttempts(3)), kind);
+      expectBuried(kind.equals("acted") ? "does not wait again" : "To wait again");
+      kick(root);
+      hf.send(JobMessage.of(kind.equals("race") ? "other" : "m", "yes").to(root));
+      drain(handler);
+      if (kind.equals("acted")) {
+        expectBuried("does not wait again");
+      } else {
+        assertEquals("yes", result());
+      }
+    }
+    Instant began = node.now();
+    begin("retry");
+    drain(worker(handler).maxAttempts(2));
+    assertEquals(2, Duration.between(began, node.now()).dividedBy(DAYS));
+  }
+
+  @Test
   void eachStepHasItsOwnAttempts() {
     assertEquals(new DrainResult(1, 8, 0, 0), drain(worker(job -> {
       for (String page : List.of("1", "2", "3")) {
