@@ -352,6 +352,7 @@ tests:
       - {series: 'holdfast_problems{job="bad-old",kind="workers_too_old"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="bad-workflow",kind="workflow_stranded"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="good",kind="workflow_stranded"}', values: '0x41 1x3'}
+      - {series: 'holdfast_problems{job="good",kind="workers_too_old"}', values: '0x41 1x3'}
       - {series: 'holdfast_problems{job="good",kind="worker_blocked"}', values: '0x43 1x1'}
       - {series: 'holdfast_problems{job="good",kind="worker_stuck"}', values: '0x40 1x4'}
       - {series: 'holdfast_problems{job="good",kind="batch_open"}', values: '0x30 1x14'}

@@ -324,7 +324,7 @@ groups:
         annotations:
           summary: "Queue {{ $labels.queue }} is paused, and its jobs have waited for an hour."
           description: >-
-            Run `holdfast resume {{ $labels.queue }}`, or silence this alert during a planned pause, even one with an end. A
+            Run `holdfast resume '{{ $labels.queue }}'`, or silence this alert during a planned pause, even one with an end. A
             pause suppresses the alerts for missing workers and for a backlog.
 
       - alert: HoldfastQueueLate
@@ -339,7 +339,7 @@ groups:
         annotations:
           summary: "A job of queue {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}."
           description: >-
-            Run `holdfast why {{ $labels.queue }}`. The workers may be too slow or the rate limit too low. The job may also
+            Run `holdfast why '{{ $labels.queue }}'`. The workers may be too slow or the rate limit too low. The job may also
             be waiting for its group, or behind more urgent jobs.
 
       - alert: HoldfastQueueGrowing
@@ -410,7 +410,7 @@ groups:
         annotations:
           summary: "Buried jobs have stopped {{ $value }} of the groups in queue {{ $labels.queue }}."
           description: >-
-            The queue has `--group-failure stop`. `holdfast queue groups {{ $labels.queue }} --waiting` names the buried
+            The queue has `--group-failure stop`. `holdfast queue groups '{{ $labels.queue }}' --waiting` names the buried
             job. Fix the cause, and kick or delete the job.
 
       - alert: HoldfastGroupsPaused
@@ -420,7 +420,7 @@ groups:
         annotations:
           summary: "Paused groups in queue {{ $labels.queue }} have had ready jobs for an hour."
           description: >-
-            `holdfast queue groups {{ $labels.queue }} --waiting` lists them. Run `holdfast queue group resume {{ $labels.queue }} GROUP`,
+            `holdfast queue groups '{{ $labels.queue }}' --waiting` lists them. Run `holdfast queue group resume '{{ $labels.queue }}' GROUP`,
             delete their jobs, or silence this alert. Their jobs count toward the queue's `--max-jobs`.
 
       - alert: HoldfastOutboxStuck
@@ -497,7 +497,7 @@ groups:
         annotations:
           summary: "{{ $labels.subscriber }} is {{ $value | humanizeDuration }} behind queue {{ $labels.queue }}."
           description: >-
-            Run `holdfast why {{ $labels.queue }}`. The subscriber may be slow, down or on hold. The queue's concurrency or
+            Run `holdfast why '{{ $labels.queue }}'`. The subscriber may be slow, down or on hold. The queue's concurrency or
             its adaptive pace may also hold the jobs back.
 
       - alert: HoldfastWorkerOnTopic
