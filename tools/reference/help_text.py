@@ -13,6 +13,8 @@ _HEADING = re.compile(
 _FORM_WITH_EQUALS = re.compile(r"(?:ID|NAME)\[?=[A-Z].*")
 _RANGE = re.compile(r"\w+:\w+ in \[(\S+) - (\S+)\]")
 _NUMBERS = {"UINT": "N", "INT": "N", "FLOAT": "NUMBER"}
+# Flags are under "Options", or under the title of their group.
+_FLAG_TITLES = r"[A-Z][a-z ]+(?=:\n  -)"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -80,4 +82,4 @@ def parse(text: str) -> Help | None:
     if not usage:
         return None
     return Help(about=text[:usage.start()].strip(), usage=usage[1].replace("(1x)", "..."),
-                positionals=_arguments(text, "Positionals"), flags=_arguments(text, "Options"))
+                positionals=_arguments(text, "Positionals"), flags=_arguments(text, _FLAG_TITLES))
