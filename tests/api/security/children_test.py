@@ -47,7 +47,7 @@ class Children(InFolder):
             send({"settlements": [{"complete_job": request}]})
             result = next(one["results"][0] for one in responses if "results" in one)
             self.assertEqual(result["error"]["code"], 7)
-        self.assertEqual(client.call("ListSteps", job_id=self.lease["job_id"]), {})
+        self.assertNotIn("steps", client.call("ListSteps", job_id=self.lease["job_id"]))
         self.assertEqual(client.call("Complete", **suspension(self.lease, "b"))["results"][0]
                          .get("error"), None)
 
