@@ -151,7 +151,8 @@ final class Calls {
       }
       String key = nodes.routes.keyOf(request);
       Node node = nodes.pick(key);
-      Q sent = tries == 0 ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
+      Q sent = tries == 0 || Requests.waitOf(request).isZero()
+          ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
       Metadata headers = warnings.withRejections(new Metadata());
       Duration wait = waitEnd.left();
       Duration limit = limitAt(node);
