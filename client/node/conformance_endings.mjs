@@ -37,14 +37,13 @@ const callChild = (job) => job.call(`${job.queue}.children`, { n: job.data.n });
 const ENDINGS = {
   suspend: async (job) => await callChild(job),
   suspend_caught: (job) => callChild(job).catch(() => {}),
-  // A `catch` block never runs at a suspension, so this handler starts its wait and then throws.
-  suspend_error(job) {
-    callChild(job).catch(() => {});
+  async suspend_error(job) {
+    await callChild(job).catch(() => {});
     throw THROWN.error();
   },
-  suspend_finally(job) {
+  async suspend_finally(job) {
     try {
-      return callChild(job).catch(() => {});
+      await callChild(job);
     } finally {
       callChild(job);
     }
