@@ -40,6 +40,10 @@ class LimitTest(unittest.TestCase):
             self.calls.call(name, METHODS[name].request(**fields), 15, usual)
         return limits
 
+    def test_the_wait_of_a_suspension_is_no_long_poll(self) -> None:
+        self.limits(1.2, name="Complete", wait={"wake_after": 1})
+        self.assertEqual(self.limits(1.2, name="Touch", usual=0.25), [3.6])
+
     def test_the_limit_grows_with_each_timeout_and_serves_later_calls(self) -> None:
         self.assertEqual(self.limits(*[1.2] * 4, usual=0.25), [0.25, 0.5, 1, 2])
         self.assertEqual(self.limits(1.2, name="Touch", usual=0.25), [3.6])

@@ -109,7 +109,8 @@ class Method:
         # The cluster's status has `warnings` too, but of strings.
         self.has_warnings = warnings is not None and warnings.message_type is not None
         self.is_read = self.path in READ_ONLY
-        self.takes_wait = "wait" in fields and fields["wait"].message_type is not None
+        wait = fields["wait"].message_type if "wait" in fields else None
+        self.takes_wait = wait is not None and wait.name == "Duration"
         # Changes of the cluster's members have no request ids: an operator looks before repeating.
         self.repeatable = self.is_read or self.service != "Cluster"
 
