@@ -3,6 +3,7 @@ package io.holdfast;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.core.type.TypeReference;
 import io.holdfast.v1.Step;
@@ -56,7 +57,11 @@ class WorkflowsTest extends WithWorkflow {
     node.drain(worker);
     assertEquals("AUAO", result());
     assertEquals(List.of("upper", "upper#2", "upper#3", "upper#4"), steps(StepKind.STEP_KIND_CALL));
-    assertEquals(3, worker.status().ended().get(Ending.RETURNED));
+    // The parent wakes for the first branch, and the second may have ended by then.
+    long suspensions = worker.status().ended().get(Ending.RETURNED);
+    assertTrue(suspensions == 3 || suspensions == 4, suspensions + " suspensions");
+    assertEquals(List.of(StepKind.STEP_KIND_CALL, StepKind.STEP_KIND_CALL),
+        hf.listSteps(root).subList(2, 4).stream().map(Step::getKind).toList());
   }
 
   @Test
