@@ -51,12 +51,12 @@ class Handle:
     Await it, or call result() in a `def` handler. For asyncio.wait, wrap it in ensure_future.
     """
 
-    def __init__(self, job: Job, flow: Flow, wait: Wait) -> None:
-        self._job, self._flow, self._wait = job, flow, wait
+    def __init__(self, get: Callable[[], Any]) -> None:
+        self._get = get
 
     def result(self) -> Any:
         """Returns the result, raises its error, or suspends the job. It never blocks."""
-        return self._flow.result(self._wait)
+        return self._get()
 
     def cancel(self) -> None:
         """Cancels the children, the timer or the receive. It needs feature level 8.
@@ -65,6 +65,23 @@ class Handle:
         for the child's end, and gets ChildFailed unless the child was faster. A timer or a receive
         raises concurrent.futures.CancelledError.
         """
+        raise TypeError("only a handle that a job has returned can be cancelled")
+
+    def __await__(self) -> Generator[None, None, Any]:
+        yield
+        return self._get()
+
+
+class FlowHandle(Handle):
+    """What a job returns. Users make a plain Handle from a function, as in their mocks."""
+
+    def __init__(self, job: Job, flow: Flow, wait: Wait) -> None:
+        self._job, self._flow, self._wait = job, flow, wait
+
+    def result(self) -> Any:
+        return self._flow.result(self._wait)
+
+    def cancel(self) -> None:
         self._flow.cancel(self._wait)
 
     def __bool__(self) -> bool:
@@ -112,7 +129,7 @@ class Flow:
     def _handle(self, wait: Wait) -> Handle:
         self._names.used[wait.name] = wait
         self.run.live[wait] = None
-        return Handle(self.run.job, self, wait)
+        return FlowHandle(self.run.job, self, wait)
 
     def _limit(self, name: str, when: dict[str, Any] | None) -> Timer | None:
         return None if when is None else Timer(self.run, checked_name(name + TIMEOUT), when)
@@ -124,7 +141,7 @@ class Flow:
             return None
         with self.run.lock:
             calls = self._caller.finished(queue, data, name)
-        return None if calls is None else Handle(job, self, calls)
+        return None if calls is None else FlowHandle(job, self, calls)
 
     def call(self, order: Order, timeout: dict[str, Any] | None, window: int = 0) -> Handle:
         with self.run.lock:
@@ -133,7 +150,7 @@ class Flow:
             calls.limit = self._limit(calls.name + self.run.history.suffix, timeout)
             if self._caught.open:
                 self._caught.go_on(calls.name, before)
-        return Handle(self.run.job, self, calls)
+        return FlowHandle(self.run.job, self, calls)
 
     def timer(self, when: dict[str, Any], name: str | None) -> Handle:
         with self.run.lock:
@@ -155,7 +172,7 @@ class Flow:
             name, mailbox = self._begin(None, base), self._ending.mailbox(message)
             return self._handle(Receive(self.run, name, mailbox, self._limit(name, timeout)))
 
-    def first(self, handles: Sequence[Handle], name: str | None) -> Any:
+    def first(self, handles: Sequence[FlowHandle], name: str | None) -> Any:
         with self.run.lock:
             race = First(self.run, self._begin(name, "first"), [one._wait for one in handles])
             self._names.used[race.name] = race
@@ -164,7 +181,7 @@ class Flow:
                 self.run.stop(lambda: StepMismatch(why))
 
         async def first(job: Job) -> Any:
-            return handles[await Handle(job, self, race)]
+            return handles[await FlowHandle(job, self, race)]
 
         return first(self.run.job) if running_task() else handles[self.result(race)]
 

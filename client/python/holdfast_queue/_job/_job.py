@@ -22,7 +22,7 @@ from .._model._limits import BATCH_JOB_BYTES_MAX
 from .._model._specs import make_spec, make_specs
 from .._model._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
 from ._child_calls import Order, item_keys
-from ._durable import Flow, Handle
+from ._durable import Flow, FlowHandle, Handle
 from ._failures import message_of
 from ._follow_ups import FollowUp, FollowUps, to_message
 from ._handler_watch import HandlerWatch
@@ -336,10 +336,12 @@ class Job:
         flow = self._with_waits("job.first")
         if not handles:
             raise ValueError("job.first needs at least one handle")
+        own = []
         for handle in handles:
-            if not isinstance(handle, Handle) or handle._flow is not flow:
+            if not isinstance(handle, FlowHandle) or handle._flow is not flow:
                 raise wrong_type("each handle", handle, "this job's call, map, timer or receive")
-        return flow.first(handles, name)
+            own.append(handle)
+        return flow.first(own, name)
 
     def restart(self, data: Any) -> NoReturn:
         """Ends this run, drops the steps, and starts the handler with new data of up to 256 KiB.
