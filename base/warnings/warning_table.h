@@ -226,6 +226,12 @@ inline constexpr WarningKind kWarnBranchOutOfStep = {
     "waited when the handler returned. Its work can start late, and a replay can take"
     " another path. Wait for all branches, pass a suspension on before you handle "
     "other errors, keep slow work in steps, and race with first."};
+inline constexpr WarningKind kWarnReplayMayDiffer = {
+    "replay_may_differ", "0.4.0", false, false,
+    "A replay lacks the order in which goroutines or threads ended, and parts of some"
+    " errors. A handler that depends on them can take another path, and do its work "
+    "twice. Race with first instead of select or anyOf. Catch such an error inside "
+    "its step, and return a value that describes it."};
 inline constexpr WarningKind kWarnWorkflowNeedsUpgrade = {
     "workflow_needs_upgrade", "0.4.0", false, false,
     "Below feature level 8, a workflow can repeat a failure that it has handled, and "
@@ -245,6 +251,14 @@ inline constexpr WarningKind kWarnReceiveStillWaiting = {
     "receive_still_waiting", "0.4.0", false, false,
     "An earlier receive is still waiting, and will take the next message even if it "
     "has lost a race. Race a receive with job.first, give it a timeout, or cancel it."};
+inline constexpr WarningKind kWarnMessagesUnread = {
+    "messages_unread", "0.4.0", false, false,
+    "A handler has returned with unread messages, which are dropped with its job. If "
+    "every message counts, restart the job instead of returning."};
+inline constexpr WarningKind kWarnOnAbortReplaced = {
+    "on_abort_replaced", "0.4.0", false, false,
+    "A job has only one cleanup, so the earlier one will not run. Let the last "
+    "cleanup undo everything, or give each part to a child with its own cleanup."};
 inline constexpr WarningKind kWarnSuspensionSkipsFinally = {
     "suspension_skips_finally", "0.4.0", false, false,
     "In Node.js, a suspension skips `finally` blocks, so a suspended run may still "
@@ -271,6 +285,16 @@ inline constexpr WarningKind kWarnEnqueueOutsideTransaction = {
     "enqueue_outside_transaction", "0.4.0", false, true,
     "This enqueue is not part of the open transaction, so its job can run before the "
     "commit or after a rollback. Enqueue through the outbox."};
+inline constexpr WarningKind kWarnStepRolledBack = {
+    "step_rolled_back", "0.4.0", false, false,
+    "A step's transaction did not commit, so the next run repeats the step, including"
+    " its effects outside the database. Keep such effects and database writes in "
+    "separate steps."};
+inline constexpr WarningKind kWarnStepTransactionUnclear = {
+    "step_transaction_unclear", "0.4.0", false, false,
+    "The library cannot tell whether a rollback undoes a step. If the step is stored,"
+    " its writes may be lost. Otherwise its other effects may repeat. Begin and end "
+    "the transaction inside the step."};
 
 inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDelayBeyondTtl,
@@ -321,16 +345,21 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnStepErrorClassUnknown,
     &kWarnStepErrorNotRebuilt,
     &kWarnBranchOutOfStep,
+    &kWarnReplayMayDiffer,
     &kWarnWorkflowNeedsUpgrade,
     &kWarnRetryKeepsFailure,
     &kWarnBranchOutsideStep,
     &kWarnReceiveStillWaiting,
+    &kWarnMessagesUnread,
+    &kWarnOnAbortReplaced,
     &kWarnSuspensionSkipsFinally,
     &kWarnTinyDuration,
     &kWarnFieldNotEncoded,
     &kWarnLargeNumberAsText,
     &kWarnMissingProperty,
     &kWarnEnqueueOutsideTransaction,
+    &kWarnStepRolledBack,
+    &kWarnStepTransactionUnclear,
 };
 // clang-format on
 

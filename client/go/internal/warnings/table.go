@@ -182,6 +182,11 @@ var (
 			"waited when the handler returned. Its work can start late, and a replay can take" +
 			" another path. Wait for all branches, pass a suspension on before you handle " +
 			"other errors, keep slow work in steps, and race with first."}
+	ReplayMayDiffer = Kind{"replay_may_differ", false, false,
+		"A replay lacks the order in which goroutines or threads ended, and parts of some" +
+			" errors. A handler that depends on them can take another path, and do its work " +
+			"twice. Race with first instead of select or anyOf. Catch such an error inside " +
+			"its step, and return a value that describes it."}
 	WorkflowNeedsUpgrade = Kind{"workflow_needs_upgrade", false, false,
 		"Below feature level 8, a workflow can repeat a failure that it has handled, and " +
 			"its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast " +
@@ -197,6 +202,12 @@ var (
 	ReceiveStillWaiting = Kind{"receive_still_waiting", false, false,
 		"An earlier receive is still waiting, and will take the next message even if it " +
 			"has lost a race. Race a receive with job.first, give it a timeout, or cancel it."}
+	MessagesUnread = Kind{"messages_unread", false, false,
+		"A handler has returned with unread messages, which are dropped with its job. If " +
+			"every message counts, restart the job instead of returning."}
+	OnAbortReplaced = Kind{"on_abort_replaced", false, false,
+		"A job has only one cleanup, so the earlier one will not run. Let the last " +
+			"cleanup undo everything, or give each part to a child with its own cleanup."}
 	SuspensionSkipsFinally = Kind{"suspension_skips_finally", false, false,
 		"In Node.js, a suspension skips `finally` blocks, so a suspended run may still " +
 			"hold a lock or a connection that this handler needs. Release it with job.defer, " +
@@ -217,6 +228,14 @@ var (
 	EnqueueOutsideTransaction = Kind{"enqueue_outside_transaction", false, true,
 		"This enqueue is not part of the open transaction, so its job can run before the " +
 			"commit or after a rollback. Enqueue through the outbox."}
+	StepRolledBack = Kind{"step_rolled_back", false, false,
+		"A step's transaction did not commit, so the next run repeats the step, including" +
+			" its effects outside the database. Keep such effects and database writes in " +
+			"separate steps."}
+	StepTransactionUnclear = Kind{"step_transaction_unclear", false, false,
+		"The library cannot tell whether a rollback undoes a step. If the step is stored," +
+			" its writes may be lost. Otherwise its other effects may repeat. Begin and end " +
+			"the transaction inside the step."}
 )
 
 // Kinds lists all rows.
@@ -269,14 +288,19 @@ var Kinds = []Kind{
 	StepErrorClassUnknown,
 	StepErrorNotRebuilt,
 	BranchOutOfStep,
+	ReplayMayDiffer,
 	WorkflowNeedsUpgrade,
 	RetryKeepsFailure,
 	BranchOutsideStep,
 	ReceiveStillWaiting,
+	MessagesUnread,
+	OnAbortReplaced,
 	SuspensionSkipsFinally,
 	TinyDuration,
 	FieldNotEncoded,
 	LargeNumberAsText,
 	MissingProperty,
 	EnqueueOutsideTransaction,
+	StepRolledBack,
+	StepTransactionUnclear,
 }

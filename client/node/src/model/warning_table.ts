@@ -316,6 +316,14 @@ export const WARNING_KINDS = {
       " another path. Wait for all branches, pass a suspension on before you handle " +
       "other errors, keep slow work in steps, and race with first.",
   },
+  replay_may_differ: {
+    fromServer: false,
+    rejectable: false,
+    text: "A replay lacks the order in which goroutines or threads ended, and parts of some" +
+      " errors. A handler that depends on them can take another path, and do its work " +
+      "twice. Race with first instead of select or anyOf. Catch such an error inside " +
+      "its step, and return a value that describes it.",
+  },
   workflow_needs_upgrade: {
     fromServer: false,
     rejectable: false,
@@ -342,6 +350,18 @@ export const WARNING_KINDS = {
     rejectable: false,
     text: "An earlier receive is still waiting, and will take the next message even if it " +
       "has lost a race. Race a receive with job.first, give it a timeout, or cancel it.",
+  },
+  messages_unread: {
+    fromServer: false,
+    rejectable: false,
+    text: "A handler has returned with unread messages, which are dropped with its job. If " +
+      "every message counts, restart the job instead of returning.",
+  },
+  on_abort_replaced: {
+    fromServer: false,
+    rejectable: false,
+    text: "A job has only one cleanup, so the earlier one will not run. Let the last " +
+      "cleanup undo everything, or give each part to a child with its own cleanup.",
   },
   suspension_skips_finally: {
     fromServer: false,
@@ -380,6 +400,20 @@ export const WARNING_KINDS = {
     rejectable: true,
     text: "This enqueue is not part of the open transaction, so its job can run before the " +
       "commit or after a rollback. Enqueue through the outbox.",
+  },
+  step_rolled_back: {
+    fromServer: false,
+    rejectable: false,
+    text: "A step's transaction did not commit, so the next run repeats the step, including" +
+      " its effects outside the database. Keep such effects and database writes in " +
+      "separate steps.",
+  },
+  step_transaction_unclear: {
+    fromServer: false,
+    rejectable: false,
+    text: "The library cannot tell whether a rollback undoes a step. If the step is stored," +
+      " its writes may be lost. Otherwise its other effects may repeat. Begin and end " +
+      "the transaction inside the step.",
   },
 };
 

@@ -228,6 +228,12 @@ WARNING_KINDS = {
         "waited when the handler returned. Its work can start late, and a replay can take"
         " another path. Wait for all branches, pass a suspension on before you handle "
         "other errors, keep slow work in steps, and race with first."),
+    "replay_may_differ": WarningKind(
+        False, False,
+        "A replay lacks the order in which goroutines or threads ended, and parts of some"
+        " errors. A handler that depends on them can take another path, and do its work "
+        "twice. Race with first instead of select or anyOf. Catch such an error inside "
+        "its step, and return a value that describes it."),
     "workflow_needs_upgrade": WarningKind(
         False, False,
         "Below feature level 8, a workflow can repeat a failure that it has handled, and "
@@ -247,6 +253,14 @@ WARNING_KINDS = {
         False, False,
         "An earlier receive is still waiting, and will take the next message even if it "
         "has lost a race. Race a receive with job.first, give it a timeout, or cancel it."),
+    "messages_unread": WarningKind(
+        False, False,
+        "A handler has returned with unread messages, which are dropped with its job. If "
+        "every message counts, restart the job instead of returning."),
+    "on_abort_replaced": WarningKind(
+        False, False,
+        "A job has only one cleanup, so the earlier one will not run. Let the last "
+        "cleanup undo everything, or give each part to a child with its own cleanup."),
     "suspension_skips_finally": WarningKind(
         False, False,
         "In Node.js, a suspension skips `finally` blocks, so a suspended run may still "
@@ -273,4 +287,14 @@ WARNING_KINDS = {
         False, True,
         "This enqueue is not part of the open transaction, so its job can run before the "
         "commit or after a rollback. Enqueue through the outbox."),
+    "step_rolled_back": WarningKind(
+        False, False,
+        "A step's transaction did not commit, so the next run repeats the step, including"
+        " its effects outside the database. Keep such effects and database writes in "
+        "separate steps."),
+    "step_transaction_unclear": WarningKind(
+        False, False,
+        "The library cannot tell whether a rollback undoes a step. If the step is stored,"
+        " its writes may be lost. Otherwise its other effects may repeat. Begin and end "
+        "the transaction inside the step."),
 }
