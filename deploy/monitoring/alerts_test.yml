@@ -385,6 +385,7 @@ tests:
         exp_samples:
           - {labels: '{queue="bad",alertname="HoldfastJobsExpiring"}', value: 1}
           - {labels: '{queue="bad",alertname="HoldfastNoWorkers"}', value: 1}
+          - {labels: '{queue="approvals",alertname="HoldfastNoWorkers"}', value: 1}
           - {labels: '{queue="bad-once",alertname="HoldfastJobsExpiring"}', value: 1}
 
   # A pause silences the other alerts of a queue, and HoldfastJobsBuried ends after 15 minutes.

@@ -286,7 +286,6 @@ groups:
             holdfast_queue_oldest_ready_age_seconds < holdfast_queue_alert_age_seconds
           unless on (job, namespace, queue) holdfast_queue_held == 1
           unless on (job, namespace, queue) holdfast_queue_waits_for_groups == 1
-          unless on (job, namespace, queue) holdfast_queue_awaits_answers == 1
           unless on (job, namespace, queue) holdfast_queue_paused == 1
         for: 1m
         labels: {severity: critical}
