@@ -434,6 +434,13 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
     return Retry(number);
   }
   if (absl::IsResourceExhausted(result.status) && call.maybe_executed) return Retry(number);
+  // The caller retries this one, because later commands may have passed it.
+  if (absl::IsUnimplemented(result.status) &&
+      LevelWithoutSlot(call.command) <= parts_.shard->proposer().level()) {
+    result.status = absl::UnavailableError(
+        absl::StrCat("the leader of shard ", options_.shard.value(),
+                     " has not reached the cluster's feature level yet; retry the call"));
+  }
   Finish(it, std::move(result));
 }
 
