@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/coding.h"
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
@@ -56,7 +57,9 @@ StepObstacle CheckStepLimits(const CompleteCommand& command, const Job& job) {
             "the job would have more than 20000 rows of steps, where a call takes two; "
             "nest the work in children, or continue in a follow-up"};
   }
-  if (bytes <= kStepBytesMax) return {};
+  // Kept steps must not take the handler's room. Only their upper bound is known.
+  if (bytes <= kStepBytesMax + (job.flow.has_kept_steps != 0 ? kStepBytesWithKeptMax : 0))
+    return {};
   return {OutcomeCode::kTooManySteps,
           "the job's steps would have more than 64 MiB; pass references instead of data"};
 }
@@ -138,13 +141,17 @@ bool MayLeaveStrays(const CompleteCommand& command, const Job& job) {
   return wait.resent != 0 || wait.open_children != job.kin.open_children;
 }
 
-// The child's end, without its steps unless the parent has room for them.
-std::string_view AdmitKeptSteps(const Arrival& arrival, JobNode* node, MachineParts* machine) {
-  const std::string_view step = arrival.step;
-  const uint32_t kept = arrival.kept_bytes.value_or(0);
+// The child's end, without its steps unless the parent has room for them. The parent's number of
+// kicks follows them, so that the leader can tell whether a kick has come since.
+std::string AdmitKeptSteps(const Arrival& arrival, JobNode* node, MachineParts* machine) {
+  std::string step(arrival.step);
+  if (!arrival.kept_bytes.has_value()) return step;
+  const uint32_t kept = *arrival.kept_bytes;
   Job& job = node->job;
   if (kept == 0 || job.kin.step_bytes + step.size() > kStepBytesWithKeptMax) {
-    return step.substr(0, step.size() - kept);
+    step.resize(step.size() - kept);
+  } else {
+    PutFixed32(&step, job.kicks);
   }
   machine->lifecycle.ChangeInPlace(machine->tables.queues.FindOwner(job), node,
                                    [&] { job.flow.has_kept_steps = 1; });

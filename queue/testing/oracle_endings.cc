@@ -90,11 +90,12 @@ Outcome Oracle::Do(const CancelChildrenCommand& command) {
 
 void Oracle::AppendEnd(const Arrival& arrival, Job* parent) {
   if (parent->kin.open_children != 0) --parent->kin.open_children;
-  std::string_view step = arrival.step;
+  std::string step(arrival.step);
+  if (arrival.kept_bytes.has_value()) parent->flow.has_kept_steps = 1;
   if (parent->kin.step_bytes + step.size() > 33'554'432) {
-    step.remove_suffix(arrival.kept_bytes.value_or(0));
+    step.resize(step.size() - arrival.kept_bytes.value_or(0));
   } else if (arrival.kept_bytes.value_or(0) > 0) {
-    parent->flow.has_kept_steps = 1;
+    for (const int shift : {0, 8, 16, 24}) step += static_cast<char>(parent->kicks >> shift);
   }
   AppendStep(parent, step);
 }

@@ -81,7 +81,8 @@ std::optional<Outcome> Oracle::BuryAtLimit(const CompleteCommand& command, const
     failure.message =
         "the job would have more than 20000 rows of steps, where a call takes two; nest the work "
         "in children, or continue in a follow-up";
-  } else if (!command.steps.empty() && bytes > 67'108'864) {
+  } else if (!command.steps.empty() &&
+             bytes > (job.flow.has_kept_steps != 0 ? 100'663'296U : 67'108'864U)) {
     Use("steps have too many bytes");
     failure.message =
         "the job's steps would have more than 64 MiB; pass references instead of data";

@@ -51,7 +51,7 @@ struct StepView {
   std::vector<std::string_view> received_ids = {};  // kRestart
   // kOnAbort, which also has a digest: an encoded AddressedJob. Decoding sets `queue` from it.
   std::string_view cleanup = {};
-  // kEnd: the child's rows, each after its length. Empty: they were too large to keep.
+  // kEnd: the child's rows, laid out as in FORMAT.md. Empty: they were too large to keep.
   std::optional<std::string_view> kept = std::nullopt;
 
   bool operator==(const StepView&) const = default;

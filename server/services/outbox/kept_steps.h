@@ -1,5 +1,6 @@
 // Reads the steps that travel with outbox entries (queue/model/workflow.h). A child that is not
-// done takes its own steps to its parent, and a repeated child gets them back from there.
+// done takes its own steps to its parent, and a repeated child gets them back from there. That
+// requires the same queue and body, and a kick of the parent since the child's end.
 //
 // Bounds: kKeptStepBytesMax for a child, and kStepBytesWithKeptMax in memory for a parent.
 // Thread-safety: functions without state.
@@ -11,7 +12,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/executor.h"
@@ -31,10 +31,6 @@ struct CarriedSteps {
 
 // False if no steps travel with this outbox entry.
 bool MayCarrySteps(const Job& entry);
-
-// The first steps of a repeated child. `resets`: its failed steps that are to run again. Empty if
-// it starts over, as it does after a cleanup.
-std::vector<StepRow> InheritSteps(std::string_view kept, const std::vector<std::string>& resets);
 
 // Calls `done` on the loop with the first entries of `page`, and the steps of each. It leaves out
 // the entries after those whose steps fill a transfer.
