@@ -37,13 +37,14 @@ const callChild = (job) => job.call(`${job.queue}.children`, { n: job.data.n });
 const ENDINGS = {
   suspend: async (job) => await callChild(job),
   suspend_caught: (job) => callChild(job).catch(() => {}),
-  async suspend_error(job) {
-    await callChild(job).catch(() => {});
+  // A `catch` block never runs at a suspension, so this handler starts its wait and then throws.
+  suspend_error(job) {
+    callChild(job).catch(() => {});
     throw THROWN.error();
   },
-  async suspend_finally(job) {
+  suspend_finally(job) {
     try {
-      await callChild(job);
+      return callChild(job).catch(() => {});
     } finally {
       callChild(job);
     }

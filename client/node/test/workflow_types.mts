@@ -7,6 +7,6 @@ export function mixed(job: Job, ids: string[] | number[]): Promise<unknown> {
   work.push(job.step('note', () => 1));
   let parts = job.map('ship', ids);
   if (ids.length === 0) parts = Promise.resolve([]);
-  job.map('pack', [{ id: 1 }], { key: ({ id }) => id }).cancel?.();
+  job.map('pack', [{ id: 1 }], { key: ({ id }) => id }).cancel();
   return Promise.all([...work, parts]);
 }

@@ -181,7 +181,7 @@ test('a wrapper that retries the handler gets a warning for the calls that it re
   const { child, run, warnings } = await start(t);
   const handler = async (job) => [await job.call(child, 'ok'), await job.call(child, 'bad')];
   await run((job) => handler(job).catch(() => handler(job)));
-  assert.match(warnings.join(), /^holdfast: .* repeats a finished call as 'child\d+#3'/);
+  assert.deepEqual(warnings, ['call_repeated']);
 });
 
 test('a wrapper that retries after an error outside steps gets that warning too', async (t) => {
@@ -189,7 +189,7 @@ test('a wrapper that retries after an error outside steps gets that warning too'
   const flaky = inTurn(new Error('once'), 'fine');
   const handler = async (job) => [await job.call(child, 'ok'), flaky()];
   await run((job) => handler(job).catch(() => handler(job)));
-  assert.match(warnings.join(), /^holdfast: .* repeats a finished call as 'child\d+#2'/);
+  assert.deepEqual(warnings, ['call_repeated']);
 });
 
 test('a branch that awaits an earlier handle before its undo has acted on the failure', async (t) => {
@@ -231,6 +231,47 @@ test('a job that waits for a message has passed a patch, and unread ones get a w
   assert.deepEqual(end, [false, 1, true]);
   assert.match(warnings.join(), /left messages unread/);
 });
+
+test('a job has passed a patch between two receives of one name', async (t) => {
+  const { hf, id, run } = await start(t);
+  await hf.send(id, 'm', 1);
+  await run(async (job) => [await job.receive('m'), await job.receive('m')], { advance: false });
+  for (const data of [2, 3]) await hf.send(id, 'm', data);
+  const end = await run(async (job) => {
+    const seen = [];
+    for (const name of 'abc') seen.push(await job.receive('m'), job.patched(name));
+    return seen;
+  });
+  assert.deepEqual(end, [1, false, 2, true, 3, true]);
+});
+
+test('an undo with a catch runs although the handler throws without awaiting it', async (t) => {
+  const { child, run, step, tries } = await start(t);
+  const end = await run(async (job) => {
+    await step(job, 'ok');
+    await step(job, 'bad').catch((error) => {
+      job.call(child, 'undo').catch(() => {});
+      throw error;
+    });
+  });
+  assert.deepEqual(tries, ['ok', 'bad', 'undo']);
+  assert.match(end, /^buried bad.*--step bad$/);
+});
+
+for (const isAwaited of [false, true]) {
+  test(`a call after a catch starts at once only if it is awaited: ${isAwaited}`, async (t) => {
+    const { hf, id, child, run, tries, warnings } = await start(t);
+    function handler(job) {
+      const both = [job.call('inbox').catch(() => {}), job.call(child, 'later')];
+      return isAwaited ? Promise.all(both) : both[0];
+    }
+    await run(handler, { advance: false });
+    assert.deepEqual([tries, warnings], isAwaited ? [['later'], []] : [[], ['call_starts_late']]);
+    await hf.finishJob({ queue: 'inbox', parentId: id, step: 'inbox' });
+    await run(handler);
+    assert.deepEqual(tries, ['later']);
+  });
+}
 
 for (const count of [1, 2]) {
   test(`only a second onAbort gets a warning: ${count}`, async (t) => {

@@ -170,6 +170,7 @@ class Flow:
         base = f"receive:{message}".encode()[:BASE_BYTES_MAX].decode(errors="ignore")
         with self.run.lock:
             name, mailbox = self._begin(None, base), self._ending.mailbox(message)
+            self.run.receives += 1
             return self._handle(Receive(self.run, name, mailbox, self._limit(name, timeout)))
 
     def first(self, handles: Sequence[FlowHandle], name: str | None) -> Any:
@@ -352,8 +353,10 @@ class Flow:
                 wait.leave()
                 if isinstance(wait, Calls):
                     wait.is_dropped = True
-                elif isinstance(wait, Receive) and wait.taken is not None:
-                    wait.mailbox.give_back(wait.taken)
+                elif isinstance(wait, Receive):
+                    self.run.receives -= 1
+                    if wait.taken is not None:
+                        wait.mailbox.give_back(wait.taken)
             return dropped
 
     def end(self, error: BaseException | None) -> Steps[BaseException | None]:

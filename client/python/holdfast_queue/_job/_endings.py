@@ -77,8 +77,9 @@ class Ending:
 
     @property
     def has_reached_receives(self) -> bool:
-        """Whether this run has asked for each name of a message that earlier runs waited for."""
-        return self._history.awaited <= self._mailboxes.keys()
+        """Whether this run has begun each receive in which earlier runs waited."""
+        history = self._history
+        return history.receives <= self._run.receives and history.awaited <= self._mailboxes.keys()
 
     def finish(self, error: BaseException | None) -> Steps[BaseException | None]:
         """Sets the job's ending, if it needs one. Returns the error of the attempt."""

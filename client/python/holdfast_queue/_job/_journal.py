@@ -12,7 +12,7 @@ from ._caught import Caught
 from ._child_calls import Calls
 from ._outcomes import Bury
 from ._run import Run, text_row
-from ._step_history import RECEIVES
+from ._step_history import RECEIVE_COUNT, RECEIVES
 from ._step_rows import ATTEMPT, CANCEL, FIRED, NOTE, SLEEP, TIMER
 from ._waits import First, Receive, Timer, Wait
 
@@ -225,6 +225,8 @@ class Journal:
     def _note_receives(self, waits: list[Wait]) -> None:
         names = sorted({wait.mailbox.name for wait in waits if isinstance(wait, Receive)})
         text = "\n".join(names[:_NOTED_NAMES_MAX])
+        if names and self._run.receives > max(self._history.receives, 1):
+            self._run.pending.append(text_row(NOTE, RECEIVE_COUNT, str(self._run.receives)))
         if text != self._history.notes.get(RECEIVES, ""):
             self._run.pending.append(text_row(NOTE, RECEIVES, text))
 

@@ -62,6 +62,7 @@ class Run:
     running: the steps in progress. storing: those of them that have a value, but no position yet.
     is_interrupted: a step has failed after the job was cancelled, so its error does not count.
     changes: rises whenever the position of a wait may have changed.
+    receives: how many the handler has begun.
     commits: the steps whose values wait for a transaction, or were dropped by its rollback.
     """
 
@@ -80,7 +81,7 @@ class Run:
         self.sent: set[str] = set()
         self.closed: set[str] = set()
         self.commits: dict[str, Commit] = {}
-        self.running = self.storing = self.changes = 0
+        self.running = self.storing = self.changes = self.receives = 0
         self._unwound: dict[threading.Thread, Suspended] = {}
 
     @property

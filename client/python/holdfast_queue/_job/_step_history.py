@@ -13,6 +13,7 @@ Position = tuple[float, ...]
 TIMEOUT = ":timeout"  # ends the name of the timer that limits a call or a receive
 CARRIED = "carried"  # names the ON_ABORT row that a restart has kept
 RECEIVES = "receives"  # the note that lists the messages for which a suspension waits
+RECEIVE_COUNT = "receive_count"  # the note that says how many receives a run has begun
 _ROW_OVERHEAD_BYTES = 1000
 
 
@@ -42,7 +43,7 @@ class History:
         self.message_ids: dict[str, None] = {}  # the oldest first
         self.reached: set[str] = set()  # the handler's names for all that it has begun
         self.awaited: set[str] = set()  # messages; a receive has no row of its own
-        self.aborts = 0
+        self.receives = self.aborts = 0
         self.restarts = 0
         self.suffix = ""  # of the stored names of calls
         # They save a replay from encoding and decoding the same data again.
@@ -106,6 +107,8 @@ class History:
             self.notes[name] = row.result.value.decode(errors="replace")
             if name == RECEIVES:
                 self.awaited.update(filter(None, self.notes[name].split("\n")))
+            elif name == RECEIVE_COUNT and self.notes[name].isdecimal():
+                self.receives = int(self.notes[name])
         elif kind == kinds.MESSAGE and row.message_id not in self.message_ids:
             self.messages.setdefault(name, []).append(index)
             if row.message_id:

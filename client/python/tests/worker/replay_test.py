@@ -262,6 +262,18 @@ class ErrorsTest(StepCase):
 
 
 class MessagesTest(StepCase):
+    def test_patched_is_false_between_two_receives_of_one_name(self) -> None:
+        self.start(lambda job: [job.receive("m").result() for _ in "ab"])
+        self.hf.send(self.root, name="m", data=1)
+        self.drain()
+        self.current = self.worker(
+            {"root": lambda job: [[job.receive("m").result(), job.patched(n)] for n in "abc"]}
+        )
+        for data in (2, 3):
+            self.hf.send(self.root, name="m", data=data)
+        self.drain()
+        self.assertEqual(self.result(), [[1, False], [2, True], [3, True]])
+
     def test_patched_is_false_before_the_receive_in_which_a_job_waits(self) -> None:
         self.start(lambda job: job.receive("m").result())
         self.current = self.worker(

@@ -37,6 +37,20 @@ export class Children {
   }
 
   /**
+   * For a suspension that awaits only `awaited`. In 0.3.0, its `catch` ended the run at once, so a
+   * handler may rely on later calls starting after it. The next run makes those calls again.
+   */
+  postponeAfter(awaited: Call): void {
+    const { chainedAt } = awaited;
+    if (chainedAt === undefined || awaited.unsent().length === 0) return;
+    const isLate = (call: Call): boolean => call.serial > chainedAt && call.open().length === 0;
+    const late = this.unfinished.find(isLate);
+    if (late === undefined) return;
+    this.run.job.logWarning('call_starts_late', `'${late.name}' waits for '${awaited.name}'.`);
+    this.calls = this.calls.filter((call) => !isLate(call));
+  }
+
+  /**
    * The children and cancels for one request. `resends`: also those that were sent before. Throws
    * the run's fatal error if the calls cannot fit, because the server checks only one round.
    */
@@ -66,14 +80,17 @@ export class Children {
 
   private sendable(): CallItem[] {
     const { allowsWaits, history } = this.run;
-    return this.unfinished
-      .flatMap((call) =>
-        call.unsent().slice(0, Math.max(0, call.shape.concurrency - call.open().length)),
-      )
-      .slice(0, Math.max(0, CHILDREN_MAX - (allowsWaits ? history.openChildren : 0)));
+    const room = CHILDREN_MAX - (allowsWaits ? history.openChildren : 0);
+    const items: CallItem[] = [];
+    for (const call of this.unfinished) {
+      const count = Math.min(room - items.length, call.shape.concurrency - call.open().length);
+      if (count > 0) items.push(...call.unsent().slice(0, count));
+    }
+    return items;
   }
 
   private cancellable(resends: boolean): CallItem[] {
+    if (!this.calls.some((call) => call.isStopped)) return [];
     const open = this.unfinished.flatMap((call) => (call.isStopped ? call.open() : []));
     return open.filter(({ stored }) => resends || !stored?.isClosed);
   }

@@ -19,6 +19,8 @@ export interface StoredStep {
 export const CARRIED = 'carried';
 /** The NOTE that lists the messages for which a suspension waits. */
 export const RECEIVES = 'receives';
+/** The NOTE that says how many receives a run has begun. */
+export const RECEIVE_COUNT = 'receive_count';
 
 export function textOf(row: Step): string {
   return row.result?.value?.toString() ?? '';

@@ -15,9 +15,11 @@ export type Handle<R = unknown> = Promise<R>;
 export interface CallHandle<R = unknown> extends Promise<R> {
   /**
    * See CancellableHandle. It always exists, and is optional only so that a variable or an array
-   * that begins with a call can also hold other promises.
+   * that begins with a call can also hold other promises. Only the type `any` lets you call an
+   * optional member without `?.`.
    */
-  cancel?(): void;
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any
+  cancel?: any;
 }
 
 /** The handle of a timer or a receive. Those of calls and maps behave the same. */
@@ -71,6 +73,7 @@ abstract class Thenable<R> implements Promise<R> {
   }
 
   catch<B = never>(rejected?: ((reason: unknown) => B | PromiseLike<B>) | null): Promise<R | B> {
+    this.wait.noteChain();
     return this.then(undefined, rejected);
   }
 
@@ -93,6 +96,7 @@ class Derived<R> extends Thenable<R> {
     private readonly promise: Promise<R>,
   ) {
     super(wait);
+    wait.noteChain();
     promise.catch((error: unknown) => {
       if (!this.isUsed && error !== wait.rejection?.error) throw error;
     });

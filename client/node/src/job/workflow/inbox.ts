@@ -2,6 +2,7 @@
 // One that times out, is cancelled or loses a `first` leaves the line without a message.
 
 import type { Step } from '../../generated/holdfast/v1/job';
+import { RECEIVE_COUNT } from './fold';
 import { ReceiveTimeout } from './receive_timeout';
 import type { Run } from './run';
 import type { Timer } from './timers';
@@ -32,6 +33,7 @@ export class Receive extends Wait {
   ) {
     super(name);
     inbox.asked.add(message);
+    inbox.receiveCount += 1;
     this.join();
   }
 
@@ -95,6 +97,7 @@ export class Receive extends Wait {
 export class Inbox {
   /** The names of the messages that this run has asked for. */
   readonly asked = new Set<string>();
+  receiveCount = 0;
   private readonly lines = new Map<string, Line>();
   /** Of all messages so far, oldest first. */
   private ids: Set<string> | undefined;
@@ -102,8 +105,10 @@ export class Inbox {
 
   constructor(readonly run: Run) {}
 
-  /** Whether an earlier run has waited for a message that this one has not asked for. */
+  /** Whether an earlier run has waited in a receive that this one has not begun. */
   get isBehind(): boolean {
+    if (this.receiveCount < Number(this.run.history.fold.notes.get(RECEIVE_COUNT) ?? 0))
+      return true;
     return [...this.run.history.fold.awaited].some((name) => !this.asked.has(name));
   }
 

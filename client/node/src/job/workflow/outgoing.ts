@@ -5,7 +5,7 @@ import type { Suspension } from '../../model/verdicts';
 import { Call } from './call';
 import { Children } from './children';
 import { First } from './first';
-import { RECEIVES } from './fold';
+import { RECEIVES, RECEIVE_COUNT } from './fold';
 import { textRow } from './history';
 import { Inbox, Receive } from './inbox';
 import type { Change } from './keeper';
@@ -67,6 +67,7 @@ export class Outgoing {
   }
 
   takeRows(): Step[] {
+    if (this.errors.size === 0) return this.run.history.pending.splice(0);
     const errors = Array.from(this.errors, (step) => step.errorRow());
     this.errors.clear();
     return errors.concat(this.run.history.pending.splice(0));
@@ -82,6 +83,8 @@ export class Outgoing {
   suspension(strays: 'keep' | 'cancel'): Suspension {
     const { history, job, allowsWaits } = this.run;
     const awaited = this.awaited();
+    if (awaited.length === 1 && awaited[0] instanceof Call && this.timers.open.size === 0)
+      this.children.postponeAfter(awaited[0]);
     const sleep = awaited.find((wait) => wait instanceof Timer);
     const hasCalls = this.children.unfinished.length > 0;
     const isAlone = !hasCalls && this.timers.open.size === 1;
@@ -108,7 +111,9 @@ export class Outgoing {
   }
 
   private awaited(): Wait[] {
-    return [...this.run.turns.blocked].flatMap((wait) => First.leavesOf(wait));
+    const waits = [...this.run.turns.blocked];
+    const hasRace = waits.some((wait) => wait instanceof First);
+    return hasRace ? waits.flatMap((wait) => First.leavesOf(wait)) : waits;
   }
 
   /** Older libraries understand this form, so the job can still run there. */
@@ -130,6 +135,7 @@ export class Outgoing {
   }
 
   private nextTimer(awaited: Wait[]): { name: string; due: bigint } | undefined {
+    if (this.run.history.fold.lastDueMicros === 0n) return undefined;
     const timers = [
       ...awaited.map((wait) => (wait instanceof Receive ? wait.timeout : wait)),
       ...this.children.unfinished.map((call) => (call.isStopped ? undefined : call.shape.timeout)),
@@ -144,8 +150,12 @@ export class Outgoing {
 
   private noteReceives(awaited: Wait[]): void {
     const { fold, pending } = this.run.history;
+    if (this.inbox.receiveCount + fold.notes.size === 0) return;
     const names = awaited.filter((wait) => wait instanceof Receive).map(({ message }) => message);
     const text = [...new Set(names)].sort().slice(0, RECEIVES_MAX).join('\n');
+    const { receiveCount } = this.inbox;
+    if (text !== '' && receiveCount > Number(fold.notes.get(RECEIVE_COUNT) ?? 1))
+      pending.push(textRow(StepKind.NOTE, RECEIVE_COUNT, String(receiveCount)));
     if (text !== (fold.notes.get(RECEIVES) ?? ''))
       pending.push(textRow(StepKind.NOTE, RECEIVES, text));
   }

@@ -2,7 +2,6 @@
 // for example by an undo, the failed work must not run again.
 
 import { JobOutcome } from '../../generated/holdfast/v1/job';
-import { warnOnce } from '../../model/options';
 import { Call } from './call';
 import { LocalStep } from './local_step';
 import { ReceiveTimeout } from './receive_timeout';
@@ -129,10 +128,6 @@ export class Reactions {
     const { call, end } = this.run.history.steps.get(first) ?? {};
     if (first === name || !digest || digest !== call?.digest) return;
     if (end?.outcome !== JobOutcome.DONE) return;
-    warnOnce(
-      `after a failure, a handler of ${this.run.job.queue} repeats a finished call as '${name}'; ` +
-        "to retry a workflow, use middleware or the job's retries instead of a wrapper, " +
-        'and give a name to a call that should repeat',
-    );
+    this.run.job.logWarning('call_repeated', `'${name}' repeats '${first}'.`);
   }
 }

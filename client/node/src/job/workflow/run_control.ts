@@ -135,7 +135,7 @@ export class RunControl implements HandleOwner {
   async threw(thrown: unknown): Promise<unknown> {
     this.run.isOver = true;
     excuseRejections(this.reactions.errors);
-    if (await this.end()) return undefined;
+    if ((await this.end()) || this.suspendForChained()) return undefined;
     const { error, repeated } = judgeFailure(this.run, this.reactions, thrown);
     if (error instanceof ChildFailed && this.suspendForSiblings()) return undefined;
     await this.save(repeated);
@@ -175,6 +175,16 @@ export class RunControl implements HandleOwner {
     if (reactions.unconfirmed.size === 0) return false;
     if (job.cancellation.reason !== undefined) throw job.cancellation.reason;
     this.repeatUnconfirmed();
+    return true;
+  }
+
+  /** After `job.call(undo).catch(log); throw error`, the undo runs, and the replay throws again. */
+  private suspendForChained(): boolean {
+    const isDue = (call: Call): boolean =>
+      call.chainedAt !== undefined && !call.isExcused && call.unsent().length > 0;
+    if (this.run.job.cancellation.reason !== undefined) return false;
+    if (!this.outgoing.children.unfinished.some(isDue)) return false;
+    this.suspend(this.outgoing.suspension('keep'));
     return true;
   }
 

@@ -37,6 +37,8 @@ export abstract class Wait {
   isAsked = false;
   /** It has lost a `first` or was cancelled, so it never fails or delays the job. */
   isExcused = false;
+  /** The latest serial when the handler first chained a callback to it, instead of awaiting it. */
+  chainedAt: number | undefined;
 
   constructor(readonly name: string) {}
 
@@ -51,6 +53,10 @@ export abstract class Wait {
 
   /** The handler begins to wait for it. */
   join?(): void;
+
+  noteChain(): void {
+    this.chainedAt ??= lastSerial;
+  }
 
   lose(): void {
     this.isExcused = true;
