@@ -11,6 +11,7 @@
 #include "server/engine/engine.h"
 #include "server/services/calls/unary.h"
 #include "server/services/calls/worker_registry.h"
+#include "server/services/jobs/catch_up.h"
 #include "server/services/jobs/follow_up_warnings.h"
 #include "server/services/jobs/service.h"
 
@@ -25,6 +26,10 @@ inline void ExecuteComplete(const CallEnvironment& environment, const Command& c
   }
   if (environment.workers != nullptr) {
     done = environment.workers->completes().Watch(environment.engine, command, std::move(done));
+  }
+  if (NeedsCatchUp(std::get<CompleteCommand>(command.body))) {
+    return CatchUpAndExecute(environment.engine, call->loop(), command, std::move(done),
+                             ClientOf(call));
   }
   environment.engine->Execute(command, std::move(done), ClientOf(call));
 }

@@ -94,6 +94,46 @@ class Messages(child_promises.ChildContract):
                 self.assertEqual((result.state, result.error.code), (state, 0))
         self.assertEqual((self.counts().bytes, self.counts().total_unread_messages), (0, 0))
 
+    @promise("CompleteRequest.unread_messages", "newer messages usually just count as unread")
+    def test_a_message_in_each_run_does_not_delay_a_restart_a_sleep_or_the_end(self) -> None:
+        job = self.running()
+        self.send(job.id, message_id="e1")
+        self.send(job.id, message_id="e2", data={"value": b"late"})
+        for _ in range(2):
+            self.assert_done([self.suspend(job, steps=[RESTART, MESSAGE], seen_steps=1,
+                                           unread_messages=1, request_id=self.queue[-99:])], 1)
+        self.assertEqual([(row.message_id, row.result.value) for row in self.steps(job.id)],
+                         [("", b"again"), ("e1", b""), ("e2", b"late")])
+        (job,) = self.reserve(knows_waits=True)
+        self.assertEqual(job.unread_messages, 2)
+        self.send(job.id)
+        self.call("Complete", lease=job.lease, seen_steps=3, unread_messages=2)
+        self.assertEqual((self.counts().bytes, self.counts().total_unread_messages), (0, 3))
+        job = self.running()
+        self.send(job.id)
+        self.suspend(job, delay=span(LONG_S), unread_messages=0)
+        job = self.peek(job.id)
+        self.assertEqual((job.state, job.unread_messages), (v1.JOB_STATE_DELAYED, 1))
+
+    @promise("CompleteRequest.unread_messages", "newer messages usually just count as unread")
+    def test_a_restart_that_has_missed_another_row_is_replayed(self) -> None:
+        job = self.running()
+        self.send(job.id)
+        self.call("AddSteps", lease=job.lease, steps=[value("a")])
+        for seen in 0, 9:
+            self.suspend(job, steps=[RESTART], seen_steps=seen, unread_messages=0)
+            self.assertEqual([row.name for row in self.steps(job.id)], ["paid", "a"])
+            (job,) = self.reserve()
+
+    @promise("STEP_KIND_RESTART", "The job has dropped its earlier rows")
+    def test_a_restart_cancels_a_stray_child(self) -> None:
+        job = self.running()
+        self.call("AddSteps", lease=job.lease, children=[self.child("a")])
+        self.await_child(job.id, "a")
+        self.suspend(job, seen_steps=1, wait={"open_children": 0})
+        self.assert_done([self.suspend(self.reserve(knows_waits=True)[0], steps=[RESTART])], 1)
+        self.await_no_child(job.id, "a")
+
     @promise("STEP_KIND_RESTART", "The job has dropped its earlier rows")
     def test_a_restart_replaces_the_steps_unless_it_has_missed_one(self) -> None:
         job = self.running(dedup_key="k")
