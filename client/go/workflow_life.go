@@ -101,7 +101,7 @@ func OnAbort(ctx context.Context, job AnyJob, queue string, data any, options ..
 	if len(w.aborts) > w.rows.aborts {
 		w.rows.pend(w.abortRow("on_abort"))
 		if len(w.aborts) == 2 {
-			w.job.attempt.warn("a second OnAbort replaces the first, so its job must undo everything")
+			w.warn(warnings.OnAbortReplaced, "A second OnAbort replaces the first.")
 		}
 	}
 	return nil

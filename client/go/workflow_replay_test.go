@@ -398,8 +398,8 @@ func TestUnreadMessagesAndAReplacedAbortAreLogged(t *testing.T) {
 			must(f.hf.Send(f.ctx, holdfast.Message{JobID: id, Name: "m", Data: 1}))
 		}
 		f.drain()
-		equal(t, log.count("messages unread"), warnings)
-		equal(t, log.count("replaces the first"), warnings)
+		equal(t, log.count("messages_unread"), warnings)
+		equal(t, log.count("on_abort_replaced"), warnings)
 	}
-	equal(t, log.count("count=2"), 1)
+	equal(t, log.count("has left 2 messages"), 1)
 }

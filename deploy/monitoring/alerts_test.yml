@@ -388,6 +388,15 @@ tests:
           - {labels: '{queue="approvals",alertname="HoldfastNoWorkers"}', value: 1}
           - {labels: '{queue="bad-once",alertname="HoldfastJobsExpiring"}', value: 1}
 
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_unread_messages_total{queue="bad"}', values: '0x40 1x20'}
+      - {series: 'holdfast_queue_unread_messages_total{queue="good"}', values: '0x20 5x40'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastMessagesUnread",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
   # A pause silences the other alerts of a queue, and HoldfastJobsBuried ends after 15 minutes.
   - interval: 1m
     input_series:

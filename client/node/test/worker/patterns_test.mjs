@@ -79,14 +79,14 @@ pattern('early_webhook', async ({ hf, add, drain, end, flows }, { onWebhook }) =
   return [`0 startPayment ${id}`];
 });
 
-pattern('cart', async ({ hf, drain, pass, end, flows }, { tell }) => {
-  const [ann, bob] = [await tell(hf, 'ann', { add: 'tea' }), await tell(hf, 'bob', { add: 'jam' })];
+pattern('cart', async ({ hf, drain, pass, flows }, { tell }) => {
+  const ann = await tell(hf, 'ann', { add: 'tea' });
+  await tell(hf, 'bob', { add: 'jam' });
   await pass(flows(), '1d');
   for (const user of ['ann', 'bob']) await tell(hf, user, { add: 'milk' });
   assert.equal(await tell(hf, 'ann', { checkout: true }), ann);
-  await drain(flows());
-  assert.deepEqual([await end(ann), await end(bob)], ['order', 'remind']);
-  return ['1 order ann tea,milk', '3 remind bob jam,milk'];
+  await drain(flows({ order: (user) => tell(hf, user, { add: 'oil' }).then(String) }));
+  return ['1 order ann tea,milk', '3 remind ann oil', '3 remind bob jam,milk'];
 });
 
 pattern('subscription', async ({ hf, add, drain, pass, end, rows, flows }) => {

@@ -140,12 +140,11 @@ class PatternsTest(unittest.TestCase):
         self.expect(f"0 request({invoice})")
 
     def test_cart(self) -> None:
-        self.serve()
+        late = ["oil"]
+        self.serve(remind=lambda user, _: late and self.example.add(self.hf, user, late.pop()))
         cart = self.example.add(self.hf, "anna", "tea")
         self.live(1)
         self.assertEqual(self.example.add(self.hf, "anna", "jam"), cart)
-        self.drain()
-        self.assertNotEqual(self.example.add(self.hf, "anna", "oil"), cart)
         self.drain()
         self.expect("3 remind(anna, ['tea', 'jam'])", "5 remind(anna, ['oil'])")
 

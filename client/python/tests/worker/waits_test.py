@@ -177,7 +177,7 @@ class MessagesTest(FlowCase):
         with self.assertLogs("holdfast_queue") as logs:
             for count in (1, 2, 3):
                 self.start(root)
-                self.assertEqual(str(logs.output).count("replaces the first"), count - 1)
+                self.assertEqual(str(logs.output).count("[on_abort_replaced]"), int(count > 1))
 
     def test_wrong_arguments_are_named(self) -> None:
         cases: list[tuple[Handler, str]] = [

@@ -8,7 +8,7 @@ import { type FollowUpOptions, encodeFollowUp } from '../../model/follow_ups';
 import { toItems } from '../../model/item';
 import { checkNewJob } from '../../model/job_rules';
 import { RESULT_BYTES_MAX } from '../../model/limits';
-import { OptionNames, warnOnce } from '../../model/options';
+import { OptionNames } from '../../model/options';
 import { optional, toFunction, toList, wholeNumber } from '../../model/values';
 import { cut } from '../attempt_notes';
 import { Call } from './call';
@@ -159,10 +159,7 @@ export class Durable {
     if (++this.onAborts <= history.fold.onAborts) return;
     history.pending.push(this.lastOnAbort);
     if (this.onAborts === 2) {
-      warnOnce(
-        `a second onAbort in a handler of ${job.queue} replaces the first, ` +
-          'so its job must undo everything',
-      );
+      job.logWarning('on_abort_replaced', 'A second onAbort replaces the first.');
     }
   }
 

@@ -13,12 +13,9 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** A workflow's restarts, cleanup, patches and step keys. Thread-safe. */
 final class WorkflowLife {
-  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   /** The attribute with a child's step key, unless its parent's id gives that. */
   private static final String PATH = "holdfast-path";
   private static final int KEY_BYTES_MAX = 200;
@@ -97,8 +94,7 @@ final class WorkflowLife {
       if (aborts.size() > rows.aborts) {
         rows.pend(abortRow("on_abort"));
         if (aborts.size() == 2) {
-          LOG.warn("a second onAbort of {} replaces the first, so its job must undo everything",
-              workflow.job);
+          workflow.job.warn(WarningKind.ON_ABORT_REPLACED, "A second onAbort replaces the first.");
         }
       }
     }

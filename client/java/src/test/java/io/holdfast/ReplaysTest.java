@@ -310,9 +310,9 @@ class ReplaysTest extends WithWorkflow {
         hf.send(JobMessage.of("m", "x").to(id));
       }
       drain(handler);
-      assertEquals(1, log.with("messages unread").size());
+      assertEquals(1, log.with("messages_unread").size());
       assertEquals(1, log.with("has left 2 messages").size());
-      assertEquals(1, log.with("replaces the first").size());
+      assertEquals(1, log.with("on_abort_replaced").size());
     }
   }
 
