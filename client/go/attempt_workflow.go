@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // loadSteps reads the job's steps. If that fails, it returns a verdict that gives the job back.
@@ -15,6 +16,9 @@ func (a *attempt) loadSteps(ctx context.Context) error {
 	if err != nil {
 		a.warn("could not read the job's steps, so it goes back", "error", err)
 		return Snooze(stepsRetryDelay)
+	}
+	if len(rows) == 1 && rows[0].Name == "child_starts_over" {
+		a.flow.warn(warnings.ChildStartsOver, "The new child is job %d.", a.lease.job.Id)
 	}
 	a.flow.mu.Lock()
 	a.flow.rows.load(rows, a.lease.job.LogMicros)

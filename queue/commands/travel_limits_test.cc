@@ -1,4 +1,4 @@
-// The bounds of batches and lanes, which are too large for scripts.
+// The bounds of batches, lanes and kicks, which are too large for scripts.
 
 #include <cstddef>
 #include <cstdint>
@@ -116,6 +116,38 @@ TEST(LaneBounds, FewEmptyLanesLinger) {
   EXPECT_EQ(driver.machine().totals().entries, 0u);
   EXPECT_EQ(driver.store().Travels().lanes.size(), 1024u);
   driver.machine().CheckInvariants();
+}
+
+TEST(KickBounds, KickStopsAfterTenThousandSleepers) {
+  MachineDriver driver({});
+  const auto apply = [&driver](const CommandBody& body) {
+    return driver.Apply({{}, body}, kTestOrigin);
+  };
+  apply(RaiseLevelCommand{kNewestLevel});
+  EnqueueCommand enqueue = {"q", {}};
+  enqueue.jobs.resize(1);
+  ReserveCommand reserve;
+  reserve.queues = {"q"};
+  for (uint32_t i = 0; i < kSkippedSleepersMax; ++i) {
+    const JobId job = apply(enqueue).items.front().job;
+    apply(reserve);
+    apply(CompleteCommand{.held = {job, LeaseToken(1)},
+                          .mode = CompleteMode::kSuspend,
+                          .delay = LogDuration::Seconds(10),
+                          .steps = {"\4sleep"}});
+  }
+  enqueue.jobs.front().delay = LogDuration::Seconds(20);
+  apply(enqueue);
+  driver.Flush();
+  driver.Restart();
+  const KickCommand kick = {.queue = "q", .bound = 9};
+  const Outcome stopped = apply(kick);
+  EXPECT_EQ(stopped.number.jobs(), 0u);
+  EXPECT_EQ(stopped.number.sleepers(), kSkippedSleepersMax);
+  apply(KickCommand{.queue = "q", .bound = 1, .takes_sleepers = true});
+  const Outcome passed = apply(kick);
+  EXPECT_EQ(passed.number.jobs(), 1u);
+  EXPECT_EQ(passed.number.sleepers(), kSkippedSleepersMax - 1);
 }
 
 }  // namespace

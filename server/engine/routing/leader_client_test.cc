@@ -139,6 +139,21 @@ TEST_F(LeaderClientTest, CommandsAreExecutedWhereTheShardLeads) {
   EXPECT_EQ(DecodePayload(reserve->payloads[0].bytes)->body, "hello");
 }
 
+TEST_F(LeaderClientTest, LeaderThatLagsInAnUpgradeIsUnavailable) {
+  QueueOptions options;
+  options.max_rate = {1, 1, kRatePeriodMin};
+  const auto limit = [&] {
+    const auto result = here_.Execute(PutQueueOptionsCommand{"mail", options});
+    Carry();
+    return here_.Await(result).status.code();
+  };
+  EXPECT_EQ(limit(), absl::StatusCode::kUnimplemented);
+  here_.OnLoop([&] { here_.shard().RaiseTo(kNewestLevel); });
+  EXPECT_EQ(limit(), absl::StatusCode::kUnavailable);
+  there_.OnLoop([&] { there_.shard().RaiseTo(kNewestLevel); });
+  EXPECT_EQ(limit(), absl::StatusCode::kOk);
+}
+
 TEST_F(LeaderClientTest, WhatWasNotSentIsSentAgain) {
   const auto enqueue = here_.Enqueue("mail", "x");
   Deliver(OneRequest(), Forwarder::Result::kNotSent);

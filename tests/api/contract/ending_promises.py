@@ -33,12 +33,12 @@ class Endings(child_promises.ChildContract):
         return ", ".join(f"{kinds[one.kind].name.removeprefix('STEP_KIND_')} {one.name}"
                          for one in self.steps(job.id))
 
-    def repeat(self, *steps: str) -> Any:
+    def repeat(self, *steps: str, **spec: Any) -> Any:
         """Buries the root, kicks these steps, and returns its new child "order"."""
         root = self.take(self.queue)
         self.give_up(root)
         self.assert_done(self.call("KickJobs", job_ids=[root.id], steps=steps).results, 1)
-        self.suspend(self.take(self.queue), "order")
+        self.suspend(self.take(self.queue), self.child("order", **spec))
         return self.take(self.target)
 
     def running_grandchild(self, *steps: Any) -> tuple[int, int, Any]:
@@ -155,7 +155,27 @@ class Endings(child_promises.ChildContract):
                          [False, False, True, False])
 
     @KEEPS
-    def test_kept_steps_take_at_most_half_of_the_parents_room(self) -> None:
+    def test_a_child_starts_over_with_other_data_but_not_with_other_attributes(self) -> None:
+        self.parent("order")
+        self.give_up(self.take(self.target), value("charge"))
+        order = self.repeat("order", attributes={"trace": "2"})
+        self.assertEqual(self.rows(order), "VALUE charge")
+        self.give_up(order)
+        self.assertEqual(self.rows(self.repeat("order", body=b"new")), "NOTE child_starts_over")
+
+    @KEEPS
+    def test_a_retry_starts_over_even_after_a_kick(self) -> None:
+        self.parent("order")
+        self.give_up(self.take(self.target), value("charge"))
+        self.give_up(self.repeat("order"))
+        self.suspend(self.take(self.queue), "order", steps=[row("RESET", "order")])
+        order = self.take(self.target)
+        self.assertEqual(self.rows(order), "")
+        self.give_up(order, value("ship"))
+        self.assertEqual(self.rows(self.repeat("order")), "VALUE ship")
+
+    @KEEPS
+    def test_kept_steps_are_bounded_and_leave_the_parent_its_room(self) -> None:
         large = value("large", bytes(RESULT_BYTES_MAX))
         root = self.running()
         for _ in range(9):
@@ -163,6 +183,9 @@ class Endings(child_promises.ChildContract):
         self.suspend(root, "a", "b", seen_steps=126)
         for child in self.take_children(2):
             self.give_up(child, large)
-        self.resumed(root.id)
+        root = self.resumed(root.id)
         ends = self.call("ListSteps", job_id=root.id, offset=128).steps
         self.assertEqual([one.steps_dropped for one in ends], [False, True])
+        for count in [14] * 9 + [3]:  # 255 values are the most that fit into 64 MiB.
+            added = self.call("AddSteps", lease=root.lease, steps=[large] * count)
+            self.assert_done(added.results, 1)

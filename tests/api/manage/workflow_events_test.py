@@ -1,5 +1,8 @@
 """Timers and messages in the command line, `why`, problems and metrics, and amid other features."""
 
+import concurrent.futures
+import contextlib
+import http.client
 import json
 import unittest
 from typing import Any
@@ -232,6 +235,34 @@ class CrossingsTest(EventCase):
                        data={"text": "x" * 5000})
         self.send(job)
         self.assertEqual(self.reserve()[0]["unread_messages"], 2)
+
+    def test_graceful_stop_stores_exactly_the_acknowledged_messages(self) -> None:
+        job = self.listen()
+        acknowledged: list[str] = []
+        address = self.node.ports()["http"]
+
+        def send_until_stopped(sender: str) -> None:
+            with contextlib.closing(http.client.HTTPConnection(address, timeout=60)) as connection:
+                for name in (f"{sender}{i}" for i in range(300)):
+                    connection.request("POST", "/v1/Holdfast/SendMessage",
+                                       json.dumps({"job_id": job, "name": name}), JSON)
+                    response = connection.getresponse()
+                    response.read()
+                    if response.status != 200:
+                        return
+                    acknowledged.append(name)
+
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            senders = [pool.submit(send_until_stopped, sender) for sender in "abc"]
+            self.node.wait_until(lambda: len(acknowledged) >= 10)
+            self.node.stop()
+        for sender in senders:
+            with contextlib.suppress(ConnectionError):
+                sender.result()
+        self.node.start().wait_ready()
+        rows = self.node.call("ListSteps", job_id=job)["steps"]
+        self.assertCountEqual([each["name"] for each in rows], acknowledged)
+        self.assertEqual(self.reserve()[0]["unread_messages"], len(acknowledged))
 
     def test_sender_needs_enqueue_and_room_in_its_quota(self) -> None:
         job = self.listen(dedup_key="order-17", dedup_scope="DEDUP_SCOPE_DONE")

@@ -76,6 +76,25 @@ class FollowUps(InFolder):
         self.assertEqual(end_of(responses), "UNAUTHENTICATED")
         self.assertEqual(node.admin.call("GetQueue", name="a")["counts"]["total_enqueued"], "2")
 
+    def test_a_revocation_stops_sender_and_worker_but_loses_no_message(self) -> None:
+        node = self.node
+        client = node.grpc(node.token("a", "work:a,enqueue:a"))
+        message = {"key": {"queue": "a", "dedup_key": "cart"}, "or_enqueue": {}}
+        client.call("SendMessage", name="first", **message)
+        send, responses = client.stream(
+            "Work", subscribe={"queues": ["a"], "credits": 1, "knows_waits": True})
+        lease = first(responses, "jobs")["lease"]
+        client.call("SendMessage", name="second", **message)
+        node.admin.call("Tokens/RevokeToken", name="a")
+        wait_until(lambda: client.code("Tokens/GetIdentity") == "UNAUTHENTICATED")
+        self.assertEqual(client.code("SendMessage", name="late", **message), "UNAUTHENTICATED")
+        done = {"lease": lease, "seen_steps": 2, "unread_messages": 0}
+        send({"settlements": [{"complete_job": done}]})
+        self.assertEqual(end_of(responses), "UNAUTHENTICATED")
+        (job,) = node.admin.call("Reserve", queues=["a"], wait="20s", knows_waits=True)["jobs"]
+        rows = node.admin.call("ListSteps", job_id=job["id"])["steps"]
+        self.assertEqual([row["name"] for row in rows], ["first", "second"])
+
     def test_follow_ups_count_as_stored_jobs_even_while_they_wait(self) -> None:
         node = self.node
         node.admin.call("UpdateQueue", queue={"name": "t", "max_jobs": 1})

@@ -27,6 +27,9 @@ std::vector<Violation> CheckFlowSteps(const v1::Job& job, const std::vector<v1::
       if (!message_ids.insert(row.message_id()).second) broken(kFlowMailRule, row.message_id());
       continue;
     }
+    if (row.kind() == v1::STEP_KIND_RESTART && &row != &rows.front()) {
+      broken(kFlowRestartRule, rows.front().name() + " remains");
+    }
     // Nothing else ends a wait that has a timer.
     if (runs && row.due_micros() > job.log_micros())
       broken(kFlowEarlyRule, row.name() + " is not due");
@@ -62,9 +65,12 @@ std::vector<Violation> CheckFlowRoot(const v1::Job& root) {
   }
   if (task->is_doomed && root.end().outcome() == v1::JOB_OUTCOME_CANCELLED) return {};
   const std::optional<std::string> expected = EvaluateFlow(*task);
+  const bool has_failed = PlanOfFlow(*task).has_cleanup
+                              ? root.end().outcome() == v1::JOB_OUTCOME_FAILED
+                              : root.buried_reason() == v1::BURIED_REASON_BY_WORKER;
   const bool matches = expected.has_value() ? root.end().outcome() == v1::JOB_OUTCOME_DONE &&
                                                   root.end().result().value() == *expected
-                                            : root.buried_reason() == v1::BURIED_REASON_BY_WORKER;
+                                            : has_failed;
   // Every root has a step, and its record keeps it.
   if (matches && root.step_count() > 0) return {};
   return {{kFlowResultRule, absl::StrCat("expected ", expected.value_or("a failure"), ", got ",

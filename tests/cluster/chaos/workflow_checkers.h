@@ -18,6 +18,8 @@ inline constexpr char kFlowStepOnceRule[] = "each step has one child and one end
 inline constexpr char kFlowEarlyRule[] = "no job runs before its children or its timer have ended";
 inline constexpr char kFlowMailRule[] = "each message is stored once";
 inline constexpr char kFlowOldWorkerRule[] = "an old worker gets no job that needs waits";
+inline constexpr char kFlowRestartRule[] = "a restart drops all earlier steps";
+inline constexpr char kFlowCleanupRule[] = "a cleanup is added once, unless its root is done";
 inline constexpr char kFlowEndRule[] = "every workflow ends";
 inline constexpr char kFlowLeftoverRule[] = "a workflow leaves no job, outbox entry or step behind";
 

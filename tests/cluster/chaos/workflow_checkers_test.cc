@@ -36,6 +36,11 @@ TEST(WorkflowCheckers, ACallHasOneStartAndOneEnd) {
   EXPECT_EQ(BrokenByFlowRows({call}, cancelled), "");
 }
 
+TEST(WorkflowCheckers, ARestartIsTheFirstRow) {
+  EXPECT_EQ(BrokenByFlowRows({v1::STEP_KIND_RESTART, v1::STEP_KIND_MESSAGE}), "");
+  EXPECT_EQ(BrokenByFlowRows({v1::STEP_KIND_MESSAGE, v1::STEP_KIND_RESTART}), kFlowRestartRule);
+}
+
 TEST(WorkflowCheckers, AMessageIsStoredOnce) {
   EXPECT_EQ(BrokenByFlowRows({v1::STEP_KIND_MESSAGE}), "");
   EXPECT_EQ(BrokenByFlowRows({v1::STEP_KIND_MESSAGE, v1::STEP_KIND_MESSAGE}), kFlowMailRule);
@@ -68,7 +73,10 @@ TEST(WorkflowCheckers, ARootEndsAsItsEvaluationDoes) {
     root.set_step_count(1);
     v1::Job buried = root;
     buried.set_buried_reason(v1::BURIED_REASON_BY_WORKER);
-    EXPECT_EQ(FlowRulesOf(CheckFlowRoot(buried)), fails ? "" : kFlowResultRule);
+    const bool cleans = PlanOfFlow(task).has_cleanup;
+    EXPECT_EQ(FlowRulesOf(CheckFlowRoot(buried)), fails && !cleans ? "" : kFlowResultRule);
+    root.mutable_end()->set_outcome(v1::JOB_OUTCOME_FAILED);
+    EXPECT_EQ(FlowRulesOf(CheckFlowRoot(root)), fails && cleans ? "" : kFlowResultRule);
     root.mutable_end()->set_outcome(v1::JOB_OUTCOME_DONE);
     EXPECT_EQ(FlowRulesOf(CheckFlowRoot(root)), kFlowResultRule);
     root.mutable_end()->mutable_result()->set_value(EvaluateFlow(task).value_or(""));

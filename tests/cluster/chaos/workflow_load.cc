@@ -1,5 +1,6 @@
 #include "tests/cluster/chaos/workflow_load.h"
 
+#include <algorithm>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -7,6 +8,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/status_macros.h"
 #include "client/client.h"
 #include "client/duration.h"
@@ -147,7 +149,9 @@ std::vector<std::string> WorkflowLoad::AllQueues() const {
 absl::Status WorkflowLoad::Start() {
   RETURN_IF_ERROR(RequireWorkflows("flow.probe", &client_));
   ASSIGN_OR_RETURN(has_waits_, HasFlowWaits("flow.probe", &client_));
-  for (const std::string& name : AllQueues()) {
+  std::vector<std::string> names = AllQueues();
+  names.emplace_back(kFlowCleanupQueue);
+  for (const std::string& name : names) {
     v1::UpdateQueueRequest request;
     request.mutable_queue()->set_name(name);
     // It has no limit on attempts, so only planned failures end a job.
@@ -236,13 +240,36 @@ absl::Status WorkflowLoad::JudgeRoots() {
     log_.Count(kWorkflowsChecked);
     const bool is_done = root.end().outcome() == v1::JOB_OUTCOME_DONE;
     const bool is_buried = root.state() == v1::JOB_STATE_BURIED;
-    log_.Count(absl::StrCat(kWorkflowsChecked, is_done     ? ": done"
-                                               : is_buried ? ": failed"
-                                                           : ": cancelled"));
+    const bool has_failed = is_buried || root.end().outcome() == v1::JOB_OUTCOME_FAILED;
+    if (!is_done && std::ranges::count(rows, v1::STEP_KIND_ON_ABORT, &v1::Step::kind) > 0) {
+      aborted_.insert(absl::StrCat(root.id()));
+    }
+    log_.Count(absl::StrCat(kWorkflowsChecked, is_done      ? ": done"
+                                               : has_failed ? ": failed"
+                                                            : ": cancelled"));
     if (is_buried) RETURN_IF_ERROR(CancelFlowRoot(root.id(), &client_));
   }
   if (roots.empty()) listed.Update(absl::NotFoundError("no workflow has ended"));
   return listed;
+}
+
+absl::Status WorkflowLoad::JudgeCleanups() {
+  std::vector<v1::Job> cleanups;
+  const auto compare = [&]() -> absl::Status {
+    cleanups.clear();
+    RETURN_IF_ERROR(ListFlowJobs(kFlowCleanupQueue, v1::JOB_STATE_READY, &client_, &cleanups));
+    std::multiset<std::string> cleaned;
+    for (const v1::Job& job : cleanups) cleaned.insert(job.body());
+    if (cleaned == aborted_) return absl::OkStatus();
+    return absl::InternalError(absl::StrCat("expected cleanups of ", absl::StrJoin(aborted_, " "),
+                                            ", got ", absl::StrJoin(cleaned, " ")));
+  };
+  RETURN_IF_ERROR(AwaitFlowCheck(compare));
+  for (const v1::Job& job : cleanups) {
+    log_.Count("workflow cleanups");
+    RETURN_IF_ERROR(CancelFlowRoot(job.id(), &client_));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status WorkflowLoad::RequireNothingLeft(const std::vector<std::string>& addresses) {
@@ -273,6 +300,7 @@ WorkflowLoad::Result WorkflowLoad::Finish(const std::vector<std::string>& addres
   require(kFlowEndRule, AwaitFlowCheck([this] { return RequireAllEnded(); }));
   StopThreads();
   require(kFlowEndRule, JudgeRoots());
+  require(kFlowCleanupRule, JudgeCleanups());
   require(kFlowLeftoverRule, AwaitFlowCheck([&] { return RequireNothingLeft(addresses); }));
   Result result = log_.Copy();
   result.checked.try_emplace(kWorkflowsChecked, 0);

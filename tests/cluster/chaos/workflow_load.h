@@ -60,6 +60,8 @@ class WorkflowLoad {
   absl::Status ListRoots(std::vector<v1::Job>* roots);
   // Also deletes the buried roots.
   absl::Status JudgeRoots();
+  // Compares the cleanups with `aborted_`, and then deletes them.
+  absl::Status JudgeCleanups();
   absl::Status RequireNothingLeft(const std::vector<std::string>& addresses);
   void StopThreads();
 
@@ -71,8 +73,9 @@ class WorkflowLoad {
   const StopSignal never_;
   PatientClient client_;
   FlowLog log_;
-  bool has_waits_ = false;           // the cluster had feature level 8 at the start
-  std::set<uint64_t> acknowledged_;  // ids of roots; the producer's until it is joined
+  bool has_waits_ = false;              // the cluster had feature level 8 at the start
+  std::set<uint64_t> acknowledged_;     // ids of roots; the producer's until it is joined
+  std::multiset<std::string> aborted_;  // ids of the roots that need a cleanup
   std::thread producer_;
   std::vector<std::thread> workers_;
 };

@@ -65,6 +65,8 @@ FlowPlan PlanOfFlow(const FlowTask& task) {
     plan.steps.push_back(RandomFlowStep(task, absl::StrCat("step-", i), &random));
   }
   plan.fails = task.depth > 0 && random.Chance(1, 8);
+  plan.restarts = task.has_waits && random.Chance(1, 4);
+  plan.has_cleanup = task.has_waits && task.depth == 0 && random.Chance(2, 3);
   return plan;
 }
 

@@ -57,7 +57,9 @@ inline constexpr size_t kFlowMails = 3;  // the data of each is its index
 
 struct FlowPlan {
   std::vector<FlowStep> steps;
-  bool fails = false;  // after the last step
+  bool fails = false;        // after the last step
+  bool restarts = false;     // once, before the first step
+  bool has_cleanup = false;  // only a root
 };
 
 FlowPlan PlanOfFlow(const FlowTask& task);

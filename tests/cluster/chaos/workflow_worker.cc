@@ -152,6 +152,13 @@ absl::Status FlowWorker::Run(const v1::Job& job) {
   Replay replay = {.task = FlowTask::Parse(job.body()).value_or(FlowTask())};
   if (replay.task.depth > 0) log_.SawChild(job);
   ASSIGN_OR_RETURN(const std::vector<v1::Step> rows, ReadFlowSteps(job, &client_));
+  if (PlanOfFlow(replay.task).restarts) {
+    // If the lease has ended, a later run may have replaced the rows.
+    v1::TouchRequest touch;
+    *touch.add_leases() = job.lease();
+    ASSIGN_OR_RETURN(const auto held, client_.Call(&v1::Holdfast::Stub::Touch, touch));
+    RETURN_IF_ERROR(FromRpcStatus(held.results(0).error()));
+  }
   log_.Report(CheckFlowSteps(job, rows));
   if (!rows.empty()) log_.Count("workflow replays");
   for (const v1::Step& row : rows) {
@@ -169,7 +176,7 @@ absl::Status FlowWorker::Run(const v1::Job& job) {
   *ending.mutable_lease() = job.lease();
 
   const FlowPlan plan = PlanOfFlow(replay.task);
-  bool continues = true;
+  ASSIGN_OR_RETURN(bool continues, Prepare(plan, &replay));
   for (size_t i = 0; continues && i < plan.steps.size(); ++i) {
     ASSIGN_OR_RETURN(continues, RunStep(plan.steps[i], &replay));
   }
@@ -210,16 +217,39 @@ absl::StatusOr<bool> FlowWorker::RunStep(const FlowStep& step, Replay* replay) {
     return true;
   }
   replay->transcript.push_back(FlowStepValue(replay->task, step.name));
+  v1::Step row = FlowRow(v1::STEP_KIND_VALUE, step.name);
+  SetFlowText(replay->transcript.back(), row.mutable_result());
+  RETURN_IF_ERROR(Store(row, replay));
+  return true;
+}
+
+absl::Status FlowWorker::Store(const v1::Step& row, Replay* replay) {
   v1::AddStepsRequest request;
   *request.mutable_lease() = replay->ending.lease();
   request.set_request_id(MakeRequestId());
-  v1::Step& row = *request.add_steps() = FlowRow(v1::STEP_KIND_VALUE, step.name);
-  SetFlowText(replay->transcript.back(), row.mutable_result());
+  *request.add_steps() = row;
   ASSIGN_OR_RETURN(const auto response, client_.Call(&v1::Holdfast::Stub::AddSteps, request));
   RETURN_IF_ERROR(FromRpcStatus(response.results(0).error()));
   ++replay->seen_steps;
   log_.Count("workflow steps stored");
-  return true;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> FlowWorker::Prepare(const FlowPlan& plan, Replay* replay) {
+  v1::CompleteRequest& ending = replay->ending;
+  if (plan.has_cleanup && !replay->last_rows.contains("on_abort")) {
+    v1::Step row = FlowRow(v1::STEP_KIND_ON_ABORT, "on_abort");
+    row.mutable_on_abort()->set_queue(kFlowCleanupQueue);
+    row.mutable_on_abort()->mutable_job()->set_body(absl::StrCat(ending.lease().job_id()));
+    RETURN_IF_ERROR(Store(row, replay));
+  }
+  if (!plan.restarts || replay->last_rows.contains("restart")) return true;
+  RETURN_IF_ERROR(RunStep({.name = "dropped"}, replay).status());
+  ending.set_mode(v1::COMPLETE_MODE_SUSPEND);
+  v1::Step& row = *ending.add_steps() = FlowRow(v1::STEP_KIND_RESTART, "restart");
+  row.set_restarts(1);
+  log_.Count("workflow restarts");
+  return false;
 }
 
 bool FlowWorker::AwaitChildren(const FlowStep& step, Replay* replay) const {

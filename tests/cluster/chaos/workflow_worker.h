@@ -27,6 +27,9 @@ namespace holdfast::testing {
 // A key of FlowLog::Result::checked.
 inline constexpr char kFlowWaitsChecked[] = "workflow waits";
 
+// It has no workers. The body of each job is the id of its root.
+inline constexpr char kFlowCleanupQueue[] = "flow.cleanups";
+
 struct FlowQueues {
   std::vector<std::string> work;
   std::string approvals;
@@ -88,7 +91,9 @@ class FlowWorker {
 
   absl::Status SendMails(const v1::Job& approval);
   absl::Status Run(const v1::Job& job);
+  absl::Status Store(const v1::Step& row, Replay* replay);
   // These return false if the step ends the run, as `replay->ending` then says.
+  absl::StatusOr<bool> Prepare(const FlowPlan& plan, Replay* replay);
   absl::StatusOr<bool> RunStep(const FlowStep& step, Replay* replay);
   bool AwaitChildren(const FlowStep& step, Replay* replay) const;
   // Turns the suspension for all children into a wait for the first event.

@@ -26,6 +26,9 @@ export class Run {
   ) {
     this.history = new History(keeper.state());
     this.allowsWaits = this.history.state.allowsWaits;
+    if (this.history.state.rows.length === 1 && this.history.fold.notes.has('child_starts_over')) {
+      job.logWarning('child_starts_over', `The new child is job ${job.id}.`);
+    }
   }
 
   /** Returns the error to throw. */
