@@ -229,7 +229,7 @@ test('a job that waits for a message has passed a patch, and unread ones get a w
     job.patched('b'),
   ]);
   assert.deepEqual(end, [false, 1, true]);
-  assert.match(warnings.join(), /left messages unread/);
+  assert.match(warnings.join(), /messages_unread/);
 });
 
 test('a job has passed a patch between two receives of one name', async (t) => {
@@ -282,7 +282,7 @@ for (const count of [1, 2]) {
         await job.sleep('1h');
       }
     });
-    assert.equal(warnings.filter((text) => /replaces the first/.test(text)).length, count - 1);
+    assert.equal(warnings.filter((code) => code === 'on_abort_replaced').length, count - 1);
   });
 }
 

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import logging
 import threading
 from collections.abc import Generator, Sequence
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
@@ -38,8 +37,6 @@ from ._waits import First, Receive, Timer, Wait
 
 if TYPE_CHECKING:
     from ._job import Job
-
-log = logging.getLogger("holdfast_queue")
 
 # The errors were released under this module's name.
 DuplicateStep.__module__ = StepMismatch.__module__ = __name__
@@ -216,8 +213,7 @@ class Flow:
                 row = messages.Step(kind=ON_ABORT, name="on_abort", on_abort=follow_up)
                 run.pending.append(row)
                 if self._aborts == 2:
-                    why = "a second on_abort of %r replaces the first, so it must undo everything"
-                    log.warning(why, run.job)
+                    run.warn("on_abort_replaced", "A second on_abort replaces the first.")
 
     def defer(self, function: Callable[[], Any]) -> None:
         if self.run.has_ended:

@@ -103,7 +103,8 @@ class Ending:
             elif error is None and has_messages:
                 request = messages.CompleteRequest()
                 if unread := len(self._unread()):
-                    log.warning("the handler of %r has left %d messages unread", run.job, unread)
+                    detail = f"Job {run.job.id} has left {unread} messages unread."
+                    run.warn("messages_unread", detail)
             if run.signal is not None and run.signal is not Suspended:
                 return run.signal()
             if request is not None and request.mode != COMPLETE_BURY:

@@ -289,7 +289,7 @@ class MessagesTest(StepCase):
             self.hf.send(self.root, name="m")
         with self.assertLogs("holdfast_queue") as logs:
             self.drain()
-        self.assertIn("has left 2 messages unread", str(logs.output))
+        self.assertRegex(str(logs.output), r"has left 2 messages unread.*\[messages_unread\]")
 
     def test_the_winner_of_a_race_is_not_taken_for_a_yes(self) -> None:
         self.start(lambda job: bool(job.first(job.receive("approved"), job.timer("1h"))))

@@ -10,7 +10,6 @@
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { type Suspension, Unfinished, verdictIn } from '../../model/verdicts';
 import { describeError } from '../../model/error_text';
-import { warnOnce } from '../../model/options';
 import type { Job } from '../job';
 import { excuseRejections } from './abandoned_branches';
 import { Call } from './call';
@@ -124,9 +123,8 @@ export class RunControl implements HandleOwner {
     run.job.unreadMessages = this.outgoing.inbox.unreadCount;
     if (this.restart !== undefined) this.suspend({ kind: 'suspend', steps: this.restart() });
     else if (run.job.unreadMessages) {
-      warnOnce(
-        `a handler of ${run.job.queue} has left messages unread, which are dropped with its job`,
-      );
+      const { id, unreadMessages: count } = run.job;
+      run.job.logWarning('messages_unread', `Job ${id} has left ${count} messages unread.`);
     }
     return result;
   }
