@@ -83,6 +83,8 @@ class Run:
         self.commits: dict[str, Commit] = {}
         self.running = self.storing = self.changes = self.receives = 0
         self._unwound: dict[threading.Thread, Suspended] = {}
+        if "child_starts_over" in self.history.notes and len(self.history.rows) == 1:
+            self.warn("child_starts_over", f"The new child is job {job.id}.")
 
     @property
     def job(self) -> Job:

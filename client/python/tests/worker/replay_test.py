@@ -313,6 +313,23 @@ class MatchingTest(StepCase):
         self.assertEqual(self.result(), [1, 1])
         self.assertIn("[map_data_changed]", str(logs.output))
 
+    def test_a_kicked_child_with_new_data_starts_over_with_a_warning(self) -> None:
+        def order(job: Job) -> Any:
+            address = job.step("address", lambda: job.data)
+            return Bury("no such street") if address == "old" else address
+
+        data = ["old"]
+        self.current = self.worker(
+            {"root": lambda job: job.call("order", data[-1], name="o").result(), "order": order}
+        )
+        self.root = self.hf.enqueue("root", 0, keep_finished="30d")
+        self.drain()
+        data.append("new")
+        with self.assertLogs("holdfast_queue") as logs:
+            self.kick()
+        self.assertEqual(self.result(), "new")
+        self.assertIn("[child_starts_over]", str(logs.output))
+
     def test_a_key_matches_items_wherever_they_are(self) -> None:
         self.start(self.changing([1, 2], [3, 2, 1], key=int))
         self.assertEqual((self.result(), self.runs), ([3, 2, 1], {1: 1, 2: 1, 3: 1}))
