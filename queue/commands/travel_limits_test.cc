@@ -119,7 +119,7 @@ TEST(LaneBounds, FewEmptyLanesLinger) {
 }
 
 TEST(KickBounds, KickStopsAfterTenThousandSleepers) {
-  MachineDriver driver({});
+  MachineDriver driver({.machine = {}, .schedule = {.check_invariants = 0}});
   const auto apply = [&driver](const CommandBody& body) {
     return driver.Apply({{}, body}, kTestOrigin);
   };

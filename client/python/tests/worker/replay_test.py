@@ -14,7 +14,7 @@ from unittest import mock
 from durable_test import FlowCase, Handler
 from node_case import main
 
-from holdfast_queue import ChildFailed, Job, ReceiveTimeout, Retry, RetryPolicy, Snooze
+from holdfast_queue import Bury, ChildFailed, Job, ReceiveTimeout, Retry, RetryPolicy, Snooze
 
 
 class Declined(Exception):
