@@ -42,11 +42,13 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   if (job.awaits_outbox) CHECK(IsBuried(job));
   if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
     CHECK(job.state == JobState::kReserved &&
-          (!HoldsKey(job) || IsChild(job) || IsNamedByKey(job)) && !IsBatchMember(job));
+          (!HoldsKey(job) || IsChild(job) || IsNamedByKey(job) || KeepsKeyForCleanup(job)) &&
+          !IsBatchMember(job));
   }
   if (job.tie != BatchTie::kPending) CHECK(IsInBatch(job));
   if (job.travel == Travel::kResult) CHECK(IsChild(job) && job.ending != Ending::kNone);
-  if (IsHidden(job)) CHECK_EQ(EndsThroughLeader(job), job.travel == Travel::kEnding);
+  if (IsHidden(job) && job.travel != Travel::kFollowUp)
+    CHECK_EQ(EndsThroughLeader(job), job.travel == Travel::kEnding);
   if (job.last_try) CHECK_EQ(job.state, JobState::kReserved);
   machine.lifecycle.changes().CheckNode(node);
 }
@@ -137,7 +139,9 @@ void CheckKeyOf(const Job& job, const Tables& tables, FeatureLevel level) {
   const bool has_entry =
       queue->dedup != nullptr && queue->dedup->order().tree().contains(KeyPlaceOf(job.id));
   CHECK_EQ(HoldsKey(job), has_entry);
-  const bool keeps_key = IsBuried(job) && (IsChild(job) || IsNamedByKey(job));
+  const bool keeps_key = job.travel == Travel::kEnding
+                             ? IsChild(job) || KeepsKeyForCleanup(job)
+                             : IsBuried(job) && (IsChild(job) || IsNamedByKey(job));
   if (job.state == JobState::kBuried && !keeps_key) CHECK(!HoldsKey(job));
   if (level < kLevelOfExactReturns) CHECK(!HoldsKeyInReserve(job));
 }

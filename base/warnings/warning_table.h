@@ -21,6 +21,11 @@ inline constexpr WarningKind kWarnDelayedJobOvertaken = {
     "An earlier job of this ordered group was enqueued with a delay, so the new job "
     "will run before it. To keep the order, enqueue the earlier job without a delay, "
     "and snooze it in its handler."};
+inline constexpr WarningKind kWarnCleanupPending = {
+    "cleanup_pending", "0.4.0", true, true,
+    "An aborted workflow with this dedup key has not added its on_abort job yet, so "
+    "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
+    "or let the cleanup undo only its own job's work."};
 inline constexpr WarningKind kWarnBatchSkipsDuplicate = {
     "batch_skips_duplicate", "0.4.0", true, true,
     "The job is a duplicate of one outside its batch, so the batch can send its "
@@ -210,6 +215,11 @@ inline constexpr WarningKind kWarnMapDataChanged = {
     "A named map has other items than in an earlier run. Items that were already sent"
     " keep their old data and results. Build the list in a step, or give the map a "
     "key that identifies each item."};
+inline constexpr WarningKind kWarnChildStartsOver = {
+    "child_starts_over", "0.4.0", false, false,
+    "A kick has repeated a call with other data, so the new child runs the finished "
+    "steps of the old one again. If the change is unintended, compute the call's data"
+    " in a step."};
 inline constexpr WarningKind kWarnStepErrorClassUnknown = {
     "step_error_class_unknown", "0.4.0", false, false,
     "A replay cannot find the class of a step's error, so the handler may not catch "
@@ -247,6 +257,16 @@ inline constexpr WarningKind kWarnBranchOutsideStep = {
     "A branch was waiting for something outside a step when its job was suspended. It"
     " cannot continue until another branch wakes the job. In concurrent branches, "
     "await only steps and handles."};
+inline constexpr WarningKind kWarnCallStartsLate = {
+    "call_starts_late", "0.4.0", false, false,
+    "Nothing awaits a call yet, and it follows the then, catch or finally of another "
+    "call. It starts only after that other call has ended. To run both at once, await"
+    " them with Promise.all. Otherwise, await the first one earlier."};
+inline constexpr WarningKind kWarnCallRepeated = {
+    "call_repeated", "0.4.0", false, false,
+    "After a failure, the handler has made a finished call again with the same data, "
+    "so its child runs twice. A retry wrapper inside a handler does this. Retry in "
+    "middleware, or with the job's retries. Give a name to a call that should repeat."};
 inline constexpr WarningKind kWarnReceiveStillWaiting = {
     "receive_still_waiting", "0.4.0", false, false,
     "An earlier receive is still waiting, and will take the next message even if it "
@@ -300,6 +320,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDelayBeyondTtl,
     &kWarnJobWithoutGroup,
     &kWarnDelayedJobOvertaken,
+    &kWarnCleanupPending,
     &kWarnBatchSkipsDuplicate,
     &kWarnFollowUpDropped,
     &kWarnDuplicateOfCancelledJob,
@@ -342,6 +363,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnForkSharesConnection,
     &kWarnResultLost,
     &kWarnMapDataChanged,
+    &kWarnChildStartsOver,
     &kWarnStepErrorClassUnknown,
     &kWarnStepErrorNotRebuilt,
     &kWarnBranchOutOfStep,
@@ -349,6 +371,8 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnWorkflowNeedsUpgrade,
     &kWarnRetryKeepsFailure,
     &kWarnBranchOutsideStep,
+    &kWarnCallStartsLate,
+    &kWarnCallRepeated,
     &kWarnReceiveStillWaiting,
     &kWarnMessagesUnread,
     &kWarnOnAbortReplaced,

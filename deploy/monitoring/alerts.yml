@@ -478,7 +478,7 @@ groups:
           summary: "A workflow of {{ $labels.job }} waits for a child or a result that a recovery lost."
           description: >-
             The job stays suspended until you act. `holdfast problems` names it, and the command that resumes
-            it. See docs/disasters.md.
+            it. An ended job that has waited an hour for its descendants also counts. See docs/disasters.md.
 
       # A new leader counts from 0. The range keeps the old leader's alert until the new one fires.
       - alert: HoldfastSubscriberDown

@@ -124,9 +124,12 @@ Outcome SendChildren(const CompleteCommand& command, size_t dropped, const Job& 
   for (size_t i = 0; i < command.follow_ups.size(); ++i) {
     const AddressedJob& next = command.follow_ups[i];
     const bool cancels = next.role == JobRole::kCancel;
-    const FollowUpTerms terms = {.source = source,
-                                 .depth = cancels ? 0 : job.kin.depth + 1U,
-                                 .may_inherit = job.flow.has_kept_steps != 0 && job.kicks != 0};
+    const FollowUpTerms terms = {
+        .source = source,
+        .depth = cancels ? 0 : job.kin.depth + 1U,
+        .may_inherit = job.flow.has_kept_steps != 0 && job.kicks != 0,
+        .awaits_descendants =
+            !cancels && (job.flow.has_on_abort != 0 || job.flow.awaits_descendants != 0)};
     bool adds = i >= dropped;
     if (cancels && MutantIs(Mutant::kWaitCancelIgnored)) adds = false;
     outcome.items.push_back(adds ? AddFollowUp(next, terms, machine)
@@ -169,7 +172,7 @@ OutcomeCode DeliverResult(const Arrival& arrival, MachineParts* machine) {
   if (node == nullptr) return OutcomeCode::kOk;
   Job& job = node->job;
   if (IsHidden(job)) {
-    if (job.flow.awaits_descendants == 0) return OutcomeCode::kOk;
+    if (job.travel != Travel::kEnding || job.flow.awaits_descendants == 0) return OutcomeCode::kOk;
     DeliverToEndedParent(AdmitKeptSteps(arrival, node, machine), node, machine);
     return OutcomeCode::kOk;
   }
@@ -313,7 +316,8 @@ ItemOutcome DeliverToWorkflow(const Arrival& arrival, MachineParts* machine) {
   } else if (arrival.depth == 0 || arrival.depth > kDepthMax) {
     item.code = OutcomeCode::kInvalidArgument;
   } else {
-    item = Arrive(arrival.job, TermsOfChild(arrival.job, arrival.depth), machine);
+    item = Arrive(arrival.job, TermsOfChild(arrival.job, arrival.depth, arrival.awaits_descendants),
+                  machine);
     if (item.code == OutcomeCode::kOk && !item.deduplicated && !arrival.inherited.empty()) {
       GiveInheritedSteps(arrival.inherited, machine->tables.jobs.Find(item.job), machine);
     }

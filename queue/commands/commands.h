@@ -98,6 +98,7 @@ struct EnqueueTerms {
   const Arrival* arrival = nullptr;  // whose past it brings
   Caps caps = Caps::kAll;
   Kinship kin = {};  // of a child, whose parent is that in its key
+  bool awaits_descendants = false;
 };
 // One new job.
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,

@@ -193,14 +193,15 @@ ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachinePa
   return item;
 }
 
-EnqueueTerms TermsOfChild(const AddressedJob& job, uint32_t depth) {
+EnqueueTerms TermsOfChild(const AddressedJob& job, uint32_t depth, bool awaits_descendants) {
   return {.caps = MutantIs(Mutant::kChildObeysCap) ? Caps::kAll : Caps::kNone,
-          .kin = {.depth = depth, .stays_buried = job.role == JobRole::kWaitingChild}};
+          .kin = {.depth = depth, .stays_buried = job.role == JobRole::kWaitingChild},
+          .awaits_descendants = awaits_descendants};
 }
 
 ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
                         MachineParts* machine) {
-  const auto [source, batch, predecessor, depth, runs_ttl, may_inherit] = terms;
+  const auto [source, batch, predecessor, depth, runs_ttl, may_inherit, awaits] = terms;
   const Outbox& outbox = machine->outbox;
   const bool is_plain = job.role == JobRole::kPlain;
   const std::string own_target = is_plain ? "" : ChildrenTarget(job.queue);
@@ -209,8 +210,8 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
   if (ShardOfQueue(job.queue, outbox.shards()) == outbox.shard()) {
     // It must not pass earlier jobs that are still on their way.
     if (job.role != JobRole::kCancel && !may_inherit && !outbox.HasOutboxEntriesFor(target)) {
-      const ItemOutcome arrived =
-          Arrive(job, is_plain ? EnqueueTerms{.batch = batch} : TermsOfChild(job, depth), machine);
+      const ItemOutcome arrived = Arrive(
+          job, is_plain ? EnqueueTerms{.batch = batch} : TermsOfChild(job, depth, awaits), machine);
       if (arrived.code == OutcomeCode::kOk) return arrived;
     }
   } else if (MutantIs(Mutant::kCompleteHalfTheTargets)) {
@@ -224,6 +225,7 @@ ItemOutcome AddFollowUp(const AddressedJob& job, const FollowUpTerms& terms,
   entry.travel = Travel::kFollowUp;
   AsOutboxEntry(entry).set_predecessor(predecessor);
   entry.kin.depth = depth;
+  entry.flow.awaits_descendants = awaits ? 1 : 0;
   entry.flow.has_kept_steps = may_inherit && job.role != JobRole::kCancel ? 1 : 0;
   entry.created = machine->now();
   entry.expires =

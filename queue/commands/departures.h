@@ -48,7 +48,7 @@ bool CanArrive(const AddressedJob& job);
 // as cancelled there. So does one that a strict batch cannot adopt, but as failed.
 // REQUIRES: CanArrive(job).
 ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachineParts* machine);
-EnqueueTerms TermsOfChild(const AddressedJob& job, uint32_t depth);
+EnqueueTerms TermsOfChild(const AddressedJob& job, uint32_t depth, bool awaits_descendants);
 struct FollowUpTerms {
   std::string_view source = {};
   BatchNode* batch = nullptr;
@@ -58,6 +58,7 @@ struct FollowUpTerms {
   // The child always becomes an outbox entry, with FlowMarks::has_kept_steps, so that the leader
   // looks for its kept steps.
   bool may_inherit = false;
+  bool awaits_descendants = false;  // the child gets this mark, and so does its outbox entry
 };
 // Enqueues a follow-up at once if it can, and otherwise makes it an outbox entry from the source.
 // REQUIRES: CanArrive(job).

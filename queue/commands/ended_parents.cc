@@ -9,6 +9,7 @@
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
 #include "queue/commands/waits.h"
+#include "queue/model/job_views.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 
@@ -90,6 +91,19 @@ void DeliverToEndedParent(std::string_view step, JobNode* node, MachineParts* ma
   if (job.kin.open_children == 0 && IsStoppingLane(*lane)) {
     RedirectEndedParent(lane, node, kEndingTarget, machine);
   }
+}
+
+bool KickEndedParent(JobId id, MachineParts* machine) {
+  JobNode* const node = machine->tables.jobs.Find(id);
+  if (node == nullptr || node->job.travel != Travel::kEnding) return false;
+  QueueState* const lane = machine->tables.queues.FindOwner(node->job);
+  if (!IsStoppingLane(*lane) || !IsInScope(EndsOfEndingLane(*lane).source, machine->scope) ||
+      machine->now() < AsOutboxEntry(node->job).departure() + kStoppingKickableAfter) {
+    return false;
+  }
+  machine->lifecycle.ChangeInPlace(lane, node, [&] { node->job.flow.awaits_descendants = 0; });
+  RedirectEndedParent(lane, node, kEndingTarget, machine);
+  return true;
 }
 
 Outcome Execute(const CancelChildrenCommand& command, MachineParts* machine) {

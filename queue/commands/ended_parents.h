@@ -18,6 +18,9 @@ namespace holdfast {
 
 // Appends a child's end. REQUIRES: the job is hidden, and has FlowMarks::awaits_descendants.
 void DeliverToEndedParent(std::string_view step, JobNode* node, MachineParts* machine);
+// Ends the job's wait for its descendants. False unless it is in the command's scope, and has
+// waited for kStoppingKickableAfter.
+bool KickEndedParent(JobId id, MachineParts* machine);
 
 }  // namespace holdfast
 

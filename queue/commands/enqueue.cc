@@ -228,7 +228,7 @@ bool IsValidSpec(const JobSpec& spec) {
 
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms) {
-  const auto& [batch, arrival, caps, kin] = terms;
+  const auto& [batch, arrival, caps, kin, awaits_descendants] = terms;
   ItemOutcome item;
   if (!IsValidSpec(spec)) {
     item.code = OutcomeCode::kInvalidArgument;
@@ -254,6 +254,7 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
   job.is_oversized = caps == Caps::kJobsOnly;
   if (!kin.empty()) {
     job.kin = kin;
+    job.flow.awaits_descendants = awaits_descendants ? 1 : 0;
     job.part_of = BatchOrParent::OfParent(ParentInKey(spec.dedup_key));
   }
   LogTime due = now + spec.delay;

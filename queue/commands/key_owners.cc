@@ -7,12 +7,14 @@
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
+#include "base/check.h"
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
 #include "queue/model/naming_keys.h"
 #include "queue/model/retiming.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/dedup_table.h"
+#include "queue/tables/outbox.h"
 
 namespace holdfast {
 namespace {
@@ -87,7 +89,9 @@ KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins,
   const bool may_outlast =
       MutantIs(Mutant::kKeyKeptAfterDelete) || MutantIs(Mutant::kKeyKeptAfterPurge);
   if (IsUniqueEntry(entry) && (node == nullptr ? !may_outlast : !HoldsKey(node->job))) return {};
-  if (node != nullptr && HoldsKeyInReserve(node->job)) return {.yields = node};
+  if (node != nullptr && (HoldsKeyInReserve(node->job) || AwaitsCleanupWithKey(node->job))) {
+    return {.yields = node};
+  }
   return {.id = entry.job,
           .node = node,
           .is_replaced = spec.on_repeat == OnRepeat::kReplace && CanBeReplaced(node)};
@@ -126,7 +130,71 @@ void FreeKeyInPlace(QueueState* queue, JobNode* node, MachineParts* machine) {
                                    [&] { machine->lifecycle.FreeKey(queue, &node->job); });
 }
 
+JobNode* LoadedEndedKeyHolder(std::string_view queue, const JobSpec& spec,
+                              const MachineParts& machine) {
+  Needs missing;
+  JobNode* const node = FindEndedKeyHolder(queue, spec, machine, &missing);
+  CHECK(missing.empty());
+  return node;
+}
+
+KeyOwner FindOwnerInQueue(QueueState* queue, const JobSpec& spec, Joins joins,
+                          MachineParts* machine) {
+  if (queue->dedup == nullptr) return {};
+  if (!ReplacesByName(spec) && queue->dedup->Find(spec.dedup_key) == nullptr) return {};
+  const auto visit = [machine](JobId id) -> JobNode* {
+    JobNode* const node = machine->tables.jobs.Find(id);
+    if (node == nullptr || IsHidden(node->job)) return nullptr;
+    if (machine->tables.queues.FindOwner(node->job) != nullptr)
+      return machine->lifecycle.BringUpToDate(node);
+    machine->lifecycle.DeletePurged(node);
+    return nullptr;
+  };
+  const KeyOwner owner = ChooseKeyOwner(*queue, spec, joins, *machine, visit);
+  // Jobs that have ended must not use up the aliases.
+  if (owner.yields != nullptr && IsNamedByKey(owner.yields->job)) {
+    VisitAliases(*queue, spec.dedup_key, *machine, visit);
+  }
+  const DedupTable::Item* const item = queue->dedup->Find(spec.dedup_key);
+  if (item != nullptr && !IsNamingEntry(item->second) &&
+      !StopsDuplicates(item->second, queue->record, machine->now())) {
+    machine->dedups.Remove(queue, DedupTable::PlaceOf(item->second));
+  }
+  return owner;
+}
+
 }  // namespace
+
+JobNode* FindEndedKeyHolder(std::string_view queue, const JobSpec& spec,
+                            const MachineParts& machine, Needs* needs) {
+  if (spec.dedup_scope != DedupScope::kDone || spec.dedup_key.empty()) return nullptr;
+  if (machine.outbox.ending_lanes().empty() && machine.outbox.stopping_lanes().empty()) {
+    return nullptr;
+  }
+  JobNode* holder = nullptr;
+  for (const std::string_view target : {kEndingTarget, kStoppingTarget}) {
+    const QueueState* const lane =
+        machine.tables.queues.table().FindLane(LaneName({.target = target, .source = queue}));
+    if (lane == nullptr || lane->record.dedup_count == 0) continue;
+    const KeyEntry* const entry = NeedKeyEntry(*lane, spec.dedup_key, machine, needs);
+    if (entry == nullptr) continue;
+    if (!machine.IsJobKnown(entry->job)) needs->jobs.push_back(entry->job);
+    holder = machine.tables.jobs.Find(entry->job);
+  }
+  return holder;
+}
+
+bool OvertakesCleanup(std::string_view queue, const JobSpec& spec, const MachineParts& machine) {
+  if (spec.dedup_scope != DedupScope::kDone) return false;
+  const JobNode* node = LoadedEndedKeyHolder(queue, spec, machine);
+  if (node != nullptr) return AwaitsCleanupWithKey(node->job);
+  const QueueState* const state = machine.tables.queues.Find(queue);
+  if (state == nullptr || state->dedup == nullptr) return false;
+  const DedupTable::Item* const item = state->dedup->Find(spec.dedup_key);
+  if (item == nullptr || !IsUniqueEntry(item->second)) return false;
+  node = machine.tables.jobs.Find(item->second.job);
+  return node != nullptr && AwaitsCleanupWithKey(node->job);
+}
 
 void NeedKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins, LogTime now,
                   const MachineParts& machine, Needs* needs) {
@@ -149,27 +217,11 @@ void NeedKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins, Log
 }
 
 KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, Joins joins, MachineParts* machine) {
-  if (queue->dedup == nullptr) return {};
-  if (!ReplacesByName(spec) && queue->dedup->Find(spec.dedup_key) == nullptr) return {};
-  const auto visit = [machine](JobId id) -> JobNode* {
-    JobNode* const node = machine->tables.jobs.Find(id);
-    if (node == nullptr || IsHidden(node->job)) return nullptr;
-    if (machine->tables.queues.FindOwner(node->job) != nullptr)
-      return machine->lifecycle.BringUpToDate(node);
-    machine->lifecycle.DeletePurged(node);
-    return nullptr;
-  };
-  const KeyOwner owner = ChooseKeyOwner(*queue, spec, joins, *machine, visit);
-  // Jobs that have ended must not use up the aliases.
-  if (owner.yields != nullptr && IsNamedByKey(owner.yields->job)) {
-    VisitAliases(*queue, spec.dedup_key, *machine, visit);
-  }
-  const DedupTable::Item* const item = queue->dedup->Find(spec.dedup_key);
-  if (item != nullptr && !IsNamingEntry(item->second) &&
-      !StopsDuplicates(item->second, queue->record, machine->now())) {
-    machine->dedups.Remove(queue, DedupTable::PlaceOf(item->second));
-  }
-  return owner;
+  // This comes first, because it may end the holder.
+  const KeyOwner owner = FindOwnerInQueue(queue, spec, joins, machine);
+  if (owner.id != JobId()) return owner;
+  const JobNode* const ended = LoadedEndedKeyHolder(queue->record.name, spec, *machine);
+  return ended != nullptr && IsChild(ended->job) ? KeyOwner{.id = ended->job.id} : owner;
 }
 
 JobNode* FindJobOfKey(const QueueState& queue, std::string_view key, LogTime now,
@@ -233,6 +285,9 @@ void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachinePart
 }
 
 void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine) {
+  if (JobNode* const ended = LoadedEndedKeyHolder(queue->record.name, spec, *machine)) {
+    FreeKeyInPlace(machine->tables.queues.FindOwner(ended->job), ended, machine);
+  }
   // The window of an earlier job ends here.
   if (const auto* old = queue->dedup == nullptr ? nullptr : queue->dedup->Find(spec.dedup_key)) {
     machine->dedups.Remove(queue, DedupTable::PlaceOf(old->second));

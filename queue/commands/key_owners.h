@@ -42,6 +42,13 @@ void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachinePart
 // Gives the key to the new job. REQUIRES: no other job holds it.
 void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine);
 
+// The ended parent that has taken this key from the queue into a lane (workflow.h). nullptr if
+// there is none, or if this adds missing rows to `needs`. The queue need not exist any more.
+JobNode* FindEndedKeyHolder(std::string_view queue, const JobSpec& spec,
+                            const MachineParts& machine, Needs* needs);
+// True if the job would take its key from a root whose cleanup has not been added.
+bool OvertakesCleanup(std::string_view queue, const JobSpec& spec, const MachineParts& machine);
+
 // The job in the queue that has the key, or else the newest that it still names. nullptr if there
 // is none, or if this adds missing rows to `needs`. The job may not be up to date.
 JobNode* FindJobOfKey(const QueueState& queue, std::string_view key, LogTime now,

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
+#include "queue/commands/ended_parents.h"
 #include "queue/commands/waits.h"
 #include "queue/model/history.h"
 #include "queue/model/retiming.h"
@@ -128,7 +129,9 @@ Outcome Execute(const KickJobsCommand& command, MachineParts* machine) {
     item.job = id;
     if (MutantIs(Mutant::kRecordHandedOut)) ReviveRecord(id, machine);
     JobNode* node = machine->lifecycle.BringUpToDate(machine->FindNamedJob(id));
-    if (node == nullptr) {
+    if (node == nullptr && command.steps.empty() && KickEndedParent(id, machine)) {
+      outcome.number.AddJobs(1);
+    } else if (node == nullptr) {
       item.code = OutcomeCode::kJobNotFound;
     } else if (IsKickableBy(command, node->job)) {
       QueueState* const queue = machine->tables.queues.FindOwner(node->job);

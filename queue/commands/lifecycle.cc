@@ -1,6 +1,7 @@
 #include "queue/commands/lifecycle.h"
 
 #include <algorithm>
+#include <string>
 
 #include "base/check.h"
 #include "base/mutant.h"
@@ -11,6 +12,7 @@
 #include "queue/model/retiming.h"
 #include "queue/model/retry_delay.h"
 #include "queue/model/workflow.h"
+#include "queue/tables/outbox.h"
 
 namespace holdfast {
 namespace {
@@ -21,6 +23,14 @@ void CountWaitingJob(const Job& job, int times, QueueRecord* queue) {
   if (IsSuspended(job)) queue->flow.Mutable().suspended += step;
   if (HasWakeTime(job)) queue->flow.Mutable().timed += step;
   if (IsSetAside(job)) queue->flow.Mutable().set_aside += step;
+}
+
+// A key is unique only within its queue, so a lane without a source queue holds none.
+bool TakesKeyAlong(const Job& job, const QueueState& to, FeatureLevel level) {
+  if (job.key_scope != DedupScope::kDone || level < kLevelOfWaits) return false;
+  if (!IsChild(job) && !KeepsKeyForCleanup(job)) return false;
+  const std::optional<LaneEnds> ends = ParseLaneName(to.record.name);
+  return ends.has_value() && ends->kind() == LaneKind::kEnding && !ends->source_queue().empty();
 }
 
 }  // namespace
@@ -159,7 +169,9 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   SetUnreserved(JobState::kBuried, reason, globals_->now(), &node->job);
   ++node->job.buries;
   if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
-  if (!IsChild(node->job) && !IsNamedByKey(node->job)) FreeKey(queue, &node->job);
+  const bool is_cleaned_up =
+      KeepsKeyForCleanup(node->job) && !StaysBuried(node->job, queue->record.options);
+  if (!IsChild(node->job) && !IsNamedByKey(node->job) && !is_cleaned_up) FreeKey(queue, &node->job);
   if (globals_->level() < kLevelOfBatchTies) {
     LeaveBatch(&node->job, MemberEnd::kFailed);
   } else if (const BatchNode* const batch = tables_->FindBatchOf(node->job)) {
@@ -226,7 +238,7 @@ bool Lifecycle::Cancel(QueueState* queue, JobNode* node, uint32_t keep_seconds) 
     if (keep_seconds > job.keep_seconds) job.keep_seconds = keep_seconds;
     // A new job with its key must not count as a duplicate of this one. A child that is sent again
     // must, because its parent still gets this one's end.
-    if (!IsChild(job) && !IsNamedByKey(job)) FreeKey(queue, &job);
+    if (!IsChild(job) && !IsNamedByKey(job) && !KeepsKeyForCleanup(job)) FreeKey(queue, &job);
     if (!IsBatchMember(job)) return;
     tables_->batches.Retie(&job, IsAwaitedByBatch(job) ? BatchTie::kStopping : BatchTie::kNamed,
                            globals_->now());
@@ -323,8 +335,14 @@ void Lifecycle::Delete(QueueState* queue, JobNode* node, MemberEnd end) {
 }
 
 void Lifecycle::Transfer(QueueState* queue, JobNode* node, QueueState* to, MemberEnd end) {
+  Job& job = node->job;
+  std::string key;
+  if (TakesKeyAlong(job, *to, globals_->level())) key = queue->dedup->At(KeyPlaceOf(job.id)).first;
   TakeOut(queue, node, end);
   TakeIn(to, node);
+  if (key.empty()) return;
+  job.key_scope = DedupScope::kDone;
+  dedups_->Add(to, key, job.id, LogTime::Never());
 }
 
 void Lifecycle::TakeIn(QueueState* to, JobNode* node) {

@@ -142,7 +142,7 @@ class Lifecycle {
   // not nullptr, and is deleted otherwise.
   void FinishOutboxEntry(QueueState* lane, JobNode* node, QueueState* source);
   // It counts as deleted in its queue, and loses its group, batch and key. It is then an unlinked
-  // job of `to`.
+  // job of `to`. An ended parent may keep its key (workflow.h).
   void Transfer(QueueState* queue, JobNode* node, QueueState* to,
                 MemberEnd end = MemberEnd::kCancelled);
   // Applies everything that time and closed holders have done to the job, however far collecting

@@ -119,6 +119,9 @@ bool IsOrBecomesStrict(const EnqueueCommand& command, const MachineParts& machin
 
 void NeedFor(const EnqueueCommand& command, LogTime now, const MachineParts& machine,
              Needs* needs) {
+  for (const JobSpec& spec : command.jobs) {
+    if (!spec.dedup_key.empty()) FindEndedKeyHolder(command.queue, spec, machine, needs);
+  }
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr || (queue->dedup == nullptr && queue->groups == nullptr)) return;
   // For any batch, warnings.cc reads the job that a duplicate stands for.
@@ -133,6 +136,7 @@ void NeedFor(const EnqueueCommand& command, LogTime now, const MachineParts& mac
 void NeedFor(const TickCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr || !command.job.has_value()) return;
+  FindEndedKeyHolder(command.queue, *command.job, machine, needs);
   NeedKey(*queue, *command.job, Joins::kNoBatch, now, machine, needs);
   NeedGroup(*queue, command.job->group, machine, needs);
 }
@@ -141,6 +145,7 @@ void NeedFor(const TickCommand& command, LogTime now, const MachineParts& machin
 void NeedKeyAndGroup(const AddressedJob& job, LogTime now, const MachineParts& machine,
                      Needs* needs, BatchId batch = {}) {
   if (job.spec.dedup_key.empty() && job.spec.group.empty()) return;
+  FindEndedKeyHolder(job.queue, job.spec, machine, needs);
   const QueueState* queue = machine.tables.queues.Find(job.queue);
   if (queue == nullptr) return;
   NeedKey(*queue, job.spec, Joins{job.joins_batch || batch != BatchId()}, now, machine, needs);

@@ -28,11 +28,6 @@ bool MayLeaveGroupNow(const Job& job, const QueueRecord& queue, const MachinePar
 
 void SetAside(QueueState* queue, JobNode* node, MachineParts* machine) {
   machine->lifecycle.Unlink(queue, node);
-  // A child that inherited its steps was never reserved, but must hold its group (WaitsForRetry).
-  if (node->job.reserves == 0 && HasGroup(node->job) &&
-      queue->record.options.group_failure != GroupFailure::kNext) {
-    node->job.reserves = 1;
-  }
   machine->lifecycle.MakeReadyAt(queue, node, LogTime::Never());
   machine->tables.queues.Wake(queue);
 }

@@ -247,7 +247,7 @@ class TurnPlanner {
       job.state = JobState::kReserved;
     } else if (kind == TurnStep::Kind::kSetAside) {
       job.state = JobState::kDelayed;
-      if (job.reserves == 0) job.reserves = 1;  // so that it holds its group, as after SetAside
+      job.due = LogTime::Never();
     } else if (options_.on_expiry == ExpiryAction::kBury && !IsChild(job)) {
       job.state = JobState::kBuried;
     }

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "queue/commands/commands.h"
+#include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
 #include "queue/model/group_rules.h"
 
@@ -94,6 +95,9 @@ void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const Mach
   for (const JobSpec& spec : command.jobs) {
     if (spec.delay != LogDuration() && FirstWaitOf(spec).OutlastsTtl(ttl)) {
       WarnOnce(WarningCause::kDelayBeyondTtl, command.queue, found);
+    }
+    if (!spec.dedup_key.empty() && OvertakesCleanup(command.queue, spec, machine)) {
+      WarnOnce(WarningCause::kCleanupPending, command.queue, found);
     }
   }
   if (queue == nullptr) return;

@@ -50,7 +50,15 @@ std::vector<WarningCase> WarningCases() {
   const std::string failed =
       "batch q b close on_success=s , x2|reserve q|bury 1/1|"
       "batch r b strict close on_success=s , x2|reserve r|bury 3/1";
+  const std::string with_cleanup =
+      "enqueue q key=k unique=done|reserve q|complete 1/1 continue steps=^O|";
+  const std::string same_key = "enqueue q key=k unique=done";
+  const std::string other_key = "enqueue q key=l unique=done";
   return {
+      {kCleanupPending, with_cleanup + "bury 1/1", same_key, other_key},
+      {kCleanupPending, with_cleanup + "delete-job 1 cancel", same_key, other_key},
+      {kCleanupPending, with_cleanup + "options q cancel_mode=wait|delete-job 1 cancel", same_key,
+       other_key},
       {kDelayBeyondTtl, "options q ttl=6s", "enqueue q delay=6s", "enqueue q delay=8s ttl=9s"},
       {kDelayBeyondTtl, "enqueue r", "enqueue q x1 , delay=8s ttl=1s",
        "enqueue q delay=8s ttl=2s key=k repeat=replace max_delay=1s"},

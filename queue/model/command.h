@@ -551,6 +551,7 @@ struct Arrival {
   // Set if `step` ends with the child's steps: their size. A parent without room drops them.
   std::optional<uint32_t> kept_bytes = std::nullopt;
   std::vector<StepRow> inherited = {};  // the first steps of a repeated child
+  bool awaits_descendants = false;      // the child begins with that mark (FlowMarks)
 };
 
 // Enqueues a transfer from the shard `from`, unless this shard has had one with that number or a

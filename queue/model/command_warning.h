@@ -24,8 +24,9 @@ enum class WarningCause : uint8_t {
   kJobRefused = 5,  // found only if it is rejected; otherwise the items say so
   kBatchStaysFailed = 6,
   kCancelBreaksOrder = 7,
+  kCleanupPending = 8,
 };
-inline constexpr size_t kWarningCauses = 8;
+inline constexpr size_t kWarningCauses = 9;
 
 struct CommandWarning {
   WarningCause cause = {};

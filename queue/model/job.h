@@ -326,9 +326,14 @@ inline bool IsBatchMember(const Job& job) { return IsInBatch(job) && job.tie <= 
 inline bool IsAwaitedByBatch(const Job& job) {
   return IsInBatch(job) && (job.tie == BatchTie::kPending || job.tie == BatchTie::kStopping);
 }
-// True of a job that was given back with a delay, and not of one that its sender delayed.
+// See workflow.h.
+inline bool IsSetAside(const Job& job) {
+  return job.flow.needs_waits != 0 && job.state == JobState::kDelayed &&
+         job.due == LogTime::Never();
+}
+// True of a job that was given back with a delay or set aside, but not if its sender delayed it.
 inline bool WaitsForRetry(const Job& job) {
-  return job.state == JobState::kDelayed && job.reserves > 0;
+  return job.state == JobState::kDelayed && (job.reserves > 0 || IsSetAside(job));
 }
 
 inline bool HoldsKey(const Job& job) { return job.key_scope != DedupScope::kWindow; }

@@ -18,9 +18,10 @@ constexpr char kChildKeyMark = '\xff';
 FlowMarks MarksAtEnd(const Job& job, Ending ending, CancelMode mode) {
   FlowMarks marks = job.flow;
   const bool is_done = ending == Ending::kDone;
-  const bool awaits = marks.awaits_descendants != 0 || marks.has_on_abort != 0 ||
-                      (IsChild(job) && mode == CancelMode::kWait);
-  marks.awaits_descendants = awaits && !is_done && MayHaveChildren(job) ? 1 : 0;
+  const bool awaits =
+      marks.awaits_descendants != 0 ||
+      (!is_done && (marks.has_on_abort != 0 || (IsChild(job) && mode == CancelMode::kWait)));
+  marks.awaits_descendants = awaits && MayHaveChildren(job) ? 1 : 0;
   if (is_done) marks.has_on_abort = 0;
   if (MutantIs(Mutant::kOnAbortAfterSuccess)) marks.has_on_abort = job.flow.has_on_abort;
   if (MutantIs(Mutant::kOnAbortLost)) marks.has_on_abort = 0;

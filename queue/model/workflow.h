@@ -24,6 +24,8 @@
 // With FlowMarks::awaits_descendants, it then waits in another lane for the ends of its children,
 // and returns to the first. The last command for a job that is not done adds its *cleanup*, the job
 // in its last kOnAbort step. A root with a cleanup ends as Ending::kFailed, as a child does.
+// All descendants of a job with a cleanup begin with that mark, and so wait even if they are done.
+// A child, and a root with a cleanup, take their unique key along into both lanes.
 //
 // A child that is not done takes its steps along, inside its kEnd. After a kick of the parent, the
 // leader gives these *kept steps* to the next child of that name.
@@ -66,6 +68,8 @@ inline constexpr uint32_t kStepBytesWithKeptMax = kStepBytesMax / 2;
 inline constexpr uint32_t kAbortedRootKeepSeconds = 7 * 86'400;
 // The priority of a cancel whose parent awaits its descendants. The child then does so too.
 inline constexpr uint32_t kAwaitedCancelPriority = 1;
+// After this time, a kick ends a wait for descendants. An earlier kick was meant for the live job.
+inline constexpr LogDuration kStoppingKickableAfter = LogDuration::Seconds(60);
 
 inline constexpr LogDuration kTimerLongest = LogDuration::Seconds(int64_t{3650} * 86'400);
 // A suspended job without a wake time is delayed for this long, which is twice the longest delay.
@@ -129,9 +133,14 @@ inline bool EndsThroughLeader(const Job& job) {
 }
 // True if it has a parent or steps, or has waited for an event.
 inline bool IsInWorkflow(const Job& job) { return !job.kin.empty() || !job.flow.empty(); }
-inline bool IsSetAside(const Job& job) {
-  return job.flow.needs_waits != 0 && job.state == JobState::kDelayed &&
-         job.due == LogTime::Never();
+// True of a root that keeps its unique key until its cleanup is added.
+inline bool KeepsKeyForCleanup(const Job& job) {
+  return job.key_scope == DedupScope::kDone && job.flow.has_on_abort != 0 && !IsChild(job);
+}
+// True if such a root will not run again. A new job then takes its key, with a warning, because a
+// duplicate would be lost.
+inline bool AwaitsCleanupWithKey(const Job& job) {
+  return KeepsKeyForCleanup(job) && (job.is_cancelled || job.state == JobState::kBuried);
 }
 // False for a parent that was kicked and then waits for a retry.
 inline bool IsSuspended(const Job& job) {

@@ -210,13 +210,13 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   job->due = now_;
   ++job->buries;
   QueueOf(*job)->total_buried += level_ >= FeatureLevel(5);
-  if (!IsChild(*job) && !IsNamedByKey(*job)) FreeKey(job);
   FailInBatch(job);
   news_.push_back({job->id, JobNews::Kind::kBuried});
   const bool is_letter = !IsInWorkflow(*job) && reason != BuriedReason::kByWorker;
   const bool stops = HasGroup(*job) && QueueOf(*job)->options.group_failure == GroupFailure::kStop;
   const bool fails =
       (IsChild(*job) || job->flow.has_on_abort != 0) && job->kin.stays_buried == 0 && !stops;
+  if (!IsChild(*job) && !IsNamedByKey(*job) && !(fails && KeepsKeyForCleanup(*job))) FreeKey(job);
   if (IsChild(*job) && !fails) Use("child stays buried");
   if (is_letter || fails) given_up_.push_back(job->id);
 }
@@ -613,7 +613,10 @@ Outcome Oracle::Do(const KickJobsCommand& command) {
   Outcome outcome;
   for (const JobId id : command.jobs) {
     Job* job = Refreshed(Scoped(id));
-    if (job == nullptr) {
+    if (command.steps.empty() && KickStopping(id)) {
+      outcome.number.AddJobs(1);
+      outcome.items.emplace_back().job = id;
+    } else if (job == nullptr) {
       outcome.items.push_back(Refused(id, OutcomeCode::kJobNotFound));
     } else if ((job->state != JobState::kBuried && job->state != JobState::kDelayed) ||
                (!command.steps.empty() &&

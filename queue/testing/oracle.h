@@ -134,6 +134,7 @@ class Oracle {
     const Arrival* arrival = nullptr;
     Caps caps = Caps::kAll;
     Kinship kin = {};  // of a child
+    bool awaits_descendants = false;
   };
   // Its batch and its relatives wait for it until it is collected.
   struct PurgedMember {
@@ -244,6 +245,9 @@ class Oracle {
   const QueueRecord* LeaveLane(const Job& entry);
   void ChangeLane(JobId id, std::string_view target);
   void ReleaseParent(JobId id);
+  bool KickStopping(JobId id);
+  // The ended job that still has this key; nullptr if there is none.
+  Job* EndedHolderOf(const JobSpec& spec, const QueueRecord& queue);
   void AppendEnd(const Arrival& arrival, Job* parent);
   // False unless the parent has ended and waits for its children.
   bool ReceiveLateResult(const Arrival& arrival);
@@ -472,7 +476,8 @@ class Oracle {
   std::map<JobId, std::vector<FailureRecord>> failures_;
   std::map<std::string, QueueRecord, std::less<>> queues_;
   std::map<std::pair<QueueId, std::string>, DedupRecord> dedups_;
-  std::vector<Holder> closed_holders_;  // the longest closed first
+  std::map<std::pair<std::string, std::string>, JobId> ended_keys_;  // by queue and key
+  std::vector<Holder> closed_holders_;                               // the longest closed first
   // Those whose clients were lost, and how many jobs on their last try they held then.
   std::map<Holder, uint64_t> lost_holders_;
   // The same for those that left with several such jobs. It counts while they hold any job.

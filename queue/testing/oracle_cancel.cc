@@ -1,5 +1,6 @@
 // The oracle's cancels, which may wait for the end of a lease.
 
+#include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
@@ -15,7 +16,7 @@ bool Oracle::Cancel(Job* job) {
   }
   if (job->is_cancelled) return false;
   job->is_cancelled = true;
-  if (job->kin.depth == 0 && !IsNamedByKey(*job)) FreeKey(job);
+  if (job->kin.depth == 0 && !IsNamedByKey(*job) && !KeepsKeyForCleanup(*job)) FreeKey(job);
   EndLease(*job, Machine::EndedLease::Why::kCancelling);
   if (!IsInBatch(*job)) return false;
   const bool is_awaited =

@@ -14,12 +14,12 @@ namespace holdfast {
 
 void Oracle::MarkEnd(Job* job, Ending ending) const {
   if (level_ < FeatureLevel(8)) return;
+  if (ending == Ending::kDone) job->flow.has_on_abort = 0;
   if (job->flow.has_on_abort != 0) job->flow.awaits_descendants = 1;
   for (const auto& [name, queue] : queues_) {
     if (queue.id != job->queue || queue.options.cancel_mode != CancelMode::kWait) continue;
-    if (job->kin.depth != 0) job->flow.awaits_descendants = 1;
+    if (job->kin.depth != 0 && ending != Ending::kDone) job->flow.awaits_descendants = 1;
   }
-  if (ending == Ending::kDone) job->flow.has_on_abort = job->flow.awaits_descendants = 0;
   if (job->kin.open_children == 0 && job->kin.has_strays == 0) job->flow.awaits_descendants = 0;
 }
 
@@ -31,13 +31,26 @@ const QueueRecord* Oracle::LeaveLane(const Job& entry) {
 }
 
 void Oracle::ChangeLane(JobId id, std::string_view target) {
-  const Job entry = travel_.entries.at(id);
+  Job entry = travel_.entries.at(id);
   const QueueRecord* const source = LeaveLane(entry);
+  if (source == nullptr) entry.key_scope = DedupScope::kWindow;
   AddOutboxEntry(entry, {target, source == nullptr ? ShardEnd(shard_) : source->name});
+}
+
+bool Oracle::KickStopping(JobId id) {
+  if (!travel_.entries.contains(id)) return false;
+  Job& job = travel_.entries.at(id);
+  const TravelState::Lane& lane = travel_.lanes.at(job.queue);
+  if (lane.target != "!!" || !IsInScope(lane.source, scope_)) return false;
+  if (now_ < job.due + LogDuration::Seconds(60)) return false;
+  job.flow.awaits_descendants = 0;
+  ChangeLane(id, "!");
+  return true;
 }
 
 void Oracle::ReleaseParent(JobId id) {
   Job parent = travel_.entries.at(id);
+  parent.key_scope = DedupScope::kWindow;
   parent.kin.open_children = parent.kin.has_strays = 0;
   parent.flow.has_on_abort = parent.flow.awaits_descendants = 0;
   const QueueRecord* const source = LeaveLane(parent);
@@ -108,6 +121,7 @@ bool Oracle::ReceiveLateResult(const Arrival& arrival) {
   const auto found = travel_.entries.find(arrival.parent);
   if (found == travel_.entries.end() || found->second.flow.awaits_descendants == 0) return false;
   Job& parent = found->second;
+  if (parent.travel != Travel::kEnding) return false;
   AppendEnd(arrival, &parent);
   if (parent.kin.open_children == 0 && travel_.lanes.at(parent.queue).target == "!!") {
     Use("last descendant has stopped");

@@ -51,6 +51,9 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
   CollectPurgedOwner(spec, queue->id, entry.batch);
   const Job* replaced = nullptr;
   if (const auto repeat = Repeat(spec, *queue, entry.batch, &replaced)) return *repeat;
+  const Job* const ended = replaced == nullptr ? EndedHolderOf(spec, *queue) : nullptr;
+  if (ended != nullptr && ended->kin.depth != 0)
+    return {.deduplicated = true, .job = ended->id, .due = {}};
   const OutcomeCode room = JudgeCaps(spec, *queue, replaced, entry.caps);
   if (room != OutcomeCode::kOk) return Refused(JobId(), room);
   Job job;
@@ -76,6 +79,7 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
   item.replaced = replaces;
   if (!entry.kin.empty()) {
     Find(job.id)->kin = entry.kin;
+    Find(job.id)->flow.awaits_descendants = entry.awaits_descendants ? 1 : 0;
     Find(job.id)->part_of = BatchOrParent::OfParent(ParentInKey(spec.dedup_key));
   }
   if (const Arrival* const arrival = entry.arrival) {

@@ -122,8 +122,17 @@ Job Oracle::TakeOut(JobId id, Ending ending, JobNote note) {
 
 void Oracle::Finish(JobId id, Ending ending, const JobNote& note) {
   QueueRecord* const queue = QueueOf(*Find(id));
+  std::string key;
+  for (const auto& [place, entry] : dedups_) {
+    if (entry.job == id && Find(id)->key_scope == DedupScope::kDone) key = entry.key;
+  }
   Job job = TakeOut(id, ending, note);
   MarkEnd(&job, ending);
+  if (!key.empty() && level_ >= FeatureLevel(8) && ending != Ending::kPurged &&
+      (job.flow.has_on_abort != 0 || (job.kin.depth != 0 && MayHaveChildren(job)))) {
+    job.key_scope = DedupScope::kDone;
+    ended_keys_[{queue->name, key}] = id;
+  }
   if (ending != Ending::kPurged && job.flow.unread_messages != 0 && IsInWorkflow(job)) {
     queue->flow.Mutable().total_unread_messages += job.flow.unread_messages;
   }

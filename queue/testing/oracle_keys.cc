@@ -67,6 +67,7 @@ std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, const QueueRecord
   if (!dedups_.contains(key)) last = nullptr;  // it has just lost its unique key
   if (!is_taken && last == nullptr) dedups_.erase(key);
   if (!dedups_.contains(key) || (last != nullptr && HoldsKeyInReserve(*last))) is_taken = false;
+  if (last != nullptr && AwaitsCleanupWithKey(*last)) is_taken = false;
 
   const Job* newest = last;
   if (by_name && last == nullptr) {
@@ -95,7 +96,17 @@ std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, const QueueRecord
   return item;
 }
 
+Job* Oracle::EndedHolderOf(const JobSpec& spec, const QueueRecord& queue) {
+  const auto found = ended_keys_.find({queue.name, std::string(spec.dedup_key)});
+  if (spec.dedup_scope != DedupScope::kDone || found == ended_keys_.end()) return nullptr;
+  const JobId id = found->second;
+  Job* job = untold_.contains(id) ? &untold_.at(id).first : nullptr;
+  if (travel_.entries.contains(id)) job = &travel_.entries.at(id);
+  return job != nullptr && HoldsKey(*job) ? job : nullptr;
+}
+
 void Oracle::TakeKey(const JobSpec& spec, const QueueRecord& queue, Job* job) {
+  if (Job* const ended = EndedHolderOf(spec, queue)) ended->key_scope = DedupScope::kWindow;
   const std::string name(spec.dedup_key);
   const auto key = std::pair(queue.id, name);
   const DedupRecord old = dedups_[key];

@@ -113,8 +113,6 @@ void Oracle::SetAsideFirstJobs(const std::set<std::string_view>& names) {
       wakeups_.insert(queue->name);
       Find(job.id)->state = JobState::kDelayed;
       Find(job.id)->due = LogTime::Never();
-      const bool holds_group = HasGroup(job) && queue->options.group_failure != GroupFailure::kNext;
-      if (holds_group && job.reserves == 0) Find(job.id)->reserves = 1;
       UpdateGroups(*queue, GroupModel::Visited::kChanged);
     }
   }

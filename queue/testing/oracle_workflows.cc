@@ -147,18 +147,22 @@ Outcome Oracle::Suspend(const CompleteCommand& command, Job* job) {
 ItemOutcome Oracle::SendToChildren(const AddressedJob& job, uint32_t depth) {
   const std::string target = "*" + std::string(job.queue);
   const Job* const parent = Find(ParentInKey(job.spec.dedup_key));
+  const bool awaits = job.role != JobRole::kCancel &&
+                      (parent->flow.has_on_abort != 0 || parent->flow.awaits_descendants != 0);
   const bool inherits =
       job.role != JobRole::kCancel && parent->flow.has_kept_steps != 0 && parent->kicks > 0;
   if (job.role != JobRole::kCancel && !inherits && ShardOfQueue(job.queue, shards_) == shard_ &&
       LoadOf(target).jobs == 0) {
     const ItemOutcome item =
         Arrive(job, {.caps = Entry::Caps::kNone,
-                     .kin = {.depth = depth, .stays_buried = job.role == JobRole::kWaitingChild}});
+                     .kin = {.depth = depth, .stays_buried = job.role == JobRole::kWaitingChild},
+                     .awaits_descendants = awaits});
     if (item.deduplicated) Use("child is there already");
     if (item.code == OutcomeCode::kOk) return item;
   }
   const ItemOutcome item =
       AddNewOutboxEntry(job, {target, ShardEnd(shard_)}, {.kin = {.depth = depth}});
+  if (awaits) travel_.entries.at(item.job).flow.awaits_descendants = 1;
   if (inherits) travel_.entries.at(item.job).flow.has_kept_steps = 1;
   return item;
 }
@@ -169,7 +173,9 @@ OutcomeCode Oracle::ReceiveChildOrCancel(const Arrival& arrival) {
     if (arrival.depth < 1 || arrival.depth > 15) return OutcomeCode::kInvalidArgument;
     const Kinship kin = {.depth = arrival.depth,
                          .stays_buried = job.role == JobRole::kWaitingChild};
-    const ItemOutcome item = Arrive(job, {.caps = Entry::Caps::kNone, .kin = kin});
+    const ItemOutcome item = Arrive(
+        job,
+        {.caps = Entry::Caps::kNone, .kin = kin, .awaits_descendants = arrival.awaits_descendants});
     if (item.code == OutcomeCode::kOk && !item.deduplicated)
       Inherit(arrival.inherited, Find(item.job));
     return item.code;

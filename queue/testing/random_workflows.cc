@@ -95,6 +95,7 @@ Arrival RandomWorkflows::ArrivalOf(const Job& entry) {
   } else {
     arrival.job = by_digest_.at(entry.payload_digest);
     arrival.depth = entry.kin.depth;
+    arrival.awaits_descendants = entry.flow.awaits_descendants != 0;
   }
   return arrival;
 }
@@ -109,6 +110,9 @@ void RandomWorkflows::AddMessagesTo(CommandBody* body) {
   } else if (auto* deliver = std::get_if<DeliverCommand>(body)) {
     for (Arrival& arrival : deliver->arrivals) AddKeptSteps(&arrival);
   } else if (auto* kick = std::get_if<KickJobsCommand>(body)) {
+    for (const auto& [id, entry] : oracle_.travel().entries) {
+      if (entry.travel == Travel::kEnding && kick->jobs.size() < 4) kick->jobs.push_back(id);
+    }
     if (prng_.Chance(1, 3)) kick->steps = {"\x05"};
     if (!kick->steps.empty()) kick->token = LeaseToken(prng_.Below(3));
   } else if (std::holds_alternative<EnqueueCommand>(*body) && prng_.Chance(1, 10)) {
@@ -163,8 +167,9 @@ void RandomWorkflows::AddKeptSteps(Arrival* arrival) {
   if (arrival->job.role == JobRole::kCancel) arrival->job.spec.priority = kAwaitedCancelPriority;
   if (arrival->depth != 0 && prng_.Chance(1, 3))
     arrival->inherited = {{.step = "s"}, {.step = "\x07"}};
-  const Job* const ended = AnyOf(oracle_.travel().entries,
-                                 [](const Job& any) { return any.flow.awaits_descendants != 0; });
+  const Job* const ended = AnyOf(oracle_.travel().entries, [](const Job& any) {
+    return any.travel == Travel::kEnding && any.flow.awaits_descendants != 0;
+  });
   if (ended != nullptr && arrival->entry.job == JobId())
     *arrival = {.parent = ended->id, .step = "end"};
   if (arrival->parent != JobId()) arrival->kept_bytes = static_cast<uint32_t>(prng_.Below(3));

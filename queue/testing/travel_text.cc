@@ -132,6 +132,7 @@ Arrival ReadArrival(CommandWords* words) {
   arrival.depth = words->OptionalNumber("depth").value_or(0);
   arrival.batch = BatchId(words->Number("batch", 0));
   arrival.is_letter = words->Flag("letter");
+  arrival.awaits_descendants = words->Flag("awaits");
   arrival.is_retry = words->Flag("retry");
   if (words->Flag("existing")) arrival.existence = Existence::kRequire;
   for (const std::string& text : SplitWords(words->Named("failures").value_or(""), '/')) {
@@ -329,7 +330,8 @@ std::string TravelText(const DeliverCommand& c) {
     text += AddressedWords(arrival.job) + StepWords(inherited) + OutboxEntryWords(arrival.entry) +
             WordIf(arrival.depth != 0, "depth", std::to_string(arrival.depth)) +
             WordIf(arrival.batch != BatchId(), "batch", std::to_string(arrival.batch.value())) +
-            (arrival.is_letter ? " letter" : "") + (arrival.is_retry ? " retry" : "") +
+            (arrival.awaits_descendants ? " awaits" : "") + (arrival.is_letter ? " letter" : "") +
+            (arrival.is_retry ? " retry" : "") +
             (arrival.existence == Existence::kRequire ? " existing" : "");
     const char* before = " failures=";
     for (const FailureRecord& record : arrival.failures) {

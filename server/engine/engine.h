@@ -431,8 +431,9 @@ struct BatchListQuery {
 // The outbox's lanes that have outbox entries, those that have waited longest first.
 struct LaneListQuery {
   using Result = LaneListResult;
-  std::string source = {};  // empty: of all queues
-  uint32_t limit = 1000;    // [1, 1000]
+  // Empty: of all queues. kStoppingTarget: the lanes with that target, which no other list has.
+  std::string source = {};
+  uint32_t limit = 1000;  // [1, 1000]
   bool stale = false;
 };
 // Ends when the standbys have all that the shard had committed before the call, or have been

@@ -15,9 +15,9 @@ namespace {
 
 // By WarningCause's numbers.
 constexpr const WarningKind* kKindsOfCauses[] = {
-    &kWarnDelayBeyondTtl,      &kWarnJobWithoutGroup,  &kWarnDelayedJobOvertaken,
-    &kWarnBatchSkipsDuplicate, &kWarnFollowUpDropped,  &kWarnJobRefused,
-    &kWarnBatchStaysFailed,    &kWarnCancelBreaksOrder};
+    &kWarnDelayBeyondTtl,      &kWarnJobWithoutGroup,   &kWarnDelayedJobOvertaken,
+    &kWarnBatchSkipsDuplicate, &kWarnFollowUpDropped,   &kWarnJobRefused,
+    &kWarnBatchStaysFailed,    &kWarnCancelBreaksOrder, &kWarnCleanupPending};
 static_assert(std::size(kKindsOfCauses) == kWarningCauses);
 
 struct WarningTally {

@@ -71,6 +71,7 @@ FeatureLevel LevelOfBody(const DeliverCommand& body) {
     return each.kept_bytes.has_value() || !each.inherited.empty();
   };
   if (std::ranges::any_of(body.arrivals, has_kept_steps)) return kLevelOfWaits;
+  if (std::ranges::any_of(body.arrivals, &Arrival::awaits_descendants)) return kLevelOfWaits;
   if (std::ranges::any_of(body.arrivals, IsStepOfWaits, &Arrival::step)) return kLevelOfWaits;
   if (std::ranges::any_of(body.arrivals, HasNamingKey, &Arrival::job)) return kLevelOfNamingKeys;
   const auto is_for_pushes = [](const Arrival& each) {
@@ -205,7 +206,10 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
       if (level < kLevelOfPushReceipts) each = {.job = each.job, .target = each.target};
     }
   } else if (auto* deliver = std::get_if<DeliverCommand>(body)) {
-    for (Arrival& arrival : deliver->arrivals) arrival.is_retry &= level >= kLevelOfDraining;
+    for (Arrival& arrival : deliver->arrivals) {
+      arrival.is_retry &= level >= kLevelOfDraining;
+      arrival.awaits_descendants &= level >= kLevelOfWaits;
+    }
   } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {
     if (level < kLevelOfPauseReasons) pause->reason = {};
   } else if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {

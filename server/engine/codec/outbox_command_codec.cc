@@ -51,6 +51,7 @@ constexpr uint8_t kArrivalIsRetry = 4;
 constexpr uint8_t kArrivalHasDepth = 8;
 constexpr uint8_t kArrivalIsResult = 16;  // excludes the other flags
 constexpr uint8_t kArrivalInherits = 32;
+constexpr uint8_t kArrivalAwaits = 64;
 constexpr uint8_t kPushIsUnsent = 1;
 constexpr uint8_t kPushHasNext = 2;
 constexpr uint8_t kMoveStateBits = 3;
@@ -184,6 +185,7 @@ void PutListItem(std::string* out, const Arrival& arrival) {
   PutFixed8(out, static_cast<uint8_t>(
                      (arrival.depth == 0 ? 0 : kArrivalHasDepth) |
                      (arrival.inherited.empty() ? 0 : kArrivalInherits) |
+                     (arrival.awaits_descendants ? kArrivalAwaits : 0) |
                      (arrival.is_letter ? kArrivalIsLetter : 0) |
                      (arrival.is_retry ? kArrivalIsRetry : 0) |
                      (arrival.existence == Existence::kRequire ? kArrivalNeedsQueue : 0)));
@@ -196,7 +198,8 @@ bool ReadListItem(ByteReader* in, Arrival* arrival) {
   uint8_t flags = 0;
   if (!ReadEach(in, &arrival->entry.job, &arrival->entry.departure, &arrival->batch) ||
       !in->Fixed8(&flags) ||
-      (flags != kArrivalIsResult && (flags & ~kArrivalInherits) >= kArrivalIsResult)) {
+      (flags != kArrivalIsResult &&
+       (flags & ~(kArrivalInherits | kArrivalAwaits)) >= kArrivalIsResult)) {
     return false;
   }
   if (flags == kArrivalIsResult) {
@@ -209,6 +212,7 @@ bool ReadListItem(ByteReader* in, Arrival* arrival) {
       (!ReadItemList(in, kArrivedStepRowsMax, &arrival->inherited) || arrival->inherited.empty())) {
     return false;
   }
+  arrival->awaits_descendants = (flags & kArrivalAwaits) != 0;
   arrival->is_letter = (flags & kArrivalIsLetter) != 0;
   arrival->is_retry = (flags & kArrivalIsRetry) != 0;
   if ((flags & kArrivalNeedsQueue) != 0) arrival->existence = Existence::kRequire;

@@ -479,7 +479,9 @@ void Router::Ask(Query query, QueryDone done) {
     if (batches->queue.empty()) return AskAllShards(query, batches->limit, std::move(done));
     shard = ShardOfQueue(batches->queue);
   } else if (const auto* lanes = std::get_if<LaneListQuery>(&query)) {
-    if (lanes->source.empty()) return AskAllShards(query, lanes->limit, std::move(done));
+    if (lanes->source.empty() || lanes->source == kStoppingTarget) {
+      return AskAllShards(query, lanes->limit, std::move(done));
+    }
     shard = ShardOfQueue(lanes->source);
   } else if (const auto* catalog = std::get_if<CatalogQuery>(&query)) {
     shard = catalog->shard.value();

@@ -82,16 +82,21 @@ void ListShardLanes(const Machine& machine, const LaneListQuery& query, QueryRes
   const TravelQueries travel(machine);
   result->last_departure = travel.outbox().row().last_departure;
   std::vector<BusyLane> lanes;
+  const bool of_all = query.source.empty() || query.source == kStoppingTarget;
   const auto add = [&](const auto& names) {
     for (const std::string& name : names) {
       const std::optional<LaneEnds> ends = ParseLaneName(name);
-      if (!ends.has_value() || (!query.source.empty() && ends->source != query.source)) continue;
+      if (!ends.has_value() || (!of_all && ends->source != query.source)) continue;
       lanes.push_back({.ends = *ends, .record = machine.FindQueue(name)});
       CHECK(lanes.back().record != nullptr);
     }
   };
-  for (const auto& [shard, names] : travel.outbox().busy_lanes()) add(names);
-  add(travel.outbox().ending_lanes());
+  if (query.source == kStoppingTarget) {
+    add(travel.outbox().stopping_lanes());
+  } else {
+    for (const auto& [shard, names] : travel.outbox().busy_lanes()) add(names);
+    add(travel.outbox().ending_lanes());
+  }
   const size_t count = std::min<size_t>(lanes.size(), query.limit);
   result->more = count < lanes.size();
   std::partial_sort(lanes.begin(), lanes.begin() + static_cast<std::ptrdiff_t>(count), lanes.end(),

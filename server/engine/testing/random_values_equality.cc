@@ -64,10 +64,10 @@ auto Fields(const MoveCommand::Move& v) {
   return std::tie(v.job, v.target, v.statuses, v.revision);
 }
 auto Fields(const Arrival& v) {
-  return std::tuple_cat(
-      Fields(v.job),
-      std::tie(v.entry.job, v.entry.departure, v.batch, v.is_letter, v.failures, v.existence,
-               v.is_retry, v.depth, v.parent, v.step, v.kept_bytes, v.inherited));
+  return std::tuple_cat(Fields(v.job),
+                        std::tie(v.entry.job, v.entry.departure, v.batch, v.is_letter, v.failures,
+                                 v.existence, v.is_retry, v.depth, v.parent, v.step, v.kept_bytes,
+                                 v.inherited, v.awaits_descendants));
 }
 auto Fields(const AcknowledgeCommand::Receipt& v) {
   return std::tie(v.entry.job, v.entry.departure, v.code);

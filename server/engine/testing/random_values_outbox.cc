@@ -154,6 +154,7 @@ Arrival RandomValues::AnyArrival() {
   arrival.job = ChildOrCancel();
   arrival.inherited.resize(prng_.Below(3), {Time(), std::string(EncodedStep())});
   arrival.depth = static_cast<uint32_t>(prng_.Below(kDepthMax + 2));
+  arrival.awaits_descendants = arrival.depth % 2 == 1;
   return arrival;
 }
 

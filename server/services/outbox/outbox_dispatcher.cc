@@ -159,6 +159,7 @@ struct OutboxDispatcher::Transfer {
     ASSIGN_OR_RETURN(arrival->job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
     arrival->batch = outbox_entry.part_of.batch();
     arrival->depth = outbox_entry.kin.depth;
+    arrival->awaits_descendants = outbox_entry.flow.awaits_descendants != 0;
     arrival->is_letter = outbox_entry.travel == Travel::kLetter;
     if (outbox_entry.needs_target) arrival->existence = Existence::kRequire;
     arrival->is_retry = level >= kLevelOfDraining && outbox_entry.travel == Travel::kMove &&

@@ -183,6 +183,13 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
     const LaneFacts unknown = {.view = {.target = std::string(ends.target)}};
     causes->push_back(
         CauseOfLane(facts.lanes.empty() ? unknown : facts.lanes.front(), facts.now, may_inspect));
+    if (ends.target == kStoppingTarget &&
+        facts.now >= AsOutboxEntry(job).departure() + kStoppingKickableAfter) {
+      causes->back().message += ". If one is lost, a kick ends the wait";
+      causes->back().remedy = {
+          absl::StrCat("holdfast jobs kick ", job.id.value()),
+          "Its parent or its cleanup goes on, even if a descendant still runs."};
+    }
   } else if (job.ending != Ending::kNone) {
     AddCausesOfBatches(facts, causes);
   } else if (IsSuspended(job)) {

@@ -94,7 +94,7 @@ class ChildFaults(unittest.TestCase):
         wait_until(lambda: counts("children").total_enqueued == 3 * count + 999
                    and counts("children").bytes == counts("children").ready == 0)
 
-    def test_a_cleanup_waits_for_a_child_for_at_most_a_day(self) -> None:
+    def test_a_cleanup_waits_for_a_child_until_a_kick_or_for_a_day(self) -> None:
         folder = self.enterContext(temporary_folder())
         os.mkfifo(f"{folder}/in")
         node = Node(HOLDFAST, "--test-clock", folder=folder,
@@ -103,14 +103,20 @@ class ChildFaults(unittest.TestCase):
         clock = self.enterContext((node.folder / "in").open("w"))
         caller = Caller([node.wait_ready()])
         node.cli("queue", "set", "children", "--cancel", "wait")
-        caller.add("roots")
-        root = caller.take("roots")
-        caller.call("AddSteps", lease=root.lease,
-                    children=[{"step": "a", "queue": "children", "job": {}}],
-                    steps=[{"kind": v1.STEP_KIND_ON_ABORT, "name": "on_abort",
-                            "on_abort": {"queue": "undos", "job": {}}}])
-        caller.call("Touch", leases=[caller.take("children").lease], lease={"seconds": 500_000})
-        caller.call("DeleteJobs", job_ids=[root.id], cancel_reserved=True)
+
+        def abort() -> Any:
+            caller.add("roots")
+            root = caller.take("roots")
+            caller.call("AddSteps", lease=root.lease,
+                        children=[{"step": "a", "queue": "children", "job": {}}],
+                        steps=[{"kind": v1.STEP_KIND_ON_ABORT, "name": "on_abort",
+                                "on_abort": {"queue": "undos", "job": {}}}])
+            child = caller.take("children")
+            caller.call("Touch", leases=[child.lease], lease={"seconds": 500_000})
+            caller.call("DeleteJobs", job_ids=[root.id], cancel_reserved=True)
+            return root
+
+        kicked, root = abort(), abort()
 
         def advance(hours: int) -> None:
             before = (node.folder / "out").read_text()
@@ -119,6 +125,11 @@ class ChildFaults(unittest.TestCase):
             caller.add("roots")  # the leader looks at the time after each command
 
         advance(23)
+        command = f"holdfast jobs kick {kicked.id}"
+        wait_until(lambda: command in node.cli("problems", codes=[0, 1]).stdout)
+        self.assertIn(command, node.cli("why", kicked.id, "--output", "json").stdout)
+        node.cli(*command.split()[1:])
+        caller.call("Delete", leases=[caller.take("undos").lease])
         advance(2)
         waited = caller.take("undos").create_time.seconds - root.create_time.seconds
         self.assertEqual(round(waited / 3600), 25)

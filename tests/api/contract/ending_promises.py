@@ -88,6 +88,17 @@ class Endings(child_promises.ChildContract):
         self.reserve_none()
 
     @CLEANS
+    def test_a_cleanup_waits_for_the_descendants_of_a_child_that_ended_by_itself(self) -> None:
+        for end in self.give_up, lambda job: self.settle("Delete", job.lease):
+            root, middle, leaf = self.running_grandchild(self.cleanup())
+            self.call("KickJobs", job_ids=[middle])
+            end(self.take(self.target))
+            self.drain()
+            self.call("DeleteJobs", job_ids=[root])
+            self.stop_last(leaf)
+            self.assertEqual(self.take(self.queue).body, b"clean")
+
+    @CLEANS
     def test_only_a_root_that_fails_is_cleaned_up_and_it_keeps_a_record(self) -> None:
         done, failed = self.running(), self.running()
         self.call("AddSteps", lease=done.lease, steps=[self.cleanup(b"wrong")])

@@ -9,6 +9,7 @@
 #include "queue/model/outcome.h"
 #include "queue/model/queue_options.h"
 #include "queue/model/workflow.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/codec/payload_codec.h"
 #include "tests/sim/ledger.h"
 
@@ -118,7 +119,8 @@ void WorkflowJudge::NoteCancel(const AddressedJob& cancel, const ItemOutcome& it
   // A handler's own cancel is always awaited.
   calls_[std::string(cancel.spec.dedup_key)].cancels[item.job] =
       parent.is_queued() ||
-      (parent.awaits_descendants && !parent.is_done && !parent.fold.open().empty());
+      ((parent.is_below_cleanup || (parent.awaits_descendants && !parent.is_done)) &&
+       !parent.fold.open().empty());
 }
 
 void WorkflowJudge::NoteArrivedCancel(const Arrival& arrival) {
@@ -203,6 +205,8 @@ void WorkflowJudge::NoteCalls(const AppliedCommand& command, const CompleteComma
       continue;
     }
     Call& call = calls_[std::string(job.spec.dedup_key)];
+    // An earlier child of this call may still be in transit.
+    call.is_below_cleanup &= parent.is_below_cleanup || parent.fold.has_cleanup();
     ++call.sent;
     call.cancels.clear();
     call.has_cancel_arrived = false;
@@ -226,7 +230,19 @@ void WorkflowJudge::AddMember(const AppliedCommand& command, const Job& row) {
   }
   if (!IsChild(row)) return;
   member.parent = ParentOf(row);
-  calls_[ChildKey(member.parent, member.routine->step)].children.push_back(row.id);
+  Call& call = calls_[ChildKey(member.parent, member.routine->step)];
+  for (const JobId id : call.children) {
+    const Member& earlier = members_.at(id);
+    if (!earlier.IsStopping()) continue;
+    const bool has_queue =
+        !ParseLaneName(earlier.queue).value_or(LaneEnds()).source_queue().empty();
+    // The same command may have ended its wait.
+    Expect(!has_queue || is_recovered_ ||
+               std::ranges::count(command.jobs, id, &AppliedCommand::JobChange::id) > 0,
+           kOneChild, earlier);
+  }
+  call.children.push_back(row.id);
+  member.is_below_cleanup = call.is_below_cleanup && !is_recovered_;
   ++client_->stats().children;
   for (const AppliedCommand::NewStep& step : command.steps) {
     if (step.job != row.id) continue;
@@ -337,7 +353,8 @@ void WorkflowJudge::JudgeDeparture(const Member& member) {
   if (is_recovered_) return;
   for (const std::string& step : member.fold.open()) {
     Expect(!calls_[ChildKey(member.row.id, step)].cancels.empty(), kNoDescendant, member);
-    Expect(!member.awaits_descendants || member.is_done, kDescendantsFirst, member);
+    Expect(!member.is_below_cleanup && (!member.awaits_descendants || member.is_done),
+           kDescendantsFirst, member);
   }
   if (!member.is_over() || !IsChild(member.row)) return;
   Expect(member.has_reported || !members_.at(member.parent).is_queued(), kOneEnd, member);

@@ -60,6 +60,7 @@ class WorkflowJudge {
     // The outbox entries of the cancels since it was last sent. True: the parent awaits
     // descendants.
     std::map<JobId, bool> cancels = {};
+    bool is_below_cleanup = true;  // each time that it was sent
     bool has_cancel_arrived = false;
   };
   struct Origin {

@@ -42,6 +42,7 @@ struct WorkflowMember {
   bool has_resent = false;          // a call, which may then have two children
   bool may_run_early = false;       // until its next suspension that has seen all rows
   bool awaits_descendants = false;  // unless it is done
+  bool is_below_cleanup = false;    // it then awaits them even if it is done
 
   bool is_queued() const { return !is_gone && !is_purged && !IsHidden(row); }
   // Only its record is left, or nothing.

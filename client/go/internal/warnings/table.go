@@ -22,6 +22,10 @@ var (
 		"An earlier job of this ordered group was enqueued with a delay, so the new job " +
 			"will run before it. To keep the order, enqueue the earlier job without a delay, " +
 			"and snooze it in its handler."}
+	CleanupPending = Kind{"cleanup_pending", true, true,
+		"An aborted workflow with this dedup key has not added its on_abort job yet, so " +
+			"that cleanup may undo the new job's work. Enqueue the new job from the cleanup, " +
+			"or let the cleanup undo only its own job's work."}
 	BatchSkipsDuplicate = Kind{"batch_skips_duplicate", true, true,
 		"The job is a duplicate of one outside its batch, so the batch can send its " +
 			"callbacks before that job has run. Make the batch strict."}
@@ -169,6 +173,10 @@ var (
 		"A named map has other items than in an earlier run. Items that were already sent" +
 			" keep their old data and results. Build the list in a step, or give the map a " +
 			"key that identifies each item."}
+	ChildStartsOver = Kind{"child_starts_over", false, false,
+		"A kick has repeated a call with other data, so the new child runs the finished " +
+			"steps of the old one again. If the change is unintended, compute the call's data" +
+			" in a step."}
 	StepErrorClassUnknown = Kind{"step_error_class_unknown", false, false,
 		"A replay cannot find the class of a step's error, so the handler may not catch " +
 			"it again. Register the class with the library. In Python, define it at the top " +
@@ -199,6 +207,14 @@ var (
 		"A branch was waiting for something outside a step when its job was suspended. It" +
 			" cannot continue until another branch wakes the job. In concurrent branches, " +
 			"await only steps and handles."}
+	CallStartsLate = Kind{"call_starts_late", false, false,
+		"Nothing awaits a call yet, and it follows the then, catch or finally of another " +
+			"call. It starts only after that other call has ended. To run both at once, await" +
+			" them with Promise.all. Otherwise, await the first one earlier."}
+	CallRepeated = Kind{"call_repeated", false, false,
+		"After a failure, the handler has made a finished call again with the same data, " +
+			"so its child runs twice. A retry wrapper inside a handler does this. Retry in " +
+			"middleware, or with the job's retries. Give a name to a call that should repeat."}
 	ReceiveStillWaiting = Kind{"receive_still_waiting", false, false,
 		"An earlier receive is still waiting, and will take the next message even if it " +
 			"has lost a race. Race a receive with job.first, give it a timeout, or cancel it."}
@@ -243,6 +259,7 @@ var Kinds = []Kind{
 	DelayBeyondTtl,
 	JobWithoutGroup,
 	DelayedJobOvertaken,
+	CleanupPending,
 	BatchSkipsDuplicate,
 	FollowUpDropped,
 	DuplicateOfCancelledJob,
@@ -285,6 +302,7 @@ var Kinds = []Kind{
 	ForkSharesConnection,
 	ResultLost,
 	MapDataChanged,
+	ChildStartsOver,
 	StepErrorClassUnknown,
 	StepErrorNotRebuilt,
 	BranchOutOfStep,
@@ -292,6 +310,8 @@ var Kinds = []Kind{
 	WorkflowNeedsUpgrade,
 	RetryKeepsFailure,
 	BranchOutsideStep,
+	CallStartsLate,
+	CallRepeated,
 	ReceiveStillWaiting,
 	MessagesUnread,
 	OnAbortReplaced,

@@ -21,6 +21,13 @@ export const WARNING_KINDS = {
       "will run before it. To keep the order, enqueue the earlier job without a delay, " +
       "and snooze it in its handler.",
   },
+  cleanup_pending: {
+    fromServer: true,
+    rejectable: true,
+    text: "An aborted workflow with this dedup key has not added its on_abort job yet, so " +
+      "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, " +
+      "or let the cleanup undo only its own job's work.",
+  },
   batch_skips_duplicate: {
     fromServer: true,
     rejectable: true,
@@ -294,6 +301,13 @@ export const WARNING_KINDS = {
       " keep their old data and results. Build the list in a step, or give the map a " +
       "key that identifies each item.",
   },
+  child_starts_over: {
+    fromServer: false,
+    rejectable: false,
+    text: "A kick has repeated a call with other data, so the new child runs the finished " +
+      "steps of the old one again. If the change is unintended, compute the call's data" +
+      " in a step.",
+  },
   step_error_class_unknown: {
     fromServer: false,
     rejectable: false,
@@ -344,6 +358,20 @@ export const WARNING_KINDS = {
     text: "A branch was waiting for something outside a step when its job was suspended. It" +
       " cannot continue until another branch wakes the job. In concurrent branches, " +
       "await only steps and handles.",
+  },
+  call_starts_late: {
+    fromServer: false,
+    rejectable: false,
+    text: "Nothing awaits a call yet, and it follows the then, catch or finally of another " +
+      "call. It starts only after that other call has ended. To run both at once, await" +
+      " them with Promise.all. Otherwise, await the first one earlier.",
+  },
+  call_repeated: {
+    fromServer: false,
+    rejectable: false,
+    text: "After a failure, the handler has made a finished call again with the same data, " +
+      "so its child runs twice. A retry wrapper inside a handler does this. Retry in " +
+      "middleware, or with the job's retries. Give a name to a call that should repeat.",
   },
   receive_still_waiting: {
     fromServer: false,

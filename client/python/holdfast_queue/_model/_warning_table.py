@@ -23,6 +23,11 @@ WARNING_KINDS = {
         "An earlier job of this ordered group was enqueued with a delay, so the new job "
         "will run before it. To keep the order, enqueue the earlier job without a delay, "
         "and snooze it in its handler."),
+    "cleanup_pending": WarningKind(
+        True, True,
+        "An aborted workflow with this dedup key has not added its on_abort job yet, so "
+        "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
+        "or let the cleanup undo only its own job's work."),
     "batch_skips_duplicate": WarningKind(
         True, True,
         "The job is a duplicate of one outside its batch, so the batch can send its "
@@ -212,6 +217,11 @@ WARNING_KINDS = {
         "A named map has other items than in an earlier run. Items that were already sent"
         " keep their old data and results. Build the list in a step, or give the map a "
         "key that identifies each item."),
+    "child_starts_over": WarningKind(
+        False, False,
+        "A kick has repeated a call with other data, so the new child runs the finished "
+        "steps of the old one again. If the change is unintended, compute the call's data"
+        " in a step."),
     "step_error_class_unknown": WarningKind(
         False, False,
         "A replay cannot find the class of a step's error, so the handler may not catch "
@@ -249,6 +259,16 @@ WARNING_KINDS = {
         "A branch was waiting for something outside a step when its job was suspended. It"
         " cannot continue until another branch wakes the job. In concurrent branches, "
         "await only steps and handles."),
+    "call_starts_late": WarningKind(
+        False, False,
+        "Nothing awaits a call yet, and it follows the then, catch or finally of another "
+        "call. It starts only after that other call has ended. To run both at once, await"
+        " them with Promise.all. Otherwise, await the first one earlier."),
+    "call_repeated": WarningKind(
+        False, False,
+        "After a failure, the handler has made a finished call again with the same data, "
+        "so its child runs twice. A retry wrapper inside a handler does this. Retry in "
+        "middleware, or with the job's retries. Give a name to a call that should repeat."),
     "receive_still_waiting": WarningKind(
         False, False,
         "An earlier receive is still waiting, and will take the next message even if it "

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "queue/model/job_views.h"
 #include "queue/tables/outbox.h"
 #include "server/api/outcome_table.h"
 #include "server/services/manage/inspection/wall_time.h"
@@ -142,6 +143,22 @@ FoundProblem ProblemOfStrandedJobs(const StrandedJobs& stranded) {
   return problem;
 }
 
+constexpr LogDuration kStoppingIsStuckAfter = LogDuration::Seconds(3600);
+constexpr uint32_t kStoppingLanesSearchedMax = 100;
+
+FoundProblem ProblemOfStoppingJob(const LaneView& lane, JobId job, LogDuration waited) {
+  FoundProblem problem = {
+      .kind = ProblemKind::kWorkflowStranded,
+      .queues = {std::string(EndsOf(lane).source_queue())},
+      .message = absl::StrCat(
+          "job ", job.value(),
+          " has ended, but its parent or its cleanup has waited over an hour for a descendant that "
+          "is lost or ignores its cancel. To end the wait, run \"holdfast jobs kick ",
+          job.value(), "\"")};
+  FillWallTime(MonotonicTime::Now() - absl::Microseconds(waited.micros()), &problem.since);
+  return problem;
+}
+
 FoundProblem ProblemOfOldWorkers(const std::string& queue, uint64_t jobs) {
   FoundProblem problem = {
       .kind = ProblemKind::kWorkersTooOld,
@@ -226,6 +243,7 @@ void ProblemFinder::Search() {
   found.insert(found.end(), schedules_.begin(), schedules_.end());
   found.insert(found.end(), batches_.begin(), batches_.end());
   found.insert(found.end(), groups_.begin(), groups_.end());
+  found.insert(found.end(), stopping_.begin(), stopping_.end());
   found.insert(found.end(), old_workers_.begin(), old_workers_.end());
   if (details() != nullptr) {
     for (const StrandedJobs& jobs :
@@ -323,6 +341,26 @@ void ProblemFinder::AddSuspendedGroups(std::span<const ShardId> shards) {
   }
 }
 
+// Reports the oldest job of each lane. In a placed cluster, `shards` is one shard.
+void ProblemFinder::AddStoppingJobs(std::span<const ShardId> shards) {
+  if (details() == nullptr || IsStopped()) return;
+  const LaneListQuery query = {
+      .source = std::string(kStoppingTarget), .limit = kStoppingLanesSearchedMax, .stale = true};
+  const LaneListResult list =
+      engine_ != nullptr ? engine_->Ask(query) : std::move(shards_.ask(shards, query).front());
+  for (const LaneView& lane : list.lanes) {
+    if (stopping_.size() == kStoppingLanesSearchedMax || IsStopped()) return;
+    JobListQuery oldest = FirstOutboxEntryQuery(lane);
+    oldest.after = {};  // jobs leave this lane in any order
+    const JobListResult page = details()->Ask(oldest);
+    if (page.jobs.empty()) continue;
+    const Job& job = page.jobs.front().job;
+    const LogTime since = AsOutboxEntry(job).departure();
+    if (since + kStoppingIsStuckAfter > page.now) continue;
+    stopping_.push_back(ProblemOfStoppingJob(lane, job.id, page.now - since));
+  }
+}
+
 void ProblemFinder::FindOldWorkers() {
   const std::vector<FoundProblem> before = std::exchange(old_workers_, {});
   // Jobs pile up where no worker can run them, so those queues come first.
@@ -357,6 +395,9 @@ void ProblemFinder::ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards
   queues_with_suspended_.clear();
   if (engine_ != nullptr) AddSuspendedGroups({});
   for (const ShardId& shard : shards) AddSuspendedGroups({&shard, 1});
+  stopping_.clear();
+  if (engine_ != nullptr) AddStoppingJobs({});
+  for (const ShardId& shard : shards) AddStoppingJobs({&shard, 1});
   FindOldWorkers();
   const MonotonicTime end = MonotonicTime::Now();
   next_read_ = end + std::min((end - begin) * kScheduleReadRestFactor, kScheduleReadRestMax);

@@ -90,6 +90,7 @@ class ProblemFinder {
   LaneFacts ReadDetails(LaneView lane);
   void AddOpenBatches(std::span<const ShardId> shards);
   void AddSuspendedGroups(std::span<const ShardId> shards);
+  void AddStoppingJobs(std::span<const ShardId> shards);
   void FindOldWorkers();
   void ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards);
   BlockingEngine* details() const { return engine_ != nullptr ? engine_ : shards_.details; }
@@ -105,6 +106,7 @@ class ProblemFinder {
   std::vector<FoundProblem> schedules_;
   std::vector<FoundProblem> batches_;
   std::vector<FoundProblem> groups_;
+  std::vector<FoundProblem> stopping_;
   std::vector<std::string> queues_with_suspended_;
   std::vector<std::pair<std::string, uint64_t>> set_aside_;  // jobs, by queue
   std::vector<FoundProblem> old_workers_;

@@ -13,6 +13,10 @@ enum WarningKind {
       "An earlier job of this ordered group was enqueued with a delay, so the new job "
           + "will run before it. To keep the order, enqueue the earlier job without a delay, "
           + "and snooze it in its handler."),
+  CLEANUP_PENDING("cleanup_pending", true, true,
+      "An aborted workflow with this dedup key has not added its on_abort job yet, so "
+          + "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
+          + "or let the cleanup undo only its own job's work."),
   BATCH_SKIPS_DUPLICATE("batch_skips_duplicate", true, true,
       "The job is a duplicate of one outside its batch, so the batch can send its "
           + "callbacks before that job has run. Make the batch strict."),
@@ -160,6 +164,10 @@ enum WarningKind {
       "A named map has other items than in an earlier run. Items that were already sent"
           + " keep their old data and results. Build the list in a step, or give the map a "
           + "key that identifies each item."),
+  CHILD_STARTS_OVER("child_starts_over", false, false,
+      "A kick has repeated a call with other data, so the new child runs the finished "
+          + "steps of the old one again. If the change is unintended, compute the call's data"
+          + " in a step."),
   STEP_ERROR_CLASS_UNKNOWN("step_error_class_unknown", false, false,
       "A replay cannot find the class of a step's error, so the handler may not catch "
           + "it again. Register the class with the library. In Python, define it at the top "
@@ -190,6 +198,14 @@ enum WarningKind {
       "A branch was waiting for something outside a step when its job was suspended. It"
           + " cannot continue until another branch wakes the job. In concurrent branches, "
           + "await only steps and handles."),
+  CALL_STARTS_LATE("call_starts_late", false, false,
+      "Nothing awaits a call yet, and it follows the then, catch or finally of another "
+          + "call. It starts only after that other call has ended. To run both at once, await"
+          + " them with Promise.all. Otherwise, await the first one earlier."),
+  CALL_REPEATED("call_repeated", false, false,
+      "After a failure, the handler has made a finished call again with the same data, "
+          + "so its child runs twice. A retry wrapper inside a handler does this. Retry in "
+          + "middleware, or with the job's retries. Give a name to a call that should repeat."),
   RECEIVE_STILL_WAITING("receive_still_waiting", false, false,
       "An earlier receive is still waiting, and will take the next message even if it "
           + "has lost a race. Race a receive with job.first, give it a timeout, or cancel it."),
