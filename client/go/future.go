@@ -117,6 +117,7 @@ func (w *workflow) await(e awaitable) ([]*pb.Step, error) {
 		return nil, w.block(e)
 	}
 	e.state().delivered = true
+	w.check.gotResult(!isBelow(runHandler))
 	rows, err := e.deliver()
 	if call, isCall := e.(*calling); isCall && err != nil && !call.asked {
 		call.asked = true

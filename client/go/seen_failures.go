@@ -27,6 +27,12 @@ type seenFailure struct {
 	before int    // How many names the run had used by then.
 }
 
+// isIncomplete reports whether this is a replayed error that may lack what the handler looks for.
+func (f *seenFailure) isIncomplete() bool {
+	return f.step != nil && f.err == error(f.step) &&
+		(!f.step.recognized.Load() || f.step.partial.Load())
+}
+
 // release notes that the calling goroutine gets a failure. The caller holds mu.
 func (w *workflow) release(f *seenFailure) {
 	f.branch = currentBranch()
@@ -63,7 +69,7 @@ func (w *workflow) goOn(name string) {
 // checkPath ends a replay in which an incomplete error has led the handler elsewhere. The caller
 // holds mu.
 func (w *workflow) checkPath(f *seenFailure) {
-	if f.step == nil || f.step.recognized.Load() && !f.step.partial.Load() || w.fatal != nil ||
+	if !f.isIncomplete() || w.fatal != nil ||
 		f.step.record.Next == "" || f.step.record.Next == f.next {
 		return
 	}

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
@@ -15,6 +16,8 @@ const (
 	unstoredNote  = "unstored" // The text of the note for a step whose errors are not stored.
 	timeoutSuffix = ":timeout" // Ends the name of the timer of a call or receive.
 	carriedAbort  = "carried"  // The name of an ON_ABORT row from before a restart.
+
+	receiveCountNote = "receive_count" // The name of the note with the number of begun receives.
 )
 
 // A position orders results by their log time, and then by their rows.
@@ -60,6 +63,8 @@ type stepRows struct {
 	awaited    []string // The names in all receivesNotes.
 	late       []string // The names in all branchesNotes.
 	lateNotes  int
+
+	receiveCount int // From the last receiveCountNote.
 }
 
 func textRow(kind pb.StepKind, name, text string) *pb.Step {
@@ -154,6 +159,8 @@ func (r *stepRows) foldForJob(row *pb.Step, at position) {
 	case kind == pb.StepKind_STEP_KIND_NOTE && row.Name == receivesNote:
 		r.receives = textOf(row)
 		r.awaited = append(r.awaited, strings.Split(r.receives, "\n")...)
+	case kind == pb.StepKind_STEP_KIND_NOTE && row.Name == receiveCountNote:
+		r.receiveCount, _ = strconv.Atoi(textOf(row))
 	case kind == pb.StepKind_STEP_KIND_NOTE && row.Name == branchesNote:
 		r.late = append(r.late, strings.Split(textOf(row), "\n")...)
 		r.lateNotes++

@@ -118,6 +118,9 @@ func (w *workflow) beginStep(ctx context.Context, run *stepRun) (*pb.Step, error
 		return nil, err
 	}
 	row := w.rows.steps[run.name].end
+	if row != nil {
+		w.check.gotResult(!isBelow(runHandler))
+	}
 	switch {
 	case row == nil:
 		if w.checkRoom(); w.fatal != nil {
@@ -183,6 +186,7 @@ func (w *workflow) endStep(run *stepRun) {
 		w.handlerInStep = false
 		w.handlerMoves++
 	}
+	w.check.gotResult(run.branch != handlerBranch)
 	w.running--
 	w.branches.activity++
 	w.storing.Done()

@@ -197,13 +197,25 @@ func (w *workflow) wait(out *outgoing) *pb.Wait {
 	return wait
 }
 
-// noteMessages lets `holdfast why` name the awaited messages.
+// noteMessages lets `holdfast why` name the awaited messages, and Patched see how far the job is.
 func (w *workflow) noteMessages(names []string) {
+	if count := w.receiveCount(); len(names) > 0 && count > max(w.rows.receiveCount, 1) {
+		w.rows.pend(textRow(pb.StepKind_STEP_KIND_NOTE, receiveCountNote, fmt.Sprint(count)))
+	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	text := strings.Join(names[:min(len(names), notedMessagesMax)], "\n")
 	if text != w.rows.receives {
 		w.rows.pend(textRow(pb.StepKind_STEP_KIND_NOTE, receivesNote, text))
 	}
+}
+
+func (w *workflow) receiveCount() (count int) {
+	for _, e := range w.events {
+		if _, isReceive := e.(*receiving); isReceive {
+			count++
+		}
+	}
+	return count
 }
 
 // callRows returns the rows that the server adds for new children.

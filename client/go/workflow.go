@@ -62,6 +62,7 @@ type workflow struct {
 	restart  *pb.Step
 	resets   []*pb.Step // To be stored if a ChildFailed buries the job.
 	branches branches
+	check    replayCheck
 	asked    map[string]bool // The names that the handler has given to Receive.
 
 	running       int // The count of storing.
@@ -161,6 +162,7 @@ func (w *workflow) begin(
 	if name, err = w.claim(name, true); err != nil {
 		return "", err
 	}
+	w.checkRace(name)
 	w.goOn(name)
 	return name, w.stopped()
 }

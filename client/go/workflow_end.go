@@ -165,6 +165,9 @@ func (w *workflow) overrule(verdict Verdict) (Verdict, *pb.CompleteRequest) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sealed = true
+	if w.restart != nil || verdict.outcome == Done && !w.suspended {
+		w.checkSkippedSteps()
+	}
 	switch {
 	case w.fatal != nil:
 		return *w.fatal, nil
@@ -178,7 +181,7 @@ func (w *workflow) overrule(verdict Verdict) (Verdict, *pb.CompleteRequest) {
 		return verdict, &pb.CompleteRequest{Mode: pb.CompleteMode_COMPLETE_MODE_BURY, Steps: w.resets}
 	case verdict.outcome == Done && w.unread() != nil:
 		if unread := *w.unread(); unread > 0 {
-			w.job.attempt.warn("the handler has left messages unread", "count", unread)
+			w.warn(warnings.MessagesUnread, "Job %v has left %d messages unread.", w.job.ID, unread)
 		}
 		return verdict, &pb.CompleteRequest{SeenSteps: uint32(w.rows.count), UnreadMessages: w.unread()}
 	}

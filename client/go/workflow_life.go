@@ -74,7 +74,7 @@ func (w *workflow) hasLaterSteps() bool {
 	}
 	// A wait for a message leaves only its note.
 	isAhead := func(name string) bool { return name != "" && !w.asked[name] }
-	return slices.ContainsFunc(w.rows.awaited, isAhead)
+	return slices.ContainsFunc(w.rows.awaited, isAhead) || w.receiveCount() < w.rows.receiveCount
 }
 
 // OnAbort names a job of up to 64 KiB that is added if this one is cancelled, expires or fails for

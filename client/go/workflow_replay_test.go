@@ -360,6 +360,27 @@ func TestPatchSparesOlderJobsAndAbortCleansUp(t *testing.T) {
 	equal(t, f.node.Now().Sub(due).Round(time.Hour), 0)
 }
 
+func TestPatchIsFalseBetweenTwoReceivesOfOneName(t *testing.T) {
+	f := startFlows(t)
+	deployed := false
+	on(f, "q", func(ctx context.Context, job *intJob) (answers []bool, _ error) {
+		for _, patch := range []string{"between", "end"} {
+			if _, err := holdfast.Receive[int](ctx, job, "m").Result(); err != nil {
+				return nil, err
+			}
+			answers = append(answers, deployed && must(holdfast.Patched(ctx, job, patch)))
+		}
+		return answers, nil
+	})
+	id := f.root(1)
+	for range 2 {
+		must(f.hf.Send(f.ctx, holdfast.Message{JobID: id, Name: "m", Data: 1}))
+		f.drainNow()
+		deployed = true
+	}
+	hasResult(f, id, []bool{false, true})
+}
+
 func TestPatchIsFalseBeforeTheReceiveInWhichAJobWaits(t *testing.T) {
 	f := startFlows(t)
 	deployed := false

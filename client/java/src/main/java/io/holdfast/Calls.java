@@ -145,6 +145,19 @@ final class Calls {
     }
 
     void attempt() {
+      orFail(this::send);
+    }
+
+    /** A future swallows what its callback throws, so the caller would wait forever. */
+    private void orFail(Runnable step) {
+      try {
+        step.run();
+      } catch (RuntimeException | Error unexpected) {
+        fail(HoldfastException.of(unexpected));
+      }
+    }
+
+    private void send() {
       if (closed || result.isDone()) {
         fail(HoldfastException.closed());
         return;
@@ -160,7 +173,7 @@ final class Calls {
       OldServers.check(node, request, () -> limitAt(node))
           .thenCompose(ok ->
               node.call(method, sent, limits.connection, limitAt(node), headers, replies))
-          .whenComplete((reply, thrown) -> {
+          .whenComplete((reply, thrown) -> orFail(() -> {
             Duration took = sentAt.since();
             if (thrown == null && wait.isZero()) {
               pace.responded(took);
@@ -173,7 +186,7 @@ final class Calls {
             } else {
               retry(node, OldServers.explain(node, sent, blameBody(HoldfastException.of(thrown))));
             }
-          });
+          }));
     }
 
     private void succeed(R response) {
@@ -184,7 +197,8 @@ final class Calls {
       }
       // Logging must stay off the transport's thread, and end before a short program does.
       CompletableFuture.runAsync(() -> warnings.log(received), Futures.CALLBACKS)
-          .whenComplete((ok, unlogged) -> result.complete(ResponseWarnings.forCaller(response)));
+          .whenComplete((ok, unlogged) ->
+              orFail(() -> result.complete(ResponseWarnings.forCaller(response))));
     }
 
     private HoldfastException blameBody(HoldfastException error) {

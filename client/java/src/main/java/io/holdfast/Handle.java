@@ -11,6 +11,8 @@ import java.util.function.Function;
  * return handles, also in a list or record, and their results take their places.
  */
 public final class Handle<R> {
+  private enum Asker { THREAD, FUTURE, WORKER }
+
   final Workflow workflow;
   final Awaitable event;
 
@@ -34,7 +36,7 @@ public final class Handle<R> {
    * @throws IllegalStateException inside a step's function
    */
   public R result() {
-    CompletableFuture<Void> gate = block();
+    CompletableFuture<Void> gate = block(Asker.THREAD);
     if (gate != null) {
       throw workflow.unwindAfter(gate);
     }
@@ -46,8 +48,12 @@ public final class Handle<R> {
    * suspends the job. So use {@link Job#first} in place of anyOf or orTimeout.
    */
   public CompletableFuture<R> future() {
+    return future(Asker.FUTURE);
+  }
+
+  private CompletableFuture<R> future(Asker asker) {
     try {
-      CompletableFuture<Void> gate = block();
+      CompletableFuture<Void> gate = block(asker);
       if (gate == null) {
         return CompletableFuture.completedFuture(value(null));
       }
@@ -83,11 +89,11 @@ public final class Handle<R> {
         return CompletableFuture.failedFuture(workflow.whyStopped());
       }
     }
-    return future();
+    return future(Asker.WORKER);
   }
 
   /** Returns null if the result is there. */
-  private CompletableFuture<Void> block() {
+  private CompletableFuture<Void> block(Asker asker) {
     StepRun.checkOutside(workflow.job, "result");
     synchronized (workflow) {
       if (!workflow.isSuspended() || !workflow.allowsWaits || workflow.branches.isUnwinding()) {
@@ -97,7 +103,11 @@ public final class Handle<R> {
         throw new CancellationException("the handler has cancelled \"" + event.name + "\"");
       }
       event.ask();
-      if (!event.hasEnded()) {
+      boolean hasEnded = event.hasEnded();
+      if (asker != Asker.WORKER) {
+        workflow.replayCheck.asks(event.name, asker == Asker.FUTURE, hasEnded);
+      }
+      if (!hasEnded) {
         return workflow.block(List.of(event));
       }
       event.delivered = true;

@@ -150,8 +150,11 @@ final class Outgoing {
     return wait.setWakeAfter(isEarly ? wakeRows : 0).setWakeAtMicros(wakeMicros);
   }
 
-  /** Lets `holdfast why` name the awaited messages. */
+  /** Lets `holdfast why` name the awaited messages, and patched see how far the job is. */
   private void noteMessages() {
+    if (!messages.isEmpty() && workflow.receiveCount() > Math.max(rows.receiveCount, 1)) {
+      rows.note(StepRows.RECEIVE_COUNT, Long.toString(workflow.receiveCount()));
+    }
     String text = String.join("\n", messages.stream().limit(NOTED_MESSAGES_MAX).toList());
     if (!text.equals(rows.receives)) {
       rows.note(StepRows.RECEIVES, text);

@@ -156,6 +156,11 @@ final class SeenFailures {
     after(since).stream().filter(one -> one.stored && one.next.isEmpty()).forEach(this::checkPath);
   }
 
+  /** Returns whether the handler has got an error that was rebuilt only in part. */
+  boolean hasIncomplete() {
+    return seen.stream().anyMatch(one -> one.step != null && !one.step.isRebuilt());
+  }
+
   void storeAll() {
     seen.forEach(this::store);
   }

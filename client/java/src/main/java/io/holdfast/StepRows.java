@@ -21,6 +21,8 @@ import java.util.Set;
 final class StepRows {
   /** The name of the note with the awaited messages. */
   static final String RECEIVES = "receives";
+  /** The name of the note with the number of begun receives. */
+  static final String RECEIVE_COUNT = "receive_count";
   /** The name of a note with steps that came after a suspension. */
   static final String BRANCHES = "branches";
   /** The text of the note for a step whose errors are not stored. */
@@ -74,6 +76,7 @@ final class StepRows {
   final List<Step> pending = new ArrayList<>();
   Step restart = Step.getDefaultInstance();
   String receives = "";
+  int receiveCount;
   int lateNotes;
   int aborts;
   /** The rows that the server is known to have, including those that no longer count. */
@@ -195,6 +198,8 @@ final class StepRows {
     if (name.equals(RECEIVES)) {
       receives = text;
       text.lines().forEach(inbox.awaited::add);
+    } else if (name.equals(RECEIVE_COUNT) && text.matches("[0-9]{1,9}")) {
+      receiveCount = Integer.parseInt(text);
     } else if (name.equals(BRANCHES)) {
       late.addAll(List.of(text.split("\n")));
       lateNotes++;

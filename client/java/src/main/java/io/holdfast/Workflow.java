@@ -8,8 +8,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Admits the steps of one attempt, and decides how the attempt ends. Thread-safe. Its lock also
@@ -19,7 +17,6 @@ import org.slf4j.LoggerFactory;
  * decides the attempt, whatever the handler then catches, returns or throws.
  */
 final class Workflow {
-  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final int ROWS_MAX = 20_000; // the server's limit for one job
 
   /** How far a run had come when a handler or middleware began. */
@@ -37,6 +34,7 @@ final class Workflow {
   final Handles handles = new Handles(this);
   final SeenFailures failures = new SeenFailures(this);
   final WorkflowLife life = new WorkflowLife(this);
+  final ReplayCheck replayCheck = new ReplayCheck(this);
   final StepStore store = new StepStore(this);
 
   private boolean suspended;
@@ -54,6 +52,9 @@ final class Workflow {
   /** It precedes the handler, so it needs no lock. */
   void load(List<Step> stored) {
     stored.forEach(rows::add);
+    if (stored.size() == 1 && stored.get(0).getName().equals("child_starts_over")) {
+      warn(WarningKind.CHILD_STARTS_OVER, job.info().getStep(), "has other data");
+    }
     if (rows.restart.getRestarts() > 0) {
       WorkResult data = rows.restart.hasResult() ? rows.restart.getResult() : Payloads.NO_RESULT;
       job.message = job.message.toBuilder().setBody(job.payloads.bodyOf(data)).build();
@@ -63,6 +64,11 @@ final class Workflow {
   /** The caller holds the lock. */
   Stream<Calling> calls() {
     return events.stream().filter(Calling.class::isInstance).map(Calling.class::cast);
+  }
+
+  /** The caller holds the lock. */
+  long receiveCount() {
+    return events.stream().filter(Receiving.class::isInstance).count();
   }
 
   void warn(WarningKind kind, String step, String fact) {
@@ -231,6 +237,9 @@ final class Workflow {
 
   /** The handler has returned. Throws if a call is unfinished, or has failed unnoticed. */
   synchronized void returned() throws InterruptedException {
+    if (!branches.waits.isEmpty()) { // Otherwise no replay follows.
+      replayCheck.checkRace("returned");
+    }
     awaitSteps();
     failures.checkPaths(Point.START);
     checkMark();
@@ -280,6 +289,9 @@ final class Workflow {
         Thread.currentThread().interrupt();
       }
       branches.release();
+      if (life.isRestarting() || hasReturned && !isMarked() && !job.isCancelled()) {
+        replayCheck.checkSkippedSteps();
+      }
       if (!suspended && (isMarked() || !hasReturned || job.isCancelled())) {
         failures.storeHandled();
         failures.resetFatalTimeouts();
@@ -320,7 +332,8 @@ final class Workflow {
   synchronized Outcome done(Outcome plain) {
     job.settler.rowCache.take(job.id());
     if (rows.inbox.unread() > 0) {
-      LOG.warn("the handler of {} has left {} messages unread", job, rows.inbox.unread());
+      job.warn(WarningKind.MESSAGES_UNREAD,
+          "Job " + job.id() + " has left " + rows.inbox.unread() + " messages unread.");
     }
     var check = rows.inbox.report(CompleteRequest.newBuilder().setSeenSteps(rows.count));
     return rows.inbox.isUsed() ? plain.sentAs(check.build()) : plain;

@@ -76,6 +76,9 @@ final class WorkflowLife {
 
   /** Returns whether an earlier run has come further. It needs the workflow's lock. */
   boolean hasLaterSteps() {
+    if (workflow.receiveCount() < rows.receiveCount) {
+      return true;
+    }
     var later = new HashMap<>(rows.steps);
     for (String name : workflow.names.all()) {
       later.remove(name);

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
+import java.util.function.UnaryOperator;
 
 /** Forwards calls to a node, or ends them itself with a gRPC status, as Envoy does. */
 final class FaultyProxy implements AutoCloseable {
@@ -32,6 +33,8 @@ final class FaultyProxy implements AutoCloseable {
 
   /** Gets a method's name and the number of its call, from 1. Null forwards the call. */
   volatile BiFunction<String, Integer, Status> fault = (method, number) -> null;
+  /** Returns what to send in place of a response. It must keep the type. */
+  volatile UnaryOperator<Object> rewrite = response -> response;
   /** Go out with each forwarded response. Set them before the first call. */
   final Metadata responseHeaders = new Metadata();
 
@@ -94,8 +97,9 @@ final class FaultyProxy implements AutoCloseable {
     call.sendHeaders(headers);
     upstream.start(new ClientCall.Listener<>() {
       @Override
+      @SuppressWarnings("unchecked")
       public void onMessage(R response) {
-        call.sendMessage(response);
+        call.sendMessage((R) rewrite.apply(response));
       }
 
       @Override

@@ -8,6 +8,8 @@ import holdfast.push.v1.PushGrpc;
 import holdfast.push.v1.RotatePushSecretRequest;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.ListQueuesRequest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -15,6 +17,8 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -51,6 +55,28 @@ class ForeignStatusesTest extends WithJobsHandler {
       assertEquals("A", client.enqueueAndWait(queue, "a", String.class, PATIENCE));
       assertEquals(List.of("a"), calls);
       assertEquals(1, log.with(proxy.endpoint() + " responded, but not as Holdfast").size());
+    }
+  }
+
+  @Test
+  void exceptionInAnAttemptFailsItsCall() {
+    var method = HoldfastGrpc.getListQueuesMethod();
+    var request = ListQueuesRequest.getDefaultInstance();
+    Logger logger = Logger.getLogger(Client.class.getName());
+    proxy.fault = (name, number) -> OUTAGE;
+    try (Client client = behindProxy(PATIENCE)) {
+      var unsent = new Calls(client.calls.nodes, PATIENCE, null).call(method, request);
+      expectReason("INTERNAL_ERROR", () -> Futures.await(unsent));
+
+      logger.setLevel(Level.FINE);
+      logger.setFilter(line -> {
+        throw new IllegalStateException("a broken logger");
+      });
+      assertFalse(
+          expectReason("INTERNAL_ERROR", () -> client.call(method, request)).outcomeKnown());
+    } finally {
+      logger.setFilter(null);
+      logger.setLevel(null);
     }
   }
 

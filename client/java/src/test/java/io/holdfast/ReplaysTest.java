@@ -285,6 +285,18 @@ class ReplaysTest extends WithWorkflow {
   }
 
   @Test
+  void patchIsFalseBetweenTwoReceivesOfOneName() {
+    for (String data : List.of("a", "b")) {
+      hf.send(JobMessage.of("m", data).to(root));
+      drainNow(worker(job -> List.of(
+          job.receive("m", String.class).result(), !broken && job.patched("between"),
+          job.receive("m", String.class).result(), job.patched("end"))));
+      broken = false;
+    }
+    assertEquals(List.of("a", false, "b", true), result());
+  }
+
+  @Test
   void patchIsFalseBeforeTheReceiveInWhichTheJobWaits() {
     for (String name : List.of("a", "b")) {
       hf.send(JobMessage.of(name, name).to(root));

@@ -1,0 +1,61 @@
+package holdfast_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"holdfast.example/holdfast"
+)
+
+// logged replaces the client, because each shows a warning only once.
+func (f *flows) logged() *logBuffer {
+	log := &logBuffer{}
+	f.hf = f.node.Client(holdfast.WithLogger(log.logger()), holdfast.WithTimeout(patience))
+	return log
+}
+
+func TestSelectOfStepsWarnsInTheFirstRun(t *testing.T) {
+	f := startFlows(t)
+	log := f.logged()
+	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
+		began, over, ended := make(chan bool), make(chan bool), make(chan error, 2)
+		defer close(over)
+		go func() {
+			_, err := holdfast.Step(ctx, job, "slow", func(context.Context) (bool, error) {
+				close(began)
+				return <-over, nil
+			})
+			ended <- err
+		}()
+		<-began
+		go func() { ended <- f.act(ctx, job, "fast", 0) }()
+		return 0, errors.Join(<-ended, f.act(ctx, job, "book", 0))
+	})
+	f.root(1)
+	equal(t, f.drain(), drained{Done: 1})
+	equal(t, log.count("only some of its goroutines"), 1)
+}
+
+func TestSkippedStepWarnsUnlessOnlyNewCodeExplainsIt(t *testing.T) {
+	f := startFlows(t)
+	on(f, "q", func(ctx context.Context, job *textJob) (int, error) {
+		isFirst := f.count(job.Data) == 1
+		step := func(name string) func() error { return func() error { return f.act(ctx, job, name, 0) } }
+		switch job.Data {
+		case "flipped", "joined":
+			is(t, together(step("a"), step("b")), nil)
+			isFirst = isFirst || job.Data == "joined"
+		case "error":
+			isFirst = f.act(ctx, job, "card", 9) == errDeclined
+		}
+		return 0, errors.Join(step("log")(), step(fmt.Sprint(isFirst))(), holdfast.Sleep(ctx, job, day))
+	})
+	for kind, warnings := range map[string]int{"flipped": 1, "error": 1, "joined": 0, "new code": 0} {
+		log := f.logged()
+		f.root(kind)
+		equal(t, f.drain(), drained{Done: 1})
+		equal(t, log.count("replay_may_differ"), warnings)
+	}
+}
