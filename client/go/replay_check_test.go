@@ -42,7 +42,9 @@ func TestSkippedStepWarnsUnlessOnlyNewCodeExplainsIt(t *testing.T) {
 	f := startFlows(t)
 	on(f, "q", func(ctx context.Context, job *textJob) (int, error) {
 		isFirst := f.count(job.Data) == 1
-		step := func(name string) func() error { return func() error { return f.act(ctx, job, name, 0) } }
+		step := func(name string) func() error {
+			return func() error { return f.act(ctx, job, name, 0) }
+		}
 		switch job.Data {
 		case "flipped", "joined":
 			is(t, together(step("a"), step("b")), nil)
