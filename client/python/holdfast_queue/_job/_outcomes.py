@@ -150,6 +150,8 @@ def _is_group(error: BaseException) -> bool:
 
 def tree(error: BaseException) -> list[Any]:
     """The error, and all groups and exceptions inside it."""
+    if not hasattr(type(error), "exceptions"):
+        return [error]
     found: dict[int, Any] = {}
     stack: list[Any] = [error]
     while stack:

@@ -38,11 +38,13 @@ def _empty_frame(like: FrameType, line: int) -> FrameType:
     return frame
 
 
-def _without_variables(trace: TracebackType | None) -> TracebackType | None:
+def _without_variables(error: BaseException) -> TracebackType | None:
+    """A suspension keeps no traceback, because it is frequent and never reported."""
     copy = None
-    for frame, number in reversed(list(traceback.walk_tb(trace))):
-        line = max(number or 0, 0)
-        copy = TracebackType(copy, _empty_frame(frame, line), -1, line)
+    for frame, number in reversed(list(traceback.walk_tb(error.__traceback__))):
+        if not isinstance(error, Suspended):
+            line = max(number or 0, 0)
+            copy = TracebackType(copy, _empty_frame(frame, line), -1, line)
         # A buffered log record, or an exception that the handler has caught, may hold it too.
         if not frame.f_code.co_flags & _RESUMABLE:
             with contextlib.suppress(RuntimeError):  # It is still running.
@@ -59,7 +61,7 @@ def free_frames(errors: Iterable[BaseException | None]) -> None:
         if error is not None and id(error) not in seen:
             seen[id(error)] = error
             # An assignment would fail for a frozen dataclass.
-            BaseException.with_traceback(error, _without_variables(error.__traceback__))
+            BaseException.with_traceback(error, _without_variables(error))
             stack += (error.__cause__, error.__context__, *tree(error))
 
 

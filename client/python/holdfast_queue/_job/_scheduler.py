@@ -100,8 +100,8 @@ class Scheduler:
             return True
         watch = current_watch()
         # Other threads append to it.
-        ours = (one for one in self._ready.copy() if watch_in(one._context) is watch)
-        return any(not one.cancelled() for one in ours)
+        ready = self._ready.copy()
+        return any(watch_in(one._context) is watch and not one.cancelled() for one in ready)
 
     def is_alone(self) -> bool:
         """Whether no other task of the run could ask for an earlier result."""
