@@ -299,6 +299,8 @@ class Flow:
         """The handler has returned. Raises if a call is unfinished, or has failed unnoticed."""
         with self.run.lock:
             self._await_calls()
+            if self.run.blocked:
+                self._steps.check_committed()
             self.check_signal()
 
     def _await_calls(self) -> None:
@@ -369,9 +371,9 @@ class Flow:
                     run.signal = lambda: HandlerCancelled("the job was cancelled during a step")
             self._close_schedulers()
         try:
+            yield from self._steps.end_transactions()
             return (yield from self._ending.finish(error))
         finally:
-            self._steps.log_uncommitted()
             with run.lock:
                 self._reentry = None
                 self._names.used.clear()

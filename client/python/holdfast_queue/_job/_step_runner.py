@@ -7,13 +7,13 @@ import contextlib
 import functools
 import inspect
 import json
-import logging
 import types
 from collections.abc import Awaitable, Generator, Iterator
 from typing import Any, Callable
 
 from .._model._limits import DELAY_MAX_S
 from .._model._protocol import messages
+from .._model._steps import Step, Steps
 from . import _step_errors
 from ._caught import Caught, Failure
 from ._failures import describe_error
@@ -27,8 +27,6 @@ from ._step_history import Position
 from ._step_rows import ATTEMPT, ERROR, VALUE, child_failed
 from ._transactions import Commit, Transactions
 from ._waits import AFTER_ALL, Pause, Turn, Wait
-
-log = logging.getLogger("holdfast_queue")
 
 CANCEL_CHECK_S = 0.1
 
@@ -44,20 +42,36 @@ class StepRunner:
         self._run, self._history = run, run.history
         self._caught, self._journal = caught, journal
         self.abandoned: list[str] = []
+        self._unclear: dict[str, Any] = {}  # rows of run.commits whose writes are unknown
+        self._must_flush = False
 
     def check_committed(self) -> None:
         """Call it before a suspension unwinds the calling thread."""
-        if name := self._run.uncommitted:
+        run = self._run
+        if not run.commits:
+            return
+        names = [name for name, commit in list(run.commits.items()) if commit.is_open]
+        if name := next((one for one in names if one not in self._unclear), ""):
             why = (
                 f"the step {name!r} has run in a transaction that is still open, so waiting "
                 "would roll it back; end the atomic block before a call, a sleep or a receive"
             )
-            self._run.stop(lambda: Bury(why))  # Each retry would repeat the step.
+            run.stop(lambda: Bury(why))  # Each retry would repeat the step.
+        with run.lock:
+            for name in names:
+                if run.commits.pop(name, None):
+                    run.pending.append(self._unclear.pop(name))
+                    self._must_flush = True
+                    fact = "is stored, although a suspension rolls back its transaction"
+                    run.warn("step_transaction_unclear", f"The step {name!r} {fact}.")
 
-    def log_uncommitted(self) -> None:
-        for name in list(self._run.commits)[:1]:
-            why = "the step %r of %r is not stored, because its transaction has not committed"
-            log.warning(why, name, self._run.job)
+    def end_transactions(self) -> Steps[None]:
+        """Call it when the run has ended."""
+        for name in list(self._run.commits):
+            code = "step_transaction_unclear" if name in self._unclear else "step_rolled_back"
+            self._run.warn(code, f"The step {name!r} is not stored.")
+        if self._must_flush:  # The server drops the rows of a stale suspension.
+            yield Step(self._journal.flush, lambda: off_loop(self._journal.flush))
 
     # --- On a thread.
 
@@ -87,19 +101,22 @@ class StepRunner:
                     why = f"the step {name!r} is async, so it needs an `async def` handler"
                     raise TypeError(why)
                 row = self._row(name, value)
-                if connections := transactions.uncommitted:
-                    self._store_after_commit(row, connections)
+                if transactions.uncommitted:
+                    self._store_after_commit(row, transactions)
                     return decode_result(self._run.codec, row)[0]
                 self._store(row)
         return self._result(name, self._stored_failure(name), ())
 
-    def _store_after_commit(self, row: Any, connections: list[Any]) -> None:
+    def _store_after_commit(self, row: Any, transactions: Transactions) -> None:
         def store() -> None:
-            self._run.commits.pop(row.name, None)
-            if not self._run.has_ended:
+            if self._run.commits.pop(row.name, None) and not self._run.has_ended:
                 self._store(row)
 
-        self._run.commits[row.name] = Commit(connections, store)
+        if transactions.has_seen_writes:
+            self._unclear.pop(row.name, None)  # Middleware may have repeated the step.
+        else:
+            self._unclear[row.name] = row
+        self._run.commits[row.name] = Commit(transactions.uncommitted, store)
 
     # --- On an event loop.
 
@@ -166,8 +183,8 @@ class StepRunner:
             store = functools.partial(self._store_attempt, name, error)
         else:
             row = self._row(name, value)
-            if connections := transactions.uncommitted:
-                self._store_after_commit(row, connections)
+            if transactions.uncommitted:
+                self._store_after_commit(row, transactions)
                 if was_cancelled:
                     raise asyncio.CancelledError
                 return None, row

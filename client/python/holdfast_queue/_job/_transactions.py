@@ -1,21 +1,20 @@
-"""Keeps a step's value from outliving the rollback of the Django transaction that it used."""
+"""Keeps a step's value from outliving the rollback of the Django transaction that it wrote in."""
 
 from __future__ import annotations
 
 import contextlib
 import contextvars
 import functools
-import gc
 import importlib
-import re
 import sys
 from collections.abc import Iterator
-from types import BuiltinMethodType, CellType, FunctionType, MethodType
+from types import FrameType
 from typing import Any, Callable
 
-_CHANGES_NOTHING = re.compile(r"[\s(]*(SELECT|SAVEPOINT|RELEASE)\b", re.IGNORECASE)
-_DEPTH_MAX, _WIDTH_MAX = 8, 200  # of the search in a step's function
-_HOLDERS = (BuiltinMethodType, CellType, MethodType, functools.partial, tuple)
+from ._writes import Writes, classify, holds_driver
+
+_TRUSTED = ("django.db.", "sentry_sdk.")  # Their statements pass through execute_wrappers.
+_BYPASSES = ("callproc", "connection", "copy", "executescript", "stream")  # of a cursor
 _watching = contextvars.ContextVar[Any]("holdfast_transactions", default=None)
 
 
@@ -32,19 +31,28 @@ def _is_in_transaction(connection: Any) -> bool:
     return connection.in_atomic_block or not _autocommits(connection)
 
 
+def _judge_read(name: str, reader: FrameType) -> Writes:
+    """What the reader of an attribute can write, apart from statements that _execute sees."""
+    method = reader.f_code.co_name
+    if name in ("execute_wrappers", "run_on_commit"):
+        return Writes.SEEN if method == "on_commit" else Writes.NONE
+    if not reader.f_globals.get("__name__", "").startswith(_TRUSTED):
+        return Writes.UNKNOWN
+    if method == "__getattr__":
+        method = reader.f_locals.get("attr", "")
+    return Writes.UNKNOWN if method.startswith(_BYPASSES) else Writes.NONE
+
+
 def _reporting(name: str) -> property:
-    def read(connection: Any) -> Any:
-        if name not in vars(connection):
+    def read(owner: Any) -> Any:
+        if name not in vars(owner):
             raise AttributeError(name)
         if (transactions := _watching.get()) is not None:
-            before = _watching.set(None)  # note() reads these attributes too.
-            try:
-                transactions.note(connection, is_used=True)
-            finally:
-                _watching.reset(before)
-        return vars(connection)[name]
+            connection = owner.db if name == "cursor" else owner
+            transactions.note(connection, _judge_read(name, sys._getframe(1)))
+        return vars(owner)[name]
 
-    return property(read, lambda connection, value: vars(connection).update({name: value}))
+    return property(read, lambda owner, value: vars(owner).update({name: value}))
 
 
 @functools.cache
@@ -53,34 +61,18 @@ def _report_uses() -> None:
     kind = importlib.import_module("django.db.backends.base.base").BaseDatabaseWrapper
     for name in ("connection", "execute_wrappers", "run_on_commit"):
         setattr(kind, name, _reporting(name))
-
-
-def _holds(function: Any, driver: Any) -> bool:
-    """Whether a function was given the driver's connection or a cursor, which bypass Django."""
-    level = [function]
-    for _ in range(_DEPTH_MAX):
-        held: list[Any] = []
-        for one in level[:_WIDTH_MAX]:
-            is_cursor = hasattr(type(one), "fetchone")
-            if (getattr(one, "connection", None) if is_cursor else one) is driver:
-                return True
-            if type(one) is FunctionType:
-                held += [*(one.__closure__ or ()), *(one.__defaults__ or ())]
-            elif type(one) in _HOLDERS:
-                held += gc.get_referents(one)
-        level = held
-    return False
+    importlib.import_module("django.db.backends.utils").CursorWrapper.cursor = _reporting("cursor")
 
 
 class Transactions:
     """Those that one step uses. It does nothing unless the program has loaded Django.
 
-    A step that uses none is stored at once, so a rollback does not repeat a payment.
+    A step that writes in none is stored at once, so a rollback does not repeat a payment.
     """
 
     def __init__(self) -> None:
         self._is_outer: dict[Any, bool] = {}  # by connection: it was in a transaction at first
-        self._marks: dict[Any, Commit] = {}
+        self._marks: dict[tuple[Any, Writes], Commit] = {}
         self._has_ended = False
 
     @contextlib.contextmanager
@@ -92,7 +84,7 @@ class Transactions:
                 # Creating an unused connection would load its driver, which may be missing.
                 one = getattr(connections._connections, alias, None)
                 if one is not None and one.connection is not None and _is_in_transaction(one):
-                    self.note(one, is_used=_holds(function, one.connection))
+                    self.note(one, Writes.UNKNOWN if holds_driver(function, one) else Writes.NONE)
         before = _watching.set(self)
         try:
             yield
@@ -103,27 +95,35 @@ class Transactions:
             with contextlib.suppress(ValueError):  # The garbage collector has another context.
                 _watching.reset(before)
 
-    def note(self, connection: Any, *, is_used: bool) -> None:
+    def note(self, connection: Any, writes: Writes) -> None:
         if self._has_ended:
             return
-        if connection not in self._is_outer:
-            self._is_outer[connection] = _is_in_transaction(connection)
-            if self._is_outer[connection]:
-                connection.execute_wrappers.insert(0, self._execute)
-        if is_used and self._is_outer[connection] and connection not in self._marks:
-            self._marks[connection] = Commit([connection], lambda: None)
+        before = _watching.set(None)  # This reads the reporting attributes too.
+        try:
+            if connection not in self._is_outer:
+                self._is_outer[connection] = _is_in_transaction(connection)
+                if self._is_outer[connection]:
+                    connection.execute_wrappers.insert(0, self._execute)
+            if writes and self._is_outer[connection]:
+                # A step can commit or roll back its own writes, and then write again.
+                mark = self._marks.get((connection, writes))
+                if mark is None or not mark.is_open:
+                    self._marks[connection, writes] = Commit([connection], lambda: None)
+        finally:
+            _watching.reset(before)
 
     def _execute(self, execute: Any, sql: Any, params: Any, many: bool, context: Any) -> Any:
-        """Without autocommit, a step can commit by itself, and then write again."""
-        mark = self._marks.get(one := context["connection"])
-        if mark is None or not (mark.is_open or _CHANGES_NOTHING.match(str(sql))):
-            self._marks[one] = Commit([one], lambda: None)
+        self.note(context["connection"], classify(sql))
         return execute(sql, params, many, context)
 
     @property
     def uncommitted(self) -> list[Any]:
-        """The connections on which a rollback would undo the step."""
-        return [one for one, mark in self._marks.items() if mark.is_open]
+        """The connections on which a rollback may undo the step."""
+        return list({one for (one, _), mark in self._marks.items() if mark.is_open})
+
+    @property
+    def has_seen_writes(self) -> bool:
+        return any(kind is Writes.SEEN and mark.is_open for (_, kind), mark in self._marks.items())
 
 
 class _Savepoints:

@@ -15,11 +15,12 @@ import pydantic
 import sentry_sdk
 from asgiref.sync import async_to_sync, sync_to_async
 from django import conf, setup
-from django.db import connection, connections, transaction
+from django.db import connection, connections, models, transaction
 from durable_test import FlowCase, Handler
 from node_case import main
 
 from holdfast_queue import Job, RetryPolicy, TypedJson
+from holdfast_queue._job._writes import Writes, classify
 
 Board = enum.Enum("Board", {"HALF": "half"})
 
@@ -43,6 +44,18 @@ def sql(statement: str) -> Any:
 
 def insert(job: Job) -> None:
     job.step("insert", lambda: sql(f"INSERT INTO invoices VALUES ({job.id})"))
+
+
+class Ledger:
+    """Bypasses Django."""
+
+    shared: Any = None
+
+    def __init__(self) -> None:
+        self.cursors = {"main": connection.cursor().cursor}
+
+    def clear(self) -> None:
+        self.cursors["main"].execute("DELETE FROM invoices")
 
 
 class TransactionsTest(FlowCase):
@@ -70,7 +83,9 @@ class TransactionsTest(FlowCase):
             job.step("mail", lambda: transaction.on_commit(lambda: self.runs.update(["mail"])))
             assert job.attempt > 1
 
-        self.expect(root, 1, ["charge", "insert", "mail"])
+        with self.assertLogs("holdfast_queue") as logs:
+            self.expect(root, 1, ["charge", "insert", "mail"])
+        self.assertRegex(str(logs.output), r"'insert' is not stored[^[]*\[step_rolled_back")
         self.assertEqual((self.result(), self.runs), (None, {"charge": 1, "mail": 1}))
 
     def test_a_wait_may_follow_a_step_without_the_database(self) -> None:
@@ -89,7 +104,7 @@ class TransactionsTest(FlowCase):
             self.expect(transaction.atomic(root), 0, ["charge"])
             self.assertEqual((self.result(), self.runs), ("paid", {"charge": 1}))
 
-    def test_each_use_of_the_connection_ties_a_step_to_the_transaction(self) -> None:
+    def test_only_a_possible_write_ties_a_step_to_the_transaction(self) -> None:
         @transaction.atomic
         def root(job: Job) -> None:
             held = connections["default"]
@@ -100,9 +115,67 @@ class TransactionsTest(FlowCase):
             job.step("select", lambda: cursor.execute("SELECT 1").fetchall())
             job.step("raw", lambda: raw.execute("SELECT 1").fetchall())
             job.step("unused", lambda: connection.vendor)
+            job.step("script", lambda: bool(cursor.executescript))
+            job.step("inner", lambda: cursor.cursor.execute("SELECT 1").fetchall())
+            ledger = Ledger()
+            job.step("attribute", ledger.clear)
+            with mock.patch.object(Ledger, "shared", ledger):
+                job.step("global", lambda: [Ledger.shared.clear()])
             transaction.set_rollback(True)
 
-        self.expect(root, 0, ["unused"])
+        self.expect(root, 0, ["cursor", "select", "unused"])
+
+    def test_a_step_that_only_reads_survives_a_rollback_and_a_wait(self) -> None:
+        meta = type("Meta", (), {"app_label": "shop", "db_table": "invoices"})
+        fields = {"job": models.IntegerField(primary_key=True), "__module__": __name__}
+        invoice: Any = type("Invoice", (models.Model,), {"Meta": meta, **fields})
+
+        @transaction.atomic
+        def read() -> Any:
+            self.runs.update(["read"])
+            return [invoice.objects.filter(job__in=[1, 2]).count(), invoice.objects.first()]
+
+        @transaction.atomic
+        def root(job: Job) -> Any:
+            found = job.step("read", read)
+            assert job.attempt > 1
+            job.sleep(1)
+            return found
+
+        self.expect(root, 0, ["read"])
+        self.assertEqual((self.result(), self.runs), ([0, None], {"read": 1}))
+
+    def test_a_wait_stores_an_unclear_step_with_a_warning(self) -> None:
+        def draw() -> None:
+            self.runs.update(["draw"])
+            sql("SELECT random()")
+
+        def blocking(job: Job) -> None:
+            job.step("draw", draw)
+            job.sleep(1)
+
+        async def awaiting(job: Job) -> None:
+            await job.step("draw", sync_to_async(draw))
+            await job.sleep(1)
+
+        with self.assertLogs("holdfast_queue") as logs:
+            for root in (blocking, async_to_sync(awaiting)):
+                self.runs.clear()
+                self.expect(transaction.atomic(root), 0, ["draw"])
+                self.assertEqual((self.result(), self.runs), (None, {"draw": 1}))
+        self.assertRegex(str(logs.output), r"'draw' is stored[^[]*\[step_transaction_unclear")
+
+    def test_the_kinds_of_statements(self) -> None:
+        for statement, writes in {
+            "/* tag */ update t set a = 1": Writes.SEEN,
+            "SELECT max(a) FROM t WHERE (b IN ('f(); delete')) FOR NO KEY UPDATE;": Writes.NONE,
+            "WITH u AS (UPDATE t SET a = 1 RETURNING a) SELECT * FROM u": Writes.UNKNOWN,
+            "SELECT 1; DROP TABLE t": Writes.UNKNOWN,
+            "SELECT * INTO u FROM t": Writes.UNKNOWN,
+            'SELECT "add_max" (1)': Writes.UNKNOWN,
+            "NOTIFY jobs": Writes.UNKNOWN,
+        }.items():
+            self.assertEqual(classify(statement), writes, statement)
 
     def test_a_write_through_the_driver_or_a_select_does_not_outlive_a_rollback(self) -> None:
         @transaction.atomic
@@ -119,7 +192,7 @@ class TransactionsTest(FlowCase):
 
         with self.assertLogs("holdfast_queue") as logs:
             self.expect(root, 2, ["driver", "select"])
-        self.assertRegex(str(logs.output), "'driver' of .* is not stored")
+        self.assertRegex(str(logs.output), r"'driver' is not stored[^[]*\[step_transaction_unclear")
 
     def test_an_async_step_does_not_outlive_a_rollback(self) -> None:
         async def flow(job: Job) -> None:
@@ -184,6 +257,14 @@ class TransactionsTest(FlowCase):
         self.assertEqual(self.runs, {"other": 1})
         self.assertRegex(self.failure(), "'insert' has run in a transaction")
         self.assertEqual(self.names("call"), [])
+
+    def test_a_return_with_an_open_call_is_a_wait_for_atomic_middleware(self) -> None:
+        def root(job: Job) -> None:
+            insert(job)
+            job.call("part", 0)
+
+        self.start(root, middleware=[transaction.atomic(lambda job, run: run())])
+        self.assertRegex(self.failure(), "'insert' has run in a transaction")
 
 
 class OthersTest(FlowCase):
