@@ -84,7 +84,7 @@ public final class Job<T> {
   final FollowUpList followUps = new FollowUpList();
   volatile io.holdfast.v1.Job message; // After a restart, the body comes from the steps.
   volatile Thread handlerThread;
-  volatile Supplier<CompletionStage<Boolean>> transaction = () -> null;
+  volatile Supplier<StepTransaction> transaction = () -> null;
 
   private final Class<T> type;
   private T data;

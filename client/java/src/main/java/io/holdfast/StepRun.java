@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import io.holdfast.StepTransaction.Writes;
 import io.holdfast.v1.ResultFormat;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.StepKind;
@@ -9,12 +10,9 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** One use of {@link Job#step}: returns the stored value, or runs the function and stores it. */
 final class StepRun<R> {
-  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final ThreadLocal<StepRun<?>> CURRENT = new ThreadLocal<>();
 
   private final Job<?> job;
@@ -25,7 +23,8 @@ final class StepRun<R> {
   private boolean isAsync;
   private boolean blocksHandler;
   private int handlerMoves; // when the function began
-  private CompletionStage<Boolean> commit; // Null outside a transaction.
+  private Writes writes = Writes.NONE;
+  private CompletionStage<Boolean> commit; // Null without writes.
   private volatile boolean misused;
 
   StepRun(Job<?> job, String name, Type type) {
@@ -69,15 +68,14 @@ final class StepRun<R> {
       return replay(stored);
     }
     try {
-      prepare();
-      Object value;
-      try {
-        value = finish(inside(function));
-      } catch (Exception error) {
-        failed(error);
-        throw error;
-      }
-      return store(value);
+      return store(watched(() -> {
+        try {
+          return finish(inside(function));
+        } catch (Exception error) {
+          failed(error);
+          throw error;
+        }
+      }));
     } finally {
       end();
     }
@@ -91,8 +89,8 @@ final class StepRun<R> {
       if (stored != null) {
         return CompletableFuture.completedFuture(replay(stored));
       }
-      prepare();
-      work = Checks.present(inside(function), "the step's future").toCompletableFuture();
+      CompletionStage<?> started = watched(() -> inside(function));
+      work = Checks.present(started, "the step's future").toCompletableFuture();
     } catch (Exception | Error thrown) {
       if (stored != null) {
         return CompletableFuture.failedFuture(thrown);
@@ -116,6 +114,7 @@ final class StepRun<R> {
       } finally {
         failures.startsBranch = false;
       }
+      workflow.replayCheck.asks(name, isAsync, workflow.rows.get(name).end != null);
       if (workflow.rows.get(name).end != null) {
         return workflow.rows.get(name).end;
       } else if (job.isCancelled()) { // Another worker may have the job.
@@ -131,9 +130,22 @@ final class StepRun<R> {
     }
   }
 
-  private void prepare() {
-    commit = job.transaction.get();
-    workflow.store.sendBefore(name, commit != null);
+  /** Stores what precedes the step, and notes what its work writes in the thread's transaction. */
+  private <V> V watched(Callable<V> work) throws Exception {
+    StepTransaction transaction = job.transaction.get();
+    try {
+      workflow.store.sendBefore(name, transaction != null);
+      return work.call();
+    } finally {
+      if (transaction != null) {
+        writes = transaction.stop();
+        commit = writes == Writes.NONE ? null : transaction.committed();
+        if (transaction.mayMissRollback()) {
+          workflow.warn(WarningKind.STEP_TRANSACTION_UNCLEAR, name,
+              "may be in a reactive or nested transaction, and is stored even if that rolls back");
+        }
+      }
+    }
   }
 
   private void end() {
@@ -142,6 +154,7 @@ final class StepRun<R> {
         workflow.failures.handlerIsInStep = false;
         workflow.failures.handlerMoves++;
       }
+      workflow.replayCheck.gotResult(!blocksHandler);
       workflow.branches.runningSteps--;
       workflow.branches.activity++;
       workflow.notifyAll();
@@ -239,14 +252,17 @@ final class StepRun<R> {
     workflow.store.uncommitted.decrementAndGet();
     if (committed) {
       workflow.store.sendValue(row);
-    } else if (workflow.isSuspended()) {
+    } else if (!workflow.isSuspended()) {
+      workflow.warn(writes == Writes.SEEN ? WarningKind.STEP_ROLLED_BACK
+          : WarningKind.STEP_TRANSACTION_UNCLEAR, name, "is not stored");
+    } else if (writes == Writes.UNKNOWN) {
+      workflow.warn(WarningKind.STEP_TRANSACTION_UNCLEAR, name,
+          "is stored, although a suspension rolls back its transaction");
+      workflow.store.sendValue(row);
+    } else {
       workflow.overrule(Verdict.bury("a suspension has rolled back the transaction around the "
           + "step \"" + name + "\", so each replay would repeat that step. Begin the transaction "
           + "inside the step, or end it before the handler waits"));
-    } else {
-      LOG.warn("the transaction around the step \"{}\" of {} did not commit, so another run would "
-          + "repeat the step. If it has effects outside the database, move it out of the "
-          + "transaction", name, job);
     }
   }
 }

@@ -14,7 +14,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
@@ -181,11 +180,10 @@ public final class WorkerBuilder {
 
   /**
    * For frameworks: lets a step store its value only after the commit of the transaction around it.
-   * The function returns null if the calling thread has none. Otherwise that thread must complete
-   * the future when the transaction ends: with true if the step's writes are committed. This adds
+   * The function runs before each step, and returns null if the calling thread has none. This adds
    * a middleware, so call it before {@link #use}.
    */
-  public WorkerBuilder stepTransaction(Supplier<CompletionStage<Boolean>> current) {
+  public WorkerBuilder stepTransaction(Supplier<StepTransaction> current) {
     Checks.present(current, "stepTransaction");
     return use((job, next) -> {
       job.transaction = current;

@@ -37,6 +37,7 @@ class Shop {
   @Entity(name = "Customer")
   static class Customer {
     @Id String name;
+    String town;
 
     static Customer named(String name) {
       var customer = new Customer();
@@ -80,6 +81,24 @@ class Shop {
 
     @HoldfastListener("workflow")
     void runWorkflow(Job<?> job) {
+      workflow.accept(job);
+    }
+
+    // A warning is logged once for each queue.
+    @HoldfastListener("quiet")
+    void runQuietly(Job<?> job) {
+      workflow.accept(job);
+    }
+
+    @HoldfastListener("unclear")
+    @Transactional
+    void runUnclear(Job<?> job) {
+      workflow.accept(job);
+    }
+
+    @HoldfastListener("transactional")
+    @Transactional
+    void runInTransaction(Job<?> job) {
       workflow.accept(job);
     }
 

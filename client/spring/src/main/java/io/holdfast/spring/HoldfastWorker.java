@@ -117,7 +117,7 @@ public final class HoldfastWorker implements SmartLifecycle, SmartInitializingSi
         .timeout(settings.timeout())
         .stopTimeout(settings.stopTimeout())
         .threadFactory(this::newThread)
-        .stepTransaction(StepCommit::watch)
+        .stepTransaction(() -> StepWatch.start(context.getBeanFactory()))
         .use((job, next) -> {
           MDC.put("jobId", Long.toString(job.id())); // The worker resets the MDC after each job.
           MDC.put("jobQueue", job.queue());

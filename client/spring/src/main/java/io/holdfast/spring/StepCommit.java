@@ -15,11 +15,8 @@ final class StepCommit implements TransactionSynchronization {
 
   private StepCommit() {}
 
-  /** Returns null unless this thread has a transaction whose writes can still roll back. */
+  /** Requires an open transaction on this thread. */
   static CompletionStage<Boolean> watch() {
-    if (!OpenTransactions.canRollBack()) {
-      return null;
-    }
     var watcher = new StepCommit();
     TransactionSynchronizationManager.registerSynchronization(watcher);
     return watcher.committed;
