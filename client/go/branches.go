@@ -63,6 +63,7 @@ type branches struct {
 	told     map[branch]bool // They have got ErrSuspended.
 	reached  map[string]bool // The noted steps that have begun.
 	late     []string        // The steps for the next note.
+	line     finishLine
 }
 
 // tell returns false if the branch has already got ErrSuspended.
@@ -95,7 +96,8 @@ func (w *workflow) block(events ...awaitable) error {
 	if !w.branches.told[me] {
 		w.waits = append(w.waits, events...)
 	}
-	isAlone := me == handlerBranch && w.branches.gate == nil && len(w.rows.late) == 0
+	isAlone := me == handlerBranch && w.branches.gate == nil && len(w.rows.late) == 0 &&
+		w.branches.line.held == 0
 	if w.suspended || isAlone || !w.allowsWaits {
 		w.suspend()
 	} else {
@@ -113,7 +115,11 @@ func (w *workflow) park() {
 		b.gate = make(chan struct{})
 		go w.suspendWhenQuiet(b.gate)
 	}
-	gate := b.gate
+	w.pass(b.gate)
+}
+
+// pass releases mu until the gate opens.
+func (w *workflow) pass(gate chan struct{}) {
 	w.mu.Unlock()
 	defer w.mu.Lock()
 	<-gate
@@ -135,7 +141,7 @@ func (w *workflow) suspendWhenQuiet(gate chan struct{}) {
 			w.mu.Unlock()
 			time.Sleep(branchTick)
 			w.mu.Lock()
-			if quiet++; b.activity != before || w.running > 0 {
+			if quiet++; b.activity != before || w.running+b.line.held > 0 {
 				quiet = 0
 			}
 		}

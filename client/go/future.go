@@ -117,8 +117,12 @@ func (w *workflow) await(e awaitable) ([]*pb.Step, error) {
 		return nil, w.block(e)
 	}
 	e.state().delivered = true
-	w.check.gotResult(!isBelow(runHandler))
 	rows, err := e.deliver()
+	inBranch := !isBelow(runHandler)
+	if inBranch {
+		w.crossLine(e)
+	}
+	w.check.gotResult(inBranch)
 	if call, isCall := e.(*calling); isCall && err != nil && !call.asked {
 		call.asked = true
 		w.release(&seenFailure{name: call.failure.Step, err: err, call: call})

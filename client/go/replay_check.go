@@ -22,7 +22,8 @@ func (w *workflow) checkRace(name string) {
 	if !w.check.branchEnded || !isBelow(runHandler) {
 		return
 	}
-	if w.check.branchEnded = false; w.running+len(w.waits) > 0 {
+	hasLosers := w.branches.line.held > 0 && !w.rows.steps[name].hasBegun()
+	if w.check.branchEnded = false; hasLosers || w.running+len(w.waits) > 0 {
 		w.warn(warnings.ReplayMayDiffer,
 			"The handler went on to %q after only some of its goroutines had ended.", name)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 
 	"holdfast.example/holdfast"
@@ -36,6 +37,37 @@ func TestSelectOfStepsWarnsInTheFirstRun(t *testing.T) {
 	f.root(1)
 	equal(t, f.drain(), drained{Done: 1})
 	equal(t, log.count("only some of its goroutines"), 1)
+}
+
+func TestSelectOfEndedFuturesWarnsAndGetsTheEarliest(t *testing.T) {
+	f := startFlows(t)
+	var winner atomic.Value
+	on(f, "q", func(ctx context.Context, job *textJob) (int, error) {
+		slow, fast := holdfast.Timer(ctx, job, 2*day), holdfast.Timer(ctx, job, day)
+		if err := holdfast.Sleep(ctx, job, 3*day); err != nil {
+			return 0, err
+		}
+		ended := make(chan string, 2)
+		go func() { _, _ = fast.Result(); ended <- "fast" }()
+		go func() { _, _ = slow.Result(); ended <- "slow" }()
+		switch winner.Store(<-ended); job.Data {
+		case "return":
+			return 0, nil
+		case "join":
+			<-ended
+		}
+		return 0, f.act(ctx, job, "book", 0)
+	})
+	for kind, want := range map[string]string{"step": "fast1", "return": "fast1", "join": "fast0"} {
+		var got string
+		for try := 0; try < 5 && got != want; try++ { // A busy machine can stall for a whole tick.
+			log := f.logged()
+			f.root(kind)
+			equal(t, f.drain(), drained{Done: 1})
+			got = fmt.Sprint(winner.Load(), log.count("replay_may_differ"))
+		}
+		equal(t, got, want)
+	}
 }
 
 func TestSkippedStepWarnsUnlessOnlyNewCodeExplainsIt(t *testing.T) {

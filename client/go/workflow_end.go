@@ -88,6 +88,9 @@ func (w *workflow) leftOver(err error, since runPoint) error {
 
 // finishCalls returns nil if the handler leaves no wait and no failure behind. The caller holds mu.
 func (w *workflow) finishCalls() error {
+	if w.branches.line.held > 0 && w.check.branchEnded {
+		w.warn(warnings.ReplayMayDiffer, "The handler ended after only some of its goroutines.")
+	}
 	if len(w.waits) > 0 {
 		w.warn(warnings.BranchOutOfStep, "A goroutine still waits for %q.", w.waits[0].state().name)
 		w.suspend()

@@ -52,17 +52,18 @@ public final class Handle<R> {
   }
 
   private CompletableFuture<R> future(Asker asker) {
+    var future = new WatchedFuture<R>(workflow.job, event.name);
     try {
       CompletableFuture<Void> gate = block(asker);
       if (gate == null) {
-        return CompletableFuture.completedFuture(value(null));
+        future.complete(value(null));
+      } else {
+        gate.thenRun(() -> future.fail(workflow.whyStopped()));
       }
-      var stopped = new CompletableFuture<R>();
-      gate.thenRun(() -> stopped.completeExceptionally(workflow.whyStopped()));
-      return stopped;
     } catch (RuntimeException | Suspension thrown) {
-      return CompletableFuture.failedFuture(thrown);
+      future.fail(thrown);
     }
+    return future;
   }
 
   /**

@@ -8,7 +8,22 @@ package io.holdfast;
 public final class Suspension extends Error {
   private static final long serialVersionUID = 1;
 
+  private final transient Runnable onToString; // Or null. See WatchedFuture.
+
   Suspension() {
+    this(null);
+  }
+
+  Suspension(Runnable onToString) {
     super("the job is suspended, and its handler will run again", null, false, false);
+    this.onToString = onToString;
+  }
+
+  @Override
+  public String toString() {
+    if (onToString != null) {
+      onToString.run();
+    }
+    return super.toString();
   }
 }

@@ -43,8 +43,37 @@ class ReplayCheckTest extends WithWorkflow {
 
   @Test
   void raceOfWaitsWarnsAtTheReturn() {
-    expectWarnings(1, "returned after only some", job ->
-        anyOf(job.timer(DAYS).future(), job.timer(DAYS.plus(DAYS)).future()).join());
+    expectWarnings(1, "returned after only some", job -> anyOf(
+        job.timer(DAYS).future().thenApply(none -> "fast"),
+        job.timer(DAYS.plus(DAYS)).future().thenApply(none -> "slow")).join());
+  }
+
+  @Test
+  void anyOfHandlesWarns() {
+    expectWarnings(1, "\"slow\" is in a race", job -> {
+      var slow = job.timer(DAYS, "slow");
+      var fast = job.timer(Duration.ofDays(1));
+      return anyOf(slow.future(), fast.future()).join();
+    });
+  }
+
+  @Test
+  void eitherOfLaterStagesWarns() {
+    expectWarnings(1, "\"slow\" is in a race", job -> {
+      var slow = job.timer(DAYS, "slow");
+      var fast = job.timer(Duration.ofDays(1));
+      return slow.future().thenRun(() -> {}).applyToEither(fast.future(), none -> "over");
+    });
+  }
+
+  @Test
+  void joinedHandlesAreSilent() {
+    expectWarnings(0, "replay_may_differ", job -> {
+      var slow = job.timer(DAYS);
+      var fast = job.timer(Duration.ofDays(1));
+      allOf(slow.future(), fast.future()).join();
+      return slow.future().thenCombine(fast.future(), (one, other) -> "over");
+    });
   }
 
   @Test
