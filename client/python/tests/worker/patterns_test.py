@@ -256,6 +256,7 @@ class PatternsTest(unittest.TestCase):
             self.hf.send(job, name=message)
         self.assertEqual(seen, ["unpaid", "packing", "shipped"])
         self.assertEqual((self.result(job), self.day()), (None, 7))
+        self.assertIn("[messages_unread]", self.logged.call_args_list.pop().args[1])
 
 
 if __name__ == "__main__":
