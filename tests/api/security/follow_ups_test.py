@@ -82,7 +82,8 @@ class FollowUps(InFolder):
         message = {"key": {"queue": "a", "dedup_key": "cart"}, "or_enqueue": {}}
         client.call("SendMessage", name="first", **message)
         send, responses = client.stream(
-            "Work", subscribe={"queues": ["a"], "credits": 1, "knows_waits": True})
+            "Work", subscribe={"queues": ["a"], "credits": 1, "knows_waits": True,
+                               "on_disconnect": "ON_DISCONNECT_RELEASE"})
         lease = first(responses, "jobs")["lease"]
         client.call("SendMessage", name="second", **message)
         node.admin.call("Tokens/RevokeToken", name="a")

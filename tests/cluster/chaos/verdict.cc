@@ -110,6 +110,8 @@ RuleRows RulesCheckedIn(const Verdict& verdict) {
                                {"children or ends missing or doubled", kFlowStepOnceRule},
                                {"parents that ran too early", kFlowEarlyRule},
                                {"messages stored twice", kFlowMailRule},
+                               {"restarts that kept steps", kFlowRestartRule},
+                               {"cleanups missing or doubled", kFlowCleanupRule},
                                {"new workflows on old workers", kFlowOldWorkerRule},
                                {"workflows that did not end", kFlowEndRule},
                                {"leftovers of workflows", kFlowLeftoverRule}});
