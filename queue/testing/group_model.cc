@@ -182,7 +182,8 @@ const char* GroupModel::Obstacle(const Job& first, LogTime now) const {
     if (job.state == JobState::kBuried && failure == GroupFailure::kStop) {
       return "a buried job stops its group";
     }
-    if (job.state == JobState::kDelayed && job.reserves > 0 && failure != GroupFailure::kNext) {
+    if (job.state == JobState::kDelayed && (job.reserves > 0 || IsSetAside(job)) &&
+        failure != GroupFailure::kNext) {
       return "a group waits for a retry";
     }
     const bool in_this_run = ContinuesRun(first) && run_jobs_.contains(job.id);

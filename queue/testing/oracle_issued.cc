@@ -41,8 +41,9 @@ bool Oracle::WaitsForItsGroup(const Job& letter) const {
     if (!letter.awaits_outbox) return true;
     const bool is_earlier =
         std::tuple(job.priority, PlaceOf(job)) < std::tuple(letter.priority, letter.id.value());
-    const bool will_run = (job.state == JobState::kReady && is_earlier) ||
-                          (job.state == JobState::kDelayed && job.reserves > 0);
+    const bool will_run =
+        (job.state == JobState::kReady && is_earlier) ||
+        (job.state == JobState::kDelayed && (job.reserves > 0 || IsSetAside(job)));
     if ((job.state == JobState::kReserved && is_earlier) || (will_run && !stops) ||
         (job.awaits_outbox && id < letter.id)) {
       return true;

@@ -126,8 +126,8 @@ class ChildFaults(unittest.TestCase):
 
         advance(23)
         command = f"holdfast jobs kick {kicked.id}"
-        wait_until(lambda: command in node.cli("problems", codes=[0, 1]).stdout)
-        self.assertIn(command, node.cli("why", kicked.id, "--output", "json").stdout)
+        wait_until(lambda: command in str(node.ask("problems")))
+        self.assertIn(command, str(node.ask("why", kicked.id)))
         node.cli(*command.split()[1:])
         caller.call("Delete", leases=[caller.take("undos").lease])
         advance(2)

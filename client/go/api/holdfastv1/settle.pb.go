@@ -910,7 +910,9 @@ type CompleteRequest struct {
 	Progress *JobProgress `protobuf:"bytes,16,opt,name=progress,proto3" json:"progress,omitempty"`
 	// Only with SUSPEND or DELETE: the messages among the first `seen_steps` rows that the handler
 	// has not received. With this, a DELETE of a job with more rows adds nothing and makes the job
-	// READY. Unset: the count stays, and a DELETE is not checked. Requires feature level 8.
+	// READY. But newer messages usually just count as unread for a sleep, for a restart, which keeps
+	// them, and for a DELETE with a count above 0. Unset: the count stays, and a DELETE is not
+	// checked. Requires feature level 8.
 	UnreadMessages *uint32 `protobuf:"varint,17,opt,name=unread_messages,json=unreadMessages,proto3,oneof" json:"unread_messages,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

@@ -379,6 +379,15 @@ groups:
             SetQueueAttributes also saves the messages that wait. If a queue drops stale jobs by design,
             exclude it from this rule.
 
+      - alert: HoldfastMessagesUnread
+        expr: max by (job, namespace, queue) (increase(holdfast_queue_unread_messages_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs of queue {{ $labels.queue }} have ended with unread messages."
+          description: >-
+            Those messages are dropped. Check their names. If every message counts, let the handler restart
+            its job instead of returning. If late messages do not matter, exclude the queue from this rule.
+
       # The last line is for feature levels below 5. It leaves out "*", which also rises when a shard
       # moves to the node.
       - alert: HoldfastJobsBuried
@@ -470,7 +479,7 @@ groups:
           summary: "A workflow of {{ $labels.job }} waits for a child or a result that a recovery lost."
           description: >-
             The job stays suspended until you act. `holdfast problems` names it, and the command that resumes
-            it. See docs/disasters.md.
+            it. An ended job that has waited an hour for its descendants also counts. See docs/disasters.md.
 
       # A new leader counts from 0. The range keeps the old leader's alert until the new one fires.
       - alert: HoldfastSubscriberDown
