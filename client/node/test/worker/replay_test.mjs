@@ -245,18 +245,24 @@ test('a job has passed a patch between two receives of one name', async (t) => {
   assert.deepEqual(end, [1, false, 2, true, 3, true]);
 });
 
-test('an undo with a catch runs although the handler throws without awaiting it', async (t) => {
-  const { child, run, step, tries } = await start(t);
-  const end = await run(async (job) => {
-    await step(job, 'ok');
-    await step(job, 'bad').catch((error) => {
-      job.call(child, 'undo').catch(() => {});
-      throw error;
+for (const [form, use] of Object.entries({
+  'with a catch': (call) => call.catch(() => {}),
+  'with two callbacks': (call) => call.then(String, String),
+  'in another branch': async (call) => await call,
+})) {
+  test(`an undo ${form} runs although the handler throws without awaiting it`, async (t) => {
+    const { child, run, step, tries } = await start(t);
+    const end = await run(async (job) => {
+      await step(job, 'ok');
+      await step(job, 'bad').catch((error) => {
+        use(job.call(child, 'undo'));
+        throw error;
+      });
     });
+    assert.deepEqual(tries, ['ok', 'bad', 'undo']);
+    assert.match(end, /^buried bad.*--step bad$/);
   });
-  assert.deepEqual(tries, ['ok', 'bad', 'undo']);
-  assert.match(end, /^buried bad.*--step bad$/);
-});
+}
 
 for (const isAwaited of [false, true]) {
   test(`a call after a catch starts at once only if it is awaited: ${isAwaited}`, async (t) => {

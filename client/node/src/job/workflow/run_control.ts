@@ -178,8 +178,11 @@ export class RunControl implements HandleOwner {
 
   /** After `job.call(undo).catch(log); throw error`, the undo runs, and the replay throws again. */
   private suspendForChained(): boolean {
+    // A map that was only awaited must begin, but its further items do not delay the failure.
+    const isWanted = ({ chainedAt, isAsked, shape }: Call): boolean =>
+      chainedAt !== undefined || (isAsked && !shape.items.some((item) => item.isSent));
     const isDue = (call: Call): boolean =>
-      call.chainedAt !== undefined && !call.isExcused && call.unsent().length > 0;
+      isWanted(call) && !call.isExcused && call.unsent().length > 0;
     if (this.run.job.cancellation.reason !== undefined) return false;
     if (!this.outgoing.children.unfinished.some(isDue)) return false;
     this.suspend(this.outgoing.suspension('keep'));
