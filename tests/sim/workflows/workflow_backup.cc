@@ -67,7 +67,11 @@ size_t JudgeWorkflowBackup(const StateSnapshot& rows, uint32_t shards, const Wor
       const std::optional<StepFold> fold = TakeStoredSteps(shard, job, member, &steps);
       if (!fold.has_value()) client.Expect(false, "a job's steps are stored", member.Name());
       if (!fold.has_value() || IsFinished(job)) continue;
-      if (!judge.IsStranded(member)) ++left;
+      if (!judge.IsStranded(member)) {
+        ++left;
+      } else if (HoldsKey(job)) {
+        --left;  // its key was counted above
+      }
       if (member.routine != nullptr) present.insert(ChildKey(member.parent, member.routine->step));
       // The end of a purged parent's child is dropped.
       if (IsHidden(job) || member.is_purged) continue;
