@@ -1,24 +1,35 @@
-"""Adds the Python and npm packages that do not depend on the architecture to a folder.
+"""Adds the packages that do not depend on the architecture to a folder.
 
     python3 -m tools.packaging.languages FOLDER VERSION
 
-Run tools/package for each architecture first. The libraries' build tools come from PyPI and npm.
+Run tools/package for each architecture first. Build tools come from PyPI, npm and Maven Central.
 """
 
 import argparse
+import json
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
 from collections.abc import Callable
+from functools import partial
 
 from tools.packaging import layout, npm, versions, wheel
 
 _BUILD_TIMEOUT_S = 1800
 # Leftovers of earlier builds would end up in the packages.
 _BUILT = shutil.ignore_patterns(
-    ".*_cache", "__pycache__", "*.egg-info", "*.tgz", "build", "dist", "generated", "node_modules")
+    ".*_cache", "__pycache__", "*.egg-info", "*.tgz", "build", "dist", "generated", "node_modules",
+    "target")
+# In one build, the starter gets this library, and not one from the machine's Maven repository.
+_BOTH_MODULES = """<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>example.holdfast</groupId><artifactId>all</artifactId><version>0</version>
+  <packaging>pom</packaging>
+  <modules><module>java</module><module>spring</module></modules>
+</project>
+"""
 
 
 def _run(folder: pathlib.Path, *command: str | pathlib.Path) -> None:
@@ -26,18 +37,18 @@ def _run(folder: pathlib.Path, *command: str | pathlib.Path) -> None:
                    timeout=_BUILD_TIMEOUT_S)
 
 
-def _build(folder: str, pack: Callable[[pathlib.Path, pathlib.Path], None],
-           out: pathlib.Path) -> pathlib.Path:
-    """Runs `pack(sources, built)` in a copy of a library's sources, and returns its one file."""
+def _build(folders: list[str], pack: Callable[[pathlib.Path, pathlib.Path], None],
+           out: pathlib.Path) -> list[pathlib.Path]:
+    """Copies the folders, runs `pack(first_copy, built)`, and returns the files that it built."""
     with tempfile.TemporaryDirectory(prefix="holdfast-libraries-") as scratch:
         root = pathlib.Path(scratch)
-        for part in (folder, "proto"):
+        for part in (*folders, "proto"):
             shutil.copytree(layout.ROOT / part, root / part, ignore=_BUILT)
         (built := root / "built").mkdir()
-        pack(root / folder, built)
-        (package,) = built.iterdir()
-        layout.put(out / package.name, package.read_bytes())
-    return out / package.name
+        pack(root / folders[0], built)
+        for package in (packages := sorted(built.iterdir())):
+            layout.put(out / package.name, package.read_bytes())
+    return [out / package.name for package in packages]
 
 
 def _pack_python(sources: pathlib.Path, built: pathlib.Path) -> None:
@@ -54,14 +65,44 @@ def _pack_node(sources: pathlib.Path, built: pathlib.Path) -> None:
     _run(sources, "npm", "pack", "--ignore-scripts", "--silent", "--pack-destination", built)
 
 
+def _pack_java(sources: pathlib.Path, built: pathlib.Path) -> None:
+    clients = sources.parent
+    (clients / "pom.xml").write_text(_BOTH_MODULES, encoding="utf-8")
+    _run(clients, "mvn", "-q", "-B", "-Prelease", "package")
+    for module, name in {"java": "client", "spring": "spring-boot-starter"}.items():
+        stem = f"holdfast-{name}-{_library_version()}"
+        shutil.copy(clients / module / "pom.xml", built / f"{stem}.pom")
+        for suffix in ("", "-sources", "-javadoc"):
+            shutil.copy(clients / module / f"target/{stem}{suffix}.jar", built)
+
+
+def _library_version() -> str:
+    return str(json.loads((layout.ROOT / "client/node/package.json").read_bytes())["version"])
+
+
+def _build_go(out: pathlib.Path) -> list[pathlib.Path]:
+    """Packs the last commit, so it needs a clone."""
+    version = _library_version()
+    package = out.absolute() / f"holdfast-go-{version}.tar.gz"
+    with tempfile.TemporaryDirectory(prefix="holdfast-libraries-") as scratch:
+        root = pathlib.Path(scratch)
+        _run(root, layout.ROOT / "client/go/scripts/package", f"v{version}", "goproxy")
+        _run(root, "tar", "-czf", package, "--owner=0", "--group=0", "goproxy")
+    return [package]
+
+
+# Each writes a library's packages into a folder, and returns them.
+LIBRARIES: dict[str, Callable[[pathlib.Path], list[pathlib.Path]]] = {
+    "Python": partial(_build, ["client/python"], _pack_python),
+    "Node.js": partial(_build, ["client/node"], _pack_node),
+    "Go": _build_go,
+    "Java": partial(_build, ["client/java", "client/spring", "client/go/outbox"], _pack_java),
+}
+
+
 def build_python_library(out: pathlib.Path) -> pathlib.Path:
     """Builds the wheel holdfast-queue."""
-    return _build("client/python", _pack_python, out)
-
-
-def build_libraries(out: pathlib.Path) -> list[pathlib.Path]:
-    """Builds the npm package holdfast and the wheel holdfast-queue."""
-    return [_build("client/node", _pack_node, out), build_python_library(out)]
+    return LIBRARIES["Python"](out)[0]
 
 
 def complete(out: pathlib.Path, *, version: str) -> list[pathlib.Path]:
@@ -72,7 +113,7 @@ def complete(out: pathlib.Path, *, version: str) -> list[pathlib.Path]:
     """
     parts = sorted(out.glob(f"{npm.FILE_STEM}-{versions.for_npm(version)}-linux-*.tgz"))
     return [npm.merge(parts, out, version=version), wheel.build_notice(out, version=version),
-            *build_libraries(out)]
+            *(file for build in LIBRARIES.values() for file in build(out))]
 
 
 def main() -> None:

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 
-from tools.packaging import archives, elf, image, layout, npm, relay, wheel
+from tools.packaging import archives, elf, image, languages, layout, npm, relay, wheel
 
 
 def _version(text: str) -> str:
@@ -100,6 +100,17 @@ def _put_checksums(out: pathlib.Path, files: list[pathlib.Path]) -> None:
     layout.put(listing, "".join(f"{digest}  {name}\n" for name, digest in sums.items()).encode())
 
 
+def _libraries(out: pathlib.Path) -> list[pathlib.Path]:
+    """Few machines have the tools of every language, so a failure leaves out only its library."""
+    files = []
+    for language, build in languages.LIBRARIES.items():
+        try:
+            files += build(out)
+        except (OSError, subprocess.SubprocessError) as error:
+            _warn(f"there is no library for {language} ({error}). tools/setup installs its tools")
+    return files
+
+
 def _package(options: argparse.Namespace) -> None:
     arch, out = _architecture(options), options.out
     programs = _programs(options, arch)
@@ -119,6 +130,8 @@ def _package(options: argparse.Namespace) -> None:
                            licences=programs.notices)
         except ValueError as error:
             _warn(f"there is no {name}: {error}")
+    if not options.no_libraries:
+        files += _libraries(out)
     _put_checksums(out, files)
     print(*files, sep="\n")
 
@@ -158,7 +171,8 @@ def _parser(tool: str) -> argparse.ArgumentParser:
         parser.set_defaults(run=_install, tune=False)
     else:
         parser.description = ("Builds a Debian package, an archive, a container image, a wheel and "
-                              "npm packages for one architecture.")
+                              "npm packages for one architecture, and the client libraries.")
+        parser.add_argument("--no-libraries", action="store_true", help="pack only the server")
         parser.add_argument(
             "--arch", choices=elf.MACHINES, help="default: that of --binary, or of this machine"
         )

@@ -65,7 +65,7 @@ def build(checkout: Checkout, folder: pathlib.Path, given: dict[str, pathlib.Pat
     for arch in MACHINES:
         binary = ["--binary", str(given[arch])] if arch in given else []
         checkout.run("tools/package", "--arch", arch, *binary, "--public-cas", *flags,
-                     "--out", folder, **epoch)
+                     "--no-libraries", "--out", folder, **epoch)
         found |= _find(folder, _files_for(arch, version),
                        f". The binary must be static, and report the version {version}")
     (folder / "SHA256SUMS").unlink()

@@ -1,16 +1,19 @@
 """Packs small static stand-ins for both architectures. package_test.py packs the real binary."""
 
+import contextlib
 import gzip
 import hashlib
+import io
 import json
 import os
 import pathlib
 import tarfile
 import unittest
 import zipfile
+from unittest import mock
 
 from tests.harness.process import run, temporary_folder
-from tools.packaging import elf, image
+from tools.packaging import elf, image, languages, main
 
 PROGRAM = r"""
 #include <stdio.h>
@@ -66,7 +69,8 @@ class Formats(unittest.TestCase):
     @classmethod
     def package(cls, arch, out, *flags, **options):
         return run("tools/package", "--binary", cls.folder / f"server-{arch}", "--out", out,
-                   "--relay", cls.folder / f"relay-{arch}", "--version=v1.2.3", *flags, **options)
+                   "--relay", cls.folder / f"relay-{arch}", "--version=v1.2.3", "--no-libraries",
+                   *flags, **options)
 
     def test_both_architectures_fit_into_one_folder(self):
         for arch, printed in self.printed.items():
@@ -171,6 +175,20 @@ class Formats(unittest.TestCase):
         self.package("arm64", again)
         for first in map(pathlib.Path, self.printed["arm64"]):
             self.assertTrue(first.read_bytes() == (again / first.name).read_bytes(), first.name)
+
+    def test_a_library_that_does_not_build_leaves_the_others(self):
+        out = self.folder / "libraries"
+
+        def build(folder):
+            (folder / "library").touch()
+            return [folder / "library"]
+
+        builders = {"Java": mock.Mock(side_effect=FileNotFoundError("mvn")), "Go": build}
+        with (mock.patch.dict(languages.LIBRARIES, builders, clear=True),
+              contextlib.redirect_stderr(io.StringIO()) as said):
+            main.main("package", [f"--binary={self.folder}/native", "--no-relay", f"--out={out}"])
+        self.assertIn("no library for Java (mvn)", said.getvalue())
+        self.assertIn("  library\n", (out / "SHA256SUMS").read_text())
 
     def test_any_debian_version_works(self):
         printed = self.package("amd64", self.folder / "odd", "--version", "1.0~x+y-1").stdout

@@ -35,7 +35,8 @@ class PackageTest(unittest.TestCase):
         output("strip", "-o", cls.binary, HOLDFAST)
         cls.version = output(cls.binary, "version").split()[1]
         cls.printed = subprocess.check_output(
-            ["tools/package", "--binary", cls.binary, "--no-relay", "--out", cls.folder],
+            ["tools/package", "--binary", cls.binary, "--no-relay", "--no-libraries",
+             "--out", cls.folder],
             text=True, timeout=600,
         ).splitlines()
         cls.deb, cls.tar, cls.rootfs = cls.printed[:3]
