@@ -28,6 +28,30 @@ class Command(Case):
             list(pool.map(lambda _: self.command("--table=jobs", "migrate"), range(4)))
         self.assertEqual(self.column("SELECT count(*) FROM jobs_status"), [0])
 
+    def test_migrate_restores_whatever_a_schema_tool_has_dropped(self):
+        self.db.execute(f"CREATE SCHEMA {self.queue}")
+        drops = ["TABLE {0}, {0}_claims", "TABLE {0}", "TABLE {0}_claims", "VIEW {0}_status"]
+        for table in ("holdfast_outbox", f"{self.queue}.jobs"):
+            self.command("migrate", "--table", table)
+            for drop in drops:
+                self.db.execute(f"DROP {drop.format(table)} CASCADE")
+                self.command("migrate", "--table", table)
+                self.command("status", "--table", table)
+                relay = self.relay("--table", table, "--poll=1h")
+                Outbox(table).enqueue(self.db, self.queue, drop)
+                self.drain(table=table)
+                relay.stop()
+        self.assertEqual(self.data(), drops * 2)
+
+    def test_migrate_neither_restores_the_trigger_nor_adopts_another_table(self):
+        self.db.execute("DROP TRIGGER holdfast_outbox_wake ON holdfast_outbox; "
+                        "DROP VIEW holdfast_outbox_status; CREATE TABLE jobs (title text)")
+        self.command("migrate")
+        triggers = "SELECT tgname FROM pg_trigger WHERE tgrelid = 'holdfast_outbox'::regclass"
+        self.assertEqual(self.column(triggers), [])
+        self.command("migrate", "--table=jobs", codes=(1,))
+        self.assertEqual(self.column("SELECT to_regclass('jobs_claims')"), [None])
+
     def test_errors_name_the_cause_and_hide_the_password(self):
         password = postgres().password
         for arguments, code, text in [

@@ -4,6 +4,10 @@ import os
 import sys
 from unittest import mock
 
+import sqlalchemy
+from alembic.autogenerate import compare_metadata
+from alembic.migration import MigrationContext
+
 from tests.clients import pages
 from tests.harness.no_warnings import STRICT
 from tests.harness.process import Process, run
@@ -31,6 +35,16 @@ class Page(Case):
         ]:
             file.write_text(*pages.fenced(page, language))
             run(*command, file, env=env)
+
+    def test_alembic_leaves_the_outbox_alone(self):
+        options = {}
+        exec(pages.fenced(pages.section("reference/transactions", "Schema tools"), "python")[0],
+             {}, options)
+        self.db.execute("CREATE TABLE unused (name text)")
+        with sqlalchemy.create_engine(self.url, poolclass=sqlalchemy.NullPool).connect() as db:
+            context = MigrationContext.configure(db, opts=options)
+            changes = compare_metadata(context, sqlalchemy.MetaData())
+        self.assertEqual([(kind, of.name) for kind, of in changes], [("remove_table", "unused")])
 
     @mock.patch.dict(os.environ, STRICT)
     def test_page(self):

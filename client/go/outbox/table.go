@@ -21,6 +21,7 @@ var (
 	// 50 bytes leave room for the suffixes of related objects within PostgreSQL's 63.
 	tableName  = regexp.MustCompile(`^(?:([a-z_][a-z0-9_]{0,62})\.)?([a-z_][a-z0-9_]{0,49})$`)
 	objectName = regexp.MustCompile(`(INDEX |TRIGGER )?` + DefaultTable + `\w*`)
+	relation   = regexp.MustCompile(`(?m)^CREATE (?:TABLE|VIEW) (\w+)`)
 )
 
 // Table is the checked name of an outbox table. The zero value is [DefaultTable].
@@ -57,19 +58,39 @@ func (t Table) Rewrite(sql string) string {
 // Schema returns the SQL that creates the table and its related objects, for a migration tool.
 func (t Table) Schema() string { return t.Rewrite(schema) }
 
-// Create runs [Table.Schema] unless that was done before. Several processes may call it at once.
+// Create creates the tables and the view of [Table.Schema] that are missing, and changes no others.
+// Several processes may call it at once.
 func (t Table) Create(ctx context.Context, conn *pgx.Conn) error {
 	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext($1))", t.Name())
 		if err != nil {
 			return err
 		}
-		var exists bool
-		claims := t.Rewrite("holdfast_outbox_claims")
-		err = tx.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", claims).Scan(&exists)
-		if err == nil && !exists {
-			_, err = tx.Exec(ctx, t.Schema())
+		missing, err := t.missingParts(ctx, tx)
+		if err == nil && missing != "" {
+			_, err = tx.Exec(ctx, t.Rewrite(missing))
 		}
 		return err
 	})
+}
+
+// missingParts returns the statements whose table or view does not exist. The index and the trigger
+// come only with a new outbox table, because users may drop them on purpose.
+func (t Table) missingParts(ctx context.Context, tx pgx.Tx) (string, error) {
+	var missing []string
+	for _, statement := range strings.Split(schema, "\n\n") {
+		owner := DefaultTable
+		if found := relation.FindStringSubmatch(statement); found != nil {
+			owner = found[1]
+		}
+		var exists bool
+		row := tx.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", t.Rewrite(owner))
+		if err := row.Scan(&exists); err != nil {
+			return "", err
+		}
+		if !exists {
+			missing = append(missing, statement)
+		}
+	}
+	return strings.Join(missing, "\n"), nil
 }

@@ -61,7 +61,7 @@ FROM (SELECT queue,
       FROM holdfast_outbox GROUP BY queue) AS counts
 LEFT JOIN holdfast_outbox_claims USING (queue);
 
-CREATE FUNCTION holdfast_outbox_notify() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_outbox_notify() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     PERFORM pg_notify(TG_TABLE_NAME, '');
     RETURN NULL;

@@ -85,7 +85,8 @@ def _create(connection: Any, table: str) -> bool:
         if len(missing) == 1:
             raise CommandError(
                 f"could not use the outbox table {table}: only one of {name} and {claims} exists. "
-                f"Restore {missing.pop()}, or choose another OUTBOX_TABLE"
+                f"If {missing.pop()} was dropped, run `holdfast-relay migrate --table {table}`. "
+                "Otherwise choose another OUTBOX_TABLE"
             )
         # Even with IF NOT EXISTS, CREATE SCHEMA needs a privilege on the database.
         cursor.execute("SELECT 1 FROM pg_namespace WHERE nspname = %s", [schema])
