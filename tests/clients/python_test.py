@@ -28,16 +28,18 @@ from tests.harness.no_warnings import STRICT
 ROOT = pathlib.Path.cwd()
 PACKAGE = pathlib.Path("client", "python")
 TESTS = PACKAGE / "tests"
-WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots", "pickles", "step_parts")
+WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots", "pickles", "step_parts",
+                "declared")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "survival",
              "foreign", "slow",
              "values", "refusals", "commands", "groups", "workflows", "history", "push", "tracing",
              "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
              "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings",
-             "memory", "children", "forks", "replay", "waits", "patterns", "frameworks")
+             "memory", "children", "forks", "replay", "waits", "patterns", "frameworks",
+             "pending", "typed", "web")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk", "django", "pydantic",
-                 "sentry-sdk")
+                 "sentry-sdk", "fastapi", "uvicorn")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3
 TEST_TIMEOUT_S = 600

@@ -5,6 +5,7 @@ from ._client._aio import AsyncBatch, AsyncClient
 from ._client._batch import Batch
 from ._client._client import Client
 from ._client._groups import GroupInfo
+from ._client._pending import AsyncPendingJob, PendingJob
 from ._client._push import (
     IronMqQueue,
     PushInfo,
@@ -29,6 +30,7 @@ from ._job._step_rows import ChildFailed, ReceiveTimeout, StepFailed, StepInfo
 from ._job._tracing import trace_jobs
 from ._model._attributes import JobEnvelope, TypedAttribute
 from ._model._codecs import Codec, TypedJson
+from ._model._declared import DataMismatch
 from ._model._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
 from ._model._events import Event
 from ._model._matches import Prefix
@@ -38,6 +40,7 @@ from ._model._queue_counts import QueueCounts
 from ._model._retry_policy import RetryPolicy
 from ._model._specs import EnqueueResult, Item
 from ._model._tasks import Task, TaskFailed
+from ._model._typed_queue import TypedQueue
 from ._model._workflow_info import BatchInfo, JobOrigin
 from ._testing._fake import FakeHoldfast
 from ._testing._temporary_node import TemporaryNode
@@ -50,12 +53,14 @@ _released_names.keep_released_names()
 __all__ = [
     "AsyncBatch",
     "AsyncClient",
+    "AsyncPendingJob",
     "Batch",
     "BatchInfo",
     "Bury",
     "ChildFailed",
     "Client",
     "Codec",
+    "DataMismatch",
     "DrainError",
     "DrainResult",
     "EnqueueResult",
@@ -74,6 +79,7 @@ __all__ = [
     "JobInfo",
     "JobOrigin",
     "LeaseLost",
+    "PendingJob",
     "Prefix",
     "Progress",
     "PushInfo",
@@ -105,6 +111,7 @@ __all__ = [
     "TooLarge",
     "TypedAttribute",
     "TypedJson",
+    "TypedQueue",
     "Unavailable",
     "WaitTimeout",
     "Worker",

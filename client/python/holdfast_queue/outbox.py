@@ -21,7 +21,8 @@ from ._model import _checks
 from ._model._codecs import Codec, check_codec
 from ._model._job_fields import JobOptions
 from ._model._outbox_rows import NO_ROWS, insert_statement, to_rows
-from ._model._specs import make_spec, make_specs
+from ._model._specs import Item, make_spec, make_specs
+from ._model._typed_queue import D, TypedQueue
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -69,7 +70,11 @@ class Outbox(_Table):
     """
 
     def enqueue(
-        self, connection: Any, queue: str, data: Any, **options: Unpack[JobOptions]
+        self,
+        connection: Any,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
+        **options: Unpack[JobOptions],
     ) -> None:
         """Adds a job in the connection's transaction. The job gets its id after the commit.
 
@@ -83,7 +88,11 @@ class Outbox(_Table):
         self._write(connection, to_rows(queue, [spec]))
 
     def enqueue_many(
-        self, connection: Any, queue: str, items: Iterable[Any], **options: Unpack[JobOptions]
+        self,
+        connection: Any,
+        queue: str | TypedQueue[D, Any],
+        items: Iterable[D | Item],
+        **options: Unpack[JobOptions],
     ) -> None:
         """Adds a job for each item, in order and with one statement. See Client.enqueue_many."""
         specs = make_specs(self._codec, items, options, trace_attributes())
@@ -110,7 +119,11 @@ class AsyncOutbox(_Table):
 
     @_at_once
     def enqueue(
-        self, connection: Any, queue: str, data: Any, **options: Unpack[JobOptions]
+        self,
+        connection: Any,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
+        **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, None]:
         """See Outbox.enqueue."""
         spec = make_spec(self._codec, data, options, trace_attributes())
@@ -118,7 +131,11 @@ class AsyncOutbox(_Table):
 
     @_at_once
     def enqueue_many(
-        self, connection: Any, queue: str, items: Iterable[Any], **options: Unpack[JobOptions]
+        self,
+        connection: Any,
+        queue: str | TypedQueue[D, Any],
+        items: Iterable[D | Item],
+        **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, None]:
         """See Outbox.enqueue_many."""
         specs = make_specs(self._codec, items, options, trace_attributes())

@@ -242,6 +242,15 @@ class StoppedShardTest(unittest.TestCase):
             self.hf.call("GetQueue", name="q", timeout=0.1)
         self.assertNotIn("added", str(raised.exception))
 
+    def test_without_a_node_the_job_is_certainly_not_added(self) -> None:
+        with socket.socket() as unused:
+            unused.bind(("127.0.0.1", 0))
+            hf = Client(f"127.0.0.1:{unused.getsockname()[1]}")
+            with hf, self.assertRaisesRegex(HoldfastError, "nothing was sent") as raised:
+                hf.enqueue("q", 0, timeout=2)
+        self.assertTrue(raised.exception.outcome_known)
+        self.assertNotIn("added", str(raised.exception))
+
     def test_a_wait_names_it(self) -> None:
         with self.assertRaisesRegex(HoldfastError, "job 1: no leader, last with"):
             self.hf.wait_for_job(1, timeout=2)

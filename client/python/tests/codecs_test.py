@@ -76,10 +76,11 @@ def rejected(value: Any) -> Case:
 
 
 CONVERTED = [Case(Size.LARGE, "large"), Case(Level.HIGH, 3), Case(Form(a=["1"]), {"a": "1"})]
+CONVERTED += [Case(Point(1), {"x": 1})]
 NEVER = [
     *(math.nan, -math.inf, "\ud800", 1j, Fraction(1, 3), time(1), timedelta(1), Color.RED),
     *({1}, frozenset("a"), range(2), collections.deque([1]), array.array("i", [1]), iter([1])),
-    *({1: 2}.values(), collections.UserDict(a=1), collections.ChainMap({"a": 1}), Point(1)),
+    *({1: 2}.values(), collections.UserDict(a=1), collections.ChainMap({"a": 1})),
     *(types.SimpleNamespace(a=1), types.MappingProxyType({"a": 1}), pathlib.PurePath("a")),
     *(object(), KeyError("a"), Form(a=["1", "2"]), Timestamp(2027, 1, 5), NaTType(1, 1, 1)),
 ]

@@ -88,6 +88,9 @@ class ExamplesTest(unittest.TestCase):
             code = (EXAMPLES / "results.py").read_text(encoding="utf-8")
             command = [sys.executable, "-c", code.replace("127.0.0.1:7400", cluster.endpoints)]
             self.assertRegex(subprocess.check_output(command), rb"^total 6\n\d+ was done by \w")
+            code = (EXAMPLES / "typed.py").read_text(encoding="utf-8")
+            command = [sys.executable, "-c", code.replace("127.0.0.1:7400", cluster.endpoints)]
+            self.assertEqual(subprocess.check_output(command), b"Decimal('11.88')\n")
             self.run_example("slots.py", cluster.endpoints, "to anna")
             code = (EXAMPLES / "bulk.py").read_text(encoding="utf-8")
             command = [sys.executable, "-c", code.replace("127.0.0.1:7400", cluster.endpoints)]

@@ -8,47 +8,48 @@ import inspect
 import sys
 from collections.abc import Iterable
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Callable, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast
 
 from .._job._follow_ups import FollowUp
 from .._job._handler_watch import note_wait
 from .._job._progress import Progress
 from .._model import _steps
-from .._model._checks import Group
+from .._model._checks import Group, text
+from .._model._declared import as_declared
 from .._model._durations import Duration
 from .._model._errors import HoldfastError
 from .._model._job_fields import JobOptions
 from .._model._job_names import name_job
-from .._model._specs import EnqueueResult
+from .._model._specs import EnqueueResult, Item
 from .._model._tasks import Task
+from .._model._typed_queue import UNDECLARED, D, Form, R, TypedQueue, checked_type, result_type
 from . import _bulk_tasks
 from ._aio_calls import AsyncCalls
 from ._batch import Batch
 from ._client import Client
+from ._pending import AsyncPendingJob, add_pending_async
 from ._wait import OnProgress, Wait
 
-T = TypeVar("T")
+M = TypeVar("M", bound="Callable[..., Coroutine[Any, Any, Any]]")
 C = TypeVar("C", bound="AsyncClient")
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine
 
-    from typing_extensions import ParamSpec, Unpack
-
-    P = ParamSpec("P")
+    from typing_extensions import Unpack
 
 
-def _at_once(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
+def _at_once(method: M) -> M:
     """Makes a coroutine function whose first part runs at the call, not at the `await`.
 
     So a caller can reuse its data while the coroutine waits in a task or in asyncio.gather.
     """
 
-    async def fail(error: Exception) -> T:
+    async def fail(error: Exception) -> Any:
         raise error
 
     @functools.wraps(method)
-    def call(*args: P.args, **kwargs: P.kwargs) -> Coroutine[Any, Any, T]:
+    def call(*args: Any, **kwargs: Any) -> Coroutine[Any, Any, Any]:
         try:
             return method(*args, **kwargs)
         except Exception as error:
@@ -56,9 +57,9 @@ def _at_once(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Corouti
 
     # With this mark, unittest.mock replaces it by an AsyncMock.
     if sys.version_info >= (3, 12):
-        return inspect.markcoroutinefunction(call)
+        return cast(M, inspect.markcoroutinefunction(call))
     vars(call)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
-    return call
+    return cast(M, call)
 
 
 class AsyncBatch:
@@ -134,8 +135,8 @@ class AsyncClient(AsyncCalls):
     @_at_once
     def enqueue(
         self,
-        queue: str,
-        data: Any,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
@@ -146,8 +147,8 @@ class AsyncClient(AsyncCalls):
     @_at_once
     def enqueue_with_result(
         self,
-        queue: str,
-        data: Any,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
@@ -156,10 +157,23 @@ class AsyncClient(AsyncCalls):
         return self._result(queue, self.sync._spec(data, options), self.sync._limit(timeout))
 
     @_at_once
+    def enqueue_pending(
+        self,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> Coroutine[Any, Any, AsyncPendingJob]:
+        """See Client.enqueue_pending. If the task is cancelled meanwhile, so is the job."""
+        spec, limit = self.sync._spec(data, options), self.sync._limit(timeout)
+        return add_pending_async(self.sync, text(queue, "queue"), spec, limit)
+
+    @_at_once
     def enqueue_many(
         self,
-        queue: str,
-        items: Iterable[Any],
+        queue: str | TypedQueue[D, Any],
+        items: Iterable[D | Item],
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
@@ -171,8 +185,8 @@ class AsyncClient(AsyncCalls):
     @_at_once
     def enqueue_many_with_results(
         self,
-        queue: str,
-        items: Iterable[Any],
+        queue: str | TypedQueue[D, Any],
+        items: Iterable[D | Item],
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
@@ -184,13 +198,13 @@ class AsyncClient(AsyncCalls):
     @_at_once
     def enqueue_and_wait(
         self,
-        queue: str,
-        data: Any,
+        queue: str | TypedQueue[D, R],
+        data: D | Item,
         *,
         timeout: Duration | None = None,
         on_progress: OnProgress | None = None,
         **options: Unpack[JobOptions],
-    ) -> Coroutine[Any, Any, Any]:
+    ) -> Coroutine[Any, Any, R]:
         """See Client.enqueue_and_wait and wait_for_job."""
         wait = self.sync._wait(timeout, on_progress)
         return self._add_and_wait(wait, queue, *self.sync._awaited_spec(wait, data, options))
@@ -205,13 +219,16 @@ class AsyncClient(AsyncCalls):
         step: str | None = None,
         timeout: Duration | None = None,
         on_progress: OnProgress | None = None,
-    ) -> Any:
+        returns: type[R] | Form = UNDECLARED,
+    ) -> R:
         """See Client.wait_for_job. It holds no thread, and on_progress may be an `async def`.
 
         If the task is cancelled, the job goes on.
         """
         name = name_job(id, queue, dedup_key, parent, step)
-        return await _steps.run_async(self.sync._wait(timeout, on_progress).for_result(name))
+        kind = checked_type(returns, "returns")
+        result = await _steps.run_async(self.sync._wait(timeout, on_progress).for_result(name))
+        return cast(R, as_declared(result, kind, "result"))
 
     async def wait_for_progress(
         self,
@@ -232,15 +249,16 @@ class AsyncClient(AsyncCalls):
         """See Client.wait_for_task. If the coroutine is cancelled, the bulk task goes on."""
         return await _steps.run_async(_bulk_tasks.wait_for_task(self.sync, task, timeout))
 
-    async def _add_and_wait(self, wait: Wait, queue: str, spec: Any, limit: float) -> Any:
+    async def _add_and_wait(self, wait: Wait, queue: Any, spec: Any, limit: float) -> Any:
         job_id = await self._id(queue, spec, limit)
         note_wait(queue)
-        return await _steps.run_async(wait.for_result({"job_id": job_id}, enqueued=True))
+        result = await _steps.run_async(wait.for_result({"job_id": job_id}, enqueued=True))
+        return as_declared(result, result_type(queue), "result")
 
-    async def _id(self, queue: str, spec: Any, limit: float) -> int:
+    async def _id(self, queue: Any, spec: Any, limit: float) -> int:
         return (await self._result(queue, spec, limit)).id
 
-    async def _result(self, queue: str, spec: Any, limit: float) -> EnqueueResult:
+    async def _result(self, queue: Any, spec: Any, limit: float) -> EnqueueResult:
         try:
             future = self.sync._submit(queue, spec, limit, wait=False)
         except BlockingIOError:  # the buffer is full: a thread waits for room

@@ -17,7 +17,7 @@ from concurrent.futures import Future
 from concurrent.futures import TimeoutError as FutureTimeout
 from datetime import datetime
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, cast
 
 from .._job._failures import to_report
 from .._job._follow_ups import FollowUp
@@ -35,6 +35,7 @@ from .._model._checks import (
     text,
 )
 from .._model._codecs import Codec, check_codec
+from .._model._declared import as_declared
 from .._model._durations import (
     Duration,
     from_proto,
@@ -60,6 +61,7 @@ from .._model._retry_policy import (
 )
 from .._model._specs import EnqueueResult, Item
 from .._model._tasks import Task, to_task
+from .._model._typed_queue import UNDECLARED, D, Form, R, TypedQueue, checked_type, result_type
 from .._model._warnings import Warnings
 from .._model._workflow_info import BatchInfo, to_batch_info
 from .._transport import _green
@@ -69,6 +71,7 @@ from .._transport._endpoints import is_loopback, parse_endpoints, parse_server_n
 from .._transport._environment import with_environment
 from .._transport._giving_up import MAY_BE_ADDED
 from .._transport._nodes import Node, Nodes
+from .._transport._pending_jobs import PendingJobs
 from .._transport._producer import Producer, Submitted
 from . import _batches, _bulk_tasks, _groups, _history, _jobs, _push, _queues, _schedules
 from ._batch import Batch
@@ -76,6 +79,7 @@ from ._bulk_tasks import TaskOptions
 from ._groups import GroupInfo
 from ._history import KEEP_S
 from ._interfaces import Sender
+from ._pending import PendingJob, add_pending
 from ._polls import LATE_S, Polls
 from ._push import (
     IronMqQueue,
@@ -205,6 +209,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         self._nodes = Nodes(self.endpoints, self._options, self._follow_leaders)
         self._calls = Calls(self._nodes, self._warnings, self._tell_retry)
         self._producer: Sender = Producer(self._calls)
+        self._pending = PendingJobs(self._calls)
         self._pacer = Pacer(functools.partial(touch_with_progress, self._calls))
         self._watcher: Watcher = Polls(self._calls, self.timeout, callable(self._options.token))
 
@@ -229,16 +234,16 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
     def enqueue(
         self,
-        queue: str,
-        data: Any,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
     ) -> int:
         """Adds a job and returns its id. When it returns, the job is on stable storage.
 
-        data: anything that JSON can represent, or bytes, which are sent unchanged; with a codec,
-        whatever that takes.
+        data: anything that JSON can represent, dataclasses, Pydantic models, or bytes, which are
+        sent unchanged; with a codec, whatever that takes.
         timeout: overrides the client's.
 
         The job's options:
@@ -277,8 +282,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
     def enqueue_with_result(
         self,
-        queue: str,
-        data: Any,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
@@ -286,7 +291,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         """Like enqueue, and also tells whether the job was a duplicate."""
         return self._add(queue, self._spec(data, options), self._limit(timeout))
 
-    def _add(self, queue: str, spec: Any, limit: float) -> EnqueueResult:
+    def _add(self, queue: Any, spec: Any, limit: float) -> EnqueueResult:
         self._follow_gevent()
         added = self._producer.add(_checks.text(queue, "queue"), spec, limit)
         if isinstance(added, EnqueueResult):
@@ -297,15 +302,30 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
             message = f"the job was not acknowledged within {limit:g} s{added.cause.beside()}"
             raise Unavailable(message + MAY_BE_ADDED, retryable=True) from None
 
+    def enqueue_pending(
+        self,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> PendingJob:
+        """Like enqueue, inside a database transaction: the job waits until you release it.
+
+        If this raises an error, roll the transaction back. Requires feature level 8.
+        """
+        spec, limit = self._spec(data, options), self._limit(timeout)
+        return add_pending(self, text(queue, "queue"), spec, limit)
+
     def enqueue_and_wait(
         self,
-        queue: str,
-        data: Any,
+        queue: str | TypedQueue[D, R],
+        data: D | Item,
         *,
         timeout: Duration | None = None,
         on_progress: OnProgress | None = None,
         **options: Unpack[JobOptions],
-    ) -> Any:
+    ) -> R:
         """Adds a job, and returns what its handler returns. See enqueue and wait_for_job.
 
         timeout: for both together; by default, none. Once the job is added, errors have its job_id.
@@ -315,8 +335,9 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         _checks.plain_function(on_progress, "on_progress")
         wait = self._wait(timeout, on_progress)
         added = self._add(queue, *self._awaited_spec(wait, data, options))
-        note_wait(queue)
-        return _steps.run(wait.for_result({"job_id": added.id}, enqueued=True))
+        note_wait(text(queue, "queue"))
+        result = _steps.run(wait.for_result({"job_id": added.id}, enqueued=True))
+        return cast(R, as_declared(result, result_type(queue), "result"))
 
     def _wait(self, timeout: Duration | None, on_progress: OnProgress | None = None) -> Wait:
         self._follow_gevent()
@@ -332,8 +353,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
     def enqueue_many(
         self,
-        queue: str,
-        items: Iterable[Any],
+        queue: str | TypedQueue[D, Any],
+        items: Iterable[D | Item],
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
@@ -350,8 +371,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
     def enqueue_many_with_results(
         self,
-        queue: str,
-        items: Iterable[Any],
+        queue: str | TypedQueue[D, Any],
+        items: Iterable[D | Item],
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
@@ -359,14 +380,14 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         """Like enqueue_many, with an EnqueueResult in place of each id."""
         return self._results(queue, self._specs(items, options), self._limit(timeout))
 
-    def _ids(self, queue: str, specs: list[Any], limit: float) -> list[int]:
+    def _ids(self, queue: Any, specs: list[Any], limit: float) -> list[int]:
         try:
             return [result.id for result in self._results(queue, specs, limit)]
         except HoldfastError as error:
             error.results = [getattr(result, "id", result) for result in error.results]
             raise
 
-    def _results(self, queue: str, specs: list[Any], limit: float) -> list[EnqueueResult]:
+    def _results(self, queue: Any, specs: list[Any], limit: float) -> list[EnqueueResult]:
         futures: list[Submitted] = []
         unsent: list[HoldfastError] = []
         self._follow_gevent()
@@ -388,8 +409,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
     def submit(
         self,
-        queue: str,
-        data: Any,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
@@ -407,7 +428,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
     def _specs(self, items: Iterable[Any], options: JobOptions) -> list[Any]:
         return _specs.make_specs(self.codec, items, options, trace_attributes())
 
-    def _submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
+    def _submit(self, queue: Any, spec: Any, timeout: float, wait: bool = True) -> Submitted:
         self._follow_gevent()
         return self._producer.submit(_checks.text(queue, "queue"), spec, timeout, wait)
 
@@ -728,13 +749,14 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         step: str | None = None,
         timeout: Duration | None = None,
         on_progress: OnProgress | None = None,
-    ) -> Any:
+        returns: type[R] | Form = UNDECLARED,
+    ) -> R:
         """Returns the result of a job when it is done. Follows a job that is replaced.
 
         The job needs a record: see keep_finished. timeout: by default, none.
         on_progress: gets each new Progress, on the caller's thread. What it raises ends the wait.
         queue, dedup_key, parent, step: as for get_job. The wait stays with the job after the key is
-        free again.
+        free again. returns: the type to convert the result to, such as a dataclass.
 
         Raises JobFailed, ResultLost, WaitTimeout and other HoldfastErrors. If the job finished
         without a record before the wait began, the reason is JOB_NOT_FOUND. Closing the client
@@ -745,7 +767,9 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         """
         plain_function(on_progress, "on_progress")
         name = name_job(id, queue, dedup_key, parent, step)
-        return _steps.run(self._wait(timeout, on_progress).for_result(name))
+        kind = checked_type(returns, "returns")
+        result = _steps.run(self._wait(timeout, on_progress).for_result(name))
+        return cast(R, as_declared(result, kind, "result"))
 
     def wait_for_progress(
         self,
@@ -1218,6 +1242,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         if already:
             return
         self._producer.flush(max(deadline - time.monotonic(), 0))
+        self._pending.flush(max(deadline - time.monotonic(), 0))
         self._producer.close()
         self._watcher.close()
         self._disconnect_if_unused()
@@ -1261,6 +1286,7 @@ def flush_clients() -> None:
     deadline = time.monotonic() + _CLOSE_S
     for client in list(_clients):
         client._producer.flush(max(deadline - time.monotonic(), 0))
+        client._pending.flush(max(deadline - time.monotonic(), 0))
 
 
 atexit.register(flush_clients)

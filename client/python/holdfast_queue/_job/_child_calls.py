@@ -37,7 +37,7 @@ class Order(NamedTuple):
     keys: list[str] | None = None
 
     @staticmethod
-    def of(queue: str, items: list[Any], encode: Any, name: str | None, on_failure: str) -> Order:
+    def of(queue: Any, items: list[Any], encode: Any, name: str | None, on_failure: str) -> Order:
         check_queue(_checks.text(queue, "queue"))
         waits = _checks.one_of(on_failure, "on_failure", ("fail", "wait")) == 2
         return Order(queue, items, encode, name, waits)

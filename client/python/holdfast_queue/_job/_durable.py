@@ -16,10 +16,12 @@ import asyncio
 import json
 import threading
 from collections.abc import Generator, Sequence
-from typing import TYPE_CHECKING, Any, Callable, NoReturn
+from typing import TYPE_CHECKING, Any, Callable, Generic, NoReturn
 
+from .._model._declared import as_declared
 from .._model._protocol import messages
 from .._model._steps import Steps
+from .._model._typed_queue import R
 from ._caught import Caught, Failure
 from ._child_calls import Caller, Calls, Order, Succeeded
 from ._endings import Ending
@@ -42,16 +44,16 @@ if TYPE_CHECKING:
 DuplicateStep.__module__ = StepMismatch.__module__ = __name__
 
 
-class Handle:
+class Handle(Generic[R]):
     """The future result of job.call, job.map, job.timer or job.receive.
 
     Await it, or call result() in a `def` handler. For asyncio.wait, wrap it in ensure_future.
     """
 
     def __init__(self, get: Callable[[], Any]) -> None:
-        self._get = get
+        self._get: Callable[[], R] = get
 
-    def result(self) -> Any:
+    def result(self) -> R:
         """Returns the result, raises its error, or suspends the job. It never blocks."""
         return self._get()
 
@@ -64,19 +66,32 @@ class Handle:
         """
         raise TypeError("only a handle that a job has returned can be cancelled")
 
-    def __await__(self) -> Generator[None, None, Any]:
+    def __await__(self) -> Generator[None, None, R]:
         yield
         return self._get()
 
 
-class FlowHandle(Handle):
+class FlowHandle(Handle[Any]):
     """What a job returns. Users make a plain Handle from a function, as in their mocks."""
+
+    _kind: Any = Any
 
     def __init__(self, job: Job, flow: Flow, wait: Wait) -> None:
         self._job, self._flow, self._wait = job, flow, wait
 
+    def _returning(self, kind: Any) -> FlowHandle:
+        self._kind = kind
+        return self
+
+    def _typed(self, value: Any) -> Any:
+        return as_declared(value, self._kind, f"the call {self._wait.name!r}: result")
+
+    def _typed_later(self, waiting: Generator[Any, None, Any]) -> Generator[Any, None, Any]:
+        return self._typed((yield from waiting))
+
     def result(self) -> Any:
-        return self._flow.result(self._wait)
+        value = self._flow.result(self._wait)
+        return value if self._kind is Any else self._typed(value)
 
     def cancel(self) -> None:
         self._flow.cancel(self._wait)
@@ -87,7 +102,8 @@ class FlowHandle(Handle):
         return True
 
     def __await__(self) -> Generator[Any, None, Any]:
-        return self._flow.await_result(self._job, self._wait)
+        waiting = self._flow.await_result(self._job, self._wait)
+        return waiting if self._kind is Any else self._typed_later(waiting)
 
 
 class Flow:
@@ -133,14 +149,14 @@ class Flow:
 
     # --- What the handler begins. `when` and `timeout` are the fields of a TIMER row.
 
-    def finished_call(self, job: Job, queue: str, data: Any, name: str | None) -> Handle | None:
+    def finished_call(self, job: Job, queue: str, data: Any, name: str | None) -> FlowHandle | None:
         if self._caught.open:
             return None
         with self.run.lock:
             calls = self._caller.finished(queue, data, name)
         return None if calls is None else FlowHandle(job, self, calls)
 
-    def call(self, order: Order, timeout: dict[str, Any] | None, window: int = 0) -> Handle:
+    def call(self, order: Order, timeout: dict[str, Any] | None, window: int = 0) -> FlowHandle:
         with self.run.lock:
             before, calls = self.used, self._caller.add(order)
             calls.window = window
@@ -183,14 +199,19 @@ class Flow:
 
         return first(self.run.job) if running_task() else handles[self.result(race)]
 
-    def step(self, name: str, function: Callable[[], Any], attempts: int) -> Any:
+    def step(self, name: str, function: Callable[[], Any], attempts: int, kind: Any) -> Any:
         with self.run.lock:
             name = self._begin(checked_name(name) if name is None else name)
 
-        async def step(job: Job) -> Any:
-            return await self._steps.run_async(self._scheduler(), name, function, attempts)
+        def typed(value: Any) -> Any:
+            return value if kind is Any else as_declared(value, kind, f"the step {name!r}: value")
 
-        return step(self.run.job) if running_task() else self._steps.run(name, function, attempts)
+        async def step(job: Job) -> Any:
+            return typed(await self._steps.run_async(self._scheduler(), name, function, attempts))
+
+        if running_task():
+            return step(self.run.job)
+        return typed(self._steps.run(name, function, attempts))
 
     def patched(self, name: str) -> bool:
         run = self.run

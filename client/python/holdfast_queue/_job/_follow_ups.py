@@ -10,7 +10,8 @@ from .._model._codecs import Codec
 from .._model._job_fields import JobOptions
 from .._model._limits import FOLLOW_UPS_MAX
 from .._model._protocol import messages
-from .._model._specs import make_spec
+from .._model._specs import Item, make_spec
+from .._model._typed_queue import D, TypedQueue
 from ._results import NONE, Result, lost_result
 from ._tracing import trace_attributes
 
@@ -29,14 +30,14 @@ class FollowUp:
 
     def __init__(
         self,
-        queue: str,
-        data: Any = None,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item | None = None,
         *,
         join_batch: bool = False,
         **options: Unpack[JobOptions],
     ) -> None:
         self.queue = _checks.text(queue, "queue")
-        self.data = data
+        self.data: Any = data
         self.join_batch = _checks.flag(join_batch, "join_batch")
         self.options = options
 

@@ -8,19 +8,23 @@ import threading
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Callable, Literal, NoReturn
+from types import GenericAlias
+from typing import TYPE_CHECKING, Any, Callable, Generic, Literal, NoReturn
 
 from .._model import _checks
 from .._model._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
 from .._model._checks import wrong_type
 from .._model._codecs import PLAIN_JSON, Codec
+from .._model._declared import as_declared
 from .._model._durations import Duration, from_proto
 from .._model._errors import HoldfastError
 from .._model._job_fields import JobOptions
 from .._model._job_rules import check_job, check_queue
 from .._model._limits import BATCH_JOB_BYTES_MAX
-from .._model._specs import make_spec, make_specs
+from .._model._specs import Item, make_spec, make_specs
+from .._model._typed_queue import D, J, R, TypedQueue, checked_type, result_type
 from .._model._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
+from ._annotations import return_type
 from ._child_calls import Order, item_keys
 from ._durable import Flow, FlowHandle, Handle
 from ._failures import message_of
@@ -47,8 +51,8 @@ class JobError(Exception):
     """Recorded as the failure of a job whose handler has passed a text to job.fail."""
 
 
-class Job:
-    """The job that a handler works on.
+class Job(Generic[J]):
+    """The job that a handler works on. In a handler that declares Job[Bill], `data` is a Bill.
 
     id: its number, the same for every attempt. queue: where it came from.
     body: the bytes as enqueued. data: the body as the client's codec reads it; default: JSON.
@@ -71,6 +75,8 @@ class Job:
     """
 
     # Most jobs never set these, so they cost a new job nothing.
+    _data_type: Any = Any  # as its handler declares
+    _is_typed = False  # Its handler has such a type, or a TypedQueue.
     _log: LogTail | None = None
     _forward_log: Callable[[Job, bytes], object] | None = None  # from a child process
     _progress: Reported | None = None
@@ -154,10 +160,12 @@ class Job:
         self._touching = threading.Lock()
 
     @property
-    def data(self) -> Any:
+    def data(self) -> J:
         """Decoded once. A body that the codec cannot read raises an error, and so fails the job."""
         if not hasattr(self, "_data"):
-            self._data = self._codec.decode(self.body)
+            is_raw = self._data_type is bytes and self._codec is PLAIN_JSON
+            decoded = self.body if is_raw else self._codec.decode(self.body)
+            self._data: J = as_declared(decoded, self._data_type, "data")
         return self._data
 
     @property
@@ -166,7 +174,12 @@ class Job:
         return self._key
 
     def follow_up(
-        self, queue: str, data: Any, *, join_batch: bool = False, **options: Unpack[JobOptions]
+        self,
+        queue: str | TypedQueue[D, Any],
+        data: D | Item,
+        *,
+        join_batch: bool = False,
+        **options: Unpack[JobOptions],
     ) -> None:
         """Notes a job to add when this one is done: both happen together, and exactly once.
 
@@ -193,14 +206,14 @@ class Job:
 
     def call(
         self,
-        queue: str,
-        data: Any,
+        queue: str | TypedQueue[D, R],
+        data: D | Item,
         *,
         name: str | None = None,
         on_failure: Literal["fail", "wait"] = "fail",
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
-    ) -> Handle:
+    ) -> Handle[R]:
         """Notes a child job, and returns a Handle for its result at once. See docs/workflows.md.
 
         The child is added before the next step, or when this job is suspended. That happens when
@@ -221,28 +234,30 @@ class Job:
         If it raises an error or an outcome, the calls that were not sent yet are dropped.
         """
         flow = self._workflow("job.call")
+        kind, queue = result_type(queue), queue.name if isinstance(queue, TypedQueue) else queue
         is_plain = timeout is None and type(queue) is str and (name is None or type(name) is str)
         if is_plain and (handle := flow.finished_call(self, queue, data, name)):
-            return handle
+            return handle._returning(kind)
         if timeout is not None:
             flow.run.require_waits("the timeout of a call")
         codec, own, trace = self._codec, self._inherited(options), trace_attributes()
         order = Order.of(
             queue, [data], lambda one: [make_spec(codec, one[0], own, trace)], name, on_failure
         )
-        return flow.call(order, None if timeout is None else after(timeout, "timeout"))
+        limit = None if timeout is None else after(timeout, "timeout")
+        return flow.call(order, limit)._returning(kind)
 
     def map(
         self,
-        queue: str,
-        items: Iterable[Any],
+        queue: str | TypedQueue[D, R],
+        items: Iterable[D | Item],
         *,
         name: str | None = None,
         on_failure: Literal["fail", "wait"] = "fail",
         key: Callable[[Any], object] | None = None,
         concurrency: int | None = None,
         **options: Unpack[JobOptions],
-    ) -> Handle:
+    ) -> Handle[list[R]]:
         """Like call, with a child for each item. An Item has its own options.
 
         The result is a list in the order of the items, once all have ended. ChildFailed then names
@@ -265,9 +280,13 @@ class Job:
         order = Order.of(
             queue, listed, lambda some: make_specs(codec, some, own, trace), name, on_failure
         )
-        return flow.call(order._replace(is_map=True, keys=item_keys(listed, key)), None, window)
+        handle = flow.call(order._replace(is_map=True, keys=item_keys(listed, key)), None, window)
+        kind = result_type(queue)
+        return handle if kind is Any else handle._returning(GenericAlias(list, kind))
 
-    def step(self, name: str, function: Callable[[], Any], *, attempts: int = 1) -> Any:
+    def step(
+        self, name: str, function: Callable[[], Any], *, attempts: int = 1, returns: Any = None
+    ) -> Any:
         """Runs `function` at least once, stores its value, and returns that value in later runs.
 
         A run may use `name` only once, so in a loop add the index or the item's id.
@@ -280,6 +299,9 @@ class Job:
         dataclass or a Pydantic model a dict, and a date a string unless the codec carries it. If
         that fails or gives more than 256 KiB, the job is buried. If the function has written in
         an atomic block of Django that is still open, the value is stored after the commit.
+
+        returns: the type to convert the value back to. In a handler with Job[X] or a TypedQueue,
+        the default is the return annotation of `function`.
 
         If an error of `function` ends the handler, the job's retry runs it again. If the handler
         catches the error and goes on, replays raise a copy with its message and scalar attributes.
@@ -295,7 +317,9 @@ class Job:
         if attempts != 1:
             attempts = _checks.whole(attempts, "attempts", 1)
             flow.run.require_waits("the attempts of a step")
-        return flow.step(name, function, attempts)
+        if returns is None:
+            returns = return_type(function) if self._is_typed else Any
+        return flow.step(name, function, attempts, checked_type(returns, "returns"))
 
     def sleep(self, duration: Duration, *, name: str | None = None) -> Any:
         """Waits without holding a worker. In an `async def` handler, await it.
@@ -354,7 +378,9 @@ class Job:
             raise RuntimeError("job.restart would drop the job's follow-ups; use job.call for them")
         flow.restart(encode_data(self._codec, data))
 
-    def on_abort(self, queue: str, data: Any, **options: Unpack[JobOptions]) -> None:
+    def on_abort(
+        self, queue: str | TypedQueue[D, Any], data: D | Item, **options: Unpack[JobOptions]
+    ) -> None:
         """Names a job to add if this one is cancelled, expires or fails for good.
 
         It is added after this job's descendants have stopped. It takes the options of

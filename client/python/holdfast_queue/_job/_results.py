@@ -62,13 +62,13 @@ def _encode_converted(codec: Codec, value: Any) -> Result:
     try:
         return _encode(codec, value)
     except TypeError:
-        return _encode(codec, to_data(value, codec))
+        return _encode(codec, to_data(value, tagged=isinstance(codec, TypedJson)))
 
 
 def encode_result(codec: Codec, value: Any, *, converts: bool = False) -> Result:
     """Never raises: a value that cannot be kept becomes a lost result that says why.
 
-    converts: also accepts the types of to_data, for a value that a workflow depends on.
+    converts: also accepts the types of to_data, for a workflow or a typed handler.
     """
     if value is None:
         return NO_RESULT

@@ -15,6 +15,7 @@ from uuid import UUID
 
 from . import _checks
 from ._mappings import lost_contents
+from ._typed import is_record, to_data
 
 _SAFE_INTEGER_MAX = 2**53 - 1
 _BYTES = (bytes, bytearray, memoryview)
@@ -58,9 +59,13 @@ def _plain(value: Any, special: Callable[[Any], Any] | None) -> Any:
             raise _Refused(ValueError, f"is the {_name(value)} {value}, which JSON lacks")
     elif isinstance(value, (dict, list, tuple)):
         return _plain_parts(value, special)
+    elif value is None or isinstance(value, int):
+        return value if special is None else special(value)
+    elif is_record(value):
+        return _plain(to_data(value, tagged=special is not None), special)
     elif special is not None:
         return special(value)
-    elif value is not None and not isinstance(value, int):
+    else:
         raise _unknown(value)
     return value
 
@@ -141,7 +146,7 @@ def _write_datetime(value: datetime) -> str:
     return datetime.isoformat(value)
 
 
-def _read_datetime(text: str) -> datetime:
+def read_datetime(text: str) -> datetime:
     # Before Python 3.11, fromisoformat takes no Z, and only 3 or 6 decimal places.
     text = re.sub(r"\.(\d+)", lambda match: "." + match[1][:6].ljust(6, "0"), text)
     return datetime.fromisoformat(re.sub("Z$", "+00:00", text))
@@ -158,7 +163,7 @@ _WRITERS: tuple[tuple[Any, str, Callable[[Any], str]], ...] = (
 )
 _READERS: dict[str, Callable[[str], Any]] = {
     "bigint": int,
-    "datetime": _read_datetime,
+    "datetime": read_datetime,
     "date": date.fromisoformat,
     "decimal": Decimal,
     "uuid": UUID,

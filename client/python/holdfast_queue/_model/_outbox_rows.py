@@ -74,7 +74,7 @@ def _row(queue: str, spec: Any) -> dict[str, Any]:
     return {name: value for name, value in row.items() if value is not None}
 
 
-def to_rows(queue: str, specs: list[Any]) -> str:
+def to_rows(queue: Any, specs: list[Any]) -> str:
     """Returns the parameter of the statement for these JobSpecs."""
     queue = _checks.text(queue, "queue")
     check_queue(queue)

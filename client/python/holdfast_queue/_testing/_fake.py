@@ -15,12 +15,13 @@ from .._job._outcomes import HandlerCancelled, Outcome, apply_backoff, verdict_o
 from .._job._progress import Reported, touch_with_progress
 from .._model import _checks
 from .._model._attributes import to_typed_attributes
-from .._model._codecs import encode
+from .._model._codecs import PLAIN_JSON, TypedJson, encode
 from .._model._durations import Duration, seconds, to_proto
 from .._model._errors import HoldfastError, from_status
 from .._model._protocol import messages
 from .._model._retry_policy import NEW_CLUSTER_POLICY, RetryPolicy, policy_from_proto
 from .._model._states import state_number
+from .._model._typed import is_record
 from .._model._workflow_info import BatchInfo
 from .._transport._producer import Bulk, Submitted
 from .._worker._chain import Chain
@@ -122,6 +123,8 @@ class FakeHoldfast(Client, WorkerHost):
         if (typed := facts.get("typed_attributes")) is not None:
             facts["typed_attributes"] = to_typed_attributes(typed, "typed_attributes")
         job = Job(0, queue, encode(self.codec, data), codec=self.codec, **facts)
+        if self.codec is PLAIN_JSON or isinstance(self.codec, TypedJson):
+            job._data_type = type(data) if is_record(data) else Any
         job._no_workflow = not_modelled("workflows")
         return job
 

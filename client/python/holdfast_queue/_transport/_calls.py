@@ -201,7 +201,9 @@ class Calls:
             if stay or tries % len(self.nodes) == 0:
                 wait = max(pause * jitter.uniform(0.75, 1.25), error.retry_after)
                 pause = min(pause * 2, _PAUSE_MAX_S)
-            if time.monotonic() + wait >= deadline:
+            # An attempt without the time to connect would only make the outcome unknown.
+            margin = _PAUSE_MIN_S if wait and not (maybe_done or error._is_from_node) else 0
+            if time.monotonic() + wait + margin >= deadline:
                 raise given_up(name, time.monotonic() - began, cause, error, maybe_done)
             self._on_retry(node, error)
             if self._closed.wait(wait):
@@ -276,7 +278,7 @@ class Calls:
                 answer = self._send(node, method, request, timeout)
         except grpc.RpcError as error:
             failure = from_grpc(error, node.endpoint)
-            if failure.outcome_known:
+            if failure.outcome_known and failure._is_from_node:
                 node.answered()
             else:
                 node.failed(failure)

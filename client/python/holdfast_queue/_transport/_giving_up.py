@@ -40,6 +40,8 @@ def given_up(
     why = cause.beside(last.args[0])
     if maybe_done and name == "Enqueue":
         why += MAY_BE_ADDED
+    elif not (maybe_done or cause.explanation) and last.reason == "NODE_UNAVAILABLE":
+        why += "; nothing was sent. Check the address, or start a node with `holdfast serve`"
     error = Unavailable(
         _message(name, waited, why),
         reason="OUTCOME_UNKNOWN" if maybe_done else last.reason,

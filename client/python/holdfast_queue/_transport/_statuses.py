@@ -35,6 +35,8 @@ _RESPONSE = re.compile(
     r"^$|upstream|No status received|END_STREAM|Exception deserializing|Failed parsing HTTP/2"
     r"|RST_STREAM with error code (?!8)"  # A node cancels a call with 8 at its deadline.
 )
+# gRPC had no connection, so the request never left this process.
+_UNSENT = re.compile(r"failed to connect to all addresses|DNS resolution failed|errors resolving")
 _HTTP_STATUS = re.compile(r"http2 header with status: (\d{3})")
 
 
@@ -71,7 +73,11 @@ def _from_bare(code: str, message: str, endpoint: str) -> HoldfastError:
     if "http1.x server" in message:
         return foreign(endpoint, "HTTP/1")
     if message == _OVERLOADED or (code in _TRANSPORT_CODES and not _RESPONSE.search(message)):
-        return Unavailable(message, code=code, retryable=True)
+        is_unsent = code == "UNAVAILABLE" and bool(_UNSENT.match(message))
+        reason = "NODE_UNAVAILABLE" if is_unsent else "OUTCOME_UNKNOWN"
+        return Unavailable(
+            message, reason=reason, code=code, retryable=True, outcome_known=is_unsent
+        )
     error = foreign(endpoint, f"{code}: {message}" if message else code)
     error._may_be_old = code == "UNIMPLEMENTED" and not message
     return error

@@ -38,11 +38,18 @@ class Step:
     """A middleware, or as the last step the handler.
 
     is_async: it is written with `async def`. hidden: the code of an `async def` that it decorates.
+    is_typed: the handler has a TypedQueue, or declares Job[data_type].
     """
 
     function: Callable[..., Any]
     is_async: bool
     hidden: CodeType | None = None
+    is_typed: bool = False
+    data_type: Any = Any
+
+    def declare_types(self, job: Job) -> None:
+        if self.is_typed:
+            job._is_typed, job._data_type = True, self.data_type
 
     @property
     def name(self) -> str:
@@ -73,6 +80,7 @@ class Chain:
         """Without find_loop and on_thread, it stays on the caller's thread wherever it can."""
         self._steps = steps
         self._job = job
+        steps[-1].declare_types(job)
         self._argument: Any = job  # what the steps get
         self._find_loop = find_loop
         self._on_thread = on_thread
@@ -162,8 +170,9 @@ class Chain:
 
     def _keep_result(self) -> None:
         if self._job._needs_result:
-            job, is_child = self._job, self._job.parent_id is not None
-            job._result = encode_result(job._codec, self._result, converts=is_child)
+            job = self._job
+            converts = job.parent_id is not None or job._is_typed
+            job._result = encode_result(job._codec, self._result, converts=converts)
         self._result = None
 
     def _is_cancelled(self, index: int) -> bool:
@@ -174,6 +183,8 @@ class Chain:
 
     def _invoke(self, index: int) -> Any:
         step, is_handler = self._steps[index], self._is_handler(index)
+        if step.data_type is not Any and self._argument is self._job:
+            _ = self._job.data  # Data that does not fit fails before the handler has any effect.
         _dropped.watch(step.hidden, self._argument if is_handler else None, self._dropped)
         if is_handler and self._watch is not None:
             self._watch.begin(step.function)

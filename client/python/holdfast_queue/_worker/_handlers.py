@@ -6,13 +6,15 @@ import copy
 import functools
 import inspect
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Callable
 
+from .._job._annotations import data_type
 from .._job._job import Job
 from .._job._tracing import trace_jobs, trace_jobs_async
 from .._model import _checks
 from .._model._durations import Duration, seconds
+from .._model._typed_queue import TypedQueue
 from ._chain import Step
 from ._dropped import hidden_code
 
@@ -57,6 +59,14 @@ def _step(function: Any, name: str) -> Step:
     return Step(function, is_async, hidden_code(inner))
 
 
+def _handler_step(queue: str | TypedQueue, function: Any) -> Step:
+    step = _step(function, "the handler")
+    if isinstance(queue, TypedQueue):
+        return replace(step, is_typed=True, data_type=queue.data)
+    kind = data_type(function, Job)
+    return replace(step, is_typed=kind is not Any, data_type=kind)
+
+
 def _middleware(functions: Iterable[Any]) -> list[Step]:
     return [_step(one, "middleware") for one in _checks.several(functions, "middleware")]
 
@@ -92,14 +102,24 @@ class Handlers:
     def queues(self) -> list[str]:
         return list(self._by_queue)
 
+    @property
+    def use_loop(self) -> bool:
+        """Whether a handler or middleware is written with `async def`."""
+        steps = (step for handler in self._by_queue.values() for step in handler.steps)
+        return any(step.is_async or step.hidden for step in steps)
+
     def add(
-        self, queue: str, function: Function, timeout: Duration | None, slots: int | None
+        self,
+        queue: str | TypedQueue,
+        function: Function,
+        timeout: Duration | None,
+        slots: int | None,
     ) -> None:
         self._add(queue, function, timeout, slots, self._middleware)
 
     def add_for_lists(
         self,
-        queue: str,
+        queue: str | TypedQueue,
         function: ListFunction,
         timeout: Duration | None,
         slots: int | None,
@@ -115,20 +135,21 @@ class Handlers:
                 f"handler of {queue!r}; pass worker.jobs middleware=[], or functions of (jobs, run)"
             )
         self._add(queue, function, timeout, slots, steps)
-        self.collected[queue] = rules
+        self.collected[_checks.text(queue, "queue")] = rules
 
     def _add(
         self,
-        queue: str,
+        queue: str | TypedQueue,
         function: object,
         timeout: Duration | None,
         slots: int | None,
         middleware: list[Step],
     ) -> None:
+        steps = [_handler_step(queue, function)]
+        queue = _checks.text(queue, "queue")
         if queue in self._by_queue:
             raise ValueError(f"the queue {queue!r} already has a handler")
         limit = self._timeout if timeout is None else seconds(timeout, "timeout")
-        steps = [_step(function, "the handler")]
         for step in reversed(middleware):
             # The async form needs no thread for each job.
             traces_async = step.function is trace_jobs and steps[0].is_async

@@ -102,6 +102,7 @@ class ListChain(Chain):
         jobs: list[Job] = []
         broken: set[str | None] = set()
         for job in self._list.jobs:
+            self._steps[-1].declare_types(job)
             try:
                 if is_cancelled_alone(job, self._list) or (job._follows and job.group in broken):
                     raise Return()
@@ -152,4 +153,5 @@ class ListChain(Chain):
             return
         for job, one in zip(jobs, values):
             if isinstance(job, Job) and job._needs_result:
-                job._result = encode_result(job._codec, one, converts=bool(job.parent_id))
+                converts = bool(job.parent_id) or job._is_typed
+                job._result = encode_result(job._codec, one, converts=converts)

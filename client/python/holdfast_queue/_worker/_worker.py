@@ -6,20 +6,23 @@ import asyncio
 import os
 import signal
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from types import TracebackType
-from typing import Any, Callable, Literal, TypeVar
+from typing import Any, Callable, Literal, TypeVar, overload
 
 from .._client._aio import AsyncClient
 from .._client._client import Client
 from .._client._interfaces import WorkerHost
-from .._job._outcomes import Backoff
+from .._job._job import Job
+from .._job._outcomes import Backoff, Outcome
+from .._job._run import running_task
 from .._model import _checks
 from .._model._durations import Duration, seconds, span
 from .._model._errors import HoldfastError
 from .._model._events import Listener
 from .._model._limits import ITEMS_MAX
+from .._model._typed_queue import D, R, TypedQueue
 from .._model._unlimited import check_zero
 from .._transport import _green
 from . import _signals
@@ -212,8 +215,28 @@ class Worker:
         self._sigterm_s = _SIGTERM_S
         self._pid = os.getpid()
 
+    @overload
     def job(
-        self, queue: str, *, timeout: Duration | None = None, concurrency: int | None = None
+        self, queue: str, *, timeout: Duration | None = ..., concurrency: int | None = ...
+    ) -> Callable[[F], F]: ...
+
+    @overload
+    def job(
+        self,
+        queue: TypedQueue[D, R],
+        *,
+        timeout: Duration | None = ...,
+        concurrency: int | None = ...,
+    ) -> Callable[
+        [Callable[[Job[D]], R | Outcome | Awaitable[R | Outcome]]], Callable[[Job[D]], Any]
+    ]: ...
+
+    def job(
+        self,
+        queue: str | TypedQueue,
+        *,
+        timeout: Duration | None = None,
+        concurrency: int | None = None,
     ) -> Callable[[F], F]:
         """Decorates the handler of a queue's jobs.
 
@@ -221,6 +244,9 @@ class Worker:
         queue_concurrency does.
 
         Each job has its own context variables. A handler written with `yield` is rejected.
+
+        **Types.** With a TypedQueue, or a parameter annotated as Job[Bill], job.data has that type.
+        Data that does not fit fails the attempt with DataMismatch, before the handler runs.
 
         **Results.** bytes and str arrive unchanged, None is no result, and other values are encoded
         as data is. A codec other than TypedJson gets every value. The value is encoded only if the
@@ -254,7 +280,7 @@ class Worker:
 
         It also fails if a decorator drops the coroutine of an `async def`.
         """
-        queue = _checks.text(queue, "queue")
+        _checks.text(queue, "queue")
 
         def add(function: F) -> F:
             self._check_not_started()
@@ -263,9 +289,35 @@ class Worker:
 
         return add
 
+    @overload
     def jobs(
         self,
         queue: str,
+        *,
+        max_jobs: int = ...,
+        max_wait: Duration = ...,
+        timeout: Duration | None = ...,
+        decode: bool = ...,
+        middleware: Iterable[ListMiddleware] | None = ...,
+        concurrency: int | None = ...,
+    ) -> Callable[[L], L]: ...
+
+    @overload
+    def jobs(
+        self,
+        queue: TypedQueue[D, Any],
+        *,
+        max_jobs: int = ...,
+        max_wait: Duration = ...,
+        timeout: Duration | None = ...,
+        decode: bool = ...,
+        middleware: Iterable[ListMiddleware] | None = ...,
+        concurrency: int | None = ...,
+    ) -> Callable[[Callable[[list[Job[D]]], Any]], Callable[[list[Job[D]]], Any]]: ...
+
+    def jobs(
+        self,
+        queue: str | TypedQueue,
         *,
         max_jobs: int = 100,
         max_wait: Duration = 1,
@@ -313,7 +365,7 @@ class Worker:
 
         The worker opens one more stream for each such queue, and `holdfast workers` lists each.
         """
-        queue = _checks.text(queue, "queue")
+        _checks.text(queue, "queue")
         rules = Collecting(
             max_jobs=_checks.whole(max_jobs, "max_jobs", 1, ITEMS_MAX),
             max_wait=seconds(max_wait, "max_wait"),
@@ -337,8 +389,15 @@ class Worker:
         """Starts working on background threads, until close(). Call that on SIGTERM.
 
         If the server rejects the worker, it stops and logs an error, and its status is "failed".
+
+        `async def` handlers get a new event loop. To run them on yours, use `async with worker`.
         """
-        self._start(None).check_sigterm_after(self._sigterm_s)
+        self._start_on_own_loop().check_sigterm_after(self._sigterm_s)
+
+    def _start_on_own_loop(self) -> Engines:
+        if running_task() and self.handlers.use_loop and not self.options.processes:
+            self._client._warnings.warn("worker_on_another_loop", "")
+        return self._start(None)
 
     def _start(self, loop: Any) -> Engines:
         if isinstance(self._client, WorkerHost):
@@ -375,7 +434,7 @@ class Worker:
         RuntimeError if abandoned handlers have taken all slots of a queue.
         """
         with _signals.Watch((signal.SIGTERM, signal.SIGINT)) as signals:
-            engines = self._start(None)
+            engines = self._start_on_own_loop()
             if not signals.is_active:
                 engines.check_sigterm_after(self._sigterm_s)
             try:
@@ -411,12 +470,15 @@ class Worker:
                 while not (signals.received or engines.is_over):
                     await asyncio.sleep(_CHECK_S)
             finally:
-                closer = ThreadPoolExecutor(1)  # Handlers may have filled the loop's executor.
-                closing = loop.run_in_executor(closer, self.close)
-                closer.shutdown(wait=False)
-                await asyncio.shield(closing)
+                await self._close_async()
         if engines.failure is not None:
             raise engines.failure
+
+    async def _close_async(self) -> None:
+        closer = ThreadPoolExecutor(1)  # Handlers may have filled the loop's executor.
+        closing = asyncio.get_running_loop().run_in_executor(closer, self.close)
+        closer.shutdown(wait=False)
+        await asyncio.shield(closing)
 
     def status(self) -> WorkerStatus:
         """For health checks and metrics."""
@@ -439,3 +501,19 @@ class Worker:
         trace: TracebackType | None,
     ) -> None:
         self.close()
+
+    async def __aenter__(self) -> Worker:
+        """Like start(), but `async def` handlers run on the caller's loop, as with run_async.
+
+        It leaves the signals to the program. The end of the block awaits close().
+        """
+        self._start(asyncio.get_running_loop()).check_sigterm_after(_SIGTERM_IN_BLOCK_S)
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        await self._close_async()

@@ -1,0 +1,64 @@
+"""Reads the types that handlers and steps declare, also from postponed annotations."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import re
+import types
+from collections import abc
+from typing import Any, get_args, get_origin, get_type_hints
+
+from .._model._declared import unresolved
+
+
+def _signature(function: Any) -> inspect.Signature:
+    try:
+        return inspect.signature(function)
+    except (TypeError, ValueError):  # Some built-in functions have none.
+        return inspect.Signature()
+    except NameError:  # From Python 3.14, that call evaluates the annotations.
+        as_text: Any = {"annotation_format": __import__("annotationlib").Format.STRING}
+        return inspect.signature(function, **as_text)
+
+
+def _resolved(annotation: Any, function: Any, known: dict[str, Any]) -> Any:
+    """known: names that the function's module may have imported only for type checkers."""
+    function = inspect.unwrap(function)
+    while isinstance(function, functools.partial):
+        function = inspect.unwrap(function.func)
+    if not inspect.isroutine(function):
+        function = inspect.unwrap(type(function).__call__)
+    holder = types.SimpleNamespace(__annotations__={"it": annotation})
+    return get_type_hints(holder, known, getattr(function, "__globals__", {}))["it"]
+
+
+def data_type(handler: Any, job_class: type) -> Any:
+    """The X of a parameter Job[X] or list[Job[X]], or else Any."""
+    for parameter in _signature(handler).parameters.values():
+        try:
+            kind = _resolved(parameter.annotation, handler, {"Job": job_class, "Any": Any})
+        except Exception as error:  # An annotation can be any expression.
+            if re.search(r"\bJob\[", str(parameter.annotation)):
+                raise unresolved("the handler", error) from None
+            continue
+        for candidate in (kind, *get_args(kind)):
+            if get_origin(candidate) is job_class:
+                return get_args(candidate)[0]
+    return Any
+
+
+def return_type(function: Any) -> Any:
+    """The type of the function's value once that is awaited, or else Any."""
+    annotation = _signature(function).return_annotation
+    if annotation is inspect.Signature.empty or isinstance(function, type):
+        return Any
+    try:
+        kind = _resolved(annotation, function, {"Any": Any})
+    except Exception as error:
+        why = unresolved("the step's function", error)
+        raise TypeError(f"{why}, or pass the type as returns=") from None
+    base = get_origin(kind) or kind
+    if isinstance(base, type) and issubclass(base, abc.Awaitable):
+        return (Any, *get_args(kind))[-1]
+    return kind

@@ -1,0 +1,137 @@
+"""Values come back as their declared types, or fail with the name of the field."""
+
+import enum
+import pickle
+import unittest
+from dataclasses import dataclass, field
+from datetime import date, datetime, time, timezone
+from decimal import Decimal
+from typing import Any, Generic, Literal, NamedTuple, NewType, Optional, TypedDict, TypeVar, Union
+from uuid import UUID
+
+import pydantic
+
+from holdfast_queue import DataMismatch, TypedJson, TypedQueue
+from holdfast_queue._model._codecs import PLAIN_JSON
+from holdfast_queue._model._declared import as_declared
+
+T = TypeVar("T")
+UserId = NewType("UserId", UUID)
+Rate = enum.Enum("Rate", {"FULL": Decimal("0.19")})
+ID, DAY = UUID(int=7), date(2027, 1, 5)
+
+
+@dataclass(frozen=True)
+class Box(Generic[T]):
+    it: T
+
+
+@dataclass
+class Tree:
+    day: date
+    parts: list["Tree"] = field(default_factory=list)
+    seen: int = field(init=False, default=0)
+
+
+@dataclass
+class Opened:
+    day: date
+
+
+@dataclass
+class Closed(Opened):
+    pass
+
+
+class Pair(NamedTuple):
+    day: date
+    size: int = 0
+
+
+class Row(TypedDict):
+    day: date
+
+
+class Model(pydantic.BaseModel, strict=True, extra="forbid"):
+    id: UUID = pydantic.Field(alias="ID")
+    price: Decimal = pydantic.Field(Decimal(0), serialization_alias="cost")
+    days: set[date] = set()
+    password: Optional[pydantic.SecretStr] = None
+
+    @pydantic.computed_field
+    def double(self) -> Decimal:
+        return self.price * 2
+
+
+class DeclaredTest(unittest.TestCase):
+    def test_values_make_a_round_trip(self) -> None:
+        tree = Tree(DAY, [Tree(DAY)])
+        tree.seen = 3
+        moment = datetime(2027, 1, 5, 1, 2, 3, 4, timezone.utc)
+        model = Model(ID=ID, price=Decimal("1.10"), days={DAY})
+        simple = (ID, DAY, moment, time(1), Decimal("1.10"), Rate.FULL, tree, Pair(DAY), model)
+        cases: list[tuple[Any, Any]] = [
+            *((type(one), one) for one in (*simple, 2**70, 1.5, True, None, "a")),
+            (UserId, ID),
+            (Row, {"day": DAY}),
+            (dict[UUID, frozenset[date]], {ID: frozenset([DAY])}),
+            (dict[int, tuple[date, ...]], {1: (DAY, DAY)}),
+            (tuple[int, Literal[Rate.FULL]], (1, Rate.FULL)),
+            (list[Optional[Box[UUID]]], [None, Box(ID)]),
+            (list[Union[datetime, date, float, int]], [DAY, moment, 1, 1.0]),
+            (list[Union[Opened, Tree]], [tree, Opened(DAY)]),
+        ]
+        for codec in (PLAIN_JSON, TypedJson()):
+            for kind, value in cases:
+                with self.subTest(kind=kind, codec=codec):
+                    got = as_declared(codec.decode(codec.encode(Box(value))), Box[kind], "data")
+                    self.assertEqual(repr(got.it), repr(value))
+
+    def test_a_mismatch_names_its_field(self) -> None:
+        day = {"day": "2027-01-05"}
+        for kind, value, message in [
+            (Tree, {**day, "parts": [day, {}]}, "data.parts[1].day is missing"),
+            (Optional[Tree], {"day": "soon"}, "data.day is not a valid date"),
+            (Tree, [], "data must be Tree, not list"),
+            (Row, {}, "data.day is missing"),
+            (Box[int], {"it": True}, "data.it must be int, not bool"),
+            (Box[bool], {"it": 1}, "data.it must be bool, not int"),
+            (Box[str], {"it": None}, "data.it must be str, not None"),
+            (list[str], "ab", "data must be list, not str"),
+            (tuple[int, int], [1], "data must have 2 items, not 1"),
+            (dict[int, int], {"a": 1}, "a key of data must be int"),
+            (list[Decimal], ["x"], "data[0] is not a valid Decimal"),
+            (Literal[1], True, "data must be 1"),
+            (Model, {"ID": str(ID), "days": [1]}, "data.days[0]: "),
+            (Union[Opened, Closed], day, "data fits both Opened and Closed"),
+        ]:
+            with self.subTest(message):
+                with self.assertRaises(DataMismatch) as raised:
+                    as_declared(value, kind, "data")
+                self.assertIn(message, str(raised.exception))
+
+    def test_producers_may_be_older_or_newer(self) -> None:
+        self.assertEqual(as_declared({"day": "2027-01-05", "new": 1}, Tree, "data"), Tree(DAY))
+
+    def test_values_that_another_codec_has_rebuilt_stay(self) -> None:
+        value = [Closed(DAY)]
+        self.assertIs(as_declared(value, list[Opened], "data")[0], value[0])
+
+    def test_a_secret_is_not_sent_as_stars(self) -> None:
+        with self.assertRaisesRegex(TypeError, r"data\['password'\] has the type SecretStr"):
+            PLAIN_JSON.encode(Model(ID=ID, password=pydantic.SecretStr("hush")))
+
+    def test_sets_have_the_same_order_in_every_process(self) -> None:
+        days = {date(2027, 1, n) for n in range(1, 30)}
+        box, model = PLAIN_JSON.decode(PLAIN_JSON.encode([Box(days), Model(ID=ID, days=days)]))
+        self.assertEqual([box["it"], model["days"]], [sorted(map(str, days))] * 2)
+
+    def test_a_typed_queue_takes_only_types_and_can_be_pickled(self) -> None:
+        queue = pickle.loads(pickle.dumps(TypedQueue[Tree]("q", Tree)))
+        self.assertEqual((queue.name, queue.data, queue.result), ("q", Tree, Any))
+        with self.assertRaisesRegex(TypeError, "data must be a type"):
+            TypedQueue("q", "Tree")
+
+
+if __name__ == "__main__":
+    unittest.main()
