@@ -38,6 +38,7 @@ class JobInfo:
     open_children: those that have not ended. suspended_at: since when it has been suspended. Such
     a job is delayed until wake_at, which is its next timer, or else for 20 years.
     unread_messages: those that it has not received. set_aside: it needs a newer worker.
+    pending_until: when a pending job is released, unless it is renewed. Such a job is delayed.
 
     Only a finished job has the other fields.
     outcome: "done", "cancelled", "expired", "dead_letter", "moved", "replaced", or "failed" for a
@@ -88,6 +89,7 @@ class JobInfo:
     wake_at: datetime | None = None
     unread_messages: int = 0
     set_aside: bool = False
+    pending_until: datetime | None = None
 
     def __post_init__(self, _codec: Codec) -> None:
         vars(self)["_codec"] = _codec  # not a field, so that asdict() and == leave it out
@@ -143,6 +145,7 @@ def to_info(job: Any, codec: Codec) -> JobInfo:
         wake_at=time_of(job, "wake_time"),
         unread_messages=job.unread_messages,
         set_aside=job.set_aside,
+        pending_until=time_of(job, "pending_until"),
         body=job.body,
         failure_records=tuple(map(to_record, job.failure_records)),
         _codec=codec,

@@ -31,6 +31,7 @@ class QueueCounts:
     suspended: int = 0  # delayed jobs that wait for children, timers or messages
     set_aside: int = 0  # those among the delayed jobs that need a worker with a newer library
     total_unread_messages: int = 0  # that jobs had not received when they left the queue
+    pending: int = 0  # delayed jobs that wait for the end of a transaction
 
 
 def counts_from_proto(counts: Any) -> QueueCounts:

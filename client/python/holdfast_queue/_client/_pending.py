@@ -1,0 +1,119 @@
+"""Jobs that wait for the end of the producer's transaction."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Iterable
+from concurrent.futures import Future
+from typing import TYPE_CHECKING, Any
+
+from .._model._checks import text
+from .._model._errors import HoldfastError, from_status, too_old
+from .._model._specs import EnqueueResult
+from .._transport._pending_jobs import CANCEL, RELEASE, Ticket
+
+if TYPE_CHECKING:
+    from ._client import Client
+
+
+class PendingJob:
+    """A stored job that no worker gets yet. Client.enqueue_pending returns it. Thread-safe.
+
+    The process that added the job renews it for as long as this object exists. The job runs 60 s
+    after the last renewal, so drop the object if you cannot tell whether the commit happened.
+
+    Only the first call of release() or cancel() counts. Neither raises a HoldfastError: if the
+    cluster does not respond, the client logs that and retries in the background for 10 minutes.
+
+    id: the job's id, which works at once.
+    """
+
+    def __init__(self, client: Client, ticket: Ticket) -> None:
+        self.id = ticket.job_id
+        self._client, self._ticket = client, ticket
+        self._decided = threading.Lock()  # The first decision takes it and keeps it.
+        self._result: EnqueueResult | None = None
+        client._pending.renew(ticket, self)
+
+    def release(self) -> EnqueueResult | None:
+        """Lets the job run. Call it after the commit. The job's dedup_key takes effect now.
+
+        Returns None if the job was no longer pending, or if the cluster has not responded yet.
+        """
+        return self._result if settle(RELEASE, [self]) else None
+
+    def cancel(self) -> bool:
+        """Removes the job. Call it after a rollback. Returns whether the cluster confirmed it."""
+        return settle(CANCEL, [self]) and self._result is not None
+
+
+def add_pending(client: Client, queue: str, spec: Any, limit: float) -> PendingJob:
+    try:
+        added = client.call(
+            "EnqueuePending", timeout=limit, queue=text(queue, "queue"), jobs=[spec]
+        )
+    except HoldfastError as error:
+        if error.code == "UNIMPLEMENTED" and not (error._is_from_node or error.retryable):
+            raise too_old("pending jobs") from None
+        raise
+    (result,) = added.results
+    if result.HasField("error"):
+        raise from_status(result.error)
+    return PendingJob(client, Ticket(result.job_id, added.token))
+
+
+def settle(action: int, jobs: Iterable[PendingJob]) -> bool:
+    """Releases or cancels jobs together, in their order. False: all were already decided."""
+    by_client: dict[Client, list[PendingJob]] = {}
+    for job in jobs:
+        if job._decided.acquire(blocking=False):
+            by_client.setdefault(job._client, []).append(job)
+    for client, own in by_client.items():
+        client._follow_gevent()
+        results = client._pending.settle(action, [job._ticket for job in own])
+        for job in own:
+            job._result = results.get(job._ticket)
+    return bool(by_client)
+
+
+def abandon(job: PendingJob) -> None:
+    """Leaves the job to its timeout."""
+    job._decided.acquire(blocking=False)
+    job._client._pending.forget(job._ticket)
+
+
+class AsyncPendingJob:
+    """A PendingJob whose methods are coroutines; see there. A cancelled call still takes effect."""
+
+    def __init__(self, job: PendingJob) -> None:
+        self.id = job.id
+        self._job = job
+        self._decided = threading.Lock()
+
+    async def release(self) -> EnqueueResult | None:
+        """See PendingJob.release."""
+        return await self._settle(RELEASE)
+
+    async def cancel(self) -> bool:
+        """See PendingJob.cancel."""
+        return await self._settle(CANCEL) is not None
+
+    async def _settle(self, action: int) -> EnqueueResult | None:
+        # Decide here, because a later call could overtake this one on another thread.
+        if not self._decided.acquire(blocking=False):
+            return None
+        loop = asyncio.get_running_loop()
+        await asyncio.shield(loop.run_in_executor(None, settle, action, [self._job]))
+        return self._job._result
+
+
+async def add_pending_async(client: Client, queue: str, spec: Any, limit: float) -> AsyncPendingJob:
+    """A cancelled caller never gets the job, and rolls back, so this cancels the job too."""
+    added: Future[PendingJob] = Future()
+    try:
+        await asyncio.to_thread(lambda: added.set_result(add_pending(client, queue, spec, limit)))
+    except asyncio.CancelledError:
+        added.add_done_callback(lambda _: threading.Thread(target=added.result().cancel).start())
+        raise
+    return AsyncPendingJob(added.result())
