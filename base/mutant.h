@@ -361,6 +361,14 @@ enum class Mutant : uint16_t {
   kExpiredLetterLosesStatuses,  // a letter leaves without its statuses unless a push buries it
   kCopyForgetsTtl,              // a copy lacks its job's own ttl
   kCopyTakesQueueTtl,           // a copy gets the ttl of its topic
+  // Pending jobs.
+  kPendingRenewalIgnored,   // a renewal leaves the timeout as it is
+  kPendingNeverTimesOut,    // the job of a dead producer stays pending
+  kPendingTokenIgnored,     // any token settles a pending job
+  kCancelReleasesPending,   // a job runs after its rollback
+  kReleaseIgnoresKey,       // a released job neither takes its key nor is a duplicate
+  kKickTakesPending,        // a kick runs a job before its commit
+  kReleasedJobPassesGroup,  // a released job keeps the place of its id in its group
   kCount,
 };
 

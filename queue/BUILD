@@ -31,6 +31,7 @@ holdfast_package(
         "commands/letter_order.h",
         "commands/lifecycle.h",
         "commands/needs.h",
+        "commands/pending_jobs.h",
         "commands/reserve.h",
         "commands/retiming_pass.h",
         "commands/set_aside.h",

@@ -6,6 +6,7 @@
 #include "queue/machine_parts.h"
 #include "queue/model/hand_out_limits.h"
 #include "queue/model/history.h"
+#include "queue/model/pending.h"
 #include "queue/model/state_hash.h"
 #include "queue/model/workflow.h"
 
@@ -34,10 +35,11 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   if (job.flow.is_suspended != 0) {
     CHECK_EQ(job.state, JobState::kDelayed);
   } else {
-    CHECK_EQ(job.state == JobState::kReserved, job.current_lease > LogDuration());
+    CHECK_EQ(job.state == JobState::kReserved || IsPending(job), job.current_lease > LogDuration());
   }
   CHECK_EQ(job.state == JobState::kBuried, job.buried_reason != BuriedReason::kNone);
-  if (job.state != JobState::kReserved) CHECK(job.holder == Holder() && job.charged == LogTime());
+  if (job.state != JobState::kReserved)
+    CHECK(job.holder == Holder() && (job.charged == LogTime() || IsPending(job)));
   if (job.needs_target) CHECK(IsOutboxEntry(job));
   if (job.awaits_outbox) CHECK(IsBuried(job));
   if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
@@ -70,6 +72,7 @@ void CheckJobsOf(const QueueState& queue, const JobTable& jobs) {
     uint64_t suspended = 0;
     uint64_t timed = 0;
     uint64_t set_aside = 0;
+    uint64_t pending = 0;
     for (const SetKey& key : set->tree()) {
       const JobNode* node = jobs.FindAt(key);
       CHECK(node != nullptr);
@@ -82,6 +85,9 @@ void CheckJobsOf(const QueueState& queue, const JobTable& jobs) {
       if (IsSuspended(node->job)) ++suspended;
       if (HasWakeTime(node->job)) ++timed;
       if (IsSetAside(node->job)) ++set_aside;
+      if (!IsPending(node->job)) continue;
+      ++pending;
+      CHECK_LE(record.flow->pending_check, PendingUntil(node->job));
     }
     if (!set->complete()) continue;
     CHECK_EQ(hash, record.hash_by_state[state]);
@@ -90,6 +96,7 @@ void CheckJobsOf(const QueueState& queue, const JobTable& jobs) {
       CHECK_EQ(suspended, record.flow->suspended);
       CHECK_EQ(timed, record.flow->timed);
       CHECK_EQ(set_aside, record.flow->set_aside);
+      CHECK_EQ(pending, record.flow->pending);
     }
     if (state == static_cast<int>(JobState::kBuried))
       CHECK_EQ(letters, record.flow->waiting_letters);

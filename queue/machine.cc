@@ -12,6 +12,7 @@
 #include "queue/commands/warnings.h"
 #include "queue/machine_parts.h"
 #include "queue/model/group_rules.h"
+#include "queue/model/pending.h"
 #include "queue/model/state_hash.h"
 #include "queue/tables/request_share.h"
 
@@ -104,8 +105,13 @@ bool MachineParts::IsJobKnown(JobId id) const {
 }
 
 LogTime MachineParts::NextDeadline() const {
-  return std::min(
+  return std::min(NextCollection(), tables.queues.pending_checks().Earliest());
+}
+
+LogTime MachineParts::NextCollection() const {
+  const LogTime next = std::min(
       {tables.queues.deadlines().Earliest(), answered.Earliest(), tables.batches.Earliest()});
+  return next.micros() < kPendingBase ? next : LogTime::Never();
 }
 
 bool MachineParts::HasGarbage() const {

@@ -56,6 +56,8 @@ struct MachineParts {
   // As in Machine.
   LogTime NextDeadline() const;
   bool HasGarbage() const;
+  // NextDeadline without the timeouts of pending jobs.
+  LogTime NextCollection() const;
 
   Globals globals;
   ClusterRecord cluster_record;

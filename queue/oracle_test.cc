@@ -15,7 +15,7 @@
 namespace holdfast {
 namespace {
 
-constexpr uint64_t kSeeds = 23;  // the last eight have workflows
+constexpr uint64_t kSeeds = 26;  // workflows from 16 on, and pending jobs from 24 on
 constexpr size_t kCommands = 2000;
 
 // The streams must reach each of these (Oracle::used_rules).
@@ -68,7 +68,11 @@ constexpr const char* kRareRules[] = {
     "own follow-up passes",
     "parent cancels a child",
     "parent is purged",
+    "pending job times out",
     "record lists a follow-up",
+    "released job goes behind its group",
+    "released job is a duplicate",
+    "released job replaces another",
     "replace after the window",
     "replaced member leaves the total",
     "result is dropped",

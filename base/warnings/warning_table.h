@@ -170,6 +170,11 @@ inline constexpr WarningKind kWarnNoSignalHandler = {
     "no_signal_handler", "0.4.0", false, false,
     "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
     "the middle of their jobs. Stop the worker when the signal arrives."};
+inline constexpr WarningKind kWarnWorkerOnAnotherLoop = {
+    "worker_on_another_loop", "0.4.0", false, false,
+    "The worker was started inside an event loop, but runs its async handlers on "
+    "another, where the application's connections and pools fail. Use `async with "
+    "worker`, or await worker.run_async()."};
 inline constexpr WarningKind kWarnStopSignalsPrograms = {
     "stop_signals_programs", "0.4.0", false, false,
     "This worker runs other programs, and systemd will signal them too when it stops "
@@ -305,6 +310,16 @@ inline constexpr WarningKind kWarnEnqueueOutsideTransaction = {
     "enqueue_outside_transaction", "0.4.0", false, true,
     "This enqueue is not part of the open transaction, so its job can run before the "
     "commit or after a rollback. Enqueue through the outbox."};
+inline constexpr WarningKind kWarnPendingUnsupported = {
+    "pending_unsupported", "0.4.0", false, true,
+    "The cluster is below feature level 8, so a job that is enqueued in a transaction"
+    " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster "
+    "upgrade`, or use the outbox."};
+inline constexpr WarningKind kWarnResultPolledInTransaction = {
+    "result_polled_in_transaction", "0.4.0", false, true,
+    "A transaction is polling the result of its own task, so the task will run before"
+    " the commit, and a rollback will not cancel it. Wait for the result after the "
+    "commit, or decorate the task with @enqueue_at_once."};
 inline constexpr WarningKind kWarnStepRolledBack = {
     "step_rolled_back", "0.4.0", false, false,
     "A step's transaction did not commit, so the next run repeats the step, including"
@@ -315,6 +330,10 @@ inline constexpr WarningKind kWarnStepTransactionUnclear = {
     "The library cannot tell whether a rollback undoes a step. If the step is stored,"
     " its writes may be lost. Otherwise its other effects may repeat. Begin and end "
     "the transaction inside the step."};
+inline constexpr WarningKind kWarnOutboxOutsideTransaction = {
+    "outbox_outside_transaction", "0.4.0", false, true,
+    "A TypeORM DataSource writes the outbox row on its own connection, so the job "
+    "survives a rollback. Pass the manager that transaction() gives to its callback."};
 
 inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDelayBeyondTtl,
@@ -353,6 +372,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnBulkRunsAlone,
     &kWarnBulkAttemptsUnknown,
     &kWarnNoSignalHandler,
+    &kWarnWorkerOnAnotherLoop,
     &kWarnStopSignalsPrograms,
     &kWarnWorkLeftRunning,
     &kWarnErrorSwallowed,
@@ -382,8 +402,11 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnLargeNumberAsText,
     &kWarnMissingProperty,
     &kWarnEnqueueOutsideTransaction,
+    &kWarnPendingUnsupported,
+    &kWarnResultPolledInTransaction,
     &kWarnStepRolledBack,
     &kWarnStepTransactionUnclear,
+    &kWarnOutboxOutsideTransaction,
 };
 // clang-format on
 

@@ -21,6 +21,8 @@ func newFieldIn(request proto.Message, known int32) (name string, level int32) {
 	switch m := request.(type) {
 	case *holdfastv1.EnqueueRequest:
 		return newInEnqueueRequest(m, known)
+	case *holdfastv1.EnqueuePendingRequest:
+		return newInEnqueuePendingRequest(m, known)
 	case *holdfastv1.ReserveRequest:
 		return newInReserveRequest(m, known)
 	case *holdfastv1.CompleteRequest:
@@ -130,6 +132,20 @@ func newInFollowUp(
 	}
 	if name, level := newInJobSpec(m.Job, known); level > 0 {
 		return name, level
+	}
+	return "", 0
+}
+
+func newInEnqueuePendingRequest(
+	m *holdfastv1.EnqueuePendingRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	for _, one := range m.Jobs {
+		if name, level := newInJobSpec(one, known); level > 0 {
+			return name, level
+		}
 	}
 	return "", 0
 }

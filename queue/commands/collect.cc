@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
+#include "queue/commands/pending_jobs.h"
 #include "queue/commands/retiming_pass.h"
 #include "queue/model/hand_out_limits.h"
 #include "queue/model/history.h"
@@ -225,6 +226,17 @@ size_t CollectGarbage(size_t room, MachineParts* machine) {
   return done;
 }
 
+size_t CollectAllKinds(const ExpireCommand& command, MachineParts* machine) {
+  const size_t room = ExpireRoom(command.max);
+  const size_t kept_for_garbage = machine->HasGarbage() ? room / 2 : 0;
+  const size_t ended = CollectTime(room - kept_for_garbage, command.order, machine);
+  const size_t left = room - std::min(room, ended);
+  const size_t kept_for_retiming = machine->retimings.empty() ? 0 : (left + 1) / 2;
+  const size_t collected = CollectGarbage(left - kept_for_retiming, machine);
+  // This comes last, because it makes jobs due whose rows the command has not loaded.
+  return ended + collected + ContinueRetiming(left - collected, machine);
+}
+
 }  // namespace
 
 size_t CollectQueue(QueueState* queue, size_t room, MachineParts* machine) {
@@ -247,16 +259,11 @@ size_t CollectQueue(QueueState* queue, size_t room, MachineParts* machine) {
 
 Outcome Execute(const ExpireCommand& command, MachineParts* machine) {
   if (command.max == 0) return Refused(OutcomeCode::kInvalidArgument);
-  const size_t room = ExpireRoom(command.max);
-  const size_t kept_for_garbage = machine->HasGarbage() ? room / 2 : 0;
-  const size_t ended = CollectTime(room - kept_for_garbage, command.order, machine);
+  QueueState* const queue = FindQueueWithTimeouts(command, machine->now(), *machine);
   Outcome outcome;
-  const size_t left = room - std::min(room, ended);
-  const size_t kept_for_retiming = machine->retimings.empty() ? 0 : (left + 1) / 2;
-  const size_t collected = CollectGarbage(left - kept_for_retiming, machine);
-  // This comes last, because it makes jobs due whose rows the command has not loaded.
   outcome.number =
-      OutcomeNumber::OfJobs(ended + collected + ContinueRetiming(left - collected, machine));
+      OutcomeNumber::OfJobs(queue == nullptr ? CollectAllKinds(command, machine)
+                                             : ReleaseTimedOut(queue, command.max, machine));
   outcome.more = machine->HasGarbage() || machine->NextDeadline() <= machine->now();
   return outcome;
 }

@@ -19,6 +19,8 @@ namespace holdfast {
 
 // enqueue.cc
 Outcome Execute(const EnqueueCommand& command, MachineParts* machine);
+// pending_jobs.cc
+Outcome Execute(const SettlePendingCommand& command, MachineParts* machine);
 // reserve.cc
 Outcome Execute(const ReserveCommand& command, MachineParts* machine);
 Outcome Execute(const ReserveJobCommand& command, MachineParts* machine);

@@ -8,21 +8,13 @@
 #include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
 #include "queue/model/history.h"
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 
 namespace holdfast {
 namespace {
 
 bool IsStrict(const BatchNode* batch) { return batch != nullptr && batch->row.is_strict; }
-
-ItemOutcome RepeatOf(const KeyOwner& owner) {
-  ItemOutcome item;
-  item.job = owner.id;
-  item.deduplicated = true;
-  item.state_known = owner.node != nullptr;
-  if (owner.node != nullptr) item.state = owner.node->job.state;
-  return item;
-}
 
 // kOk if the caps allow the job, once `replaced` is gone. That may be nullptr.
 OutcomeCode CheckRoom(const QueueRecord& queue, const JobSpec& spec, const JobNode* replaced,
@@ -119,17 +111,13 @@ bool AdoptIntoBatch(BatchNode* batch, QueueState* queue, JobNode* node, MachineP
 // The outcome for a job whose dedup key is taken, and which replaces nothing.
 ItemOutcome EnqueueRepeat(QueueState* queue, const JobSpec& spec, const KeyOwner& owner,
                           BatchNode* batch, MachineParts* machine) {
-  if (owner.node == nullptr) return RepeatOf(owner);
-  if (IsStrict(batch) && !AdoptIntoBatch(batch, queue, owner.node, machine)) {
+  if (owner.node != nullptr && IsStrict(batch) &&
+      !AdoptIntoBatch(batch, queue, owner.node, machine)) {
     ItemOutcome item;
     item.code = OutcomeCode::kInOtherBatch;
     return item;
   }
-  if (spec.keep_seconds > owner.node->job.keep_seconds && !MutantIs(Mutant::kRepeatKeepsNoRecord)) {
-    machine->lifecycle.ChangeInPlace(queue, owner.node,
-                                     [&] { owner.node->job.keep_seconds = spec.keep_seconds; });
-  }
-  return RepeatOf(owner);
+  return RepeatOf(queue, spec, owner, machine);
 }
 
 // REQUIRES: `batch` is nullptr, or cannot end now.
@@ -162,6 +150,48 @@ Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* 
     }
   }
   machine->lifecycle.NoteIdle(queue);
+  Summarise(&outcome);
+  return outcome;
+}
+
+ItemOutcome EnqueueOnePending(QueueState* queue, const JobSpec& spec, const PendingTerms& terms,
+                              MachineParts* machine) {
+  const bool is_valid = IsValidSpec(spec) && !spec.buried && !spec.past.has_value();
+  ItemOutcome item;
+  item.code = is_valid ? CheckRoom(queue->record, spec, nullptr, Caps::kAll)
+                       : OutcomeCode::kInvalidArgument;
+  if (item.code != OutcomeCode::kOk) return item;
+  const LogTime now = machine->now();
+  Job job = NewJob(queue->record, spec, machine->globals.DrawJobId(), now);
+  job.has_own_ttl = spec.ttl != LogDuration();
+  if (spec.max_delay != LogDuration()) LimitDelay(spec, now, now, &job);
+  if (!spec.dedup_key.empty()) job.key_scope = DedupScope::kDone;
+  SetPending(terms, now, &job);
+  JobNode* const node = machine->lifecycle.Create(queue, job);
+  if (!spec.group.empty())
+    node->job.group = machine->groups.FindOrCreate(queue, spec.group, job.id);
+  machine->lifecycle.Link(queue, node);
+  if (HoldsKey(job)) machine->dedups.Add(queue, ParkedKey(job.id, spec), job.id, LogTime::Never());
+  item.job = job.id;
+  item.state = job.state;
+  item.due = PendingUntil(job);
+  return item;
+}
+
+Outcome EnqueueAllPending(const EnqueueCommand& command, MachineParts* machine) {
+  const PendingTerms& terms = command.pending;
+  if (command.batch.has_value() || terms.timeout <= LogDuration() ||
+      terms.timeout > kPendingTimeoutMax) {
+    return Refused(OutcomeCode::kInvalidArgument);
+  }
+  Outcome outcome;
+  QueueState* const queue = FindOrCreateQueue(command.queue, machine, &outcome.code);
+  if (queue == nullptr) return outcome;
+  for (const JobSpec& spec : command.jobs) {
+    outcome.items.push_back(EnqueueOnePending(queue, spec, terms, machine));
+  }
+  machine->lifecycle.NoteIdle(queue);
+  outcome.number = OutcomeNumber::OfPendingToken(terms.token);
   Summarise(&outcome);
   return outcome;
 }
@@ -292,6 +322,7 @@ Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
       machine->tables.queues.Find(command.queue) == nullptr) {
     return Refused(OutcomeCode::kQueueNotFound);
   }
+  if (!command.pending.none()) return EnqueueAllPending(command, machine);
   if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch, machine);
   // It only uses up its number, so it must not bring a deleted queue back.
   if (machine->in_series && command.jobs.empty()) return {};

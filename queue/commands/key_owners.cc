@@ -266,6 +266,21 @@ KeyForecast ForecastKey(const QueueState& queue, const JobSpec& spec, const Mach
           .replaces = owner.is_replaced};
 }
 
+ItemOutcome RepeatOf(QueueState* queue, const JobSpec& spec, const KeyOwner& owner,
+                     MachineParts* machine) {
+  ItemOutcome item;
+  item.job = owner.id;
+  item.deduplicated = true;
+  if (owner.node == nullptr) return item;
+  item.state_known = true;
+  item.state = owner.node->job.state;
+  if (spec.keep_seconds > owner.node->job.keep_seconds && !MutantIs(Mutant::kRepeatKeepsNoRecord)) {
+    machine->lifecycle.ChangeInPlace(queue, owner.node,
+                                     [&] { owner.node->job.keep_seconds = spec.keep_seconds; });
+  }
+  return item;
+}
+
 void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachineParts* machine) {
   if (IsNamedByKey(node->job) && !MutantIs(Mutant::kEarlierJobLosesName)) {
     const AliasedJobs earlier = JobsWithAlias(*queue, spec.dedup_key, *machine);

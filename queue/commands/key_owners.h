@@ -37,6 +37,9 @@ void NeedKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins, Log
 // Brings the jobs that it reads up to date, and frees a key that has ended but is not collected
 // yet.
 KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, Joins joins, MachineParts* machine);
+// The outcome of a duplicate. Its owner then keeps a record for at least as long as `spec` asks.
+ItemOutcome RepeatOf(QueueState* queue, const JobSpec& spec, const KeyOwner& owner,
+                     MachineParts* machine);
 // Takes the key away from KeyOwner::yields.
 void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachineParts* machine);
 // Gives the key to the new job. REQUIRES: no other job holds it.

@@ -9,6 +9,7 @@
 #include "queue/commands/ended_parents.h"
 #include "queue/commands/waits.h"
 #include "queue/model/history.h"
+#include "queue/model/pending.h"
 #include "queue/model/retiming.h"
 #include "queue/model/workflow.h"
 
@@ -37,8 +38,11 @@ void KickOne(QueueState* queue, JobNode* node, MachineParts* machine) {
   machine->lifecycle.MakeReady(queue, node);
 }
 
+bool AwaitsCommit(const Job& job) { return IsPending(job) && !MutantIs(Mutant::kKickTakesPending); }
+
 bool IsKickableBy(const KickJobsCommand& command, const Job& job) {
   if (job.state != JobState::kBuried && job.state != JobState::kDelayed) return false;
+  if (AwaitsCommit(job)) return false;
   return command.steps.empty() ||
          (job.token == command.token && job.kin.steps + command.steps.size() <= kStepRowsMax);
 }
@@ -62,7 +66,8 @@ KickPlan PlanKick(const KickCommand& command, const PagedSet& set, const Machine
     const Job& job = node->job;
     if (HasWakeTime(job) || (IsSleeping(job) && !takes_sleepers)) {
       ++plan.sleepers;
-    } else if (IsSetAside(job) || (IsSuspended(job) && !MutantIs(Mutant::kBulkKickWakesParent))) {
+    } else if (IsSetAside(job) || AwaitsCommit(job) ||
+               (IsSuspended(job) && !MutantIs(Mutant::kBulkKickWakesParent))) {
       break;  // only such jobs follow
     } else {
       plan.jobs.push_back(node);

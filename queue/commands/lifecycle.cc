@@ -9,6 +9,7 @@
 #include "queue/model/history.h"
 #include "queue/model/job_views.h"
 #include "queue/model/lost_jobs.h"
+#include "queue/model/pending.h"
 #include "queue/model/retiming.h"
 #include "queue/model/retry_delay.h"
 #include "queue/model/workflow.h"
@@ -18,11 +19,15 @@ namespace holdfast {
 namespace {
 
 // A delayed job enters its queue's counts, or with `times` -1 leaves them.
-void CountWaitingJob(const Job& job, int times, QueueRecord* queue) {
+void CountWaitingJob(const Job& job, int times, QueueState* state, Queues* queues) {
+  QueueRecord* const queue = &state->record;
   const auto step = static_cast<uint64_t>(times);
   if (IsSuspended(job)) queue->flow.Mutable().suspended += step;
   if (HasWakeTime(job)) queue->flow.Mutable().timed += step;
   if (IsSetAside(job)) queue->flow.Mutable().set_aside += step;
+  if (!IsPending(job)) return;
+  queues->SetPendingJobs(state, queue->flow->pending + step,
+                         std::min(queue->flow->pending_check, PendingUntil(job)));
 }
 
 // A key is unique only within its queue, so a lane without a source queue holds none.
@@ -76,7 +81,7 @@ void Lifecycle::Unlink(QueueState* queue, JobNode* node) {
     if (queue->record.options.max_reserved > 0) tables_->queues.Wake(queue);
   }
   if (queue->groups != nullptr) groups_->Leave(queue, job);
-  if (job.state == JobState::kDelayed) CountWaitingJob(job, -1, &queue->record);
+  if (job.state == JobState::kDelayed) CountWaitingJob(job, -1, queue, &tables_->queues);
   if (job.awaits_outbox) {  // last, because the job's places depend on it
     node->job.awaits_outbox = false;
     tables_->queues.SetWaitingLetters(queue, queue->record.flow->waiting_letters - 1);
@@ -102,7 +107,7 @@ void Lifecycle::Link(QueueState* queue, JobNode* node) {
   }
   if (job.state == JobState::kReserved || job.state == JobState::kDelayed) {
     tables_->queues.LowerDeadline(queue, job.due);
-    if (job.state == JobState::kDelayed) CountWaitingJob(job, 1, &queue->record);
+    if (job.state == JobState::kDelayed) CountWaitingJob(job, 1, queue, &tables_->queues);
   }
   if (job.state == JobState::kReady) tables_->queues.Wake(queue);
   if (queue->groups != nullptr) groups_->Enter(queue, job);
@@ -162,6 +167,12 @@ void Lifecycle::MakeReadyUndelivered(QueueState* queue, JobNode* node) {
 void Lifecycle::MakeReadyAt(QueueState* queue, JobNode* node, LogTime due) {
   if (due <= globals_->now()) return MakeReady(queue, node);
   SetUnreserved(JobState::kDelayed, BuriedReason::kNone, due, &node->job);
+  Link(queue, node);
+}
+
+void Lifecycle::MakeReadyAtBack(QueueState* queue, JobNode* node) {
+  SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &node->job);
+  SendToBack(globals_->DrawJobId().value(), &node->job);
   Link(queue, node);
 }
 
@@ -370,6 +381,7 @@ JobNode* Lifecycle::BringUpToDate(JobNode* node) {
     is_closed ? ReturnFromClosedHolder(queue, node) : ExpireLease(queue, node);
     if (finishes) return nullptr;
   }
+  if (IsPending(job)) return node;
   if (job.state == JobState::kDelayed && job.due <= now) {
     Unlink(queue, node);
     MakeReady(queue, node);

@@ -9,6 +9,7 @@
 //     reserved                 bury                            buried
 //     reserved                 suspension (workflow.h)         delayed, ready
 //     delayed                  its delay or its wait ends      ready
+//     delayed                  its release (pending.h)         ready, delayed, finished
 //     ready                    it is set aside (workflow.h)    delayed
 //     delayed, buried          kick                            ready
 //     ready, delayed           its ttl has ended               buried, or finished
@@ -114,6 +115,8 @@ class Lifecycle {
   void MakeReadyUndelivered(QueueState* queue, JobNode* node);
   // Delayed until `due`; ready if that is not later than now.
   void MakeReadyAt(QueueState* queue, JobNode* node, LogTime due);
+  // Ready, behind all ready jobs of its priority (back_places.h).
+  void MakeReadyAtBack(QueueState* queue, JobNode* node);
   void Bury(QueueState* queue, JobNode* node, BuriedReason reason);
   // After a failure, which is counted already: ready, delayed or buried by the queue's retry
   // policy.

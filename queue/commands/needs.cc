@@ -14,6 +14,7 @@
 #include "queue/commands/commands.h"
 #include "queue/commands/key_owners.h"
 #include "queue/commands/letter_order.h"
+#include "queue/commands/pending_jobs.h"
 #include "queue/commands/reserve.h"
 #include "queue/commands/retiming_pass.h"
 #include "queue/commands/set_aside.h"
@@ -133,6 +134,13 @@ void NeedFor(const EnqueueCommand& command, LogTime now, const MachineParts& mac
   }
 }
 
+void NeedFor(const SettlePendingCommand& command, LogTime now, const MachineParts& machine,
+             Needs* needs) {
+  NeedLeases(command.leases, machine, needs);
+  if (command.action != PendingAction::kRelease) return;
+  for (const LeaseRef& named : command.leases) NeedRelease(named.job, now, machine, needs);
+}
+
 void NeedFor(const TickCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr || !command.job.has_value()) return;
@@ -250,6 +258,9 @@ void NeedFor(const KickCommand& command, LogTime, const MachineParts& machine, N
 // What time ends may be taken from the sets of holders and purges too, and a job that a closed
 // holder holds may be in a purged set. So each kind is asked for with the whole room.
 void NeedFor(const ExpireCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
+  if (const QueueState* const queue = FindQueueWithTimeouts(command, now, machine)) {
+    return NeedTimeouts(*queue, command.max, now, machine, needs);
+  }
   const Tables& tables = machine.tables;
   const size_t room = ExpireRoom(command.max);
   size_t left = room;

@@ -15,6 +15,7 @@
 #include "queue/commands/departures.h"
 #include "queue/commands/letter_order.h"
 #include "queue/model/job_views.h"
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 
@@ -91,7 +92,8 @@ OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move, Q
                  : OutcomeCode::kJobNotFound;
   }
   node = machine->lifecycle.BringUpToDate(node);
-  if (node == nullptr || node->job.state != command.state || IsInWorkflow(node->job)) {
+  if (node == nullptr || node->job.state != command.state || IsInWorkflow(node->job) ||
+      IsPending(node->job)) {
     return OutcomeCode::kJobNotFound;
   }
   if (IsMoveStale(move, node->job, *queue, *machine)) return OutcomeCode::kRecordChanged;

@@ -9,6 +9,7 @@
 #include "queue/commands/departures.h"
 #include "queue/commands/retiming_pass.h"
 #include "queue/model/job_views.h"
+#include "queue/model/pending.h"
 #include "queue/model/push.h"
 #include "queue/model/state_hash.h"
 #include "queue/model/workflow.h"
@@ -54,7 +55,7 @@ bool NeedsPushLease(PushStep step) { return step >= PushStep::kAwait && step <= 
 
 // REQUIRES: the job is up to date, so it is reserved only if its lease is valid.
 OutcomeCode CheckPushedJob(const SettlePushCommand& command, const JobNode* node) {
-  if (node == nullptr) return OutcomeCode::kJobNotFound;
+  if (node == nullptr || IsPending(node->job)) return OutcomeCode::kJobNotFound;
   const Job& job = node->job;
   if (job.token != command.held.token ||
       (NeedsPushLease(command.step) && job.state != JobState::kReserved)) {

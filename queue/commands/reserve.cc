@@ -16,6 +16,7 @@
 #include "queue/model/history.h"
 #include "queue/model/job_views.h"
 #include "queue/model/lost_jobs.h"
+#include "queue/model/pending.h"
 #include "queue/model/retiming.h"
 
 namespace holdfast {
@@ -364,7 +365,8 @@ Outcome Execute(const ReserveJobCommand& command, MachineParts* machine) {
   if (node == nullptr) return Refused(OutcomeCode::kJobNotFound);
   QueueState* queue = machine->tables.queues.FindOwner(node->job);
   if (node->job.state == JobState::kReserved) return Refused(OutcomeCode::kReserved);
-  if (MustSetAside(node->job, /*knows_waits=*/false)) return Refused(OutcomeCode::kJobNotFound);
+  if (MustSetAside(node->job, /*knows_waits=*/false) || IsPending(node->job))
+    return Refused(OutcomeCode::kJobNotFound);
   if (!IsUnderReservedCap(*queue)) return Refused(OutcomeCode::kReservedCap);
   if (RateRoom(queue->record, machine->now()) == 0) return Refused(OutcomeCode::kRateLimited);
   const OutcomeCode group = CheckGroupRoom(*queue, node->job, *machine);

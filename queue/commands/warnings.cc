@@ -22,13 +22,14 @@ void WarnOnce(WarningCause cause, std::string_view queue, FoundWarnings* found) 
   found->push_back({cause, std::string(queue)});
 }
 
-// A delayed retry does not count, because it holds its group.
+// A delayed retry does not count, because it holds its group. Nor does a pending job, and any of
+// the queue's may be in this group.
 bool HasJobInFirstDelay(const QueueState& queue, std::string_view name) {
   if (queue.groups == nullptr || queue.jobs_in(JobState::kDelayed) == 0) return false;
   const GroupNode* const group = queue.groups->Find(name);
   if (group == nullptr) return false;
   const GroupState state = CurrentStateOf(group->record, *queue.record.groups);
-  return state.jobs_in(JobState::kDelayed) > state.retries;
+  return state.jobs_in(JobState::kDelayed) > state.retries + queue.record.flow->pending;
 }
 
 void WarnOfLostOrder(const EnqueueCommand& command, const QueueState& queue,
@@ -67,7 +68,8 @@ bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
   if (queue.record.options.max_jobs == 0 && queue.record.options.max_bytes == 0) return false;
   QueueRecord record = queue.record;
   std::map<std::string_view, uint64_t> bytes_by_new_key;
-  for (const JobSpec& spec : command.jobs) {
+  for (JobSpec spec : command.jobs) {
+    if (!command.pending.none()) spec.dedup_key = {};
     const auto earlier = bytes_by_new_key.find(spec.dedup_key);
     const KeyForecast key = ForecastKey(queue, spec, machine);
     uint64_t freed = 0;

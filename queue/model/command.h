@@ -26,6 +26,7 @@
 #include "queue/model/job_spec.h"
 #include "queue/model/option_table.h"
 #include "queue/model/outcome.h"
+#include "queue/model/pending.h"
 #include "queue/model/queue_options.h"
 #include "queue/model/workflow.h"
 
@@ -128,6 +129,8 @@ struct EnqueueCommand {
   Existence existence = Existence::kCreate;  // kRequire: else kQueueNotFound, without items
   bool has_typed_payloads = false;  // only raises the command's level; EnqueueEncoder sets it
   QueueRevision revision = {};      // tested before `existence`
+  // Not with a batch, and no job may be buried or have a past. The outcome's number is the token.
+  PendingTerms pending = {};
 };
 
 // Leases up to `max` jobs, smallest (priority, id) first over all `queues` that are not paused
@@ -733,6 +736,15 @@ struct SendCommand {
   std::vector<AddressedJob> follow_ups = {};
 };
 
+enum class PendingAction : uint8_t { kRenew = 0, kRelease = 1, kCancel = 2 };
+
+// The items are as those of an enqueue. Item code: kJobNotFound unless the job is pending
+// (pending.h) with this token. It stays so after its timeout, until an expire releases it.
+struct SettlePendingCommand {
+  LeaseRefs leases;
+  PendingAction action = PendingAction::kRenew;
+};
+
 // Each of them has a row in command_traits.h.
 using CommandBody =
     std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
@@ -745,7 +757,7 @@ using CommandBody =
                  DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
                  AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
                  ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand,
-                 CancelChildrenCommand, SendCommand>;
+                 CancelChildrenCommand, SendCommand, SettlePendingCommand>;
 
 inline constexpr size_t kScopeBytesMax = 2048;
 // A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty

@@ -110,6 +110,7 @@ inline constexpr std::tuple kRows = {
     Row<UpdateGroupCommand>(kByQueue, kLevelOfGroupOverrides, kNoJobs, kCaller, "other"),
     Row<CancelChildrenCommand>(kNotRouted, kLevelOfWorkflows, kJobs, kCaller, "other"),
     Row<SendCommand>(kByJobOrQueue, kLevelOfWaits, kJobs, kCaller, "other"),
+    Row<SettlePendingCommand>(kByLeases, kLevelOfPending, kNoJobs, kCaller, "other"),
 };
 static_assert(std::tuple_size_v<decltype(kRows)> == std::variant_size_v<CommandBody>,
               "each command needs a row");

@@ -161,6 +161,8 @@ inline constexpr FeatureLevel kLevelOfPushWakes(8);
 inline constexpr FeatureLevel kLevelOfPushReceipts(8);
 // A workflow can wait for its first event or a time, and has more kinds of rows (workflow.h).
 inline constexpr FeatureLevel kLevelOfWaits(8);
+// A job can wait for its producer's transaction (pending.h).
+inline constexpr FeatureLevel kLevelOfPending(8);
 
 }  // namespace holdfast
 

@@ -1,6 +1,7 @@
 #include "queue/model/job.h"
 
 #include "base/mutant.h"
+#include "queue/model/pending.h"
 
 namespace holdfast {
 
@@ -26,8 +27,8 @@ JobPlaces PlacesOf(const Job& job) {
   places.group = job.group;
   if (IsBatchMember(job)) places.batch = job.part_of.batch();
   places.is_retry = HasGroup(job) && WaitsForRetry(job);
-  const bool may_expire =
-      job.state == JobState::kReady || job.state == JobState::kDelayed || IsFinished(job);
+  const bool may_expire = job.state == JobState::kReady ||
+                          (job.state == JobState::kDelayed && !IsPending(job)) || IsFinished(job);
   places.expires = may_expire ? job.expires : LogTime::Never();
   if (job.state == JobState::kReserved) places.holder = job.holder;
   return places;

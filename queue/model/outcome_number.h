@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "base/types.h"
 #include "queue/model/batch_record.h"
 #include "queue/model/command_warning.h"
 #include "queue/model/feature_level.h"
@@ -49,6 +50,10 @@ class OutcomeNumber {
     return OutcomeNumber(static_cast<uint64_t>(state));
   }
   BatchState batch_state() const { return static_cast<BatchState>(value_); }
+
+  // The token of an enqueue's pending jobs, so that a repeat gets it too.
+  static OutcomeNumber OfPendingToken(LeaseToken token) { return OutcomeNumber(token.value()); }
+  LeaseToken pending_token() const { return LeaseToken(value_); }
 
   // The cause of OutcomeCode::kWarningRejected, if it is known.
   static OutcomeNumber OfCause(WarningCause cause) {

@@ -59,9 +59,14 @@ struct QueueFlow {
   uint64_t timed = 0;                  // those of them that HasWakeTime
   uint64_t set_aside = 0;              // live jobs that IsSetAside
   uint64_t total_unread_messages = 0;  // of the jobs that have ended, unless by a purge
+  // From kLevelOfPending on. Stored and hashed only while the queue has such jobs.
+  uint64_t pending = 0;                      // live jobs that IsPending
+  LogTime pending_check = LogTime::Never();  // none of them times out earlier
 
-  // False if the last three are 0. They are then not stored or hashed.
-  bool has_wait_counts() const { return (timed | set_aside | total_unread_messages) != 0; }
+  // False if the counts of level 8 are 0. They are then not stored or hashed.
+  bool has_wait_counts() const {
+    return (timed | set_aside | total_unread_messages | pending) != 0;
+  }
   bool operator==(const QueueFlow&) const = default;
 };
 

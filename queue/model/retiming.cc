@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "queue/model/pending.h"
 
 namespace holdfast {
 namespace {
@@ -43,7 +44,7 @@ LogTime RetimedExpiryOf(const Job& job, const QueueRecord& queue) {
 }
 
 std::optional<LogTime> NewDueOf(const Job& job, const Retiming& rule, LogTime now) {
-  if (job.id >= rule.delay_end || job.reserves > 0 || job.kicks > 0 ||
+  if (job.id >= rule.delay_end || job.reserves > 0 || job.kicks > 0 || IsPending(job) ||
       MutantIs(Mutant::kDelaySkipsWaiting)) {
     return std::nullopt;
   }

@@ -181,6 +181,7 @@ uint64_t HashOf(const QueueRecord& record) {
     if (flow.suspended != 0) hash.Add(flow.suspended, 0);
     if (flow.has_wait_counts()) {
       hash.Add(flow.timed, flow.set_aside).Add(flow.total_unread_messages, 1);
+      if (flow.pending != 0) hash.Add(flow.pending, Bits(flow.pending_check));
     }
   }
   if (!record.retiming.empty()) AddRetiming(*record.retiming, &hash);

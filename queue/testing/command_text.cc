@@ -101,6 +101,10 @@ std::string Text(const BuryCommand& c) {
          WordIf(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0)));
 }
 std::string Text(const ReturnUndeliveredCommand& c) { return "return" + LeasesText(c.leases); }
+constexpr const char* kPendingVerbs[] = {"renew", "commit", "roll-back"};  // by PendingAction
+std::string Text(const SettlePendingCommand& c) {
+  return kPendingVerbs[static_cast<int>(c.action)] + LeasesText(c.leases);
+}
 std::string Text(const KickCommand& c) {
   return "kick " + std::string(c.queue) + (c.takes_sleepers ? " sleepers" : "") +
          " bound=" + std::to_string(c.bound) +
@@ -462,6 +466,12 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, CommandWords*
     return c;
   }
   if (verb == "return") return ReturnUndeliveredCommand{words->Leases()};
+  for (const auto action :
+       {PendingAction::kRenew, PendingAction::kRelease, PendingAction::kCancel}) {
+    if (verb == kPendingVerbs[static_cast<int>(action)]) {
+      return SettlePendingCommand{words->Leases(), action};
+    }
+  }
   return std::nullopt;
 }
 
@@ -685,6 +695,10 @@ std::string CommandText(const Command& command) {
   identity += WordIf(!command.scope.empty(), "scope", std::string(command.scope));
   const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
   if (enqueue != nullptr && enqueue->existence == Existence::kRequire) identity += " existing";
+  if (enqueue != nullptr && !enqueue->pending.none()) {
+    identity += " pending=" + std::to_string(enqueue->pending.token.value()) +
+                " timeout=" + DurationText(enqueue->pending.timeout);
+  }
   identity += std::visit([](const auto& body) { return ConditionWords(body); }, command.body);
   if (identity.empty()) return text;
   return text + " ;" + identity;
@@ -716,6 +730,9 @@ std::optional<Command> ParseCommand(std::string_view line, std::string* error) {
   if (!body.has_value()) body = ReadTravelCommand(line, &words);
   auto* const enqueue = body.has_value() ? std::get_if<EnqueueCommand>(&*body) : nullptr;
   if (enqueue != nullptr && identity.Flag("existing")) enqueue->existence = Existence::kRequire;
+  if (enqueue != nullptr) {
+    enqueue->pending = {LeaseToken(identity.Number("pending", 0)), identity.Duration("timeout")};
+  }
   if (body.has_value()) std::visit([&](auto& c) { ReadConditionWords(&identity, &c); }, *body);
   *error = body.has_value() ? words.Error() + identity.Error() : "no such command: " + verb;
   if (!error->empty()) return std::nullopt;

@@ -79,6 +79,13 @@ class OraclePair {
   std::string StepOnce(TimedCommand timed) {
     auto* const expire = std::get_if<ExpireCommand>(&timed.command.body);
     if (expire != nullptr && oracle_.ExpireOrderShows(timed.now)) expire->max = kExpireAllAtOnce;
+    // The oracle releases pending jobs first.
+    const auto times_out = [&timed](const auto& entry) {
+      return IsPending(entry.second) && PendingUntil(entry.second) <= timed.now;
+    };
+    if (expire != nullptr && std::ranges::any_of(oracle_.jobs(), times_out)) {
+      expire->order = DueOrder::kOldestFirst;
+    }
     const auto* reserve = std::get_if<ReserveCommand>(&timed.command.body);
     if (reserve != nullptr && MustExpireBefore(*reserve, timed.now)) {
       const std::string wrong = StepOnce({{{}, ExpireCommand{}}, timed.now});

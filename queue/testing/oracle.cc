@@ -148,8 +148,9 @@ bool Oracle::FindQueue(std::string_view name, QueueRecord* record) const {
     if (IsSuspended(job)) ++record->flow.Mutable().suspended;
     if (HasWakeTime(job)) ++record->flow.Mutable().timed;
     if (IsSetAside(job)) ++record->flow.Mutable().set_aside;
+    if (IsPending(job)) ++record->flow.Mutable().pending;
     const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
-    record->ttl_count += waits && job.expires != LogTime::Never();
+    record->ttl_count += waits && !IsPending(job) && job.expires != LogTime::Never();
     record->urgent += job.state == JobState::kReady && job.priority < kUrgentBelow;
   }
   for (const auto& [key, dedup] : dedups_) record->dedup_count += key.first == record->id;
@@ -409,7 +410,7 @@ Outcome Oracle::Do(const ReserveJobCommand& command) {
   Job* job = Refreshed(Scoped(command.job));
   if (job == nullptr) return Just(OutcomeCode::kJobNotFound);
   if (job->state == JobState::kReserved) return Just(OutcomeCode::kReserved);
-  if (job->flow.needs_waits != 0) return Just(OutcomeCode::kJobNotFound);
+  if (job->flow.needs_waits != 0 || IsPending(*job)) return Just(OutcomeCode::kJobNotFound);
   const uint64_t cap = QueueOf(*job)->options.max_reserved;
   if (cap != 0 && Count(job->queue, JobState::kReserved) >= cap) {
     return Just(OutcomeCode::kReservedCap);
@@ -593,6 +594,7 @@ Outcome Oracle::Do(const KickCommand& command) {
   Outcome outcome;
   for (const Job& job : Range(queue->id, from)) {
     if (outcome.number.jobs() >= std::min(command.bound, kKickMax)) break;
+    if (IsPending(job)) continue;
     const bool sleeps = level_ >= FeatureLevel(8) && IsSleeping(job) && !command.takes_sleepers;
     if (sleeps || HasWakeTime(job)) {
       Use("bulk kick skips a sleeper");
@@ -619,6 +621,7 @@ Outcome Oracle::Do(const KickJobsCommand& command) {
     } else if (job == nullptr) {
       outcome.items.push_back(Refused(id, OutcomeCode::kJobNotFound));
     } else if ((job->state != JobState::kBuried && job->state != JobState::kDelayed) ||
+               IsPending(*job) ||
                (!command.steps.empty() &&
                 (job->token != command.token || job->kin.steps + command.steps.size() > 20'000))) {
       outcome.items.push_back(Refused(id, OutcomeCode::kNotKickable));

@@ -27,6 +27,7 @@
 #include "queue/model/job_news.h"
 #include "queue/model/job_note.h"
 #include "queue/model/outcome.h"
+#include "queue/model/pending.h"
 #include "queue/model/records.h"
 #include "queue/tables/outbox.h"
 #include "queue/testing/group_model.h"
@@ -205,6 +206,13 @@ class Oracle {
   Outcome Do(const SettlePushCommand& command);
   Outcome Do(const CancelChildrenCommand& command);
   Outcome Do(const SendCommand& command);
+  Outcome Do(const SettlePendingCommand& command);
+
+  // oracle_pending.cc
+  ItemOutcome AddPending(const JobSpec& spec, const PendingTerms& terms, QueueRecord* queue);
+  // It replaces no job with an id above `newest_replaced`.
+  ItemOutcome ReleasePending(JobId id, JobId newest_replaced);
+  void ReleaseTimedOut();
 
   static bool HasRelatives(const Job& job);
   static bool IsWellFormedComplete(const CompleteCommand& command);
@@ -473,6 +481,7 @@ class Oracle {
   uint64_t next_queue_ = 1;
   uint64_t next_session_ = 1;
   std::map<JobId, Job> jobs_;
+  std::map<JobId, JobSpec> pending_specs_;  // as enqueued
   std::map<JobId, std::vector<FailureRecord>> failures_;
   std::map<std::string, QueueRecord, std::less<>> queues_;
   std::map<std::pair<QueueId, std::string>, DedupRecord> dedups_;

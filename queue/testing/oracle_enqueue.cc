@@ -154,8 +154,10 @@ Outcome Oracle::Do(const EnqueueCommand& command) {
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
   Outcome outcome;
   for (const JobSpec& spec : command.jobs) {
-    outcome.items.push_back(EnqueueNext(outcome, spec, queue, BatchId()));
+    outcome.items.push_back(command.pending.none() ? EnqueueNext(outcome, spec, queue, BatchId())
+                                                   : AddPending(spec, command.pending, queue));
   }
+  outcome.number = OutcomeNumber::OfPendingToken(command.pending.token);
   return Summed(std::move(outcome));
 }
 

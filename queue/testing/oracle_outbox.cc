@@ -170,7 +170,8 @@ OutcomeCode Oracle::MoveOne(const MoveCommand& command, const MoveCommand::Move&
   Job* job = Find(Scoped(move.job));
   if (job == nullptr || job->queue != queue->id) return OutcomeCode::kJobNotFound;
   if (!command.as_letters) job = Refreshed(move.job);
-  if (job == nullptr || job->state != command.state) return OutcomeCode::kJobNotFound;
+  if (job == nullptr || job->state != command.state || IsPending(*job))
+    return OutcomeCode::kJobNotFound;
   if (IsInWorkflow(*job)) {
     Use("job of a workflow is not moved");
     return OutcomeCode::kJobNotFound;

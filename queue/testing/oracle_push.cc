@@ -126,7 +126,9 @@ Outcome Oracle::Do(const SettlePushCommand& command) {
   }
   Job* const job = Refreshed(Scoped(command.held.job));
   OutcomeCode why = OutcomeCode::kOk;
-  if (job == nullptr || PushStepNeedsLease(command.step)) {
+  if (job != nullptr && IsPending(*job)) {
+    why = OutcomeCode::kJobNotFound;
+  } else if (job == nullptr || PushStepNeedsLease(command.step)) {
     Leased(command.held, &why);
   } else if (job->token != command.held.token) {
     why = OutcomeCode::kLeaseInvalid;

@@ -21,6 +21,7 @@ void Oracle::Retime(const ConfigureQueueCommand& command, const QueueRecord& bef
       if (!job.has_own_ttl) Use("ttl is retimed");
     }
     if (!command.delay_change.has_value() || job.reserves != 0 || job.kicks != 0) continue;
+    if (IsPending(job)) continue;
     const auto [was, delay] = *command.delay_change;
     // It has waited as long as the queue had asked, or it waits for the new delay.
     const LogTime due = job.created + was <= now_ ? job.created : job.created + delay;

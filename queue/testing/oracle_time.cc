@@ -58,7 +58,7 @@ bool Oracle::ExpireTimed(Job* job) {
 
 bool Oracle::TtlEnded(const Job& job) const {
   const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
-  return waits && job.expires <= now_;
+  return waits && !IsPending(job) && job.expires <= now_;
 }
 
 void Oracle::ExpireTtl(Job* job) {
@@ -172,6 +172,7 @@ void Oracle::ExpireRest() {
 }
 
 Outcome Oracle::Do(const ExpireCommand&) {
+  ReleaseTimedOut();
   if (ExpireOrderShows(now_)) {
     // A cancel finds the jobs as time and closed holders have left them.
     for (const auto& [name, queue] : queues_) {
@@ -191,6 +192,10 @@ Outcome Oracle::Do(const ExpireCommand&) {
 LogTime Oracle::NextJobDeadline() const {
   LogTime next = NextRecordDeadline();
   for (const auto& [id, job] : jobs_) {
+    if (IsPending(job)) {
+      next = std::min(next, PendingUntil(job));
+      continue;
+    }
     if (job.state == JobState::kReserved || job.state == JobState::kDelayed) {
       next = std::min(next, job.due);
     }

@@ -10,6 +10,7 @@
 #include "queue/testing/option_examples.h"
 #include "queue/testing/oracle.h"
 #include "queue/testing/random_history.h"
+#include "queue/testing/random_pending.h"
 #include "queue/testing/random_push.h"
 #include "queue/testing/random_travel.h"
 #include "queue/testing/random_workflows.h"
@@ -98,6 +99,10 @@ class Generator {
     travels_ = travels_ || has_workflows_;
     // The half whose requests always find room goes on to level 8.
     has_level8_ = requests_max_ > 30;
+    // The last quarter of each run of 32 seeds has pending jobs, and always goes there.
+    has_pending_ = seed % 32 >= 24;
+    if (has_pending_) requests_max_ = 1'000'000;
+    has_level8_ = has_level8_ || has_pending_;
   }
 
   CommandStream Run(size_t length) {
@@ -133,6 +138,7 @@ class Generator {
       if (auto* const push = std::get_if<SettlePushCommand>(&body); push != nullptr && level8_) {
         if (const LeaseRef next = DrawLease(); next.job != JobId()) push->next = next;
       }
+      if (has_pending_ && level8_) AddPendingTo(&body, oracle_, &prng_);
       Emit(Wrap(std::move(body)));
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
     }
@@ -712,6 +718,7 @@ class Generator {
   bool pushes_ = false;
   bool overrides_ = false;
   bool has_workflows_ = false;
+  bool has_pending_ = false;
   bool calm_ = false;
   bool upgraded_ = false;  // to feature level 5
   bool level6_ = false;

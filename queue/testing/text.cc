@@ -9,6 +9,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "queue/testing/history_text.h"
 
@@ -94,6 +95,9 @@ void AppendKinship(std::ostringstream& out, const Job& job) {
 }
 
 bool ShowsState(const CommandBody& body, const ItemOutcome& item) {
+  if (const auto* settle = std::get_if<SettlePendingCommand>(&body)) {
+    return settle->action != PendingAction::kCancel;
+  }
   if (const auto* complete = std::get_if<CompleteCommand>(&body)) {
     return complete->mode != CompleteMode::kDelete || item.job != complete->held.job;
   }
@@ -227,7 +231,11 @@ std::string HolderText(const Holder& holder) {
 std::string JobText(const Job& job, Detail detail) {
   std::ostringstream out;
   out << job.id.value() << " " << StateText(job.state);
-  if (job.state != JobState::kReady) out << " " << TimeText(job.due);
+  if (IsPending(job)) {
+    out << " pending_until=" << TimeText(PendingUntil(job));
+  } else if (job.state != JobState::kReady) {
+    out << " " << TimeText(job.due);
+  }
   if (IsAtBack(job)) out << " place=" << PlaceOf(job);
   if (job.state == JobState::kBuried) {
     out << " " << kReasonTexts[static_cast<int>(job.buried_reason)];
@@ -338,6 +346,7 @@ std::string QueueText(const QueueRecord& queue) {
   if (flow.suspended != 0) out << " suspended=" << flow.suspended;
   if (flow.timed != 0) out << " timed=" << flow.timed;
   if (flow.set_aside != 0) out << " set_aside=" << flow.set_aside;
+  if (flow.pending != 0) out << " pending=" << flow.pending;
   if (queue.held_until != LogTime()) out << " held_until=" << TimeText(queue.held_until);
   if (queue.push != nullptr) out << " push=" << queue.push->version << ":" << queue.push->settings;
   if (queue.has_options) out << "\n " << OptionsText(queue.options, kFirstLevelOptionFields);

@@ -81,6 +81,31 @@ Violation CheckSimpleJobFields(const v1::JobSpec& job, JobSpec* spec) {
   // End of generated code.
   return nullptr;
 }
+
+using JobMessages = google::protobuf::RepeatedPtrField<v1::JobSpec>;
+
+size_t BytesHintOf(const std::string& queue, const JobMessages& jobs) {
+  size_t bytes_hint = queue.size() + kJobBytesHint;
+  for (const v1::JobSpec& job : jobs)
+    bytes_hint += job.body().size() + 2 * job.group().size() + kJobBytesHint;
+  return bytes_hint;
+}
+
+Violation EncodeJobs(const JobMessages& jobs, size_t body_bytes_max, EnqueueEncoder* out) {
+  std::string envelope;
+  for (int i = 0; i < jobs.size(); ++i) {
+    JobSpec spec;
+    PayloadView payload;
+    if (Violation violation =
+            CheckJobWithEnvelope(jobs[i], body_bytes_max, &spec, &payload, &envelope)) {
+      violation->field = absl::StrCat("jobs[", i, "].", violation->field);
+      return violation;
+    }
+    out->Add(spec, payload);
+  }
+  return nullptr;
+}
+
 // Request: EnqueueRequest or EnqueueStreamRequest.
 // `sequence`: the number of the request in its series, or 0.
 template <class Request>
@@ -102,26 +127,13 @@ Violation Encode(uint64_t sequence, const Request& request, size_t body_bytes_ma
                                                       request.request_id_lifetime(), &identity)) {
     return violation;
   }
-  size_t bytes_hint = queue.size() + kJobBytesHint;
-  for (const v1::JobSpec& job : jobs)
-    bytes_hint += job.body().size() + 2 * job.group().size() + kJobBytesHint;
-  out->emplace(identity, queue, bytes_hint);
+  out->emplace(identity, queue, BytesHintOf(queue, jobs));
   if (request.expected_revision() != 0) {
     (*out)->RequireRevision(QueueRevision(request.expected_revision()));
   } else if (request.must_exist()) {
     (*out)->RequireQueue();
   }
-  std::string envelope;
-  for (int i = 0; i < jobs.size(); ++i) {
-    JobSpec spec;
-    PayloadView payload;
-    if (Violation violation =
-            CheckJobWithEnvelope(jobs[i], body_bytes_max, &spec, &payload, &envelope)) {
-      violation->field = absl::StrCat("jobs[", i, "].", violation->field);
-      return violation;
-    }
-    (*out)->Add(spec, payload);
-  }
+  if (Violation violation = EncodeJobs(jobs, body_bytes_max, &**out)) return violation;
   return request.has_batch() ? EncodeBatch(request.batch(), body_bytes_max, &**out) : nullptr;
 }
 
@@ -227,6 +239,53 @@ Violation EncodeEnqueue(const v1::EnqueueRequest& request, size_t body_bytes_max
 Violation EncodeEnqueue(const v1::EnqueueStreamRequest& request, size_t body_bytes_max,
                         std::optional<EnqueueEncoder>* out) {
   return Encode(0, request, body_bytes_max, out);
+}
+
+Violation EncodeEnqueue(const v1::EnqueuePendingRequest& request, size_t body_bytes_max,
+                        std::string_view caller, LeaseToken token,
+                        std::optional<EnqueueEncoder>* out) {
+  const std::string& queue = request.queue();
+  if (Violation violation = CheckQueueName("queue", queue)) return violation;
+  if (Violation violation = CheckItems("jobs", request.jobs_size())) return violation;
+  for (int i = 0; i < request.jobs_size(); ++i) {
+    if (!request.jobs(i).buried()) continue;
+    return MakeViolation(absl::StrCat("jobs[", i, "].buried"), "cannot be set for a pending job");
+  }
+  constexpr SpanRange kRange = {LogDuration::Seconds(1), kPendingTimeoutMax};
+  LogDuration timeout;
+  if (auto violation = CheckSpan("timeout", request.timeout(), kRange, &timeout)) return violation;
+  RequestIdentity identity;
+  const std::string method = "EnqueuePending " + std::string(caller);
+  if (auto violation = ReadRequestIdentity(method, queue, request, &identity)) return violation;
+  EnqueueEncoder& command = out->emplace(identity, queue, BytesHintOf(queue, request.jobs()));
+  command.MakePending({token, timeout == LogDuration() ? kPendingTimeoutDefault : timeout});
+  if (request.must_exist()) command.RequireQueue();
+  return EncodeJobs(request.jobs(), body_bytes_max, &command);
+}
+
+Violation ToCommand(const v1::SettlePendingRequest& request, Command* out) {
+  if (request.action() == v1::PENDING_ACTION_UNSPECIFIED ||
+      !v1::PendingAction_IsValid(request.action())) {
+    return MakeViolation("action",
+                         absl::StrCat(static_cast<int>(request.action()),
+                                      " is not a PendingAction (RENEW, RELEASE, CANCEL)"));
+  }
+  auto& command = out->body.emplace<SettlePendingCommand>();
+  command.action = static_cast<PendingAction>(request.action() - v1::PENDING_ACTION_RENEW);
+  if (Violation violation = CheckItems("jobs", request.jobs_size())) return violation;
+  for (const v1::PendingJob& job : request.jobs()) {
+    Violation violation = CheckJobId("job_id", job.job_id());
+    if (violation == nullptr && job.token() == 0)
+      violation = MakeViolation("token", "must not be 0");
+    if (violation != nullptr) {
+      violation->field = absl::StrCat("jobs[", command.leases.size(), "].", violation->field);
+      return violation;
+    }
+    command.leases.push_back({JobId(job.job_id()), LeaseToken(job.token())});
+  }
+  // A remembered renewal would not renew.
+  if (command.action == PendingAction::kRenew) return nullptr;
+  return ReadRequestIdentity("SettlePending", "", request, &out->request);
 }
 
 void FillEnqueueResults(const Outcome& outcome,

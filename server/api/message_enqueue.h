@@ -1,4 +1,4 @@
-// Enqueue requests to commands, and outcomes to their results; for Enqueue and EnqueueStream.
+// Enqueue requests to commands, and outcomes to their results, also for pending jobs.
 //
 // Thread-safety: functions without state.
 
@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "proto/holdfast/v1/enqueue.pb.h"
 #include "queue/model/outcome.h"
@@ -37,6 +38,11 @@ Violation EncodeEnqueue(const v1::EnqueueRequest& request, size_t body_bytes_max
                         std::optional<EnqueueEncoder>* out);
 Violation EncodeEnqueue(const v1::EnqueueStreamRequest& request, size_t body_bytes_max,
                         std::optional<EnqueueEncoder>* out);
+// A repeat gets the first call's token, so the request id belongs to the identity `caller`.
+Violation EncodeEnqueue(const v1::EnqueuePendingRequest& request, size_t body_bytes_max,
+                        std::string_view caller, LeaseToken token,
+                        std::optional<EnqueueEncoder>* out);
+Violation ToCommand(const v1::SettlePendingRequest& request, Command* out);
 
 void FillEnqueueResults(const Outcome& outcome,
                         google::protobuf::RepeatedPtrField<v1::EnqueueResult>* out);

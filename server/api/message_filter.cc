@@ -20,6 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/coding.h"
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "server/api/error_codes.h"
 #include "server/api/message_failure.h"
@@ -78,7 +79,7 @@ bool IsWithinBound(const JobView& view, const JobBound& bound) {
   if (!view.failures.empty() && view.failures.back().time > bound.time) return false;
   if (job.state == JobState::kBuried) return job.due <= bound.time;
   if (job.state != JobState::kDelayed) return true;
-  if (IsSetAside(job)) return true;
+  if (IsSetAside(job) || IsPending(job)) return true;
   if (IsSuspended(job)) return SuspendedSince(job) <= bound.time;
   // A backoff leaves Job::delay unchanged. Its start is the failure, which was checked above.
   const bool backs_off = view.failures.empty() ? job.failures > 0 || job.losses > 0

@@ -13,6 +13,7 @@
 #include "base/skipped_time.h"
 #include "queue/model/command.h"
 #include "queue/model/group_rules.h"
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "server/api/message_attributes.h"
 #include "server/api/message_batch.h"
@@ -127,7 +128,8 @@ void FillStateTimes(const Job& job, LogTime now, LogDuration shift, v1::Job* out
     case JobState::kReady:
       break;
     case JobState::kDelayed:
-      if (!IsSetAside(job)) FillTime(job.due, shift, out->mutable_ready_time());
+      if (!IsSetAside(job)) FillTime(ReadyTimeOf(job), shift, out->mutable_ready_time());
+      if (IsPending(job)) FillTime(PendingUntil(job), shift, out->mutable_pending_until());
       break;
     case JobState::kReserved:
       out->mutable_lease()->set_job_id(job.id.value());
@@ -332,6 +334,7 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   counts->set_waiting_dead_letters(record.flow->waiting_letters);
   counts->set_suspended(record.flow->suspended);
   counts->set_set_aside(record.flow->set_aside);
+  counts->set_pending(record.flow->pending);
   counts->set_groups(record.groups->groups);
   counts->set_waiting_groups(WaitingGroups(*record.groups));
   counts->set_stopped_groups(record.groups->waiting[static_cast<size_t>(GroupWait::kBuried)]);

@@ -21,6 +21,12 @@ std::string NewSecret() {
   return kSecretPrefix + absl::BytesToHexString(bytes);
 }
 
+uint64_t NewSecretNumber() {
+  uint64_t bits = 0;
+  CHECK_EQ(RAND_bytes(reinterpret_cast<unsigned char*>(&bits), sizeof(bits)), 1);
+  return bits >> 11 | 1;
+}
+
 std::string DigestOf(std::string_view bytes) {
   std::string digest(SHA256_DIGEST_LENGTH, '\0');
   CHECK(SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),

@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_SERVER_AUTH_SECRET_H_
 #define HOLDFAST_SERVER_AUTH_SECRET_H_
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,8 @@ namespace holdfast::auth {
 inline constexpr char kSecretPrefix[] = "hf_";
 
 std::string NewSecret();
+// Cannot be guessed. 1 to 2^53 - 1, so that a double holds it.
+uint64_t NewSecretNumber();
 // SHA-256, as 32 bytes.
 std::string DigestOf(std::string_view bytes);
 // Takes the same time wherever two texts of one length differ.

@@ -68,7 +68,8 @@ void TestClock::LookAtQueue(const QueueRecord& queue, LogTime now, Look* look) {
   // Only a timer ends a suspension, so the test can answer an approval first.
   const bool ends_by_time =
       queue.deadline < now + LogDuration::Micros(kSuspensionSpan.micros() / 4 * 3);
-  const uint64_t untimed = queue.flow->suspended - queue.flow->timed + queue.flow->set_aside;
+  const uint64_t untimed =
+      queue.flow->suspended - queue.flow->timed + queue.flow->set_aside + queue.flow->pending;
   if (waiting > untimed && queue.paused_until != LogTime::Never() && ends_by_time) {
     look->until_deadline = std::min(look->until_deadline, std::max(queue.deadline, now) - now);
   }

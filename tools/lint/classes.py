@@ -11,7 +11,7 @@ import tempfile
 METHODS_MAX = 30
 # The two state machines, whose methods are their inputs and queries. They must not grow.
 # HoldfastService has one method for each call of the API.
-_LARGER = {"Machine": 35, "raft::Core": 35, "HoldfastService": 35}
+_LARGER = {"Machine": 35, "raft::Core": 35, "HoldfastService": 37}
 
 _KINDS = {"prototype": "methods", "function": "methods", "member": "fields"}
 _NOT_SHIPPED = re.compile(r"^tests/|/testing/|_(test|fuzz|bench|fixture)\.")

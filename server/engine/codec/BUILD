@@ -9,6 +9,7 @@ holdfast_package(
     private = [
         "command_levels.h",
         "job_spec_codec.h",
+        "list_codec.h",
         "outbox_command_codec.h",
         "outbox_row_codec.h",
         "schedule_command_codec.h",

@@ -12,6 +12,7 @@
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
+#include "server/engine/codec/list_codec.h"
 #include "server/engine/codec/naming_key_levels.h"
 #include "server/engine/codec/note_codec.h"
 #include "server/engine/codec/outbox_command_codec.h"
@@ -33,7 +34,7 @@ using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kSend));
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kSettlePending));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 
@@ -163,40 +164,6 @@ bool AcceptLateLeases(CommandBody* body) {
 
 bool ReadRevision(ByteReader* in, QueueRevision* revision) {
   return Read(in, revision) && *revision != QueueRevision();
-}
-
-// --- Lists.
-void PutLeases(std::string* out, const LeaseRefs& leases) {
-  CHECK_LE(leases.size(), kItemsPerCommandMax);
-  Put(out, leases.size());
-  for (const LeaseRef& lease : leases) {
-    Put(out, lease.job);
-    Put(out, lease.token);
-  }
-}
-bool ReadLeases(ByteReader* in, LeaseRefs* leases) {
-  uint64_t count = 0;
-  if (!ReadCount(in, kItemsPerCommandMax, 2, &count)) return false;
-  leases->resize(count);
-  for (LeaseRef& lease : *leases) {
-    if (!Read(in, &lease.job) || !Read(in, &lease.token)) return false;
-  }
-  return true;
-}
-
-void PutJobs(std::string* out, const absl::InlinedVector<JobId, 1>& jobs) {
-  CHECK_LE(jobs.size(), kItemsPerCommandMax);
-  Put(out, jobs.size());
-  for (const JobId job : jobs) Put(out, job);
-}
-bool ReadJobs(ByteReader* in, absl::InlinedVector<JobId, 1>* jobs) {
-  uint64_t count = 0;
-  if (!ReadCount(in, kItemsPerCommandMax, 1, &count)) return false;
-  jobs->resize(count);
-  for (JobId& job : *jobs) {
-    if (!Read(in, &job)) return false;
-  }
-  return true;
 }
 
 // --- Bodies. An enqueue's is EnqueueEncoder's and ReadEnqueue's.
@@ -334,6 +301,14 @@ void PutBody(std::string* out, const ReturnUndeliveredCommand& body) {
 }
 bool ReadBody(ByteReader* in, ReturnUndeliveredCommand* body) {
   return ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const SettlePendingCommand& body) {
+  PutEnum(out, body.action);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, SettlePendingCommand* body) {
+  return ReadEnum(in, PendingAction::kCancel, &body->action) && ReadLeases(in, &body->leases);
 }
 
 void PutBody(std::string* out, const KickCommand& body) {
@@ -534,6 +509,9 @@ bool ReadBody(ByteReader* in, PutCatalogCommand* body) {
 }
 
 // --- Enqueue.
+// It is no level, and no batch change begins with it.
+constexpr uint8_t kPendingTermsMark = 128;
+
 bool ReadEnqueue(ByteReader* in, uint8_t flags, EnqueueCommand* body,
                  absl::InlinedVector<std::string_view, 1>* payloads) {
   uint8_t low = 0;
@@ -549,7 +527,13 @@ bool ReadEnqueue(ByteReader* in, uint8_t flags, EnqueueCommand* body,
   for (size_t i = 0; i < count; ++i) {
     if (!ReadJobSpec(in, &body->jobs[i], &(*payloads)[i])) return false;
   }
-  return in->remaining() == 0 || ReadBatchChange(in, &body->batch.emplace());
+  if (in->remaining() == 0) return true;
+  uint8_t mark = 0;
+  if (ByteReader ahead = *in; !ahead.Fixed8(&mark) || mark != kPendingTermsMark) {
+    return ReadBatchChange(in, &body->batch.emplace());
+  }
+  return in->Fixed8(&mark) && Read(in, &body->pending.token) && Read(in, &body->pending.timeout) &&
+         !body->pending.none();
 }
 
 template <class Body>
@@ -677,6 +661,7 @@ void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload, u
 }
 
 void EnqueueEncoder::SetBatch(const BatchChange& batch) {
+  CHECK(pending_.none());
   Needs(batch.strict ? kLevelOfBatchTies : kLevelOfOutbox);
   has_follow_up_ = batch.has_follow_up();
   if (BatchHasNamingKey(batch)) Needs(kLevelOfNamingKeys);
@@ -706,6 +691,10 @@ void EnqueueEncoder::NoteTypedPayload() {
 std::string EnqueueEncoder::Finish() && {
   bytes_[count_offset_] = static_cast<char>(jobs_ & 0xff);
   bytes_[count_offset_ + 1] = static_cast<char>(jobs_ >> 8);
+  if (!pending_.none()) {
+    PutFixed8(&bytes_, kPendingTermsMark);
+    field_codec::PutEach(&bytes_, pending_.token, pending_.timeout);
+  }
   PutTail(&bytes_, level_, rejects_);
   return std::move(bytes_);
 }
@@ -718,6 +707,7 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
     EnqueueEncoder encoder(command.request, enqueue->queue, bytes + 32 * payloads.size());
     encoder.RequireRevision(enqueue->revision);
     encoder.Reject(command.rejects);
+    encoder.MakePending(enqueue->pending);
     if (enqueue->has_typed_payloads) encoder.NoteTypedPayload();
     for (size_t i = 0; i < payloads.size(); ++i) {
       const JobSpec& job = enqueue->jobs[i];

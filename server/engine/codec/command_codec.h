@@ -73,6 +73,7 @@ enum class CommandKind : uint8_t {
   kUpdateGroup = 40,
   kCancelChildren = 41,
   kSend = 42,
+  kSettlePending = 43,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.
@@ -110,6 +111,12 @@ class EnqueueEncoder {
   // Call it at most once. Before the first job, it moves no bytes.
   void RequireRevision(QueueRevision revision);
 
+  // See EnqueueCommand::pending. Call it at most once, and not with a batch.
+  void MakePending(const PendingTerms& terms) {
+    pending_ = terms;
+    if (!terms.none()) Needs(kLevelOfPending);
+  }
+
   // See Command::rejects. Call it at most once, at any time.
   void Reject(Rejections rejects) {
     rejects_ = rejects;
@@ -140,6 +147,7 @@ class EnqueueEncoder {
   FeatureLevel level_ = kFirstLevel;
   bool has_follow_up_ = false;
   Rejections rejects_;
+  PendingTerms pending_;
 };
 
 // The feature level that replicas must have to read the command. Of bytes that are no command: any.

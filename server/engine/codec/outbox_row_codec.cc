@@ -57,9 +57,12 @@ bool ReadQueueFlow(ByteReader* in, QueueFlow* flow) {
 
 void PutWaitCounts(std::string* out, const QueueFlow& flow) {
   PutEach(out, flow.timed, flow.set_aside, flow.total_unread_messages);
+  if (flow.pending != 0) PutEach(out, flow.pending, flow.pending_check);
 }
 bool ReadWaitCounts(ByteReader* in, QueueFlow* flow) {
   return ReadEach(in, &flow->timed, &flow->set_aside, &flow->total_unread_messages) &&
+         (in->remaining() == 0 ||
+          (ReadEach(in, &flow->pending, &flow->pending_check) && flow->pending != 0)) &&
          flow->has_wait_counts();
 }
 

@@ -7,6 +7,7 @@
 #include "base/types.h"
 #include "queue/model/command.h"
 #include "queue/model/naming_keys.h"
+#include "queue/model/pending.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/inherited_ttl.h"
@@ -151,6 +152,11 @@ GoldenLines GoldenLevel8Commands() {
   lines.emplace_back("command.move_statuses", EncodeCommand({{}, move}));
   lines.emplace_back("command.deliver_receipt", GoldenDeliveryWith(GoldenReceiptProvenance()));
   lines.emplace_back("command.deliver_inherited_ttl", GoldenDeliveryWith(GoldenInheritedTtl({})));
+  const EnqueueCommand pending = {
+      .queue = "mail", .jobs = {}, .pending = {LeaseToken(77), kPendingTimeoutDefault}};
+  lines.emplace_back("command.enqueue_pending", EncodeCommand({{}, pending}));
+  const SettlePendingCommand cancel = {{{JobId(35), LeaseToken(77)}}, PendingAction::kCancel};
+  lines.emplace_back("command.settle_pending", EncodeCommand({{}, cancel}));
   AddGoldenWaitCommands(&lines);
   AddGoldenMessageCommands(&lines);
   return lines;
@@ -167,7 +173,20 @@ GoldenLines GoldenLevel8Rows(const Job& plain) {
   named.key_scope = DedupScope::kNaming;
   const DedupRecord key = {QueueId(2), "order-7", JobId(35), LogTime::Never(),
                            LogTime::FromMicros(1'764'000'000'000'000)};
+  Job pending = plain;
+  SetPending({LeaseToken(77), kPendingTimeoutDefault}, key.window_end, &pending);
+  QueueRecord with_pending = queue;
+  with_pending.flow.Mutable() = {.pending = 2, .pending_check = key.window_end};
+  JobSpec parked;
+  parked.dedup_key = key.key;
+  parked.dedup_scope = DedupScope::kNaming;
+  parked.on_repeat = OnRepeat::kReplace;
+  parked.dedup_window = LogDuration::Seconds(5);
+  parked.max_delay = LogDuration::Seconds(9);
   return {
+      {"row.job_pending", EncodeJobRow(pending)},
+      {"row.queue_pending", EncodeQueueRow(with_pending)},
+      {"key.dedup_parked", DedupRowKey(ShardId(3), key.queue, ParkedKey(key.job, parked))},
       {"provenance.inherited_ttl", GoldenInheritedTtl({.predecessor = JobId(35)})},
       {"row.job_flow_marks", EncodeJobRow(marked)},
       {"row.queue_wait_counts", EncodeQueueRow(queue)},

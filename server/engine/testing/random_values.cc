@@ -460,6 +460,9 @@ RandomValues::EncodableCommand RandomValues::AnyCommand(size_t kind) {
     EncodableCommand enqueue = Enqueue();
     auto& body = std::get<EnqueueCommand>(enqueue.command.body);
     if (prng_.Chance(1, 4)) body.batch = ChangeOfBatch();
+    if (!body.batch.has_value() && prng_.Chance(1, 8)) {
+      body.pending = {LeaseToken(Number() | 1), Duration()};
+    }
     if (prng_.Chance(1, 8)) body.existence = Existence::kRequire;
     if (prng_.Chance(1, 16)) body.revision = QueueRevision(Number());
     body.has_typed_payloads = prng_.Chance(1, 8);
@@ -478,6 +481,7 @@ CommandBody RandomValues::RowCommand(size_t kind) {
     return UpdateGroupCommand{Bytes(kQueueNameBytesMax), Bytes(kGroupNameBytesMax + 1),
                               static_cast<uint8_t>(prng_.Below(8)), Overrides(), Number()};
   }
+  if (kind == 42) return SettlePendingCommand{Leases(), static_cast<PendingAction>(prng_.Below(3))};
   if (kind > 28) return OutboxCommand(kind);
   if (kind == 25) {
     PutCatalogCommand put;

@@ -89,7 +89,7 @@ bool SameLists(const List& a, const List& b) {
 bool SameBody(const EnqueueCommand& a, const EnqueueCommand& b) {
   return a.queue == b.queue && SameLists(a.jobs, b.jobs) && a.revision == b.revision &&
          a.has_typed_payloads == b.has_typed_payloads && a.existence == b.existence &&
-         a.batch.has_value() == b.batch.has_value() &&
+         a.pending == b.pending && a.batch.has_value() == b.batch.has_value() &&
          SameFields(a.batch.value_or(BatchChange()), b.batch.value_or(BatchChange()));
 }
 bool SameBody(const ReserveCommand& a, const ReserveCommand& b) {
@@ -122,6 +122,9 @@ bool SameBody(const BuryCommand& a, const BuryCommand& b) {
 }
 bool SameBody(const ReturnUndeliveredCommand& a, const ReturnUndeliveredCommand& b) {
   return SameLists(a.leases, b.leases);
+}
+bool SameBody(const SettlePendingCommand& a, const SettlePendingCommand& b) {
+  return SameLists(a.leases, b.leases) && a.action == b.action;
 }
 bool SameBody(const KickCommand& a, const KickCommand& b) {
   return a.queue == b.queue && a.bound == b.bound && a.from == b.from &&

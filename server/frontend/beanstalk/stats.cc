@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
+#include "queue/model/pending.h"
 #include "server/frontend/beanstalk/reply.h"
 
 namespace holdfast::beanstalk {
@@ -83,7 +84,8 @@ std::string StatsJob(const JobView& view, LogTime now) {
   yaml.Number("age", SecondsUntil(now, job.created));
   yaml.Number("delay", Seconds(job.delay));
   yaml.Number("ttr", Seconds(job.lease));
-  yaml.Number("time-left", timed && job.due != LogTime::Never() ? SecondsUntil(job.due, now) : 0);
+  yaml.Number("time-left",
+              timed && job.due != LogTime::Never() ? SecondsUntil(ReadyTimeOf(job), now) : 0);
   yaml.Number("file", 0);
   yaml.Number("reserves", job.reserves);
   yaml.Number("timeouts", job.timeouts);

@@ -80,6 +80,8 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
         .handler = [this, &served](rpc::Call* call, const rpc::Message* request, rpc::Message*) {
           if (served.request == &v1::EnqueueRequest::default_instance()) {
             enqueues_to_ = static_cast<const v1::EnqueueRequest*>(request)->queue();
+          } else if (served.request == &v1::EnqueuePendingRequest::default_instance()) {
+            enqueues_to_ = static_cast<const v1::EnqueuePendingRequest*>(request)->queue();
           }
           served.handler(call, request, response_.get());
         }};

@@ -33,6 +33,20 @@ void RemoveSilencedWarnings(const std::string& silenced, google::protobuf::Messa
   }
 }
 
+template <class Response>
+void WarnOfRefusedJobs(const std::string& queue, google::protobuf::Message* response) {
+  if (response->GetDescriptor() != Response::descriptor()) return;
+  auto& enqueued = static_cast<Response&>(*response);
+  const auto lacks_room = [](const v1::EnqueueResult& result) {
+    return result.error().code() == static_cast<int>(absl::StatusCode::kResourceExhausted);
+  };
+  if (std::any_of(enqueued.results().begin(), enqueued.results().end(), lacks_room)) {
+    CallWarnings warnings;
+    warnings.Add(kWarnJobRefused, queue);
+    warnings.Report(enqueued.mutable_warnings());
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<HttpWarningSettings> TakeWarningSettings(HttpRequest* request) {
@@ -70,17 +84,8 @@ absl::StatusOr<HttpWarningSettings> TakeWarningSettings(HttpRequest* request) {
 
 void FinishHttpWarnings(const HttpWarningSettings& settings, const std::string& queue,
                         google::protobuf::Message* response) {
-  if (response->GetDescriptor() == v1::EnqueueResponse::descriptor()) {
-    auto& enqueued = static_cast<v1::EnqueueResponse&>(*response);
-    const auto lacks_room = [](const v1::EnqueueResult& result) {
-      return result.error().code() == static_cast<int>(absl::StatusCode::kResourceExhausted);
-    };
-    if (std::any_of(enqueued.results().begin(), enqueued.results().end(), lacks_room)) {
-      CallWarnings warnings;
-      warnings.Add(kWarnJobRefused, queue);
-      warnings.Report(enqueued.mutable_warnings());
-    }
-  }
+  WarnOfRefusedJobs<v1::EnqueueResponse>(queue, response);
+  WarnOfRefusedJobs<v1::EnqueuePendingResponse>(queue, response);
   if (!settings.silenced.empty()) RemoveSilencedWarnings(settings.silenced, response);
 }
 

@@ -4,7 +4,7 @@
 // No thread ever waits: a call's answer is sent from the engine's callback. Methods are in files
 // by duty: service.cc (Reserve and the streams), service_enqueue.cc, service_settle.cc,
 // service_inspect.cc, service_queues.cc, service_batches.cc, service_rerun.cc,
-// service_workflows.cc, wait_call.cc.
+// service_pending.cc, service_workflows.cc, wait_call.cc.
 //
 // Thread-safety: thread-safe (every loop calls it). Ownership: engine and registry
 // must outlive it.
@@ -53,6 +53,8 @@ class HoldfastService final : public rpc::Service {
   explicit HoldfastService(const CallEnvironment& environment);
 
   void Enqueue(rpc::Call*, const v1::EnqueueRequest*, v1::EnqueueResponse*);
+  void EnqueuePending(rpc::Call*, const v1::EnqueuePendingRequest*, v1::EnqueuePendingResponse*);
+  void SettlePending(rpc::Call*, const v1::SettlePendingRequest*, v1::SettlePendingResponse*);
   void Reserve(rpc::Call*, const v1::ReserveRequest*, v1::ReserveResponse*);
   void Delete(rpc::Call*, const v1::DeleteRequest*, v1::DeleteResponse*);
   void Release(rpc::Call*, const v1::ReleaseRequest*, v1::ReleaseResponse*);

@@ -50,6 +50,7 @@ MODULES = (
     "key_promises",
     "history_crossing_promises",
     "enqueue_promises",
+    "pending_promises",
     "series_promises",
     "slot_promises",
     "label_promises",

@@ -34,6 +34,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "identities_test",
     "keys_test",
     "matrix_test",
+    "pending_test",
     "placed_test",
     "providers_test",
     "push_test",

@@ -120,6 +120,10 @@ class Matrix(InFolder):
             return pair | {"all": True} if "all" in fields else pair
         if name in LEASE_REQUESTS:
             return {"lease": node.add_lease("mail"), **LEASE_REQUESTS[name]}
+        if name == "Holdfast/SettlePending":
+            added = node.admin.call("EnqueuePending", queue="mail", jobs=[{}])
+            return {"jobs": [{"job_id": added["results"][0]["job_id"], "token": added["token"]}],
+                    "action": "PENDING_ACTION_CANCEL"}
         if name == "Holdfast/RerunJob":
             job_id = node.add_job("mail")
             node.admin.call("DeleteJobs", job_ids=[job_id], keep_finished="3600s")

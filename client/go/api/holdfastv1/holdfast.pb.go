@@ -2800,9 +2800,11 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x0fQUEUE_ORDER_AGE\x10\x04\x12\x16\n" +
 	"\x12QUEUE_ORDER_BURIED\x10\x05\x12\x18\n" +
 	"\x14QUEUE_ORDER_FAILURES\x10\x06\x12\x1a\n" +
-	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\xd7\x13\n" +
+	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\x8a\x15\n" +
 	"\bHoldfast\x12D\n" +
-	"\aEnqueue\x12\x1b.holdfast.v1.EnqueueRequest\x1a\x1c.holdfast.v1.EnqueueResponse\x12D\n" +
+	"\aEnqueue\x12\x1b.holdfast.v1.EnqueueRequest\x1a\x1c.holdfast.v1.EnqueueResponse\x12Y\n" +
+	"\x0eEnqueuePending\x12\".holdfast.v1.EnqueuePendingRequest\x1a#.holdfast.v1.EnqueuePendingResponse\x12V\n" +
+	"\rSettlePending\x12!.holdfast.v1.SettlePendingRequest\x1a\".holdfast.v1.SettlePendingResponse\x12D\n" +
 	"\aReserve\x12\x1b.holdfast.v1.ReserveRequest\x1a\x1c.holdfast.v1.ReserveResponse\x12A\n" +
 	"\x06Delete\x12\x1a.holdfast.v1.DeleteRequest\x1a\x1b.holdfast.v1.DeleteResponse\x12D\n" +
 	"\aRelease\x12\x1b.holdfast.v1.ReleaseRequest\x1a\x1c.holdfast.v1.ReleaseResponse\x12>\n" +
@@ -2907,38 +2909,42 @@ var file_holdfast_v1_holdfast_proto_goTypes = []any{
 	(*RetryPolicy)(nil),                // 45: holdfast.v1.RetryPolicy
 	(*Batch)(nil),                      // 46: holdfast.v1.Batch
 	(*EnqueueRequest)(nil),             // 47: holdfast.v1.EnqueueRequest
-	(*DeleteRequest)(nil),              // 48: holdfast.v1.DeleteRequest
-	(*ReleaseRequest)(nil),             // 49: holdfast.v1.ReleaseRequest
-	(*TouchRequest)(nil),               // 50: holdfast.v1.TouchRequest
-	(*BuryRequest)(nil),                // 51: holdfast.v1.BuryRequest
-	(*CompleteRequest)(nil),            // 52: holdfast.v1.CompleteRequest
-	(*AddStepsRequest)(nil),            // 53: holdfast.v1.AddStepsRequest
-	(*ListStepsRequest)(nil),           // 54: holdfast.v1.ListStepsRequest
-	(*FinishJobRequest)(nil),           // 55: holdfast.v1.FinishJobRequest
-	(*SendMessageRequest)(nil),         // 56: holdfast.v1.SendMessageRequest
-	(*WaitForJobRequest)(nil),          // 57: holdfast.v1.WaitForJobRequest
-	(*RerunJobRequest)(nil),            // 58: holdfast.v1.RerunJobRequest
-	(*ListGroupsRequest)(nil),          // 59: holdfast.v1.ListGroupsRequest
-	(*UpdateGroupRequest)(nil),         // 60: holdfast.v1.UpdateGroupRequest
-	(*EnqueueStreamRequest)(nil),       // 61: holdfast.v1.EnqueueStreamRequest
-	(*WorkRequest)(nil),                // 62: holdfast.v1.WorkRequest
-	(*EnqueueResponse)(nil),            // 63: holdfast.v1.EnqueueResponse
-	(*DeleteResponse)(nil),             // 64: holdfast.v1.DeleteResponse
-	(*ReleaseResponse)(nil),            // 65: holdfast.v1.ReleaseResponse
-	(*TouchResponse)(nil),              // 66: holdfast.v1.TouchResponse
-	(*BuryResponse)(nil),               // 67: holdfast.v1.BuryResponse
-	(*CompleteResponse)(nil),           // 68: holdfast.v1.CompleteResponse
-	(*AddStepsResponse)(nil),           // 69: holdfast.v1.AddStepsResponse
-	(*ListStepsResponse)(nil),          // 70: holdfast.v1.ListStepsResponse
-	(*FinishJobResponse)(nil),          // 71: holdfast.v1.FinishJobResponse
-	(*SendMessageResponse)(nil),        // 72: holdfast.v1.SendMessageResponse
-	(*WaitForJobResponse)(nil),         // 73: holdfast.v1.WaitForJobResponse
-	(*RerunJobResponse)(nil),           // 74: holdfast.v1.RerunJobResponse
-	(*ListGroupsResponse)(nil),         // 75: holdfast.v1.ListGroupsResponse
-	(*JobGroup)(nil),                   // 76: holdfast.v1.JobGroup
-	(*QueueDefaults)(nil),              // 77: holdfast.v1.QueueDefaults
-	(*EnqueueStreamResponse)(nil),      // 78: holdfast.v1.EnqueueStreamResponse
-	(*WorkResponse)(nil),               // 79: holdfast.v1.WorkResponse
+	(*EnqueuePendingRequest)(nil),      // 48: holdfast.v1.EnqueuePendingRequest
+	(*SettlePendingRequest)(nil),       // 49: holdfast.v1.SettlePendingRequest
+	(*DeleteRequest)(nil),              // 50: holdfast.v1.DeleteRequest
+	(*ReleaseRequest)(nil),             // 51: holdfast.v1.ReleaseRequest
+	(*TouchRequest)(nil),               // 52: holdfast.v1.TouchRequest
+	(*BuryRequest)(nil),                // 53: holdfast.v1.BuryRequest
+	(*CompleteRequest)(nil),            // 54: holdfast.v1.CompleteRequest
+	(*AddStepsRequest)(nil),            // 55: holdfast.v1.AddStepsRequest
+	(*ListStepsRequest)(nil),           // 56: holdfast.v1.ListStepsRequest
+	(*FinishJobRequest)(nil),           // 57: holdfast.v1.FinishJobRequest
+	(*SendMessageRequest)(nil),         // 58: holdfast.v1.SendMessageRequest
+	(*WaitForJobRequest)(nil),          // 59: holdfast.v1.WaitForJobRequest
+	(*RerunJobRequest)(nil),            // 60: holdfast.v1.RerunJobRequest
+	(*ListGroupsRequest)(nil),          // 61: holdfast.v1.ListGroupsRequest
+	(*UpdateGroupRequest)(nil),         // 62: holdfast.v1.UpdateGroupRequest
+	(*EnqueueStreamRequest)(nil),       // 63: holdfast.v1.EnqueueStreamRequest
+	(*WorkRequest)(nil),                // 64: holdfast.v1.WorkRequest
+	(*EnqueueResponse)(nil),            // 65: holdfast.v1.EnqueueResponse
+	(*EnqueuePendingResponse)(nil),     // 66: holdfast.v1.EnqueuePendingResponse
+	(*SettlePendingResponse)(nil),      // 67: holdfast.v1.SettlePendingResponse
+	(*DeleteResponse)(nil),             // 68: holdfast.v1.DeleteResponse
+	(*ReleaseResponse)(nil),            // 69: holdfast.v1.ReleaseResponse
+	(*TouchResponse)(nil),              // 70: holdfast.v1.TouchResponse
+	(*BuryResponse)(nil),               // 71: holdfast.v1.BuryResponse
+	(*CompleteResponse)(nil),           // 72: holdfast.v1.CompleteResponse
+	(*AddStepsResponse)(nil),           // 73: holdfast.v1.AddStepsResponse
+	(*ListStepsResponse)(nil),          // 74: holdfast.v1.ListStepsResponse
+	(*FinishJobResponse)(nil),          // 75: holdfast.v1.FinishJobResponse
+	(*SendMessageResponse)(nil),        // 76: holdfast.v1.SendMessageResponse
+	(*WaitForJobResponse)(nil),         // 77: holdfast.v1.WaitForJobResponse
+	(*RerunJobResponse)(nil),           // 78: holdfast.v1.RerunJobResponse
+	(*ListGroupsResponse)(nil),         // 79: holdfast.v1.ListGroupsResponse
+	(*JobGroup)(nil),                   // 80: holdfast.v1.JobGroup
+	(*QueueDefaults)(nil),              // 81: holdfast.v1.QueueDefaults
+	(*EnqueueStreamResponse)(nil),      // 82: holdfast.v1.EnqueueStreamResponse
+	(*WorkResponse)(nil),               // 83: holdfast.v1.WorkResponse
 }
 var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	34, // 0: holdfast.v1.ReserveRequest.wait:type_name -> google.protobuf.Duration
@@ -2980,75 +2986,79 @@ var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	37, // 36: holdfast.v1.DeleteQueueResponse.warnings:type_name -> holdfast.v1.CallWarning
 	46, // 37: holdfast.v1.ListBatchesResponse.batches:type_name -> holdfast.v1.Batch
 	47, // 38: holdfast.v1.Holdfast.Enqueue:input_type -> holdfast.v1.EnqueueRequest
-	2,  // 39: holdfast.v1.Holdfast.Reserve:input_type -> holdfast.v1.ReserveRequest
-	48, // 40: holdfast.v1.Holdfast.Delete:input_type -> holdfast.v1.DeleteRequest
-	49, // 41: holdfast.v1.Holdfast.Release:input_type -> holdfast.v1.ReleaseRequest
-	50, // 42: holdfast.v1.Holdfast.Touch:input_type -> holdfast.v1.TouchRequest
-	51, // 43: holdfast.v1.Holdfast.Bury:input_type -> holdfast.v1.BuryRequest
-	52, // 44: holdfast.v1.Holdfast.Complete:input_type -> holdfast.v1.CompleteRequest
-	53, // 45: holdfast.v1.Holdfast.AddSteps:input_type -> holdfast.v1.AddStepsRequest
-	54, // 46: holdfast.v1.Holdfast.ListSteps:input_type -> holdfast.v1.ListStepsRequest
-	55, // 47: holdfast.v1.Holdfast.FinishJob:input_type -> holdfast.v1.FinishJobRequest
-	56, // 48: holdfast.v1.Holdfast.SendMessage:input_type -> holdfast.v1.SendMessageRequest
-	4,  // 49: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
-	6,  // 50: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
-	9,  // 51: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
-	12, // 52: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
-	57, // 53: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
-	58, // 54: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
-	14, // 55: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
-	16, // 56: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
-	18, // 57: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
-	20, // 58: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
-	22, // 59: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
-	23, // 60: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
-	26, // 61: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
-	59, // 62: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
-	60, // 63: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
-	30, // 64: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
-	31, // 65: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
-	33, // 66: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
-	28, // 67: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
-	24, // 68: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
-	25, // 69: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
-	61, // 70: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
-	62, // 71: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
-	63, // 72: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
-	3,  // 73: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
-	64, // 74: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
-	65, // 75: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
-	66, // 76: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
-	67, // 77: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
-	68, // 78: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
-	69, // 79: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
-	70, // 80: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
-	71, // 81: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
-	72, // 82: holdfast.v1.Holdfast.SendMessage:output_type -> holdfast.v1.SendMessageResponse
-	5,  // 83: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
-	7,  // 84: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
-	11, // 85: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
-	13, // 86: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
-	73, // 87: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
-	74, // 88: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
-	15, // 89: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
-	17, // 90: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
-	19, // 91: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
-	21, // 92: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
-	43, // 93: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
-	43, // 94: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
-	27, // 95: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
-	75, // 96: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
-	76, // 97: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
-	46, // 98: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
-	32, // 99: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
-	46, // 100: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
-	29, // 101: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
-	77, // 102: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	77, // 103: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	78, // 104: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
-	79, // 105: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
-	72, // [72:106] is the sub-list for method output_type
-	38, // [38:72] is the sub-list for method input_type
+	48, // 39: holdfast.v1.Holdfast.EnqueuePending:input_type -> holdfast.v1.EnqueuePendingRequest
+	49, // 40: holdfast.v1.Holdfast.SettlePending:input_type -> holdfast.v1.SettlePendingRequest
+	2,  // 41: holdfast.v1.Holdfast.Reserve:input_type -> holdfast.v1.ReserveRequest
+	50, // 42: holdfast.v1.Holdfast.Delete:input_type -> holdfast.v1.DeleteRequest
+	51, // 43: holdfast.v1.Holdfast.Release:input_type -> holdfast.v1.ReleaseRequest
+	52, // 44: holdfast.v1.Holdfast.Touch:input_type -> holdfast.v1.TouchRequest
+	53, // 45: holdfast.v1.Holdfast.Bury:input_type -> holdfast.v1.BuryRequest
+	54, // 46: holdfast.v1.Holdfast.Complete:input_type -> holdfast.v1.CompleteRequest
+	55, // 47: holdfast.v1.Holdfast.AddSteps:input_type -> holdfast.v1.AddStepsRequest
+	56, // 48: holdfast.v1.Holdfast.ListSteps:input_type -> holdfast.v1.ListStepsRequest
+	57, // 49: holdfast.v1.Holdfast.FinishJob:input_type -> holdfast.v1.FinishJobRequest
+	58, // 50: holdfast.v1.Holdfast.SendMessage:input_type -> holdfast.v1.SendMessageRequest
+	4,  // 51: holdfast.v1.Holdfast.Kick:input_type -> holdfast.v1.KickRequest
+	6,  // 52: holdfast.v1.Holdfast.KickJobs:input_type -> holdfast.v1.KickJobsRequest
+	9,  // 53: holdfast.v1.Holdfast.Peek:input_type -> holdfast.v1.PeekRequest
+	12, // 54: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
+	59, // 55: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
+	60, // 56: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
+	14, // 57: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
+	16, // 58: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
+	18, // 59: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
+	20, // 60: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
+	22, // 61: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
+	23, // 62: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
+	26, // 63: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
+	61, // 64: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
+	62, // 65: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
+	30, // 66: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
+	31, // 67: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
+	33, // 68: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
+	28, // 69: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
+	24, // 70: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
+	25, // 71: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
+	63, // 72: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
+	64, // 73: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
+	65, // 74: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
+	66, // 75: holdfast.v1.Holdfast.EnqueuePending:output_type -> holdfast.v1.EnqueuePendingResponse
+	67, // 76: holdfast.v1.Holdfast.SettlePending:output_type -> holdfast.v1.SettlePendingResponse
+	3,  // 77: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
+	68, // 78: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
+	69, // 79: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
+	70, // 80: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
+	71, // 81: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
+	72, // 82: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
+	73, // 83: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
+	74, // 84: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
+	75, // 85: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
+	76, // 86: holdfast.v1.Holdfast.SendMessage:output_type -> holdfast.v1.SendMessageResponse
+	5,  // 87: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
+	7,  // 88: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
+	11, // 89: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
+	13, // 90: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
+	77, // 91: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
+	78, // 92: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
+	15, // 93: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
+	17, // 94: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
+	19, // 95: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
+	21, // 96: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
+	43, // 97: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
+	43, // 98: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
+	27, // 99: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
+	79, // 100: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
+	80, // 101: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
+	46, // 102: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
+	32, // 103: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
+	46, // 104: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
+	29, // 105: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
+	81, // 106: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	81, // 107: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	82, // 108: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
+	83, // 109: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
+	74, // [74:110] is the sub-list for method output_type
+	38, // [38:74] is the sub-list for method input_type
 	38, // [38:38] is the sub-list for extension type_name
 	38, // [38:38] is the sub-list for extension extendee
 	0,  // [0:38] is the sub-list for field type_name

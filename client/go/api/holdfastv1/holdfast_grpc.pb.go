@@ -87,6 +87,8 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Holdfast_Enqueue_FullMethodName             = "/holdfast.v1.Holdfast/Enqueue"
+	Holdfast_EnqueuePending_FullMethodName      = "/holdfast.v1.Holdfast/EnqueuePending"
+	Holdfast_SettlePending_FullMethodName       = "/holdfast.v1.Holdfast/SettlePending"
 	Holdfast_Reserve_FullMethodName             = "/holdfast.v1.Holdfast/Reserve"
 	Holdfast_Delete_FullMethodName              = "/holdfast.v1.Holdfast/Delete"
 	Holdfast_Release_FullMethodName             = "/holdfast.v1.Holdfast/Release"
@@ -136,6 +138,18 @@ type HoldfastClient interface {
 	// BATCH_CLOSED (nothing done). Idempotency: with a request_id, or for each job with a dedup_key.
 	// Options: permission=enqueue queue_field=queue
 	Enqueue(ctx context.Context, in *EnqueueRequest, opts ...grpc.CallOption) (*EnqueueResponse, error)
+	// Adds jobs from inside a database transaction. They are pending: stored, but not handed out
+	// until SettlePending releases them or their timeout ends. Until then they are DELAYED, hold no
+	// dedup key, block no group, do not expire, and cannot be kicked or moved. Their delay and ttl
+	// count from this call. Errors: as in Enqueue. Requires feature level 8; with UNIMPLEMENTED,
+	// nothing was added. Idempotency: with a request_id.
+	// Options: permission=enqueue queue_field=queue
+	EnqueuePending(ctx context.Context, in *EnqueuePendingRequest, opts ...grpc.CallOption) (*EnqueuePendingResponse, error)
+	// Renews, releases or cancels pending jobs. A full queue or disk does not stop it. Item errors:
+	// JOB_NOT_FOUND, also if the token is wrong or the job is no longer pending. Idempotency: with a
+	// request_id. Without one, a repeated release or cancel returns JOB_NOT_FOUND.
+	// Options: permission=enqueue
+	SettlePending(ctx context.Context, in *SettlePendingRequest, opts ...grpc.CallOption) (*SettlePendingResponse, error)
 	// Leases up to max_jobs ready jobs and returns them in the order in which they were chosen:
 	// smallest priority first and, at equal priority, the one that was enqueued first. Within a queue
 	// that is the smallest id. Ids of different queues do not show which job came first. Across
@@ -347,6 +361,26 @@ func (c *holdfastClient) Enqueue(ctx context.Context, in *EnqueueRequest, opts .
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(EnqueueResponse)
 	err := c.cc.Invoke(ctx, Holdfast_Enqueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *holdfastClient) EnqueuePending(ctx context.Context, in *EnqueuePendingRequest, opts ...grpc.CallOption) (*EnqueuePendingResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EnqueuePendingResponse)
+	err := c.cc.Invoke(ctx, Holdfast_EnqueuePending_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *holdfastClient) SettlePending(ctx context.Context, in *SettlePendingRequest, opts ...grpc.CallOption) (*SettlePendingResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SettlePendingResponse)
+	err := c.cc.Invoke(ctx, Holdfast_SettlePending_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -703,6 +737,18 @@ type HoldfastServer interface {
 	// BATCH_CLOSED (nothing done). Idempotency: with a request_id, or for each job with a dedup_key.
 	// Options: permission=enqueue queue_field=queue
 	Enqueue(context.Context, *EnqueueRequest) (*EnqueueResponse, error)
+	// Adds jobs from inside a database transaction. They are pending: stored, but not handed out
+	// until SettlePending releases them or their timeout ends. Until then they are DELAYED, hold no
+	// dedup key, block no group, do not expire, and cannot be kicked or moved. Their delay and ttl
+	// count from this call. Errors: as in Enqueue. Requires feature level 8; with UNIMPLEMENTED,
+	// nothing was added. Idempotency: with a request_id.
+	// Options: permission=enqueue queue_field=queue
+	EnqueuePending(context.Context, *EnqueuePendingRequest) (*EnqueuePendingResponse, error)
+	// Renews, releases or cancels pending jobs. A full queue or disk does not stop it. Item errors:
+	// JOB_NOT_FOUND, also if the token is wrong or the job is no longer pending. Idempotency: with a
+	// request_id. Without one, a repeated release or cancel returns JOB_NOT_FOUND.
+	// Options: permission=enqueue
+	SettlePending(context.Context, *SettlePendingRequest) (*SettlePendingResponse, error)
 	// Leases up to max_jobs ready jobs and returns them in the order in which they were chosen:
 	// smallest priority first and, at equal priority, the one that was enqueued first. Within a queue
 	// that is the smallest id. Ids of different queues do not show which job came first. Across
@@ -913,6 +959,12 @@ type UnimplementedHoldfastServer struct{}
 func (UnimplementedHoldfastServer) Enqueue(context.Context, *EnqueueRequest) (*EnqueueResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Enqueue not implemented")
 }
+func (UnimplementedHoldfastServer) EnqueuePending(context.Context, *EnqueuePendingRequest) (*EnqueuePendingResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method EnqueuePending not implemented")
+}
+func (UnimplementedHoldfastServer) SettlePending(context.Context, *SettlePendingRequest) (*SettlePendingResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SettlePending not implemented")
+}
 func (UnimplementedHoldfastServer) Reserve(context.Context, *ReserveRequest) (*ReserveResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Reserve not implemented")
 }
@@ -1047,6 +1099,42 @@ func _Holdfast_Enqueue_Handler(srv interface{}, ctx context.Context, dec func(in
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(HoldfastServer).Enqueue(ctx, req.(*EnqueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Holdfast_EnqueuePending_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EnqueuePendingRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).EnqueuePending(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_EnqueuePending_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).EnqueuePending(ctx, req.(*EnqueuePendingRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Holdfast_SettlePending_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SettlePendingRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).SettlePending(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_SettlePending_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).SettlePending(ctx, req.(*SettlePendingRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1633,6 +1721,14 @@ var Holdfast_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Enqueue",
 			Handler:    _Holdfast_Enqueue_Handler,
+		},
+		{
+			MethodName: "EnqueuePending",
+			Handler:    _Holdfast_EnqueuePending_Handler,
+		},
+		{
+			MethodName: "SettlePending",
+			Handler:    _Holdfast_SettlePending_Handler,
 		},
 		{
 			MethodName: "Reserve",

@@ -1109,8 +1109,11 @@ type Job struct {
 	WakeAfter uint32 `protobuf:"varint,50,opt,name=wake_after,json=wakeAfter,proto3" json:"wake_after,omitempty"`
 	// The messages that its handler has not received, as far as a worker has reported that. 0..1000.
 	UnreadMessages uint32 `protobuf:"varint,51,opt,name=unread_messages,json=unreadMessages,proto3" json:"unread_messages,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// When the server releases it, unless its producer renews it first; see EnqueuePending. Its
+	// ready_time assumes that release. Unset: it is not pending.
+	PendingUntil  *timestamppb.Timestamp `protobuf:"bytes,52,opt,name=pending_until,json=pendingUntil,proto3" json:"pending_until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -1498,6 +1501,13 @@ func (x *Job) GetUnreadMessages() uint32 {
 		return x.UnreadMessages
 	}
 	return 0
+}
+
+func (x *Job) GetPendingUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PendingUntil
+	}
+	return nil
 }
 
 // One row of a job's steps. The first VALUE, END or SLEEP of a name decides the step, until a
@@ -3315,7 +3325,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_priority\"\xff\x11\n" +
+	"\t_priority\"\xc0\x12\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -3379,7 +3389,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\twake_time\x181 \x01(\v2\x1a.google.protobuf.TimestampR\bwakeTime\x12\x1d\n" +
 	"\n" +
 	"wake_after\x182 \x01(\rR\twakeAfter\x12'\n" +
-	"\x0funread_messages\x183 \x01(\rR\x0eunreadMessages\x1a=\n" +
+	"\x0funread_messages\x183 \x01(\rR\x0eunreadMessages\x12?\n" +
+	"\rpending_until\x184 \x01(\v2\x1a.google.protobuf.TimestampR\fpendingUntil\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb3\x05\n" +
@@ -3712,43 +3723,44 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	36, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
 	13, // 35: holdfast.v1.Job.steps:type_name -> holdfast.v1.Step
 	36, // 36: holdfast.v1.Job.wake_time:type_name -> google.protobuf.Timestamp
-	3,  // 37: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
-	15, // 38: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
-	35, // 39: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
-	36, // 40: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
-	5,  // 41: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
-	18, // 42: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
-	36, // 43: holdfast.v1.Step.due_time:type_name -> google.protobuf.Timestamp
-	26, // 44: holdfast.v1.Step.on_abort:type_name -> holdfast.v1.FollowUp
-	36, // 45: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
-	4,  // 46: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
-	5,  // 47: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	36, // 48: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
-	15, // 49: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	36, // 50: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
-	17, // 51: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
-	6,  // 52: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	36, // 53: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	36, // 54: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
-	22, // 55: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	34, // 56: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
-	5,  // 57: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	36, // 58: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	36, // 59: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
-	1,  // 60: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	36, // 61: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
-	11, // 62: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
-	26, // 63: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
-	26, // 64: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	35, // 65: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
-	9,  // 66: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	36, // 67: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	36, // 68: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
-	69, // [69:69] is the sub-list for method output_type
-	69, // [69:69] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	36, // 37: holdfast.v1.Job.pending_until:type_name -> google.protobuf.Timestamp
+	3,  // 38: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
+	15, // 39: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
+	35, // 40: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
+	36, // 41: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
+	5,  // 42: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
+	18, // 43: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
+	36, // 44: holdfast.v1.Step.due_time:type_name -> google.protobuf.Timestamp
+	26, // 45: holdfast.v1.Step.on_abort:type_name -> holdfast.v1.FollowUp
+	36, // 46: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	4,  // 47: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
+	5,  // 48: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
+	36, // 49: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	15, // 50: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
+	36, // 51: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	17, // 52: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
+	6,  // 53: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
+	36, // 54: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	36, // 55: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	22, // 56: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
+	34, // 57: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	5,  // 58: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
+	36, // 59: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	36, // 60: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	1,  // 61: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
+	36, // 62: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	11, // 63: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
+	26, // 64: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
+	26, // 65: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
+	35, // 66: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	9,  // 67: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
+	36, // 68: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	36, // 69: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	70, // [70:70] is the sub-list for method output_type
+	70, // [70:70] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }

@@ -912,8 +912,10 @@ type QueueCounts struct {
 	SetAside uint64 `protobuf:"varint,23,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"`
 	// The messages that jobs had not received when they left the queue.
 	TotalUnreadMessages uint64 `protobuf:"varint,24,opt,name=total_unread_messages,json=totalUnreadMessages,proto3" json:"total_unread_messages,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// The delayed jobs that wait for their producer's transaction; see EnqueuePending.
+	Pending       uint64 `protobuf:"varint,25,opt,name=pending,proto3" json:"pending,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QueueCounts) Reset() {
@@ -1110,6 +1112,13 @@ func (x *QueueCounts) GetSetAside() uint64 {
 func (x *QueueCounts) GetTotalUnreadMessages() uint64 {
 	if x != nil {
 		return x.TotalUnreadMessages
+	}
+	return 0
+}
+
+func (x *QueueCounts) GetPending() uint64 {
+	if x != nil {
+		return x.Pending
 	}
 	return 0
 }
@@ -1805,7 +1814,7 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\rQueueDefaults\x12;\n" +
 	"\fretry_policy\x18\x01 \x01(\v2\x18.holdfast.v1.RetryPolicyR\vretryPolicy\x12\x14\n" +
 	"\x05mixed\x18\x02 \x01(\bR\x05mixed\x124\n" +
-	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xde\x06\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xf8\x06\n" +
 	"\vQueueCounts\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\x04R\x05ready\x12\x18\n" +
 	"\adelayed\x18\x02 \x01(\x04R\adelayed\x12\x1a\n" +
@@ -1831,7 +1840,8 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\rpaused_groups\x18\x15 \x01(\x04R\fpausedGroups\x12\x1c\n" +
 	"\tsuspended\x18\x16 \x01(\x04R\tsuspended\x12\x1b\n" +
 	"\tset_aside\x18\x17 \x01(\x04R\bsetAside\x122\n" +
-	"\x15total_unread_messages\x18\x18 \x01(\x04R\x13totalUnreadMessages\"h\n" +
+	"\x15total_unread_messages\x18\x18 \x01(\x04R\x13totalUnreadMessages\x12\x18\n" +
+	"\apending\x18\x19 \x01(\x04R\apending\"h\n" +
 	"\tRateLimit\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\rR\x04jobs\x121\n" +
 	"\x06period\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06period\x12\x14\n" +

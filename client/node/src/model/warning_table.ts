@@ -236,6 +236,13 @@ export const WARNING_KINDS = {
     text: "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in " +
       "the middle of their jobs. Stop the worker when the signal arrives.",
   },
+  worker_on_another_loop: {
+    fromServer: false,
+    rejectable: false,
+    text: "The worker was started inside an event loop, but runs its async handlers on " +
+      "another, where the application's connections and pools fail. Use `async with " +
+      "worker`, or await worker.run_async().",
+  },
   stop_signals_programs: {
     fromServer: false,
     rejectable: false,
@@ -429,6 +436,20 @@ export const WARNING_KINDS = {
     text: "This enqueue is not part of the open transaction, so its job can run before the " +
       "commit or after a rollback. Enqueue through the outbox.",
   },
+  pending_unsupported: {
+    fromServer: false,
+    rejectable: true,
+    text: "The cluster is below feature level 8, so a job that is enqueued in a transaction" +
+      " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster " +
+      "upgrade`, or use the outbox.",
+  },
+  result_polled_in_transaction: {
+    fromServer: false,
+    rejectable: true,
+    text: "A transaction is polling the result of its own task, so the task will run before" +
+      " the commit, and a rollback will not cancel it. Wait for the result after the " +
+      "commit, or decorate the task with @enqueue_at_once.",
+  },
   step_rolled_back: {
     fromServer: false,
     rejectable: false,
@@ -442,6 +463,12 @@ export const WARNING_KINDS = {
     text: "The library cannot tell whether a rollback undoes a step. If the step is stored," +
       " its writes may be lost. Otherwise its other effects may repeat. Begin and end " +
       "the transaction inside the step.",
+  },
+  outbox_outside_transaction: {
+    fromServer: false,
+    rejectable: true,
+    text: "A TypeORM DataSource writes the outbox row on its own connection, so the job " +
+      "survives a rollback. Pass the manager that transaction() gives to its callback.",
   },
 };
 

@@ -4,6 +4,7 @@ import type { AddStepsRequest } from '../generated/holdfast/v1/settle';
 import type { BatchSpec } from '../generated/holdfast/v1/job';
 import type { Child } from '../generated/holdfast/v1/settle';
 import type { CompleteRequest } from '../generated/holdfast/v1/settle';
+import type { EnqueuePendingRequest } from '../generated/holdfast/v1/enqueue';
 import type { EnqueueRequest } from '../generated/holdfast/v1/enqueue';
 import type { FollowUp } from '../generated/holdfast/v1/job';
 import type { JobFilter } from '../generated/holdfast/v1/job';
@@ -97,6 +98,14 @@ function inFollowUp(m: FollowUp, known: number): Found {
   if (m.job) {
     const found = inJobSpec(m.job, known);
     if (found) return { ...found, field: 'job' };
+  }
+  return undefined;
+}
+
+function inEnqueuePendingRequest(m: EnqueuePendingRequest, known: number): Found {
+  for (const [i, one] of (m.jobs ?? []).entries()) {
+    const found = inJobSpec(one, known);
+    if (found) return { ...found, field: `jobs[${i}]` };
   }
   return undefined;
 }
@@ -313,6 +322,7 @@ function inPutScheduleRequest(m: PutScheduleRequest, known: number): Found {
 
 export const BY_METHOD: Partial<Record<string, (m: object, known: number) => Found>> = {
   enqueue: inEnqueueRequest,
+  enqueuePending: inEnqueuePendingRequest,
   reserve: inReserveRequest,
   complete: inCompleteRequest,
   addSteps: inAddStepsRequest,

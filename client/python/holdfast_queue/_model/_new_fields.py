@@ -55,6 +55,13 @@ def _in_follow_up(m: Any, known: int) -> tuple[str, int] | None:
     return None
 
 
+def _in_enqueue_pending_request(m: Any, known: int) -> tuple[str, int] | None:
+    for one in m.jobs:
+        if found := _in_job_spec(one, known):
+            return found
+    return None
+
+
 def _in_reserve_request(m: Any, known: int) -> tuple[str, int] | None:
     if known < 6 and m.expected_revision:
         return "expected_revision", 6
@@ -219,6 +226,7 @@ def _in_put_schedule_request(m: Any, known: int) -> tuple[str, int] | None:
 
 BY_METHOD: dict[str, Callable[[Any, int], tuple[str, int] | None]] = {
     "Enqueue": _in_enqueue_request,
+    "EnqueuePending": _in_enqueue_pending_request,
     "Reserve": _in_reserve_request,
     "Complete": _in_complete_request,
     "AddSteps": _in_add_steps_request,

@@ -172,6 +172,11 @@ WARNING_KINDS = {
         False, False,
         "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
         "the middle of their jobs. Stop the worker when the signal arrives."),
+    "worker_on_another_loop": WarningKind(
+        False, False,
+        "The worker was started inside an event loop, but runs its async handlers on "
+        "another, where the application's connections and pools fail. Use `async with "
+        "worker`, or await worker.run_async()."),
     "stop_signals_programs": WarningKind(
         False, False,
         "This worker runs other programs, and systemd will signal them too when it stops "
@@ -307,6 +312,16 @@ WARNING_KINDS = {
         False, True,
         "This enqueue is not part of the open transaction, so its job can run before the "
         "commit or after a rollback. Enqueue through the outbox."),
+    "pending_unsupported": WarningKind(
+        False, True,
+        "The cluster is below feature level 8, so a job that is enqueued in a transaction"
+        " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster "
+        "upgrade`, or use the outbox."),
+    "result_polled_in_transaction": WarningKind(
+        False, True,
+        "A transaction is polling the result of its own task, so the task will run before"
+        " the commit, and a rollback will not cancel it. Wait for the result after the "
+        "commit, or decorate the task with @enqueue_at_once."),
     "step_rolled_back": WarningKind(
         False, False,
         "A step's transaction did not commit, so the next run repeats the step, including"
@@ -317,4 +332,8 @@ WARNING_KINDS = {
         "The library cannot tell whether a rollback undoes a step. If the step is stored,"
         " its writes may be lost. Otherwise its other effects may repeat. Begin and end "
         "the transaction inside the step."),
+    "outbox_outside_transaction": WarningKind(
+        False, True,
+        "A TypeORM DataSource writes the outbox row on its own connection, so the job "
+        "survives a rollback. Pass the manager that transaction() gives to its callback."),
 }

@@ -290,12 +290,13 @@ void Fields(auto& io, Is<HistoryTotals> auto& value) {
 
 void Fields(auto& io, Is<QueueFlow> auto& value) {
   auto& [total_expired, waiting_letters, oversized_bytes, fence, suspended, timed, set_aside,
-         total_unread_messages] = value;
+         total_unread_messages, pending, pending_check] = value;
   // No count reaches this bit, and it is set only from level 8 on.
   constexpr uint64_t kHasWaitCounts = uint64_t{1} << 63;
   uint64_t marked = suspended | (value.has_wait_counts() ? kHasWaitCounts : 0);
   io(total_expired, waiting_letters, oversized_bytes, fence, marked);
-  if (marked >= kHasWaitCounts) io(timed, set_aside, total_unread_messages);
+  if (marked >= kHasWaitCounts) io(timed, set_aside, total_unread_messages, pending);
+  if (pending != 0) io(pending_check);
   io.Require((marked >= kHasWaitCounts) == value.has_wait_counts());
   if constexpr (kIsRead<decltype(value)>) suspended = marked % kHasWaitCounts;
 }

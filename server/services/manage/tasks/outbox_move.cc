@@ -16,6 +16,7 @@
 #include "base/types.h"
 #include "queue/model/command.h"
 #include "queue/model/outcome.h"
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/api/failure.h"
@@ -89,6 +90,7 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
   if (!held.ok()) return {.obstacle = FailureOf(held.status())};
   std::map<std::string_view, std::optional<Failure>> checked;
   bool has_groups = false;
+  std::map<JobId, uint64_t> places;
   for (const JobView& view : jobs) {
     const std::string_view target = TargetOfMove(spec, view);
     const auto [check, is_new] = checked.try_emplace(target);
@@ -99,12 +101,16 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
       break;
     }
     if (!target.empty() && !obstacle.has_value() && !held->contains(view.job.id) &&
-        !IsInWorkflow(view.job)) {
+        !IsInWorkflow(view.job) && !IsPending(view.job)) {
       plan.move.state = view.job.state;
       plan.move.moves.push_back(MoveOfJob(view, target));
       has_groups |= HasGroup(view.job);
+      places[view.job.id] = PlaceOf(view.job);
     } else if (plan.left_behind.has_value()) {
       continue;
+    } else if (IsPending(view.job)) {
+      plan.left_behind =
+          JobStays(view, AnswerFor(Trouble::kInvalidField), "its transaction is still open");
     } else if (IsInWorkflow(view.job)) {
       plan.left_behind = WhyWorkflowJobStays(view);
     } else if (target.empty()) {
@@ -121,7 +127,7 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
   // The order within a group is that of the ids, which the jobs get as they arrive.
   if (has_groups) {
     std::sort(plan.move.moves.begin(), plan.move.moves.end(),
-              [](const auto& a, const auto& b) { return a.job < b.job; });
+              [&](const auto& a, const auto& b) { return places[a.job] < places[b.job]; });
   }
   return plan;
 }

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "server/api/message_filter.h"
 #include "server/api/outcome_table.h"
@@ -113,6 +114,10 @@ JobScan NextTaskJobsInOrder(BlockingEngine* engine, JobListQuery query, const Jo
 }
 
 Failure WhyRetrySkips(const Job& job) {
+  if (IsPending(job)) {
+    return {.answer = &AnswerFor(Trouble::kInvalidField),
+            .message = "Pending jobs are skipped, because their transactions are still open."};
+  }
   return {.answer = &AnswerFor(Trouble::kInvalidField),
           .message = IsSleeping(job)
                          ? "Sleeping workflows are skipped. To end their sleeps, name their ids, "
@@ -128,7 +133,8 @@ void SpareWorkflows(const manage::v1::TaskSpec& spec, JobListResult* page, TaskB
     return;
   const auto stays = [moves, &spec](const JobView& view) {
     if (moves) return IsInWorkflow(view.job);
-    return IsSuspended(view.job) || (IsSleeping(view.job) && spec.job_ids().empty());
+    return IsPending(view.job) || IsSuspended(view.job) ||
+           (IsSleeping(view.job) && spec.job_ids().empty());
   };
   const auto first = std::ranges::find_if(page->jobs, stays);
   if (first == page->jobs.end()) return;

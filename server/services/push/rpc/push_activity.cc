@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "queue/model/pending.h"
 #include "server/api/message_job.h"
 #include "server/services/push/rpc/push_messages.h"
 #include "server/services/push/subscriber_label.h"
@@ -63,8 +64,8 @@ void FillPushStatuses(const PushReport& report, const WorkerFacts& facts, LogDur
     push::v1::PushStatus* const added = out->add_statuses();
     if (status.state == SubscriberState::kPending && !IsFinished(job)) {
       if (job.state == JobState::kDelayed && job.due != LogTime::Never() &&
-          job.due > status.due + kPushSettleLag) {
-        status.due = job.due;
+          ReadyTimeOf(job) > status.due + kPushSettleLag) {
+        status.due = ReadyTimeOf(job);
       }
       const SubscriberWait* const wait = WaitOfSubscriber(status.name, facts);
       if (wait != nullptr && !wait->down_for.has_value()) {

@@ -13,6 +13,7 @@ import io.holdfast.v1.AddStepsRequest;
 import io.holdfast.v1.BatchSpec;
 import io.holdfast.v1.Child;
 import io.holdfast.v1.CompleteRequest;
+import io.holdfast.v1.EnqueuePendingRequest;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobFilter;
@@ -38,6 +39,9 @@ final class NewFields {
   /** Returns the level of a field that is set and newer than `known`, or 0. */
   static int levelIn(Message request, int known) {
     if (request instanceof EnqueueRequest m) {
+      return in(m, known);
+    }
+    if (request instanceof EnqueuePendingRequest m) {
       return in(m, known);
     }
     if (request instanceof ReserveRequest m) {
@@ -138,6 +142,15 @@ final class NewFields {
   private static int in(FollowUp m, int known) {
     if (m.hasJob() && in(m.getJob(), known) > 0) {
       return in(m.getJob(), known);
+    }
+    return 0;
+  }
+
+  private static int in(EnqueuePendingRequest m, int known) {
+    for (var one : m.getJobsList()) {
+      if (in(one, known) > 0) {
+        return in(one, known);
+      }
     }
     return 0;
   }

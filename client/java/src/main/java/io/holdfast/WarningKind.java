@@ -129,6 +129,10 @@ enum WarningKind {
   NO_SIGNAL_HANDLER("no_signal_handler", false, false,
       "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
           + "the middle of their jobs. Stop the worker when the signal arrives."),
+  WORKER_ON_ANOTHER_LOOP("worker_on_another_loop", false, false,
+      "The worker was started inside an event loop, but runs its async handlers on "
+          + "another, where the application's connections and pools fail. Use `async with "
+          + "worker`, or await worker.run_async()."),
   STOP_SIGNALS_PROGRAMS("stop_signals_programs", false, false,
       "This worker runs other programs, and systemd will signal them too when it stops "
           + "the service. If one then ends early and its handler returns, the unfinished job "
@@ -235,6 +239,14 @@ enum WarningKind {
   ENQUEUE_OUTSIDE_TRANSACTION("enqueue_outside_transaction", false, true,
       "This enqueue is not part of the open transaction, so its job can run before the "
           + "commit or after a rollback. Enqueue through the outbox."),
+  PENDING_UNSUPPORTED("pending_unsupported", false, true,
+      "The cluster is below feature level 8, so a job that is enqueued in a transaction"
+          + " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster "
+          + "upgrade`, or use the outbox."),
+  RESULT_POLLED_IN_TRANSACTION("result_polled_in_transaction", false, true,
+      "A transaction is polling the result of its own task, so the task will run before"
+          + " the commit, and a rollback will not cancel it. Wait for the result after the "
+          + "commit, or decorate the task with @enqueue_at_once."),
   STEP_ROLLED_BACK("step_rolled_back", false, false,
       "A step's transaction did not commit, so the next run repeats the step, including"
           + " its effects outside the database. Keep such effects and database writes in "
@@ -243,6 +255,9 @@ enum WarningKind {
       "The library cannot tell whether a rollback undoes a step. If the step is stored,"
           + " its writes may be lost. Otherwise its other effects may repeat. Begin and end "
           + "the transaction inside the step."),
+  OUTBOX_OUTSIDE_TRANSACTION("outbox_outside_transaction", false, true,
+      "A TypeORM DataSource writes the outbox row on its own connection, so the job "
+          + "survives a rollback. Pass the manager that transaction() gives to its callback."),
   ;
 
   final String code;
