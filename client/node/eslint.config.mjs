@@ -6,6 +6,14 @@ import ts from 'typescript-eslint';
 
 /** The folders of src/, from the bottom. */
 const LAYERS = ['model', 'transport', 'job', 'client', 'worker', 'testing'];
+const TIMERS = [
+  'setTimeout',
+  'clearTimeout',
+  'setInterval',
+  'clearInterval',
+  'setImmediate',
+  'performance',
+];
 
 /** A layer imports nothing from those above it or from the entry point, not even a type. */
 function importsOnlyDownward(layer, index) {
@@ -50,6 +58,7 @@ export default ts.config(
         console: 'readonly',
         performance: 'readonly',
         process: 'readonly',
+        Response: 'readonly',
         setImmediate: 'readonly',
         setTimeout: 'readonly',
         URL: 'readonly',
@@ -60,6 +69,17 @@ export default ts.config(
     // Client lists every call with its documentation.
     files: ['src/client/client.ts'],
     rules: { 'max-lines': 'off' },
+  },
+  {
+    files: ['src/**/*.ts'],
+    // FakeHoldfast follows a test's fake timers.
+    ignores: ['src/testing/fake_*'],
+    rules: {
+      'no-restricted-globals': [
+        'error',
+        ...TIMERS.map((name) => ({ name, message: 'Import it from model/real_time.' })),
+      ],
+    },
   },
   LAYERS.map(importsOnlyDownward),
   {

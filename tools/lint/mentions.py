@@ -29,7 +29,7 @@ _FOREIGN = {
     "client_max_body_size", "s3-no-check-bucket", "min-age", "ScaledObject",
     "TriggerAuthentication", "endpoint-url", "message-body", "Consumer.create", "SqsClient.builder",
     "CurlClient", "AWS_ENDPOINT_URL_SQS", "save-dev", "save-optional", "sys_platform", "entrypoint",
-    "Node.js", "wildcards", "TransactionTestCase",
+    "Next.js", "Node.js", "wildcards", "TransactionTestCase",
     "LoadCredential", "CREDENTIALS_DIRECTORY", "tpm2-device", "StorageClass",
     # Traefik and Envoy.
     "HostSNI(", "PathPrefix", "PathPrefix(", "DownstreamTlsContext", "HttpConnectionManager",

@@ -36,7 +36,9 @@ export type { JobsHandler, JobsWorkerOptions } from './worker/jobs_handler';
 export type { Lease } from './job/lease_argument';
 export type { RequestOf, ResponseOf, UnaryMethod } from './transport/methods';
 export type { Middleware } from './job/middleware';
-export { Outbox, type OutboxJobOptions, type OutboxOptions, type PgClient } from './client/outbox';
+export { Outbox, type OutboxJobOptions, type OutboxOptions } from './client/outbox';
+export type { OutboxTransaction, PgClient } from './client/transactions';
+export type { PendingJob } from './client/pending_jobs';
 export type { EnqueueResult } from './client/producer';
 export type { PushOptions, RotatePushSecretOptions } from './client/calls/push';
 export type {

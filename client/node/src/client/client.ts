@@ -48,6 +48,7 @@ import * as taskCalls from './calls/tasks';
 import { CLIENT_OPTIONS, type ClientOptions, checkTlsNames } from './client_options';
 import { ClusterBackend } from './cluster_backend';
 import { type EnvironmentOptions, readEnvironment } from './environment';
+import type { PendingJob } from './pending_jobs';
 import type { EnqueueResult } from './producer';
 import { Sender } from './sender';
 import type { TaskJobState, TaskOptions } from './task_spec';
@@ -199,6 +200,19 @@ export class Client {
     ...more: never[]
   ): Promise<EnqueueResult> {
     return enqueueCalls.enqueueWithResult(this, queue, data, options, more);
+  }
+
+  /**
+   * Like `enqueue`, inside a transaction of any database: the job waits until you release it. If
+   * this rejects, roll the transaction back. Requires feature level 8.
+   */
+  enqueuePending(
+    queue: string,
+    data?: unknown,
+    options?: EnqueueOptions,
+    ...more: never[]
+  ): Promise<PendingJob> {
+    return enqueueCalls.enqueuePending(this, queue, data, options, more);
   }
 
   /**

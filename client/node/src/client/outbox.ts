@@ -12,6 +12,7 @@ import { OptionNames } from '../model/options';
 import { toTracing } from '../job/tracing';
 import { optional, show, toText } from '../model/values';
 import { Warnings } from '../model/warnings';
+import { type OutboxTransaction, isTypeOrmPool, writerOf } from './transactions';
 
 export interface OutboxOptions extends Pick<ClientOptions, 'codec' | 'inject' | 'openTelemetry'> {
   /** `name` or `schema.name`, in lower case. By default `holdfast_outbox`. */
@@ -22,11 +23,6 @@ export interface OutboxOptions extends Pick<ClientOptions, 'codec' | 'inject' | 
 }
 
 export type OutboxJobOptions = Omit<EnqueueOptions, 'timeout' | 'typedAttributes'>;
-
-/** A `Client` of `pg`, or the result of `pool.connect()`. */
-export interface PgClient {
-  query(text: string, values: string[]): Promise<unknown>;
-}
 
 const OPTIONS = new OptionNames<OutboxOptions>('Outbox', [
   'table',
@@ -87,17 +83,6 @@ function checkStored(spec: JobSpec): void {
   throw new TypeError(`the outbox table cannot hold ${other}${advice}`);
 }
 
-function checkClient(client: Partial<PgClient> | undefined): void {
-  if (typeof client?.query !== 'function') {
-    throw new TypeError('client: the first argument must be the pg client of the transaction');
-  }
-  if ('idleCount' in client) {
-    throw new TypeError(
-      'client: a Pool would write outside your transaction; pass the client that ran BEGIN',
-    );
-  }
-}
-
 /**
  * Writes jobs to an outbox table, so that they exist exactly if the transaction commits.
  * holdfast-relay moves them to the cluster. An Outbox holds no connection.
@@ -127,31 +112,31 @@ export class Outbox {
 
   /**
    * Adds a job in the client's transaction. The job gets its id after the commit. A TypeError or
-   * RangeError leaves the transaction usable. Other errors are those of `pg`.
+   * RangeError leaves the transaction usable. Other errors are those of the driver.
    */
   async enqueue(
-    client: PgClient,
+    client: OutboxTransaction,
     queue: string,
     data?: unknown,
     options?: OutboxJobOptions,
     ...more: never[]
   ): Promise<void> {
-    checkClient(client);
+    const write = this.writerFor(client);
     refuseJobName(data, options, more);
     const name = toText(queue, 'queue');
     const { spec } = encodeItem(name, data, JOB_OPTIONS.read(options), this.encoder);
     checkNewJob(name, spec);
-    await this.write(client, name, [spec]);
+    await write(name, [spec]);
   }
 
   /** Adds a job for each item, which is data or an `Item`, in order and with one statement. */
   async enqueueMany(
-    client: PgClient,
+    client: OutboxTransaction,
     queue: string,
     items: Iterable<unknown>,
     options?: OutboxJobOptions,
   ): Promise<void> {
-    checkClient(client);
+    const write = this.writerFor(client);
     const shared = JOB_OPTIONS.read(options);
     const name = toText(queue, 'queue');
     checkNewJob(name, {});
@@ -160,15 +145,19 @@ export class Outbox {
       checkNewJob(name, spec);
       return spec;
     });
-    await this.write(client, name, specs);
+    await write(name, specs);
   }
 
-  private async write(client: PgClient, queue: string, specs: JobSpec[]): Promise<void> {
-    if (specs.length === 0) return;
-    if (specs.reduce((sum, spec) => sum + sizeOf(spec), 0) > BYTES_MAX) {
-      throw new RangeError(`the jobs of one call can have at most ${BYTES_MAX >> 20} MiB`);
-    }
-    specs.forEach(checkStored);
-    await client.query(this.insert, [JSON.stringify(specs.map((spec) => toRow(queue, spec)))]);
+  private writerFor(client: OutboxTransaction): (queue: string, specs: JobSpec[]) => Promise<void> {
+    const run = writerOf(client);
+    return async (queue, specs) => {
+      if (specs.length === 0) return;
+      if (specs.reduce((sum, spec) => sum + sizeOf(spec), 0) > BYTES_MAX) {
+        throw new RangeError(`the jobs of one call can have at most ${BYTES_MAX >> 20} MiB`);
+      }
+      specs.forEach(checkStored);
+      if (isTypeOrmPool(client)) this.encoder.giveWarning('outbox_outside_transaction', queue, '');
+      await run(this.insert, JSON.stringify(specs.map((spec) => toRow(queue, spec))));
+    };
   }
 }

@@ -3,7 +3,6 @@
 // A server limits the calls of a connection. So polls have separate connections, and never hold
 // up the client's other calls.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { describe, toDuration } from '../model/duration';
 import { HoldfastError, REPEATED, Unavailable, moreTelling } from '../model/errors';
 import type { Job as JobMessage } from '../generated/holdfast/v1/job';
@@ -11,6 +10,7 @@ import type { Nodes } from '../transport/nodes';
 import { Turns } from './turns';
 import { show } from '../model/values';
 import type { Question, Watch } from './waits';
+import { pause, performance } from '../model/real_time';
 
 /** How much later than its timeout a wait may end, if no node answers. */
 export const LATE_MS = 2_000;
@@ -121,7 +121,7 @@ export class Polls {
           throw unanswered(question, error, cause);
         if (!stay && tries % nodes.size !== 0) continue;
         const pauseMs = Math.max(error.retryAfterMs, this.backoffMs(rounds));
-        await pause(Math.min(pauseMs, deadline - now), undefined, { signal });
+        await pause(Math.min(pauseMs, deadline - now), { signal });
       }
     }
   }

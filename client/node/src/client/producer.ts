@@ -18,6 +18,7 @@ import type { JobSpec } from '../generated/holdfast/v1/job';
 import { sizeOf } from '../model/job_spec';
 import { ITEMS_MAX } from '../model/limits';
 import type { CallOptions, Delay } from '../transport/nodes';
+import { performance } from '../model/real_time';
 
 export interface EnqueueResult {
   /** Of the new job, or of the earlier one if this is a duplicate. */

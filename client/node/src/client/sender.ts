@@ -12,8 +12,8 @@ export interface Prepared {
 }
 
 export class Sender {
+  closed = false;
   private producer: Producer | undefined;
-  private closed = false;
 
   constructor(
     private readonly service: () => Service,

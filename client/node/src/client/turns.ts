@@ -1,5 +1,7 @@
 // Spreads a burst of work over turns of the event loop, so that other work gets in between.
 
+import { setImmediate } from '../model/real_time';
+
 export class Turns {
   private readonly waiting: (() => void)[][] = [];
   private taken = 0;

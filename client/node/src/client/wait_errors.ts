@@ -4,6 +4,7 @@ import { describe } from '../model/duration';
 import { HoldfastError } from '../model/errors';
 import type { FailureRecord } from '../job/failures';
 import type { JobInfo, JobOutcome } from '../job/job_info';
+import { shareAcrossCopies } from '../model/copies';
 
 const ENDINGS: Readonly<Partial<Record<JobOutcome | 'buried', string>>> = {
   buried: 'is buried',
@@ -73,3 +74,5 @@ export class WaitTimeout extends HoldfastError {
     if (typeof id !== 'string') this.jobId = id;
   }
 }
+
+shareAcrossCopies({ JobFailed, ResultLost, WaitTimeout });

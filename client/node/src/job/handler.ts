@@ -9,6 +9,7 @@ import { awaitWork } from './returned_work';
 import { noteSuspension, runDeferred, watchForStall } from './workflow/cleanup';
 import { toFunction } from '../model/values';
 import { Unfinished, type Verdict, verdictIn } from '../model/verdicts';
+import { clearInterval } from '../model/real_time';
 
 /**
  * Its job is done when it has returned before its signal, and the promises in its value have

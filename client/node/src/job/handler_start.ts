@@ -3,6 +3,7 @@
 
 import type { Job } from './job';
 import type { Warn } from '../model/warning_log';
+import { nextTick } from '../model/real_time';
 
 /** Listing the resources takes time, so only a queue's first jobs pay for it. */
 const SAMPLES = 10;
@@ -26,7 +27,7 @@ function sample(job: Job, start: () => unknown): unknown {
   const returned = start();
   if (countWork() > before) {
     job.hasWorkLeft = () => countWork() > before;
-    queueMicrotask(() => process.nextTick(() => (job.hasWorkLeft = undefined)));
+    queueMicrotask(() => nextTick(() => (job.hasWorkLeft = undefined)));
   }
   return returned;
 }

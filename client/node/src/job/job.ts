@@ -1,6 +1,5 @@
 // A job in the hands of a handler.
 
-import { setImmediate } from 'node:timers';
 import { format } from 'node:util';
 import { AttemptNotes } from './attempt_notes';
 import type { Cancellation } from './cancellation';
@@ -26,6 +25,7 @@ import {
 import type { Warn } from '../model/warning_log';
 import type { WarningCode } from '../model/warning_table';
 import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from '../model/workflow_info';
+import { performance, setImmediate } from '../model/real_time';
 
 /**
  * What a job needs of its client or worker.

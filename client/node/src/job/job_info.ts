@@ -86,6 +86,8 @@ export interface JobInfo {
   wakesAt?: Date | undefined;
   /** Since when it has waited for children, timers or messages, in the state `delayed`. */
   suspendedAt?: Date | undefined;
+  /** When a pending job is released, unless it is renewed. Such a job is `delayed`. */
+  pendingUntil?: Date | undefined;
   /** The latest of its latest attempt, until it has finished. */
   progress?: Progress | undefined;
   /** Its first and its last hand-out. They are kept if the job keeps a record. */
@@ -192,6 +194,7 @@ export function toJobInfo(job: JobMessage, codec: Codec): JobInfo {
     openChildren: job.openChildren ?? 0,
     unreadMessages: job.unreadMessages ?? 0,
     wakesAt: fromTimestamp(job.wakeTime),
+    pendingUntil: fromTimestamp(job.pendingUntil),
     suspendedAt: fromTimestamp(job.suspendTime),
     progress: progress && {
       fraction: progress.fraction,

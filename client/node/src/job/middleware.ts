@@ -7,12 +7,12 @@
 //   returns without calling next()         fails, unless the result is an outcome such as Skip
 //   throws                                 fails, and a handler that still runs gets its signal
 
-import { setImmediate } from 'node:timers';
 import { describeError } from '../model/error_text';
 import { type Handler, callHandler } from './handler';
 import type { Job } from './job';
 import { awaitWork } from './returned_work';
 import { Unfinished, leavesWork, verdictIn } from '../model/verdicts';
+import { setImmediate } from '../model/real_time';
 
 /**
  * Runs around the handler: for tracing, metrics and context. It must call `next`.

@@ -5,9 +5,9 @@
 //
 // A child process has a further Relay, to its worker.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { PROGRESS_TEXT_BYTES_MAX } from '../model/limits';
 import { show } from '../model/values';
+import { pause, performance, setTimeout } from '../model/real_time';
 
 /** What a handler has reported. */
 export interface Reported {
@@ -92,7 +92,7 @@ export class Pacer implements Reporter {
     for (let failures = 0; this.pending !== undefined;) {
       const progress = this.pending;
       const leftMs = Math.floor(this.extendedUntil - performance.now());
-      const interval = pause(INTERVAL_MS, undefined, { ref: false });
+      const interval = pause(INTERVAL_MS, { ref: false });
       this.sending = this.send(progress, leftMs > this.leaseMs ? leftMs : undefined);
       failures = (await this.sending) ? 0 : failures + 1;
       if (this.pending === progress && failures % FAILURES_MAX === 0) this.pending = undefined;

@@ -6,6 +6,7 @@ import { describe, fromDuration } from './duration';
 import { BadRequest, ErrorInfo, RetryInfo } from '../generated/google/rpc/error_details';
 import { Status } from '../generated/google/rpc/status';
 import { NOT_NOW, QUEUE_FULL, UNSURE, UNSURE_FINAL } from './reasons';
+import { shareAcrossCopies } from './copies';
 
 export interface HoldfastErrorOptions {
   reason: string;
@@ -17,10 +18,7 @@ export interface HoldfastErrorOptions {
   cause?: unknown;
 }
 
-/**
- * An error of a call. Compare `reason`, which has the names of the page "Errors and limits": a
- * second copy of this package has classes of its own.
- */
+/** An error of a call. Its `reason` is one of the names of the page "Errors and limits". */
 export class HoldfastError extends Error {
   override name = 'HoldfastError';
   /** Such as `QUEUE_FULL_JOBS`. `OUTCOME_UNKNOWN` if the error did not come from Holdfast. */
@@ -70,6 +68,8 @@ export class TooLarge extends HoldfastError {
 export class Unavailable extends HoldfastError {
   override name = 'Unavailable';
 }
+
+shareAcrossCopies({ HoldfastError, QueueFull, LeaseLost, TooLarge, Unavailable });
 
 /**
  * Ends the message of an enqueue that has timed out with an unknown outcome.

@@ -4,6 +4,7 @@ import { hostname } from 'node:os';
 import { toTimestamp } from './duration';
 import type { WorkerIdentity } from '../generated/holdfast/v1/job';
 import { VERSION } from '../generated/version';
+import { performance } from './real_time';
 
 export function defaultName(): string {
   return `${hostname()}:${process.pid}`;

@@ -7,6 +7,7 @@ import {
   TaskAction,
   TaskState,
 } from '../generated/holdfast/manage/v1/manage';
+import { shareAcrossCopies } from './copies';
 
 /** A bulk action and its progress when it was read. After a failover, counts may miss a batch. */
 export interface Task {
@@ -81,3 +82,5 @@ export class TaskFailed extends HoldfastError {
     });
   }
 }
+
+shareAcrossCopies({ TaskFailed });

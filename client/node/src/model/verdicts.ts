@@ -14,6 +14,7 @@ import type { CompleteRequest } from '../generated/holdfast/v1/settle';
 import { HOLD_MS_MAX } from './limits';
 import { OptionNames } from './options';
 import { optional, tagOf } from './values';
+import { shareAcrossCopies } from './copies';
 
 /** @internal */
 export interface Holds {
@@ -161,6 +162,8 @@ export class Skip extends Fate {
     super('the job needs no work');
   }
 }
+
+shareAcrossCopies({ Retry, Return, Snooze, Bury, Skip });
 
 /**
  * The handler did not run to its end. The job fails even if middleware catches this error.

@@ -47,6 +47,10 @@ export class FakeBackend implements Backend {
     });
   }
 
+  pendingJobs(): never {
+    throw notModelled('pending jobs');
+  }
+
   /** Keeps each progress at once. */
   reporterOf({ id, token }: Job): Reporter {
     const { state } = this;

@@ -1,7 +1,6 @@
 // A wait on the fake. Nothing runs there by itself, so the wait runs the workers of the job's
 // queue, and moves the clock to the end of the job's delays.
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toJobMessage } from './fake_messages';
 import { notModelled } from './fake_modelled';
 import type { StoredJob } from './fake_records';
@@ -10,6 +9,7 @@ import type { FakeState } from './fake_state';
 import { type Job as JobMessage, JobState } from '../generated/holdfast/v1/job';
 import { TIMER_MS_MAX } from '../model/duration';
 import type { Question, Watch } from '../client/waits';
+import { nextTurn } from '../model/real_time';
 
 /** @internal */
 export interface Driver {

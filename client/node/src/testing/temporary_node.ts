@@ -4,7 +4,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { type Span, describe, toMs } from '../model/duration';
 import { OptionNames } from '../model/options';
 import { HOW_TO_GET_A_SERVER, serverProgram } from './server_program';
@@ -12,6 +11,7 @@ import { noteTest } from '../worker/signal_check';
 import { type DrainResult, type NodeDrainOptions, TestClock } from './test_clock';
 import { optional, toFlag, toList, toText } from '../model/values';
 import type { Worker } from '../worker/worker';
+import { pause } from '../model/real_time';
 
 export interface TemporaryNodeOptions {
   /**

@@ -8,6 +8,8 @@ import { InvalidField, name } from '../model/field_checks';
 import { OptionNames } from '../model/options';
 import { toFlag, wholeNumber } from '../model/values';
 import type { Worker } from '../worker/worker';
+import { shareAcrossCopies } from '../model/copies';
+import { performance } from '../model/real_time';
 
 export interface NodeDrainOptions {
   /** False: the clock does not skip, so only the jobs that are ready run. By default true. */
@@ -42,6 +44,8 @@ export class DrainError extends Error {
     super(`the queues did not drain: ${why}; ${JSON.stringify(result)}`);
   }
 }
+
+shareAcrossCopies({ DrainError });
 
 /** During a drain, a handler for many jobs waits only for those that are already on their way. */
 const COLLECT_MS_MAX = 100;

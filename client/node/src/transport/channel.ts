@@ -8,6 +8,7 @@ import type { Credentials } from './credentials';
 import { type Endpoint, toText } from './endpoints';
 import { warnOnce } from '../model/options';
 import { expectName } from './server_name';
+import { mayFakeTimers } from './fake_timers';
 
 const OPTIONS = {
   // The server allows one ping in 5 s. A silent node is found within 13 s.
@@ -33,12 +34,14 @@ export function openChannel(endpoint: Endpoint, { tls }: Credentials): Channel {
         'shuts down; use Node.js or Bun',
     );
   }
+  // A test that moves its fake clock would send a ping and let it time out in one step.
+  const options = mayFakeTimers() ? { ...OPTIONS, 'grpc.keepalive_time_ms': -1 } : OPTIONS;
   const target = `dns:${toText(endpoint)}`;
-  if (tls === undefined) return new Channel(target, credentials.createInsecure(), OPTIONS);
+  if (tls === undefined) return new Channel(target, credentials.createInsecure(), options);
   const { servername, checkServerIdentity } = expectName(tls.serverName ?? endpoint.host);
   const secure = credentials.createSsl(tls.ca, tls.key, tls.cert, { checkServerIdentity });
   const name = servername === endpoint.host ? {} : { 'grpc.ssl_target_name_override': servername };
-  return new Channel(target, secure, { ...OPTIONS, ...name });
+  return new Channel(target, secure, { ...options, ...name });
 }
 
 /** By channel: how many users it has besides the first. */

@@ -1,6 +1,9 @@
 // Deadlines for answers. After a handler has blocked the event loop, timers run before anything that
 // has arrived meanwhile is read: a deadline that has passed in such a block lasts a little longer.
 
+import { clearTimeout, performance, setTimeout } from '../model/real_time';
+import { serveFakeTimers } from './fake_timers';
+
 const LATE_MS = 250;
 const GRACE_MS = 1_000;
 /** The timer outlasts the last answer by at most this. */
@@ -16,11 +19,8 @@ export class Deadlines<T extends object> {
   /** On the clock of `performance.now()`. */
   private readonly waiting = new Map<T, number>();
   private readonly extended = new WeakSet<T>();
-  /** Partial, because Jest's jsdom has numbers as timers. */
-  private timer: Partial<NodeJS.Timeout> | undefined;
+  private timer: NodeJS.Timeout | undefined;
   private checkAt = Infinity;
-  /** The function that has set the timer. */
-  private setBy: unknown;
 
   /** `giveUp`: called once for each item that is still there at its deadline. */
   constructor(private readonly giveUp: (item: T) => void) {}
@@ -30,21 +30,15 @@ export class Deadlines<T extends object> {
   }
 
   add(item: T, deadline: number): void {
-    if (this.waiting.size === 0 && this.setBy !== setTimeout) {
-      // A user's test has turned fake timers on or off, so the timer may never fire. Only its own
-      // `clearTimeout` could clear it, and it does no harm if it fires.
-      this.timer = undefined;
-      this.checkAt = Infinity;
-    }
     this.waiting.set(item, deadline);
     if (deadline < this.checkAt) this.checkBy(deadline);
-    else if (this.waiting.size === 1) this.timer?.ref?.();
+    else if (this.waiting.size === 1) this.timer?.ref();
   }
 
   /** False: it was deleted or given up before. */
   delete(item: T): boolean {
     const found = this.waiting.delete(item);
-    if (this.waiting.size === 0) this.timer?.unref?.();
+    if (this.waiting.size === 0) this.timer?.unref();
     return found;
   }
 
@@ -54,7 +48,7 @@ export class Deadlines<T extends object> {
   }
 
   private stopTimer(): void {
-    clearTimeout(this.timer as NodeJS.Timeout | undefined);
+    clearTimeout(this.timer);
     this.timer = undefined;
     this.checkAt = Infinity;
   }
@@ -63,11 +57,12 @@ export class Deadlines<T extends object> {
     this.stopTimer();
     const now = performance.now();
     this.checkAt = Math.min(deadline, now + CHECK_MS_MAX);
-    this.setBy = setTimeout;
     this.timer = setTimeout(() => this.check(), Math.max(1, Math.ceil(this.checkAt - now)));
   }
 
   private check(): void {
+    // A test may have turned them on during a call.
+    serveFakeTimers();
     const now = performance.now();
     const wasBlocked = now - this.checkAt >= LATE_MS;
     this.stopTimer();

@@ -15,6 +15,7 @@ import {
 } from '../generated/holdfast/v1/enqueue';
 import { sizeOf } from '../model/job_spec';
 import { type Caller, type Rpc, toBytes } from './rpc';
+import { clearTimeout, performance, setTimeout } from '../model/real_time';
 
 export const IDLE_MS = 5_000;
 /**
@@ -56,11 +57,9 @@ export class Demand {
   }
 }
 
-/** It does not keep the process alive. Jest's jsdom has numbers as timers. */
+/** It does not keep the process alive. */
 function later(run: () => void, ms: number): NodeJS.Timeout {
-  const timer = setTimeout(run, ms);
-  (timer as Partial<NodeJS.Timeout>).unref?.();
-  return timer;
+  return setTimeout(run, ms).unref();
 }
 
 /**

@@ -25,6 +25,8 @@ import {
   toBytes,
   toMetadata,
 } from './rpc';
+import { performance } from '../model/real_time';
+import { serveFakeTimers } from './fake_timers';
 
 export type { RequestOf, ResponseOf, UnaryMethod };
 export type WorkCall = ClientDuplexStream<WorkRequest, WorkResponse>;
@@ -294,6 +296,7 @@ export class Node {
   }
 
   private open(): Channel {
+    serveFakeTimers();
     if (this.channel === undefined) this.openedAt = performance.now();
     return (this.channel ??= openChannel(this.endpoint, this.credentials));
   }

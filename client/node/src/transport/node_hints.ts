@@ -6,6 +6,7 @@ import { Deadlines } from './deadlines';
 import { type Hint, readHint } from './hints';
 import type { Routes } from './routes';
 import { startRpc, toMetadata } from './rpc';
+import { performance } from '../model/real_time';
 
 const ASK_MS = 5_000;
 /** A stream carries no hints, so a queue makes a call after both this time and so many messages. */

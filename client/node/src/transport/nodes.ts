@@ -2,7 +2,6 @@
 // to stop, then the next one. Calls are repeated with the same request id until their deadline.
 
 import { randomUUID } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Credentials } from './credentials';
 import { describe, toDuration } from '../model/duration';
 import type { Endpoint } from './endpoints';
@@ -23,6 +22,7 @@ import { Patience } from './patience';
 import { RequestSlot } from './request_slot';
 import { Routes } from './routes';
 import type { Warnings } from '../model/warnings';
+import { pause, performance } from '../model/real_time';
 
 /** A wait for an answer. It can span calls, as when jobs wait behind an earlier enqueue. */
 export interface Delay {
@@ -285,7 +285,7 @@ export class Nodes implements Service {
     const { since, cause = error } = delay;
     const waited = describe(performance.now() - since);
     const names = this.nodes.map((node) => node.name).join(', ');
-    const doubt = method === 'enqueue' && !neverSent ? MAY_BE_ADDED : '';
+    const doubt = method.startsWith('enqueue') && !neverSent ? MAY_BE_ADDED : '';
     return new Unavailable(
       `${method}: no answer from ${names} within ${waited}: ${cause.message}${doubt}`,
       {

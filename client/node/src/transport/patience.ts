@@ -1,6 +1,8 @@
 // Learns how long a client should wait for one node before it tries the next. With a fixed limit,
 // it would never get a response from a cluster whose nodes are all slower than that.
 
+import { performance } from '../model/real_time';
+
 const LIMIT_MS_MAX = 60_000;
 const AFTER_RESPONSE = 2;
 /** Below 2, so that a call with the default timeout still gets past two silent nodes. */

@@ -10,6 +10,7 @@
 import { type Endpoint, toText } from './endpoints';
 import type { Hint } from './hints';
 import type { Node } from './node';
+import { performance } from '../model/real_time';
 
 const KEYS_MAX = 10_000;
 const NODES_MAX = 32;

@@ -7,6 +7,7 @@ import type { Job } from '../generated/holdfast/v1/job';
 import { ReleaseMode } from '../generated/holdfast/v1/settle';
 import type { Nodes } from '../transport/nodes';
 import { groupKey } from './runs';
+import { performance } from '../model/real_time';
 
 export const TICK_MS = 250;
 /** How long after a block what is read may still be old. */

@@ -1,13 +1,13 @@
 // When a failed job is tried again, where its queue has no retry policy: the server would try it
 // again at once, without end.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { type Span, describe, fromDuration, toMs, toWaitMs } from '../model/duration';
 import type { HoldfastError } from '../model/errors';
 import { GroupFailure, type Queue, type RetryPolicy } from '../generated/holdfast/v1/queue';
 import type { Job } from '../job/job';
 import type { Service } from '../transport/nodes';
 import type { Verdict } from '../model/verdicts';
+import { pause, performance } from '../model/real_time';
 
 /** The wait after the first failure, or a function of how often the job has failed. */
 export type Backoff = Span | ((failures: number) => Span);

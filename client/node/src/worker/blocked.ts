@@ -6,6 +6,7 @@
 import type { HoldfastError } from '../model/errors';
 import type { Report } from '../job/events';
 import type { HeldJob } from './held_job';
+import { performance } from '../model/real_time';
 
 const LIMITS = ['OUTBOX_FULL', 'DISK_FULL', 'IDENTITY_LIMIT'];
 const WARN_MS = 60_000;

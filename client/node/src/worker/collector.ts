@@ -7,6 +7,7 @@ import type { HeldJob } from './held_job';
 import type { ManyJobs } from './loop_setup';
 import type { Runs } from './runs';
 import type { Company, Sharing } from './sharing';
+import { performance } from '../model/real_time';
 
 /** So many jobs can wait in unfinished collections without taking credits from other queues. */
 export const COLLECTED_MAX = 10_000;

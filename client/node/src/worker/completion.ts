@@ -8,7 +8,6 @@
 // This is a call of its own, so a refusal cannot affect the Work stream or another job. Only a small
 // suspension tries the stream first, because a call costs several times as much CPU.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from '../model/errors';
 import { resultBeside } from '../model/follow_ups';
 import { toReport } from '../job/failures';
@@ -24,6 +23,7 @@ import type { Service } from '../transport/nodes';
 import { RequestSlot } from '../transport/request_slot';
 import type { Tried } from './settlements';
 import type { Suspension, Verdict } from '../model/verdicts';
+import { pause } from '../model/real_time';
 
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 2_000;

@@ -16,6 +16,7 @@ import type { WorkRequest, WorkResponse } from '../generated/holdfast/v1/work';
 import type { Nodes } from '../transport/nodes';
 import { StreamWatch } from './stream_watch';
 import { type StreamOwner, WorkStream } from './work_stream';
+import { clearTimeout, nextTick, performance, setTimeout } from '../model/real_time';
 
 export interface Conversation {
   compose(stream: WorkStream): WorkRequest | undefined;
@@ -79,7 +80,7 @@ export class Connection implements StreamOwner {
   flush(): void {
     if (this.flushDue) return;
     this.flushDue = true;
-    process.nextTick(() => {
+    nextTick(() => {
       this.flushDue = false;
       this.inUse?.flush();
     });

@@ -5,6 +5,7 @@ import type { Node } from '../transport/node';
 import type { Nodes } from '../transport/nodes';
 import type { Routes } from '../transport/routes';
 import type { WorkStream } from './work_stream';
+import { performance } from '../model/real_time';
 
 /** The leader is asked for at most so often, and only while jobs come. */
 const ASK_MS = 1_000;

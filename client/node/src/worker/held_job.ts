@@ -19,6 +19,7 @@ import { Relay } from '../job/progress';
 import { JobRows } from './job_rows';
 import type { RowCache } from './row_cache';
 import type { Verdict } from '../model/verdicts';
+import { performance } from '../model/real_time';
 
 const CANCEL_REASONS: Readonly<Record<CancelReason, string>> = {
   [CancelReason.UNSPECIFIED]: 'its lease has ended',

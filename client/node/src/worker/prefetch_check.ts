@@ -2,6 +2,7 @@
 
 import type { Job } from '../job/job';
 import type { Service } from '../transport/nodes';
+import { performance } from '../model/real_time';
 
 const KNOWN_MS = 600_000;
 

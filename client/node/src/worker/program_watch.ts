@@ -5,6 +5,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
 import type { Warn } from '../model/warning_log';
+import { clearInterval, setInterval } from '../model/real_time';
 
 const SERVICE = /^(?:0:|\d+:name=systemd):(.*)\/(.+\.service)$/m;
 const LOOK_MS = 1_000;

@@ -4,11 +4,11 @@
 //
 // An abandoned handler cannot be stopped. Its job fails and its slot is free again.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import type { CancelledBy } from '../job/cancellation';
 import { TIMER_MS_MAX, describe } from '../model/duration';
 import type { Report } from '../job/events';
 import type { Job } from '../job/job';
+import { pause, performance } from '../model/real_time';
 
 /** @internal */
 export interface Limits {
@@ -127,7 +127,7 @@ export class RunningJobs<Call extends Running = Running> {
     if (watched.size === 0) process.off('exit', reportExit);
     const letGoLater = async (held: Call): Promise<void> => {
       const leftMs = held.startedAt + (this.limits.timeoutMs || DAY_MS) - performance.now();
-      await pause(Math.min(Math.max(0, leftMs), TIMER_MS_MAX), undefined, { ref: false });
+      await pause(Math.min(Math.max(0, leftMs), TIMER_MS_MAX), { ref: false });
       held.letGo();
     };
     await Promise.all(Array.from(this.active, letGoLater));

@@ -13,6 +13,7 @@ import type { HoldfastError } from '../model/errors';
 import type { HeldJob } from './held_job';
 import type { Service } from '../transport/nodes';
 import { warnOnce } from '../model/options';
+import { performance, setTimeout } from '../model/real_time';
 
 /** So that a worker follows a change of the option within a second. */
 const KNOWN_MS = 1_000;

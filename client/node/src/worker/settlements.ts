@@ -21,6 +21,7 @@ import type { Service } from '../transport/nodes';
 import { NO_RESULT } from '../model/results';
 import type { Suspension, Verdict } from '../model/verdicts';
 import type { WorkStream } from './work_stream';
+import { performance } from '../model/real_time';
 
 /** A verdict that has no answer yet. */
 export interface Unsettled {

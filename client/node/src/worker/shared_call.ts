@@ -12,6 +12,7 @@ import { lostResult } from '../model/results';
 import { awaitWork } from '../job/returned_work';
 import type { Running } from './running_jobs';
 import { type Verdict, verdictIn } from '../model/verdicts';
+import { performance } from '../model/real_time';
 
 /** A returned outcome, such as Retry, counts as thrown. */
 export type Ending = { error: unknown } | { value: unknown };

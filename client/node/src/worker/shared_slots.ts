@@ -17,6 +17,7 @@ import { Sharing } from './sharing';
 import type { Loop, Slots } from './slots';
 import type { Verdict } from '../model/verdicts';
 import { reportLost } from './work_reports';
+import { clearTimeout, performance, setTimeout } from '../model/real_time';
 
 /** Unused credits cannot be taken back, and each job that they bring may need a whole slot. */
 function creditsMax({ concurrency, prefetch }: LoopSetup, { maxJobs }: ManyJobs): number {

@@ -7,6 +7,7 @@
 import { type Policy, READS_MAX, type RetryRules } from './backoff';
 import type { HeldJob } from './held_job';
 import type { Warn } from '../model/warning_log';
+import { performance } from '../model/real_time';
 
 /** A queue's policy is read again at this age, if the worker has jobs of that queue. */
 const REFRESH_MS = 2_000;

@@ -1,8 +1,8 @@
 // Warns of a worker that a deploy would kill in the middle of its jobs.
 
-import { setTimeout } from 'node:timers';
 import { isMainThread } from 'node:worker_threads';
 import type { Warn } from '../model/warning_log';
+import { setTimeout } from '../model/real_time';
 
 /** A program may start other services before it adds its listener. */
 export const AFTER_START_MS = 2_000;

@@ -1,5 +1,7 @@
 // SIGTERM and SIGINT for `Worker.run`. All workers of a process share one listener for each.
 
+import { nextTick } from '../model/real_time';
+
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const stops = new Set<() => void>();
 
@@ -12,7 +14,7 @@ function stopAll(): void {
   for (const stop of stops) {
     stop();
     // Not sooner: a later listener, such as signal-exit's, ends the process if it is the only one.
-    process.nextTick(forget, stop);
+    nextTick(forget, stop);
   }
 }
 

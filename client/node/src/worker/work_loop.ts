@@ -26,6 +26,8 @@ import { healthNews, ownerOf, skipNews, subscribeMessage } from './subscription'
 import type { Verdict } from '../model/verdicts';
 import type { WorkStream } from './work_stream';
 import { COUNTS, NO_COUNTS, failed, leaseLost, reportFailure, reportSettled } from './work_reports';
+import { clearInterval, performance, setInterval } from '../model/real_time';
+import { serveFakeTimers } from '../transport/fake_timers';
 
 /** A handler has so long to react to its signal. */
 const AFTER_STOP_MS = 3_000;
@@ -264,6 +266,7 @@ export class WorkLoop implements Conversation, Loop {
   }
 
   private tick(): void {
+    serveFakeTimers();
     this.leases.table.beat();
     this.slots.tick(this.arrivals.tick());
     if (this.stoppingSince === undefined) {

@@ -12,6 +12,7 @@ const { DEADLINE_MS, Demand, EnqueueStream, IDLE_MS, SILENCE_MS_MAX } = load(
 );
 const { EnqueueRequest } = load('../../dist/generated/holdfast/v1/enqueue.js');
 const { NodeHints } = load('../../dist/transport/node_hints.js');
+const realTime = load('../../dist/model/real_time.js');
 const { toBytes } = load('../../dist/transport/rpc.js');
 
 /** Runs `body` with a clock that starts at 0. `body` must not be asynchronous. */
@@ -19,8 +20,8 @@ function withClock(t, body) {
   const timers = new Set();
   let [now, created] = [0, 0];
   t.mock.method(performance, 'now', () => now);
-  t.mock.method(globalThis, 'clearTimeout', (timer) => timers.delete(timer));
-  t.mock.method(globalThis, 'setTimeout', (run, ms) => {
+  t.mock.method(realTime, 'clearTimeout', (timer) => timers.delete(timer));
+  t.mock.method(realTime, 'setTimeout', (run, ms) => {
     const timer = { run, due: now + ms, holds: true };
     timer.ref = () => Object.assign(timer, { holds: true });
     timer.unref = () => Object.assign(timer, { holds: false });
@@ -101,18 +102,11 @@ test('a deadline that passes while the event loop is blocked is extended once', 
 });
 
 // The timer of a user's fake clock once stayed in use, and no deadline passed again.
-test('deadlines pass after a test has replaced the timers', (t) => {
-  const { expired, deadlines } = record();
-  withClock(t, () => {
-    const answered = {};
-    deadlines.add(answered, 15_000);
-    deadlines.delete(answered);
-  });
-  withClock(t, ({ pass }) => {
-    deadlines.add({ name: 'silent' }, 2_000);
-    pass(2_000);
-  });
-  assert.deepEqual(expired, [['silent', 2_000]]);
+test('deadlines pass while a test has replaced the timers', async (t) => {
+  t.mock.method(globalThis, 'setTimeout', () => ({}));
+  const silent = {};
+  const expired = new Promise((giveUp) => new Deadlines(giveUp).add(silent, performance.now()));
+  assert.equal(await expired, silent);
 });
 
 test('a stream closes after it has been idle, but not during a slow answer', (t) => {

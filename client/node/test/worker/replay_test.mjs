@@ -8,6 +8,7 @@ import { rebuild, toStoredError } from '../../dist/job/workflow/step_errors.js';
 import { RowCache, extend } from '../../dist/worker/row_cache.js';
 import { until } from '../support/cluster.mjs';
 import { inTurn, sharedNode } from '../support/workflow_lab.mjs';
+import realTime from '../../dist/model/real_time.js';
 
 const startLab = sharedNode();
 let queues = 0;
@@ -390,6 +391,7 @@ test('deferred functions run after each run, even if one fails', async (t) => {
 
 test('a run that stalls outside a step after a suspension gets a warning', (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
+  t.mock.method(realTime, 'setInterval', globalThis.setInterval);
   const [codes, control] = [[], { turnCount: 0, steps: { isBusy: true } }];
   const job = { queue: 'pool', durable: { control }, logWarning: (code) => codes.push(code) };
   assert.equal(watchForStall(job), undefined);

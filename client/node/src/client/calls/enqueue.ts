@@ -2,13 +2,14 @@
 
 import { checkWait } from '../../job/handler_start';
 import { fromDuration, toDuration, toMs } from '../../model/duration';
-import type { HoldfastError } from '../../model/errors';
+import { type HoldfastError, closedError } from '../../model/errors';
 import { encodeItem, encodeItems } from '../../model/item';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, refuseJobName } from '../../model/job_spec';
 import { KEEP_MS_MAX } from '../../model/limits';
 import { optional, tagOf, toText } from '../../model/values';
 import { Batch } from '../batch';
 import type { Caller } from '../caller';
+import type { PendingJob } from '../pending_jobs';
 import { LATE_MS } from '../polls';
 import { type EnqueueResult, Producer } from '../producer';
 import type { Prepared } from '../sender';
@@ -54,6 +55,20 @@ export async function enqueueWithResult(
   refuseJobName(data, options, more);
   const name = toText(queue, 'queue');
   return client.sender.send(name, prepare(client, name, data, ENQUEUE_OPTIONS.read(options)));
+}
+
+export async function enqueuePending(
+  client: Caller,
+  queue: string,
+  data: unknown,
+  options: EnqueueOptions | undefined,
+  more: never[],
+): Promise<PendingJob> {
+  refuseJobName(data, options, more);
+  const name = toText(queue, 'queue');
+  const job = prepare(client, name, data, ENQUEUE_OPTIONS.read(options));
+  if (client.sender.closed) throw closedError('the client');
+  return client.backend.pendingJobs().add(name, job);
 }
 
 export async function enqueueAndWait<R>(

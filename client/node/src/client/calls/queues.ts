@@ -45,6 +45,8 @@ export interface QueueCounts {
   suspended?: number;
   /** Those among the delayed jobs that wait for a worker with a newer library. */
   setAside?: number;
+  /** Those among the delayed jobs that wait for their producer's transaction. */
+  pending?: number;
   /** The messages that jobs had not received when they ended. */
   totalUnreadMessages?: number;
 }
@@ -130,6 +132,7 @@ function fromCounts(counts: CountsMessage = {}): QueueCounts {
     overriddenGroups: Number(counts.overriddenGroups ?? 0),
     pausedGroups: Number(counts.pausedGroups ?? 0),
     suspended: Number(counts.suspended ?? 0),
+    pending: Number(counts.pending ?? 0),
     setAside: Number(counts.setAside ?? 0),
     totalUnreadMessages: Number(counts.totalUnreadMessages ?? 0),
   };

@@ -1,6 +1,5 @@
 // The calls that move, send back, retry and delete many jobs, and that follow those tasks.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { TaskAction, type TaskSpec } from '../../generated/holdfast/manage/v1/manage';
 import { type Span, toMs } from '../../model/duration';
 import { OptionNames } from '../../model/options';
@@ -10,6 +9,7 @@ import type { Caller } from '../caller';
 import { LATE_MS } from '../polls';
 import { type TaskJobState, type TaskOptions, toTaskSpec } from '../task_spec';
 import { WaitTimeout } from '../wait_errors';
+import { pause, performance } from '../../model/real_time';
 
 const WAIT_OPTIONS = new OptionNames<{ timeout?: Span }>('waitForTask', ['timeout']);
 const POLL_MS_MIN = 10;

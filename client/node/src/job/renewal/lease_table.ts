@@ -12,6 +12,8 @@
 // same odd stamp before and after has read a whole slot. Times are microseconds of the main
 // thread's process.hrtime.
 
+import { hrtime } from '../../model/real_time';
+
 export const USED = 0;
 export const HEARTBEAT = 1;
 export const FIRST_SLOT = 2;
@@ -26,9 +28,6 @@ export interface HeldLease {
   readonly slot: number;
   readonly stamp: bigint;
 }
-
-/** A test's fake timers may replace it later, but only in one thread. */
-const { hrtime } = process;
 
 function nowMicros(): bigint {
   return hrtime.bigint() / 1_000n;

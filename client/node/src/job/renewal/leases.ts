@@ -1,7 +1,7 @@
 // Keeps leases alive with the renewal thread, and hears from it when one is lost.
 //
-// One for each client, shared by its workers. The thread starts with the first worker and does not
-// keep the process alive.
+// One for each client, shared by its workers. The thread starts with the first worker or pending
+// job, and does not keep the process alive.
 
 import { Worker as Thread } from 'node:worker_threads';
 import type { Credentials } from '../../transport/credentials';
@@ -9,7 +9,15 @@ import { type Endpoint, toText } from '../../transport/endpoints';
 import { RENEWAL_THREAD } from '../../generated/renewal_thread_source';
 import { type HeldLease, LeaseTable, SLOTS_MAX } from './lease_table';
 import type { Relayed } from '../progress';
-import type { LeaseNews, LeaseNotice, Owner, ThreadData, ThreadUpdate } from './renewal_messages';
+import type {
+  LeaseNews,
+  LeaseNotice,
+  Owner,
+  PendingUpdate,
+  ThreadData,
+  ThreadUpdate,
+} from './renewal_messages';
+import { clearInterval, setInterval, setTimeout } from '../../model/real_time';
 
 export type OnNews = (news: LeaseNews) => void;
 
@@ -20,6 +28,7 @@ const RESTART_MS = 500;
 export class Leases {
   readonly table = new LeaseTable();
   private readonly owners = new Map<number, Owner>();
+  private readonly pending = new Map<bigint, PendingUpdate>();
   private lastOwner = 0;
   private readonly listeners = new Map<number, { stamp: bigint; onNews: OnNews }>();
   private thread: Thread | undefined;
@@ -60,6 +69,13 @@ export class Leases {
     this.thread?.postMessage({ id, owner } satisfies ThreadUpdate);
   }
 
+  /** A restarted thread goes on with the renewals, but not with the retries. */
+  setPending(job: PendingUpdate): void {
+    if (job.action === 'renew') this.pending.set(job.jobId, job);
+    else this.pending.delete(job.jobId);
+    this.thread?.postMessage(job satisfies ThreadUpdate);
+  }
+
   add(
     lease: { jobId?: bigint | undefined; token?: bigint | undefined },
     remainingMs: number,
@@ -94,6 +110,7 @@ export class Leases {
     const workerData: ThreadData = {
       memory: this.table.memory,
       owners: this.owners,
+      pending: this.pending,
       origins: this.endpoints.map((endpoint) => `${scheme}://${toText(endpoint)}`),
       tls,
       authorization: await this.credentials.authorization().catch(() => undefined),

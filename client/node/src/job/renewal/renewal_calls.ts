@@ -11,6 +11,7 @@ import {
 import { Patience } from '../../transport/patience';
 import type { ThreadData } from './renewal_messages';
 import { expectName } from '../../transport/server_name';
+import { clearTimeout, performance, setTimeout } from '../../model/real_time';
 
 const IDLE_MS = 30_000;
 const DEADLINE_MS = 10_000;

@@ -16,15 +16,26 @@ export interface Owner {
   subscription: Uint8Array;
 }
 
+/** What the thread is to do for a pending job. Without an action, it forgets the job. */
+export interface PendingUpdate {
+  jobId: bigint;
+  token: bigint;
+  action: 'renew' | 'release' | 'cancel' | undefined;
+  /** The time between renewals. */
+  everyMs?: number;
+}
+
 /** From the main thread. */
 export type ThreadUpdate =
   | { authorization: string }
+  | PendingUpdate
   | { id: number; owner: Owner | undefined }
   | { lease: HeldLease; relayed: Relayed };
 
 export interface ThreadData {
   memory: SharedArrayBuffer;
   owners: Map<number, Owner>;
+  pending: Map<bigint, PendingUpdate>;
   /** Origins, such as http://10.0.0.1:7400. */
   origins: string[];
   tls: { ca?: Uint8Array; cert?: Uint8Array; key?: Uint8Array; serverName?: string } | undefined;

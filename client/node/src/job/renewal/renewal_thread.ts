@@ -20,6 +20,7 @@ import {
   micros,
 } from './lease_table';
 import { Pacer, type Relayed, type Reported, deliver } from '../progress';
+import { PendingRenewals } from './pending_renewals';
 import { RenewalCalls } from './renewal_calls';
 import type { LeaseNews, LeaseNotice, ThreadData, ThreadUpdate } from './renewal_messages';
 import {
@@ -30,6 +31,7 @@ import {
   touchRequest,
 } from './renewal_wire';
 import { StuckReport, log } from './stuck_report';
+import { clearTimeout, setInterval, setTimeout } from '../../model/real_time';
 
 interface Known {
   slot: number;
@@ -60,6 +62,7 @@ const words = new BigUint64Array(data.memory);
 const known = new Map<number, Known>();
 const now = clockOf(words);
 const calls = new RenewalCalls(data);
+const pending = new PendingRenewals(calls);
 /** By owner. They last until the main thread gives a newer heartbeat. */
 const reports = new Map<number, { report: StuckReport; heartbeat: bigint }>();
 let at = Math.floor(Math.random() * data.origins.length);
@@ -207,6 +210,7 @@ function look(slot: number): Known | undefined {
 }
 
 function tick(): void {
+  pending.tick();
   const time = now();
   const used = Number(Atomics.load(words, USED));
   const heartbeat = Atomics.load(words, HEARTBEAT);
@@ -240,8 +244,10 @@ function tick(): void {
 
 parentPort?.on('message', (update: ThreadUpdate) => {
   if ('authorization' in update) calls.authorization = update.authorization;
+  else if ('action' in update) pending.update(update);
   else if ('relayed' in update) relay(update.lease, update.relayed);
   else if (update.owner === undefined) data.owners.delete(update.id);
   else data.owners.set(update.id, update.owner);
 });
+for (const job of data.pending.values()) pending.update(job);
 setInterval(tick, TICK_MS);

@@ -41,6 +41,11 @@ export function touchRequest(leases: readonly WireLease[]): Buffer {
   return grpcMessage(leaseFields(leases));
 }
 
+/** A PendingJob has the fields of a lease. */
+export function settlePendingRequest(jobs: readonly WireLease[], action: number): Buffer {
+  return grpcMessage([...leaseFields(jobs), 16, action]);
+}
+
 /** `leaseMs`: whole milliseconds; by default the job's own. */
 export function progressRequest(
   lease: WireLease,
@@ -111,15 +116,15 @@ function* fields(bytes: Buffer): Generator<[number, bigint | Buffer]> {
   }
 }
 
-/** The status code of each lease of a TouchResponse; 0: renewed. */
-export function codesOf(message: Buffer): bigint[] {
+/** The status code of each result in a response, by default that of a Touch; 0: success. */
+export function codesOf(message: Buffer, errorField = 1): bigint[] {
   const codes: bigint[] = [];
   for (const [number, result] of fields(message)) {
     if (number !== 1 || typeof result === 'bigint') continue;
     let code = 0n;
     for (const [field, error] of fields(result)) {
       if (field === 6 && error === 1n) code = CANCEL_REQUESTED;
-      if (field !== 1 || typeof error === 'bigint') continue;
+      if (field !== errorField || typeof error === 'bigint') continue;
       code = UNKNOWN;
       for (const [part, value] of fields(error)) {
         if (part === 1 && typeof value === 'bigint') code = value;

@@ -4,6 +4,7 @@
 import { writeSync } from 'node:fs';
 import type { ClientHttp2Stream } from 'node:http2';
 import { hasDrain, stuckRequest } from './renewal_wire';
+import { performance } from '../../model/real_time';
 
 const REOPEN_MS = 1_000;
 /** Keeps the connection from counting as idle. */

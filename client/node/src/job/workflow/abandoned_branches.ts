@@ -6,7 +6,7 @@
 //
 // Node would end the process for the unhandled rejection, and do so again in each replay.
 
-import { setImmediate } from 'node:timers';
+import { setImmediate } from '../../model/real_time';
 
 /** The errors that unfinished runs were given in this turn of the event loop. */
 const excused = new Set<unknown>();

@@ -3,6 +3,7 @@
 
 import { describeError } from '../../model/error_text';
 import type { Job } from '../job';
+import { setInterval } from '../../model/real_time';
 
 const STALL_MS = 15_000;
 const QUEUES_MAX = 1_000;

@@ -7,7 +7,6 @@
 // results in the order of their rows, and steps that end together share a request.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { clearTimeout, setTimeout } from 'node:timers';
 import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { encodeResult } from '../../model/results';
 import { Bury, verdictIn } from '../../model/verdicts';
@@ -17,6 +16,7 @@ import type { LocalStep } from './local_step';
 import type { Outgoing } from './outgoing';
 import type { Run } from './run';
 import type { Thrown } from './wait';
+import { clearTimeout, setTimeout } from '../../model/real_time';
 
 /** With one more value, a request stays below the 1 MiB that proxies commonly allow. */
 const BATCH_BYTES = 512 << 10;

@@ -2,10 +2,9 @@
 // the microtask queue is empty, so every branch has then run as far as it can.
 
 import { type Position, type Wait, compare } from './wait';
+import { nextTick } from '../../model/real_time';
 
 const RESOLVED = Promise.resolve();
-/** Taken now, because tests replace the timers later. */
-const nextTick = process.nextTick.bind(process);
 
 interface Ready {
   wait: Wait;

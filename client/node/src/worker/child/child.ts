@@ -25,6 +25,7 @@ import { toAttributes } from '../../model/job_spec';
 import { hasGuardedNumbers } from '../../model/json_numbers';
 import { type Suspension, Unfinished } from '../../model/verdicts';
 import type { Warn } from '../../model/warning_log';
+import { clearTimeout, setTimeout } from '../../model/real_time';
 
 /** A child has so long to stop after its job's signal. */
 const KILL_AFTER_MS = 1_000;

@@ -1,7 +1,6 @@
 // The child processes of a worker. They start when needed and are reused between jobs.
 
 import { existsSync } from 'node:fs';
-import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { Child, type ChildLimits } from './child';
 import { IN_CHILD } from './child_messages';
@@ -11,6 +10,7 @@ import type { Job } from '../../job/job';
 import { warnOnce } from '../../model/options';
 import { show, tagOf } from '../../model/values';
 import { Unfinished } from '../../model/verdicts';
+import { pause } from '../../model/real_time';
 
 const NO_CHILD_MS = 1_000;
 /** The worker's own signal may arrive after a child's. */

@@ -2,7 +2,7 @@
 // because its worker decides when it stops. But the signal also reaches the handler's own listeners
 // and the programs that it has started, and those often stop halfway and report success.
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { nextTurn, performance } from '../../model/real_time';
 
 /** The supervisor may reach a program before it reaches this process. */
 const EARLIER_MS = 1_000;

@@ -1,0 +1,112 @@
+// Runs the outbox's statement in the transaction of a driver or an ORM. Each one is recognized by
+// its methods, so this package depends on none. tests/outbox/orms.mts tries the real ones.
+
+/** A `Client` of `pg`, the result of `pool.connect()`, or TypeORM's manager or query runner. */
+export interface PgClient {
+  query(text: string, values: string[]): Promise<unknown>;
+}
+
+/** An open transaction of pg, TypeORM, Prisma, Drizzle, Knex, Kysely, Sequelize or postgres.js. */
+export type OutboxTransaction =
+  | PgClient
+  | { $executeRawUnsafe: unknown }
+  | { execute: unknown; select: unknown }
+  | { raw: unknown }
+  | { executeQuery: unknown }
+  | { afterCommit: unknown }
+  | { unsafe: unknown };
+
+type Members = Record<string, unknown>;
+
+interface Driver {
+  /** A method that the drivers after it lack. */
+  method: string;
+  /** If `db` would take its own connection: what it is, and what to pass instead. */
+  mistake?(db: Members): false | [string, string];
+  /** `sql` has the one parameter `$1`. */
+  run(db: Members, sql: string, value: string): unknown;
+}
+
+function call(target: unknown, method: string, ...values: unknown[]): unknown {
+  return Reflect.apply((target as Members)[method] as () => unknown, target, values);
+}
+
+const DRIVERS: readonly Driver[] = [
+  // Anything with `query` counts as pg, so wrappers work whatever else they have.
+  {
+    method: 'query',
+    mistake: (db) =>
+      'idleCount' in db
+        ? ['a Pool', 'the client that ran BEGIN']
+        : 'getQueryInterface' in db && ['Sequelize itself', 'the argument of transaction()'],
+    run: (db, sql, value) => call(db, 'query', sql, [value]),
+  },
+  {
+    method: '$executeRawUnsafe',
+    mistake: (db) => !!db.$connect && ['a PrismaClient', 'the argument of $transaction()'],
+    run: (db, sql, value) => call(db, '$executeRawUnsafe', sql, value),
+  },
+  {
+    method: 'selectDistinctOn',
+    mistake: (db) => !db.rollback && ["Drizzle's database", 'the argument of transaction()'],
+    // `execute` also takes a text, but no parameters with it.
+    run: (db, sql, value) =>
+      call(db, 'execute', { getSQL: () => ({ toQuery: () => ({ sql, params: [value] }) }) }),
+  },
+  {
+    method: 'executeQuery',
+    mistake: (db) => !db.isTransaction && ['Kysely itself', 'the argument of execute()'],
+    run: (db, sql, value) =>
+      call(db, 'executeQuery', {
+        sql,
+        parameters: [value],
+        query: { kind: 'RawNode', sqlFragments: [sql], parameters: [] },
+        queryId: { queryId: 'holdfast' },
+      }),
+  },
+  {
+    method: 'unsafe',
+    mistake: (db) =>
+      !db.savepoint && !db.release && ['the pool of postgres.js', 'the argument of begin()'],
+    run: (db, sql, value) => call(db, 'unsafe', sql, [value]),
+  },
+  {
+    method: 'raw',
+    mistake: (db) => !db.isTransaction && ['Knex itself', 'the argument of transaction()'],
+    run: (db, sql, value) => call(db, 'raw', sql.replace('$1', '?'), [value]),
+  },
+  {
+    method: 'afterCommit',
+    run: (transaction, sql, value) =>
+      call(transaction.sequelize, 'query', sql, { bind: [value], transaction }),
+  },
+];
+
+/**
+ * Returns a function that runs a statement. Throws a TypeError for anything but a transaction.
+ * @internal
+ */
+export function writerOf(transaction: unknown): (sql: string, value: string) => unknown {
+  const db = Object(transaction) as Members;
+  const driver = DRIVERS.find(({ method }) => typeof db[method] === 'function');
+  if (driver === undefined) {
+    throw new TypeError(
+      'client: the first argument must be a PostgreSQL transaction of pg, Prisma, Drizzle, Knex, ' +
+        'Kysely, Sequelize, TypeORM or postgres.js',
+    );
+  }
+  const mistake = driver.mistake?.(db);
+  if (!mistake) return (sql, value) => driver.run(db, sql, value);
+  const [what, instead] = mistake;
+  throw new TypeError(`client: ${what} would write outside your transaction; pass ${instead}`);
+}
+
+/**
+ * Whether it is TypeORM's DataSource, or a manager or repository that takes a connection from it
+ * for each statement. Released programs may pass those, so they cause only a warning.
+ * @internal
+ */
+export function isTypeOrmPool(transaction: object): boolean {
+  const manager = ((transaction as Members).manager ?? transaction) as Members;
+  return manager['@instanceof'] === Symbol.for('EntityManager') && !manager.queryRunner;
+}
