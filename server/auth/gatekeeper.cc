@@ -38,6 +38,12 @@ bool IsServedUnconfirmed(const Caller& caller, const Rule& rule) {
   return rule.permission == Permission::kInspect && caller.May(Permission::kAdmin);
 }
 
+// A rejected renewal or cancel lets a job run without its commit. So these calls may run into debt,
+// which holds back the next enqueues.
+absl::Duration CallBurstOf(const Rule& rule) {
+  return rule.action == "/holdfast.v1.Holdfast/SettlePending" ? absl::Minutes(1) : absl::Seconds(1);
+}
+
 bool FindCatalogCaller(const TokenIndex::Callers& callers, const std::string& key, Login* login) {
   const auto found = callers.find(key);
   if (found == callers.end()) return false;
@@ -239,8 +245,9 @@ std::optional<Failure> Gatekeeper::Admit(const Login& login, const Rule& rule,
   // A Work stream counts once, for its subscription. The ConfinedEngine meters the rest.
   if (!caller.limits().limits_rate() || (rule.Has(kWorkStream) && queues.empty()))
     return std::nullopt;
-  if (const auto excess = caller.usage().TakeCall(caller.limits(), bytes, MonotonicTime::Now()))
-    return refuse(caller.Exceeded(*excess));
+  const std::optional<Excess> excess =
+      caller.usage().TakeCall(caller.limits(), bytes, MonotonicTime::Now(), CallBurstOf(rule));
+  if (excess.has_value()) return refuse(caller.Exceeded(*excess));
   return std::nullopt;
 }
 

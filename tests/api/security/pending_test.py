@@ -18,6 +18,16 @@ class Pending(InFolder):
                         jobs=[{"job_id": job_id, "token": added["token"]}])
             self.assertEqual(node.admin.call("GetQueue", name="a")["counts"]["pending"], left)
 
+    def test_a_producer_over_its_rate_still_renews_and_cancels(self) -> None:
+        node = SecuredNode(self).with_admin()
+        client = node.grpc(node.token("shop", "enqueue:a", limits={"calls_per_second": 1}))
+        added = client.call("EnqueuePending", queue="a", jobs=[{}])
+        job = {"job_id": added["results"][0]["job_id"], "token": added["token"]}
+        for action in ["RENEW"] * 50 + ["CANCEL"]:
+            settled = client.call("SettlePending", action=f"PENDING_ACTION_{action}", jobs=[job])
+            self.assertNotIn("error", settled["results"][0])
+        self.assertEqual(client.code("EnqueuePending", queue="a", jobs=[{}]), "RESOURCE_EXHAUSTED")
+
 
 if __name__ == "__main__":
     unittest.main()
