@@ -64,6 +64,12 @@ def _report_uses() -> None:
     importlib.import_module("django.db.backends.utils").CursorWrapper.cursor = _reporting("cursor")
 
 
+def note_write(connection: Any) -> None:
+    """For an effect of the running step that a rollback undoes, although it is no statement."""
+    if (transactions := _watching.get()) is not None:
+        transactions.note(connection, Writes.SEEN)
+
+
 class Transactions:
     """Those that one step uses. It does nothing unless the program has loaded Django.
 

@@ -116,7 +116,8 @@ class PendingJobs:
             try:
                 results = self._send(action, part)
             except HoldfastError as error:
-                log.info("could not reach %d pending jobs: %s", len(part), error)
+                if action == RENEW:
+                    log.warning("could not renew %d pending jobs: %s", len(part), error)
                 continue
             responses += len(results)
             with self._changed:
@@ -144,7 +145,7 @@ class PendingJobs:
                 results[ticket] = EnqueueResult(result.job_id, result.deduplicated)
             elif from_status(result.error).reason == "JOB_NOT_FOUND":
                 results[ticket] = None
-                if action != RENEW:
+                if action != RENEW:  # A renewal can race with the job's release.
                     log.warning("job %d was no longer pending, so it may have run", ticket.job_id)
         return results
 

@@ -16,16 +16,16 @@ from django.db import connections, transaction
 
 from .._client._client import Client
 from .._job._job_info import JobInfo
-from .._model._job_fields import JobOptions
 from ._framework import BaseTaskBackend, InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from ._message import Message, UnknownTask
+from ._pending_tasks import AT_ONCE, add_job, note_read
+from ._periodic import declared
 from ._receipts import note_job, receipts, refusal_of
 from ._search import NotLocated, follow, read_job, search
 from ._settings import Settings, settings_of
 from ._task_results import apply_job, fail, new_result
 from ._worker_imports import may_load, note_declaration, task_packages
 
-_USUAL_PRIORITY = 1024
 _RESULT_ID = re.compile(r"(?:([1-9][0-9]{0,14})-)?([0-9a-f]{32})")
 
 
@@ -63,13 +63,17 @@ class HoldfastBackend(BaseTaskBackend):
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
         """Returns a TaskResult when the job is on stable storage, or its row is in the outbox.
 
+        Inside `atomic`, the task waits for the commit, and a rollback cancels it.
+
         Raises InvalidTask, a TypeError or ValueError for arguments that JSON cannot hold, and the
         errors of Client.enqueue or of the database.
         """
         self.validate_task(task)
-        message = Message.create(task, args, kwargs, in_outbox=bool(self.settings.database))
+        waits = not hasattr(task.func, AT_ONCE)
+        in_outbox = waits and bool(self.settings.database)
+        message = Message.create(task, args, kwargs, in_outbox=in_outbox)
         self._check_that_workers_find(message)
-        result = new_result(task, self.alias, message, self._add(message))
+        result = new_result(task, self.alias, message, self._add(message, waits=waits))
         signals.task_enqueued.send(type(self), task_result=result)
         return result
 
@@ -87,17 +91,14 @@ class HoldfastBackend(BaseTaskBackend):
                 "module to the option MODULES, or move the task to the module `tasks` of an app"
             )
 
-    def _add(self, message: Message) -> int:
+    def _add(self, message: Message, *, waits: bool) -> int:
         """Returns the job's id, or 0 for a row in the outbox."""
         settings = self.settings
+        options = message.job_options(settings.keep_s)
+        if waits and not message.in_outbox:
+            return add_job(settings, message, options)
         queue, body = settings.queue(message.queue_name), message.encode()
-        options: JobOptions = {
-            "priority": _USUAL_PRIORITY - message.priority,
-            "run_at": message.run_after or None,
-            "keep_finished": settings.keep_s,
-            "attributes": {"task": f"{message.module}.{message.name}"},
-        }
-        if not message.in_outbox:
+        if not waits:
             return self.client.enqueue(queue, body, **options)
         connection = connections[settings.database]
         # A nested block would cost a savepoint, or let a ValueError undo the caller's transaction.
@@ -109,6 +110,7 @@ class HoldfastBackend(BaseTaskBackend):
 
     def get_result(self, result_id: str) -> Any:
         """Raises TaskResultDoesNotExist, or a HoldfastError if the cluster cannot tell."""
+        note_read(self.settings, str(result_id))
         parts = _RESULT_ID.fullmatch(str(result_id))
         try:
             result = parts and self._find(int(parts[1] or 0), parts[2])
@@ -148,7 +150,10 @@ class HoldfastBackend(BaseTaskBackend):
 
     def _describe_job(self, job: JobInfo) -> Any:
         message = Message.decode(job.body)
-        result = self._describe(message, job.id)
+        result = self._describe(message.at_tick(job.attributes), job.id)
+        if not message.enqueued_at:  # A search for its token would find the job of another tick.
+            apply_job(result, job)
+            return result
         queues = {self.settings.prefix + name for name in (*self.queues, message.queue_name)}
         with contextlib.suppress(NotLocated):
             latest = follow(self.client, job, message.token, queues)
@@ -168,6 +173,7 @@ class HoldfastBackend(BaseTaskBackend):
             database = self.settings.database
             for name in self.queues:
                 self.settings.queue(name)
+            declared(self.alias, self.settings.schedules)
         except (ImproperlyConfigured, ValueError) as error:
             yield checks.Error(str(error), id="holdfast.E002")
             return

@@ -14,7 +14,7 @@ from .._job._outcomes import Bury, Outcome, Return, Skip, as_outcome, decisive
 from .._job._results import LOST, encode_result
 from .._model._codecs import PLAIN_JSON
 from .._model._errors import HoldfastError, from_status
-from . import _receipts
+from . import _receipts, _sqlite
 from ._backend import HoldfastBackend
 from ._framework import Status, base, signals
 from ._isolation import job_scope, no_open_transaction
@@ -39,12 +39,12 @@ def run_job(backend: HoldfastBackend, worker_name: str, job: Job) -> Any:
         raise Bury(f"the job is not a Django task: {error}") from error
     job._no_workflow = RuntimeError("a Django task cannot be a workflow; use Worker.job for it")
     has_receipt = message.in_outbox and backend.settings.database
-    with job_scope():
+    with _sqlite.turn_of(message), job_scope():
         if has_receipt:
             _receipts.note_start(backend.settings, message.token, job.id)
             _receipts.delete_expired(backend.settings)
         # An unknown task is an ordinary failure: during a deploy, a newer worker may know it.
-        result = backend._describe(message, job.id)
+        result = backend._describe(message.at_tick(job.attributes), job.id)
         before = _job.set(job)
         try:
             _start(backend, result, job, recorded_name(worker_name))

@@ -14,13 +14,24 @@ _IS_BACKPORT = django.VERSION < (6, 0) or any(
     app.partition(".")[0] == "django_tasks" for app in settings.INSTALLED_APPS
 )
 _PACKAGE = "django_tasks" if _IS_BACKPORT else "django.tasks"
+_REQUIRED = "tasks require Django 6, or the package django-tasks 0.12 or later"
 if importlib.util.find_spec(_PACKAGE) is None:
-    raise ImproperlyConfigured("tasks require Django 6, or the package django-tasks 0.12 or later")
+    raise ImproperlyConfigured(_REQUIRED)
 
 
 def _module(name: str) -> Any:
     return importlib.import_module(name, _PACKAGE)
 
+
+# Version 0.9 of the backport happens to work. Older ones lack `base`, and 0.11 needs `metadata`.
+if _IS_BACKPORT and (
+    importlib.util.find_spec(".base", _PACKAGE) is None
+    or "metadata" in _module(".base").TaskResult.__dataclass_fields__
+):
+    raise ImproperlyConfigured(
+        f"django-tasks {_module(_PACKAGE).__version__} is installed, but Holdfast's {_REQUIRED}. "
+        "Run: pip install --upgrade django-tasks"
+    )
 
 base = _module(".base")
 signals = _module(".signals")

@@ -106,6 +106,20 @@ def _postgres_status(driver: Any) -> int:
     return getattr(getattr(driver, "info", None), "transaction_status", _IDLE)
 
 
+def has_failed(connection: Any) -> bool:
+    """After an error, PostgreSQL silently turns a commit into a rollback."""
+    return _postgres_status(connection.connection) == _IN_FAILED_TRANSACTION
+
+
+def is_in_manual_transaction(connection: Any) -> bool:
+    """Whether autocommit is off outside `atomic`, unless the driver is known to be idle."""
+    if connection.autocommit or connection.in_atomic_block or connection.connection is None:
+        return False
+    if connection.vendor == "postgresql":
+        return _postgres_status(connection.connection) != _IDLE
+    return bool(getattr(connection.connection, "in_transaction", True))
+
+
 def _is_in_transaction(connection: Any) -> bool:
     """After a BEGIN in raw SQL, only the driver knows of the transaction."""
     driver = connection.connection

@@ -7,17 +7,19 @@ import inspect
 import json
 import secrets
 import sys
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
 from datetime import datetime, timezone
 from typing import Any
 
 from django.utils.timezone import is_naive, make_aware
 
+from .._model._job_fields import JobOptions
 from ._framework import base
 from ._values import to_json
 from ._worker_imports import is_inside, task_packages
 
+_USUAL_PRIORITY = 1024
 _TYPES = {"str": str, "int": int, "bool": bool, "list[Any]": list, "dict[str, Any]": dict}
 
 
@@ -27,7 +29,10 @@ class UnknownTask(LookupError):
 
 @dataclass(frozen=True)
 class Message:
-    """token: the random part of the result's id. Times are ISO 8601 with an offset, or empty."""
+    """token: the random part of the result's id. Times are ISO 8601 with an offset, or empty.
+
+    All jobs of a periodic task have the same message, without enqueued_at.
+    """
 
     module: str
     name: str
@@ -72,6 +77,23 @@ class Message:
 
     def encode(self) -> bytes:
         return json.dumps(vars(self), allow_nan=False, separators=(",", ":")).encode()
+
+    @property
+    def path(self) -> str:
+        return f"{self.module}.{self.name}"
+
+    def job_options(self, keep_s: float) -> JobOptions:
+        return {
+            "priority": _USUAL_PRIORITY - self.priority,
+            "run_at": self.run_after or None,
+            "keep_finished": keep_s,
+            "attributes": {"task": self.path},
+        }
+
+    def at_tick(self, attributes: Mapping[str, str]) -> Message:
+        """A periodic task counts as enqueued at its tick. attributes: those of its job."""
+        tick = attributes.get("holdfast.tick", "").replace("Z", "+00:00")
+        return self if self.enqueued_at else replace(self, enqueued_at=tick)
 
     @staticmethod
     def mark(token: str) -> bytes:

@@ -8,6 +8,7 @@ import threading
 from collections.abc import Mapping
 from typing import Any
 
+from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
 from .._client._client import CALL_TIMEOUT_S, Client
@@ -31,6 +32,8 @@ _DEFAULTS: dict[str, Any] = {
     "MIDDLEWARE": (),
     "OUTBOX_DATABASE": "",
     "OUTBOX_TABLE": "holdfast_outbox",
+    "SCHEDULES": {},
+    "PROJECT": "",
 }
 _QUEUE_NAME = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
 
@@ -59,6 +62,11 @@ class Settings:
         self.database = self._text("OUTBOX_DATABASE")
         self.table = self._text("OUTBOX_TABLE")
         self.outbox = Outbox(self.table)
+        self.schedules = self._value("SCHEDULES")
+        if not isinstance(self.schedules, Mapping):
+            raise _checks.wrong_type("SCHEDULES", self.schedules, "a dict")
+        self.project = self._text("PROJECT") or (settings.SETTINGS_MODULE or "").partition(".")[0]
+        self.lacks_pending_until = 0.0  # on the monotonic clock, for a cluster below level 8
         self.token, self.tls = self._value("TOKEN"), self._value("TLS")
         self.client = Client(
             self._value("ENDPOINTS"),

@@ -1,4 +1,4 @@
-"""Works out whether workers load a module, without importing anything.
+"""Loads a worker's modules, and works out whether they include a module, without importing it.
 
 A worker runs django.setup() and the system checks, which load the URLconf. Then it imports the
 apps' `tasks` and MODULES. A task in any other module runs only if one of these imports it, so this
@@ -23,6 +23,7 @@ from typing import Any
 
 from django.apps import apps
 from django.conf import settings
+from django.utils.module_loading import autodiscover_modules
 
 log = logging.getLogger("holdfast_queue")
 
@@ -40,6 +41,13 @@ _is_worker = threading.Event()
 def note_worker() -> None:
     """A task can import a module when it runs, and then enqueue a task of that module."""
     _is_worker.set()
+
+
+def load_tasks(modules: Iterable[str]) -> None:
+    """Imports what a worker imports after the system checks. modules: the option MODULES."""
+    autodiscover_modules("tasks")
+    for module in modules:
+        importlib.import_module(module)
 
 
 def note_declaration(module: str) -> None:

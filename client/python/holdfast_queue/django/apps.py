@@ -3,6 +3,7 @@
 from django.apps import AppConfig
 from django.db.models.signals import post_migrate
 
+from . import _sqlite
 from ._outbox_table import after_migrate
 
 
@@ -12,3 +13,4 @@ class HoldfastConfig(AppConfig):
 
     def ready(self) -> None:
         post_migrate.connect(after_migrate, sender=self)
+        _sqlite.wait_for_locks()

@@ -14,7 +14,7 @@ from django.db import connection, transaction
 from django.dispatch import receiver
 from django.utils import translation
 from holdfast_queue import Bury, Retry, Return, Skip
-from holdfast_queue.django import current_job
+from holdfast_queue.django import current_job, enqueue_at_once
 
 from tests.harness.wait import wait_until
 
@@ -59,6 +59,12 @@ def report(sender, task_result, **kwargs):
 @task
 def echo(value=None):
     return value
+
+
+@enqueue_at_once
+@task
+def alert() -> None:
+    pass
 
 
 @task

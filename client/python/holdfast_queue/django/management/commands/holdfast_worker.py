@@ -5,14 +5,13 @@ from __future__ import annotations
 import argparse
 import contextlib
 import functools
-import importlib
 from typing import Any
 
 from django.core.cache import caches
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management.base import BaseCommand, CommandError
 from django.db import connections
-from django.utils.module_loading import autodiscover_modules, import_string
+from django.utils.module_loading import import_string
 
 from holdfast_queue._model._errors import HoldfastError
 from holdfast_queue._model._unlimited import check_zero
@@ -20,7 +19,9 @@ from holdfast_queue._worker._worker import Worker
 from holdfast_queue.django._backend import HoldfastBackend, backend_of_command
 from holdfast_queue.django._execution import run_job
 from holdfast_queue.django._isolation import around_middleware
-from holdfast_queue.django._worker_imports import note_worker
+from holdfast_queue.django._schedule_sync import ScheduleSync
+from holdfast_queue.django._sqlite import warn_of_locks
+from holdfast_queue.django._worker_imports import load_tasks, note_worker
 
 _WORKER_OPTIONS = ("concurrency", "processes", "timeout", "stop_timeout", "lease", "name")
 _CHILD_OPTIONS = ("max_jobs_per_child", "max_memory_per_child")
@@ -101,16 +102,16 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         backend = backend_of_command(options["backend"])
         note_worker()
-        autodiscover_modules("tasks")
-        for module in backend.settings.modules:
-            importlib.import_module(module)
+        load_tasks(backend.settings.modules)
         try:
             worker = self._create_worker(backend, options)
+            ScheduleSync(backend).save_for_worker()
         except (HoldfastError, ImportError, ImproperlyConfigured, TypeError, ValueError) as error:
             raise CommandError(error) from error
         if options["verbosity"] > 0:
             self.stdout.write(f"Running the tasks of {', '.join(worker.handlers.queues)}")
             self.stdout.flush()
+        warn_of_locks()
         _close_connections()
         _enable_health_checks()
         try:

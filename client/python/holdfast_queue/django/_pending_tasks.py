@@ -1,0 +1,83 @@
+"""Adds the job of a task without an outbox: as a pending job if a transaction is open."""
+
+from __future__ import annotations
+
+import time
+from typing import TypeVar
+
+from django.db import connections
+
+from .._client._pending import PendingJob
+from .._job._transactions import note_write
+from .._model._errors import HoldfastError
+from .._model._job_fields import JobOptions
+from ._isolation import is_in_manual_transaction
+from ._message import Message
+from ._settings import Settings
+from ._transaction_watch import PendingTask, is_atomic, watch, watched
+
+T = TypeVar("T")
+
+AT_ONCE = "_holdfast_at_once"
+_LEVEL_CHECK_S = 30.0
+_POLL_S = 1.0
+_POLL_READS_MIN = 3  # A read before some slow work and one after it are not polling.
+
+
+def enqueue_at_once(task: T) -> T:
+    """Decorates a task that must not wait for a commit, and must survive a rollback.
+
+    The task also bypasses the outbox. For another package's task, call this in an app's ready().
+    """
+    setattr(getattr(task, "func", task), AT_ONCE, True)
+    return task
+
+
+def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
+    """Returns the job's id. Raises the errors of Client.enqueue."""
+    queue, body = settings.queue(message.queue_name), message.encode()
+    used = connections.all(initialized_only=True)
+    warn = settings.client._warnings.warn_or_reject
+    if atomic := list(filter(is_atomic, used)):
+        if job := _add_pending(settings, queue, body, options):
+            task = PendingTask(job, message.path, queue, len(atomic))
+            for connection in atomic:
+                watch(connection, message.result_id(job.id), task)
+                note_write(connection)
+            return job.id
+        warn("pending_unsupported", queue, "")
+    elif any(map(is_in_manual_transaction, used)):
+        # Such a program need not commit again, and a pending job would then be lost.
+        warn("enqueue_outside_transaction", queue, "A task waits for a commit only in atomic().")
+    return settings.client.enqueue(queue, body, **options)
+
+
+def _add_pending(
+    settings: Settings, queue: str, body: bytes, options: JobOptions
+) -> PendingJob | None:
+    """None: the cluster is too old."""
+    if time.monotonic() >= settings.lacks_pending_until:
+        try:
+            return settings.client.enqueue_pending(queue, body, **options)
+        except HoldfastError as error:
+            if error.reason not in ("SERVER_TOO_OLD", "FEATURE_LEVEL_TOO_LOW"):
+                raise
+            settings.lacks_pending_until = time.monotonic() + _LEVEL_CHECK_S
+    return None
+
+
+def note_read(settings: Settings, result_id: str) -> None:
+    """Releases a task that its own transaction polls, because each would wait for the other."""
+    found = (watched(one, result_id) for one in connections.all(initialized_only=True))
+    task = next(filter(None, found), None)
+    if task is None:
+        return
+    now = time.monotonic()
+    task.reads += 1
+    if task.reads == 1:
+        task.first_read_at = now
+    if task.reads >= _POLL_READS_MIN and now - task.first_read_at > _POLL_S:
+        detail = f"The task is {task.name}."
+        settings.client._warnings.warn_or_reject("result_polled_in_transaction", task.queue, detail)
+        task.is_committed = True
+        task.job.release()

@@ -1,0 +1,180 @@
+"""Releases a connection's pending tasks at its commit, and cancels them at a rollback.
+
+Django has no hook for rollbacks: it only discards the callbacks of on_commit. But it also discards
+them after a commit, if an earlier callback raises or the response to COMMIT is lost. To tell these
+apart, this wraps the methods through which every database backend ends a transaction.
+"""
+
+from __future__ import annotations
+
+import functools
+import logging
+import os
+from dataclasses import dataclass
+from typing import Any, Callable
+
+from django.db import DatabaseError
+
+from .._client._pending import PendingJob, abandon, settle
+from .._transport._pending_jobs import CANCEL, RELEASE
+from ._isolation import has_failed
+
+log = logging.getLogger("holdfast_queue")
+
+_DOUBTFUL_SQLSTATES = ("08", "40003")  # connection errors, and "completion unknown"
+_DOUBTFUL_MYSQL_CODES = (1180, 2006, 2013)  # error during commit, server gone, server lost
+_ATTRIBUTE = "_holdfast_watch"
+_WRAPPED = (
+    *("_commit", "_rollback", "_close", "_set_autocommit"),
+    *("_savepoint", "_savepoint_commit", "_savepoint_rollback"),
+)
+
+
+@dataclass
+class PendingTask:
+    """It waits for all of its transactions, and runs if any of them has committed."""
+
+    job: PendingJob
+    name: str
+    queue: str
+    open_transactions: int
+    is_committed: bool = False
+    is_rolled_back: bool = False
+    reads: int = 0
+    first_read_at: float = 0.0
+
+
+def is_atomic(connection: Any) -> bool:
+    """Inside TestCase's own blocks, the outermost savepoint stands for the transaction."""
+    blocks = connection.atomic_blocks
+    if not any(block._from_testcase for block in blocks):
+        return bool(connection.in_atomic_block)
+    for block, savepoint in zip(reversed(blocks), reversed(connection.savepoint_ids)):
+        if block._from_testcase or savepoint:
+            return not block._from_testcase
+    return False
+
+
+def watch(connection: Any, result_id: str, task: PendingTask) -> None:
+    if not hasattr(connection, _ATTRIBUTE):
+        setattr(connection, _ATTRIBUTE, _Watch(connection))
+    getattr(connection, _ATTRIBUTE).tasks[result_id] = task
+
+
+def watched(connection: Any, result_id: str) -> PendingTask | None:
+    found: _Watch | None = getattr(connection, _ATTRIBUTE, None)
+    return found.tasks.get(result_id) if found else None
+
+
+def _leaves_doubt(error: BaseException) -> bool:
+    """A proxy can lose the database during a commit, and keep its client's connection."""
+    state = getattr(error.__cause__, "sqlstate", None) or getattr(error.__cause__, "pgcode", None)
+    return (
+        not isinstance(error, DatabaseError)
+        or str(state).startswith(_DOUBTFUL_SQLSTATES)
+        or any(code in _DOUBTFUL_MYSQL_CODES for code in error.args[:1])
+    )
+
+
+class _Watch:
+    """The tasks of one connection's open transaction. Only the connection's thread uses it."""
+
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+        self._pid = os.getpid()
+        self._tasks: dict[str, PendingTask] = {}
+        self._tasks_before: dict[str, int] = {}  # by savepoint; one that is missing has none
+        self._commit_failed = False
+        for name in _WRAPPED:
+            wrapper = functools.partial(getattr(self, name), getattr(connection, name))
+            setattr(connection, name, wrapper)
+
+    @property
+    def tasks(self) -> dict[str, PendingTask]:
+        """By result id, oldest first. A forked child leaves its parent's tasks alone."""
+        if self._pid != os.getpid():
+            self._pid, self._tasks, self._tasks_before = os.getpid(), {}, {}
+        return self._tasks
+
+    def _commit(self, commit: Callable[[], None]) -> None:
+        action = CANCEL if self.tasks and has_failed(self._connection) else RELEASE
+        try:
+            commit()
+        except BaseException as error:
+            # If a rollback works after this, the database itself has rejected the commit.
+            self._commit_failed = True
+            if _leaves_doubt(error):
+                self._abandon()
+            raise
+        self._end(action)
+
+    def _rollback(self, rollback: Callable[[], None]) -> None:
+        rollback()
+        self._end(CANCEL)
+
+    def _close(self, close: Callable[[], None]) -> None:
+        try:
+            close()
+        finally:
+            if self._commit_failed:
+                self._abandon()
+            self._end(CANCEL)
+
+    def _set_autocommit(self, change: Callable[[bool], None], autocommit: bool) -> None:
+        change(autocommit)
+        if autocommit:  # MySQL and SQLite commit here.
+            self._end(RELEASE)
+
+    def _savepoint(self, create: Callable[[str], None], name: str) -> None:
+        create(name)
+        if self.tasks:
+            self._tasks_before[name] = len(self.tasks)
+
+    def _savepoint_commit(self, commit: Callable[[str], None], name: str) -> None:
+        commit(name)
+        self._tasks_before.pop(name, None)
+        if self._connection.atomic_blocks and not is_atomic(self._connection):
+            self._end(RELEASE)
+
+    def _savepoint_rollback(self, rollback: Callable[[str], None], name: str) -> None:
+        rollback(name)
+        self._end(CANCEL, kept=self._tasks_before.get(name, 0))
+
+    def _take(self, kept: int) -> list[PendingTask]:
+        if not kept:
+            self._tasks_before.clear()
+            self._commit_failed = False
+        return [self.tasks.popitem()[1] for _ in range(len(self.tasks) - kept)][::-1]
+
+    def _end(self, action: int, kept: int = 0) -> None:
+        released, cancelled = [], []
+        for task in self._take(kept):
+            task.open_transactions -= 1
+            task.is_committed |= action == RELEASE
+            task.is_rolled_back |= action == CANCEL
+            if task.open_transactions:
+                continue
+            if task.is_committed:
+                released.append(task.job)
+                if task.is_rolled_back:
+                    log.warning(
+                        "task %s (job %d) runs despite a rollback, because another database has "
+                        "committed or its result was polled",
+                        task.name,
+                        task.job.id,
+                    )
+            else:
+                log.warning("cancelling task %s (job %d) after a rollback", task.name, task.job.id)
+                cancelled.append(task.job)
+        settle(CANCEL, cancelled)
+        settle(RELEASE, released)
+
+    def _abandon(self) -> None:
+        """The database may still be committing, so a release could come too early."""
+        for task in self._take(0):
+            log.warning(
+                "the outcome of the commit is unknown, so task %s (job %d) will run within 60 s",
+                task.name,
+                task.job.id,
+            )
+            abandon(task.job)

@@ -1,0 +1,1 @@
+"""The application that mariadb_chaos.py runs."""
