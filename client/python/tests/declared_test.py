@@ -3,6 +3,7 @@
 import enum
 import pickle
 import unittest
+from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from datetime import date, datetime, time, timezone
 from decimal import Decimal
@@ -73,6 +74,7 @@ class DeclaredTest(unittest.TestCase):
         cases: list[tuple[Any, Any]] = [
             *((type(one), one) for one in (*simple, 2**70, 1.5, True, None, "a")),
             (UserId, ID),
+            (Counter[date], Counter([DAY])),
             (Row, {"day": DAY}),
             (dict[UUID, frozenset[date]], {ID: frozenset([DAY])}),
             (dict[int, tuple[date, ...]], {1: (DAY, DAY)}),
@@ -101,6 +103,7 @@ class DeclaredTest(unittest.TestCase):
             (tuple[int, int], [1], "data must have 2 items, not 1"),
             (dict[int, int], {"a": 1}, "a key of data must be int"),
             (list[Decimal], ["x"], "data[0] is not a valid Decimal"),
+            (defaultdict[str, int], {}, "data cannot be rebuilt as defaultdict"),
             (Literal[1], True, "data must be 1"),
             (Model, {"ID": str(ID), "days": [1]}, "data.days[0]: "),
             (Union[Opened, Closed], day, "data fits both Opened and Closed"),
@@ -116,6 +119,12 @@ class DeclaredTest(unittest.TestCase):
     def test_values_that_another_codec_has_rebuilt_stay(self) -> None:
         value = [Closed(DAY)]
         self.assertIs(as_declared(value, list[Opened], "data")[0], value[0])
+
+    def test_an_unset_field_differs_from_an_explicit_none(self) -> None:
+        for given in ({}, {"password": None}):
+            body = PLAIN_JSON.encode(Model(ID=ID, **given))
+            got = as_declared(PLAIN_JSON.decode(body), Model, "data")
+            self.assertEqual("password" in got.model_fields_set, bool(given))
 
     def test_a_secret_is_not_sent_as_stars(self) -> None:
         with self.assertRaisesRegex(TypeError, r"data\['password'\] has the type SecretStr"):

@@ -12,7 +12,7 @@ import functools
 import json
 import sys
 import types
-from collections import abc
+from collections import Counter, OrderedDict, abc
 from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Annotated, Any, Callable, Literal, Union, get_args, get_origin, get_type_hints
@@ -170,10 +170,17 @@ def _mapping(value: Any, kind: Any, path: str) -> Any:
         required = [key for key in base.__required_keys__ if "NotRequired[" not in str(hints[key])]
         return {**value, **_fields(value, kind, sorted(required), path)}
     of_key, of_part, *_ = *get_args(kind), Any, Any
-    return {
+    parts = {
         _key(key, of_key, f"a key of {path}"): as_declared(part, of_part, f"{path}[{key!r:.80}]")
         for key, part in value.items()
     }
+    if isinstance(parts, base):
+        return parts
+    if base in (Counter, OrderedDict):
+        return base(parts)
+    if isinstance(value, base):  # Another codec has rebuilt it.
+        return value
+    raise DataMismatch(f"{path} cannot be rebuilt as {base.__name__}; declare it as a dict")
 
 
 def _key(key: Any, kind: Any, path: str) -> Any:

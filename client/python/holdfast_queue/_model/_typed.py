@@ -72,6 +72,8 @@ def _readable(value: Any, dumped: Any) -> Any:
         names, parts = _field_names(type(value)), {}
         for key, part in dumped.items():
             attribute, read_as = names.get(key, (key, key))
+            if part is None and key in names and _is_unset(value, attribute):
+                continue  # Otherwise the receiver's exclude_unset would take it for an update.
             parts[read_as] = _readable(getattr(value, attribute, None), part)
         return parts
     if isinstance(dumped, dict) and isinstance(value, dict) and len(value) == len(dumped):
@@ -80,6 +82,10 @@ def _readable(value: Any, dumped: Any) -> Any:
     if is_list and len(value) == len(dumped):
         return _in_order(value, list(map(_readable, value, dumped)))
     return dumped
+
+
+def _is_unset(model: Any, name: str) -> bool:
+    return name not in model.model_fields_set and type(model).model_fields[name].default is None
 
 
 def _field_names(kind: Any) -> dict[str, tuple[str, str]]:
