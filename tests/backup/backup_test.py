@@ -137,6 +137,13 @@ class Files(Case):
                          stdin=with_header_field(RECORDED.read_bytes(), field, 99))
         self.assertFalse((self.lab.folder / "new").exists())
 
+    def test_restored_directory_has_a_gitignore_and_keeps_its_own(self) -> None:
+        (self.lab.folder / "own").mkdir()
+        (self.lab.folder / "own/.gitignore").write_text("log\n")
+        for name, text in {"new": "*\n", "own": "log\n"}.items():
+            self.lab.run("backup", "restore", "-", "--data-dir", name, stdin=RECORDED.read_bytes())
+            self.assertEqual((self.lab.folder / name / ".gitignore").read_text(), text)
+
     def test_nothing_is_overwritten_or_mixed(self) -> None:
         old = self.source()
         for name in ("one", "two"):

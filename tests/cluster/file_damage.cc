@@ -23,11 +23,11 @@ std::string KindOf(const std::string& path) {
   return std::regex_replace(path, std::regex("[0-9]+"), "N");
 }
 
-// RocksDB's text log, locks, the ports.
+// RocksDB's text log, locks, the ports, git's list.
 bool HoldsNoData(const std::string& path) {
   const std::string name = fs::path(path).filename().string();
   return absl::StartsWith(name, "LOG") || name == "LOCK" || name == "ports.json" ||
-         absl::EndsWith(name, ".lock");
+         name == ".gitignore" || absl::EndsWith(name, ".lock");
 }
 
 }  // namespace

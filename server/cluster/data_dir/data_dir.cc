@@ -167,10 +167,16 @@ bool HoldsFiles(const std::string& path) {
   while (const dirent* entry = readdir(directory)) {
     const std::string_view name = entry->d_name;
     found |= name != "." && name != ".." && name != "LOCK" && name != "identity.json.new" &&
-             name != "lost+found";
+             name != "lost+found" && !name.starts_with(".gitignore");
   }
   closedir(directory);
   return found;
+}
+
+// The default directory is often inside a project's repository. The node works without the file.
+void HideFromGit(const std::string& path) {
+  if (access((path + "/.gitignore").c_str(), F_OK) == 0) return;
+  ReplaceFile(path, ".gitignore", "*\n", Durability::kNone).IgnoreError();
 }
 
 absl::StatusOr<Identity> Draw(const DataDir::Wanted& wanted) {
@@ -316,7 +322,10 @@ absl::Status DataDir::LoadOrCreate(const Wanted& wanted) {
   }
   Identity identity = identity_;
   ++identity.incarnation;
-  return Replace(std::move(identity));
+  RETURN_IF_ERROR(Replace(std::move(identity)));
+  // Only now, because 0.3.0 rejects a directory that has this file but no identity.
+  if (!is_used) HideFromGit(path_);
+  return absl::OkStatus();
 }
 
 absl::Status DataDir::Replace(Identity identity) {

@@ -63,6 +63,24 @@ TEST(DataDirectory, StartRemovesTheFilesOfAnInterruptedShardRecovery) {
   EXPECT_NE(access(folder.c_str(), F_OK), 0);
 }
 
+TEST(DataDirectory, OnlyANewDirectoryIsHiddenFromGit) {
+  const std::string path = NewPath();
+  const std::string file = path + "/.gitignore";
+  ASSERT_TRUE(DataDir::Open(path, {}).ok());
+  EXPECT_EQ(ReadFile(file), "*\n");
+  ASSERT_EQ(unlink(file.c_str()), 0);
+  ASSERT_TRUE(DataDir::Open(path, {}).ok());
+  EXPECT_NE(access(file.c_str(), F_OK), 0);
+}
+
+TEST(DataDirectory, DirectoryWithOnlyAGitignoreIsEmptyAndKeepsIt) {
+  const std::string path = NewPath();
+  ASSERT_EQ(mkdir(path.c_str(), 0700), 0);
+  WriteFile(path + "/.gitignore", "log\n");
+  ASSERT_TRUE(DataDir::Open(path, {}).ok());
+  EXPECT_EQ(ReadFile(path + "/.gitignore"), "log\n");
+}
+
 TEST(DataDirectory, SecondProcessIsLockedOut) {
   const std::string path = NewPath();
   const auto dir = DataDir::Open(path, {});

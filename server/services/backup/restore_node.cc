@@ -53,6 +53,7 @@ absl::Status CheckRestorable(const std::string& path) {
   const bool interrupted = std::count(names.begin(), names.end(), kRestoringFolder) > 0;
   for (const std::string& name : names) {
     if (name == "LOCK" || name == "lost+found" || name == kRestoringFolder) continue;
+    if (name.starts_with(".gitignore")) continue;  // `rm -r DIR/*` leaves it
     if (interrupted && std::ranges::count(kRestoredNames, name) > 0) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         path, " is not empty, and a restore never overwrites data: use a new or empty directory"));
@@ -211,6 +212,8 @@ absl::StatusOr<RestoredNode> RestoreNode(const NodeRestoreOptions& options, Back
   RETURN_IF_ERROR(MirrorSecurityRecord(path));
   RETURN_IF_ERROR(files.Rename(mark + "/identity.json", path + "/identity.json"));
   RETURN_IF_ERROR(files.SyncDirectory(path));
+  std::error_code ignored;  // the directory may have its own, and works without one
+  std::filesystem::copy_file(mark + "/.gitignore", path + "/.gitignore", ignored);
   RETURN_IF_ERROR(RemoveTree(mark));
   RETURN_IF_ERROR(files.SyncDirectory(path));
   return restored;
