@@ -18,6 +18,7 @@
 #include "cli/flags/context.h"
 #include "cli/init/init_command.h"
 #include "cli/jobs/batch_commands.h"
+#include "cli/jobs/pending_commands.h"
 #include "cli/jobs/task_commands.h"
 #include "server/config/unexpected_flag.h"
 
@@ -171,6 +172,7 @@ int RunCli(int argc, const char* const* argv, AddCommands add_more) {
   context.AddFlags(&app);
   AddNamesOnly(&app, &context);
   AddEnqueueCommand(&app, &context);
+  AddPendingCommands(&app, &context);
   AddReserveCommand(&app, &context);
   AddSettleCommands(&app, &context);
   AddWorkCommand(&app, &context);

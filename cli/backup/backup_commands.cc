@@ -337,6 +337,11 @@ void WarnOfLosses(const QueueRestorer::Counts& counts) {
                      "a pause (groups: ",
                      counts.paused_groups, ")"));
   }
+  if (counts.were_pending > 0) {
+    WarnOfBackup(absl::StrCat(
+        "jobs that were pending will run, even if their transactions have rolled back (jobs: ",
+        counts.were_pending, ")"));
+  }
   if (counts.letters_buried > 0) {
     WarnOfBackup(
         absl::StrCat("jobs that were waiting to become dead letters stay buried; holdfast jobs "

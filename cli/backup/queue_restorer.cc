@@ -15,6 +15,7 @@
 #include "queue/model/command.h"
 #include "queue/model/job_views.h"
 #include "queue/model/option_table.h"
+#include "queue/model/pending.h"
 #include "queue/model/retiming.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
@@ -33,6 +34,13 @@ using JobStub = v1::Holdfast::Stub;
 // With the keys and options of its jobs, a request stays below the 1 MiB that proxies commonly
 // allow.
 constexpr size_t kRestoreRequestBytes = 768 << 10;
+
+constexpr size_t kHeldBackBytesMax = 64 << 20;
+
+uint64_t RestoredPlaceOf(const Job& job) {
+  if (!HasGroup(job) || job.reserves > 0) return job.id.value();
+  return IsPending(job) ? kJobIdEnd + job.id.value() : PlaceOf(job);
+}
 
 // Negative if the time has passed.
 absl::Duration LeftUntil(LogTime time, LogDuration wall_shift, absl::Time now = absl::Now()) {
@@ -253,12 +261,13 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
   const auto target = shard_targets_.find(job.queue);
   if (target == shard_targets_.end()) return absl::OkStatus();
   // Such a job is left out or starts again, so its delay counts neither for it nor for its group.
-  const bool drops_delay = IsInWorkflow(job) && job.state == JobState::kDelayed;
+  const bool drops_delay = IsInWorkflow(job) && job.state == JobState::kDelayed && !IsPending(job);
   jobs_.push_back({.id = job.id,
+                   .place = RestoredPlaceOf(job),
                    .target = target->second,
                    .batch = batch,
                    .created = job.created,
-                   .due = job.due,
+                   .due = IsPending(job) ? ReadyTimeOf(job) : job.due,
                    .expires = job.expires,
                    .lease = job.lease,
                    .group = job.group,
@@ -270,6 +279,7 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
                    .has_statuses = queue->push != nullptr && job.note_bytes != 0,
                    .is_oversized = job.is_oversized,
                    .awaits_outbox = job.awaits_outbox,
+                   .is_pending = IsPending(job),
                    .is_child = IsChild(job),
                    .is_root = IsInWorkflow(job) && !IsChild(job)});
   return absl::OkStatus();
@@ -375,6 +385,24 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
     }
     FindHeldGroups();
   }
+  RETURN_IF_ERROR(AddHeldBack(id.value()));
+  if (job->place == id.value()) return AddJob(job, payload);
+  held_back_[job->place] = {job, std::string(payload)};
+  held_back_bytes_ += payload.size();
+  return absl::OkStatus();
+}
+
+absl::Status QueueRestorer::AddHeldBack(uint64_t end) {
+  while (!held_back_.empty() &&
+         (held_back_.begin()->first < end || held_back_bytes_ > kHeldBackBytesMax)) {
+    const auto first = held_back_.extract(held_back_.begin());
+    held_back_bytes_ -= first.mapped().second.size();
+    RETURN_IF_ERROR(AddJob(first.mapped().first, first.mapped().second));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload) {
   if (job->still_there) {
     ++counts_.still_there;
     if (job->batch != nullptr) job->batch->NoteKnown();
@@ -397,7 +425,7 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
   if (job->batch != nullptr && job->state == JobState::kBuried) job->batch->NoteBuried();
   if (job->has_statuses || HasPushReceipts(payload)) ++counts_.statuses_lost;
   return Add(std::move(spec), payload, job->target, job->batch,
-             {.letter = job->awaits_outbox, .steps = job->is_root});
+             {.letter = job->awaits_outbox, .steps = job->is_root, .pending = job->is_pending});
 }
 
 absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Target* target,
@@ -445,6 +473,7 @@ absl::Status QueueRestorer::Send(Target* target) {
       if (losses[i].origin) ++counts_.origins_lost;
       if (losses[i].key) omissions_.NoteJobWithoutItsKey(request.queue());
       if (losses[i].steps) ++counts_.restarted_roots;
+      if (losses[i].pending) ++counts_.were_pending;
       if (losses[i].letter) ++counts_.letters_buried;
       if (batch != nullptr) batch->NoteAdded();
     }
@@ -460,6 +489,7 @@ absl::Status QueueRestorer::SendAll() {
 }
 
 absl::Status QueueRestorer::EndShard() {
+  RETURN_IF_ERROR(AddHeldBack(UINT64_MAX));
   RETURN_IF_ERROR(SendAll());
   jobs_.clear();
   shard_targets_.clear();

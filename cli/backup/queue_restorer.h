@@ -11,6 +11,9 @@
 //
 // A group gets its overrides before its jobs, unless it has any in the running queue.
 //
+// Payloads come in the order of their ids, but a pending job joins its group at its release. So up
+// to 64 MiB of such payloads are held back until their place comes.
+//
 // Jobs on their way to a chosen queue follow its own jobs, in the order of their departure.
 //
 // Parents and children name each other by id, so jobs with a parent or steps are left out, and so
@@ -70,6 +73,7 @@ class QueueRestorer final : public BackupVisitor {
     uint64_t origins_lost = 0;     // restored jobs whose payload had a Provenance
     uint64_t oversized = 0;        // left out
     uint64_t letters_buried = 0;   // restored jobs that were waiting to become dead letters
+    uint64_t were_pending = 0;     // restored as plain jobs, due at their timeout
     uint64_t batches = 0;
     uint64_t batches_left_alone = 0;  // see RestoredBatch::End
     uint64_t statuses_lost = 0;       // jobs with push statuses that were sent to the cluster
@@ -114,6 +118,7 @@ class QueueRestorer final : public BackupVisitor {
     bool letter = false;
     bool steps = false;
     bool key = false;
+    bool pending = false;
   };
   struct Target {
     v1::Queue queue;  // as the running cluster has it
@@ -131,6 +136,7 @@ class QueueRestorer final : public BackupVisitor {
   };
   struct SavedJob {
     JobId id;
+    uint64_t place = 0;  // among the ids
     Target* target = nullptr;
     RestoredBatch* batch = nullptr;
     LogTime created;
@@ -145,6 +151,7 @@ class QueueRestorer final : public BackupVisitor {
     bool has_statuses = false;
     bool is_oversized = false;
     bool awaits_outbox = false;
+    bool is_pending = false;
     bool is_child = false;
     bool is_root = false;
     bool still_there = false;
@@ -168,6 +175,9 @@ class QueueRestorer final : public BackupVisitor {
   void FindHeldGroups();
   absl::Duration DelayOf(const SavedJob& job) const;
   v1::JobSpec ToSpec(const SavedJob& job, const PayloadView& payload) const;
+  absl::Status AddJob(const SavedJob* job, std::string_view payload);
+  // Adds the jobs that were held back for a place before `end`, and those beyond the limit.
+  absl::Status AddHeldBack(uint64_t end);
   absl::Status AddOutboxEntry(const SavedOutboxEntry& entry);
   // `payload`: as it is stored.
   absl::Status Add(v1::JobSpec spec, std::string_view payload, Target* target, RestoredBatch* batch,
@@ -194,6 +204,8 @@ class QueueRestorer final : public BackupVisitor {
   std::map<BatchId, RestoredBatch*> shard_batches_;
   std::deque<SavedJob> jobs_;  // by id
   std::map<GroupId, LogTime> held_until_;
+  std::map<uint64_t, std::pair<const SavedJob*, std::string>> held_back_;  // by place
+  size_t held_back_bytes_ = 0;
   absl::Time holds_found_;
   bool originals_marked_ = false;
   size_t unsent_jobs_ = 0;

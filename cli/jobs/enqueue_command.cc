@@ -21,6 +21,7 @@
 #include "cli/jobs/batch_enqueuer.h"
 #include "cli/jobs/line_jobs.h"
 #include "cli/jobs/missing_lines.h"
+#include "cli/jobs/pending_commands.h"
 #include "cli/jobs/wait_command.h"
 #include "cli/output/progress.h"
 #include "client/job_result.h"
@@ -49,6 +50,7 @@ struct EnqueueArguments {
   std::string request_id;
   uint64_t request_sequence = 0;
   BatchFlags batch;
+  std::optional<absl::Duration> pending;  // its timeout
 };
 
 absl::StatusOr<v1::JobSpec> EnqueueSpecOf(const EnqueueArguments& arguments) {
@@ -129,6 +131,16 @@ void SetQueueConditions(const EnqueueArguments& arguments, Request* request) {
   request->set_expected_revision(arguments.expected_revision);
 }
 
+v1::EnqueuePendingRequest PendingRequestOf(const EnqueueArguments& arguments, v1::JobSpec spec) {
+  v1::EnqueuePendingRequest request;
+  request.set_queue(arguments.queue);
+  request.set_request_id(arguments.request_id);
+  request.set_must_exist(arguments.must_exist);
+  *request.mutable_timeout() = ToProto(*arguments.pending);
+  *request.add_jobs() = std::move(spec);
+  return request;
+}
+
 void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::JobSpec spec) {
   if (arguments.body == "-") {
     absl::StatusOr<std::string> body = InputFile::StandardInput().ReadAll(kInputBytesMax);
@@ -136,6 +148,9 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     spec.set_body(*std::move(body));
   } else {
     spec.set_body(arguments.body);
+  }
+  if (arguments.pending.has_value()) {
+    return EnqueuePendingJobs(context, PendingRequestOf(arguments, std::move(spec)));
   }
   // One message stays below the server's bound on messages whatever the body.
   const size_t bytes = spec.typed_attributes().empty() ? spec.body().size() : spec.ByteSizeLong();
@@ -375,6 +390,11 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
   AddExpectedRevision(command, &arguments->expected_revision);
   AddEnqueueWaitFlag(command, &arguments->wait);
   arguments->batch.AddTo(command);
+  AddDuration(command, "--pending", &arguments->pending,
+              "Print JOB_ID:TOKEN, and hold the job until holdfast pending release or this "
+              "timeout, from 1s to 1h")
+      ->excludes("--count", "--lines", "--wait", "--batch", "--request-sequence",
+                 "--expected-revision");
   command->callback([context, arguments, command, body, key] {
     for (const char* flag : {"--dedup-scope", "--on-repeat"}) {
       if (command->count(flag) > 0 && key->count() == 0 && !arguments->with_options) {

@@ -143,6 +143,7 @@ std::string JobRemarks(const v1::Job& job) {
   if (!job.step().empty()) text += "  step " + ShellWord(job.step());
   if (job.has_suspend_time()) text += "  suspended since " + TimeText(job.suspend_time());
   if (job.open_children() > 0) absl::StrAppend(&text, "  open children ", job.open_children());
+  if (job.has_pending_until()) text += "  pending until " + TimeText(job.pending_until());
   if (job.set_aside()) text += "  set aside for a newer worker";
   if (job.cancel_requested()) text += "  cancel requested";
   if (job.has_origin()) text += "  from " + ShellWord(job.origin().queue());

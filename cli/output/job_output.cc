@@ -331,6 +331,7 @@ json JobJson(const v1::Job& job) {
   }
   out["lease_duration"] = DurationText(job.lease_duration());
   out["create_time"] = TimeText(job.create_time());
+  if (job.has_pending_until()) out["pending_until"] = TimeText(job.pending_until());
   if (job.has_ready_time()) out["ready_time"] = TimeText(job.ready_time());
   if (job.has_expire_time()) out["expire_time"] = TimeText(job.expire_time());
   if (job.has_bury_time()) out["bury_time"] = TimeText(job.bury_time());
@@ -348,6 +349,7 @@ json JobJson(const v1::Job& job) {
 }
 
 std::string JobStateText(const v1::Job& job) {
+  if (job.has_pending_until()) return "pending";
   if (job.set_aside()) return "set_aside";
   return job.has_suspend_time() ? "suspended" : StateText(job.state());
 }
@@ -374,6 +376,7 @@ std::string JobText(const v1::Job& job) {
   if (job.has_holder()) AppendLine(&out, "held by", HolderText(job.holder()));
   AppendLine(&out, "priority", absl::StrCat(job.priority()));
   AppendLine(&out, "created", TimeText(job.create_time()));
+  AppendLine(&out, "pending until", TimeText(job.pending_until()));
   if (!job.has_suspend_time()) AppendLine(&out, "ready at", TimeText(job.ready_time()));
   AppendLine(&out, "expires", TimeText(job.expire_time()));
   AppendLine(&out, "buried at", TimeText(job.bury_time()));
@@ -429,6 +432,7 @@ json QueueJson(const v1::Queue& queue) {
                 {"total_timeouts", counts.total_timeouts()},
                 {"total_expired", counts.total_expired()},
                 {"waiting_dead_letters", counts.waiting_dead_letters()}}}};
+  if (counts.pending() > 0) out["counts"]["pending"] = counts.pending();
   if (counts.suspended() > 0) out["counts"]["suspended"] = counts.suspended();
   if (counts.set_aside() > 0) out["counts"]["set_aside"] = counts.set_aside();
   if (counts.total_unread_messages() > 0) {
@@ -478,6 +482,7 @@ std::string QueueText(const v1::Queue& queue) {
   if (queue.has_shard()) AppendLine(&out, "shard", absl::StrCat(queue.shard()));
   AppendLine(&out, "ready", absl::StrCat(counts.ready()));
   AppendLine(&out, "delayed", absl::StrCat(counts.delayed()));
+  AppendLine(&out, "pending", Number(counts.pending()));
   AppendLine(&out, "suspended", Number(counts.suspended()));
   AppendLine(&out, "set aside", Number(counts.set_aside()));
   AppendLine(&out, "reserved", absl::StrCat(counts.reserved()));

@@ -1,12 +1,15 @@
-"""Takes the workflows of features/waits.py through faults and restores: waits_test.py HOLDFAST"""
+"""Takes waiting workflows and pending jobs through faults and restores: waits_test.py HOLDFAST"""
 
 import pathlib
 import sys
 import time
 import unittest
+from datetime import datetime
 from typing import Any
 from unittest import mock
 
+from tests.data.features.feature import bodies
+from tests.data.features.pending import Pending
 from tests.data.features.waits import Cleanups, Waits
 from tests.data.json_node import JsonNode, Refused, clock_at
 from tests.data.recording import unpack
@@ -16,6 +19,7 @@ from tests.harness.process import ProcessFailed, run, temporary_folder
 
 BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve())
 NO_RECEIVER = mock.sentinel.receiver
+KINDS = Waits, Cleanups, Pending
 
 
 class WaitsTest(unittest.TestCase):
@@ -29,7 +33,7 @@ class WaitsTest(unittest.TestCase):
 
     def fill(self, node: JsonNode) -> JsonNode:
         node.wait_ready()
-        self.notes = {kind: kind(node, "w", NO_RECEIVER).fill() for kind in (Waits, Cleanups)}
+        self.notes = {kind: kind(node, "w", NO_RECEIVER).fill() for kind in KINDS}
         return node
 
     def check(self, node: JsonNode, method: str = "check", restored: bool = False) -> None:
@@ -69,6 +73,15 @@ class WaitsTest(unittest.TestCase):
             self.assertEqual([job["step_count"] for job in
                               other.call("Reserve", queues=[queue])["jobs"]], [0])
 
+        self.assertIn("rolled back (jobs: 2)",
+                      other.cli("backup", "restore", backup, "--queue", "w.open-jobs").stderr)
+        jobs = other.call("ListJobs", queue="w.open-jobs", state="JOB_STATE_DELAYED")["jobs"]
+        self.assertEqual([round((datetime.fromisoformat(job["ready_time"]).timestamp()
+                                 - time.time()) / 3600) for job in jobs], [1, 24])
+        other.cli("backup", "restore", backup, "--queue", "w.open-groups")
+        self.assertEqual(bodies(other.call("Reserve", queues=["w.open-groups"],
+                                           max_jobs=3)["jobs"]), ["first", "second"])
+
     def test_loss_of_the_leader(self) -> None:
         nodes = [self.start(str(number), shards=1, **settings)
                  for number, settings in enumerate(member_settings(3))]
@@ -99,7 +112,7 @@ class WaitsTest(unittest.TestCase):
         job = node.call("Enqueue", queue="new", jobs=[{}])["results"][0]["job_id"]
         self.assertIn("cluster upgrade",
                       node.cli("jobs", "send", job, "--name", "paid", codes=[1]).stderr)
-        for kind in Waits, Cleanups:
+        for kind in KINDS:
             with self.assertRaisesRegex(Refused, "level 8.*cluster upgrade"):
                 kind(node, "early", NO_RECEIVER).fill()
         node.cli("cluster", "upgrade")

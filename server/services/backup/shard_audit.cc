@@ -15,6 +15,7 @@
 #include "queue/model/history.h"
 #include "queue/model/job_note.h"
 #include "queue/model/job_views.h"
+#include "queue/model/pending.h"
 #include "queue/model/state_hash.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
@@ -234,6 +235,7 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
   if (job.awaits_outbox) ++queue.waiting_letters;
   if (IsSuspended(job)) ++queue.suspended;
   if (HasWakeTime(job)) ++queue.timed;
+  if (IsPending(job)) ++queue.pending;
   if (IsSetAside(job)) ++queue.set_aside;
   if (HasGroup(job)) groups_.AddJob(job);
   digest_ += LastingDigest(job, queue.record);
@@ -261,6 +263,7 @@ absl::Status ShardAudit::Finish(backup::v1::ShardSummary* summary) const {
                               queue.oversized_bytes != queue.record.flow->oversized_bytes ||
                               queue.suspended != queue.record.flow->suspended ||
                               queue.timed != queue.record.flow->timed ||
+                              queue.pending != queue.record.flow->pending ||
                               queue.set_aside != queue.record.flow->set_aside;
     for (int state = 0; state < kJobStates; ++state) {
       if (flow_differs || queue.counts[state] != queue.record.counts[state] ||

@@ -56,6 +56,7 @@ class ShardAudit {
     uint64_t suspended = 0;
     uint64_t timed = 0;
     uint64_t set_aside = 0;
+    uint64_t pending = 0;
   };
   // A batch's jobs, by BatchTie. It does not count those that only name it.
   struct TiedJobs {

@@ -214,7 +214,7 @@ void AddCauseOfUnseenGroups(const WaitFacts& facts, std::vector<WaitCause>* caus
          .remedy = may_be_own ? WaitRemedy() : RemedyForAllGroups(reason, facts),
          .needs_action = reason == GroupWait::kBuried || reason == GroupWait::kPaused});
     if (reason == GroupWait::kRetry &&
-        facts.queue->flow->suspended + facts.queue->flow->set_aside ==
+        facts.queue->flow->suspended + facts.queue->flow->set_aside + facts.queue->flow->pending ==
             JobsOfQueueIn(JobState::kDelayed, facts)) {
       causes->back().kind = WaitKind::kGroupSuspended;
       causes->back().remedy = {};

@@ -15,6 +15,7 @@
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_views.h"
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/services/why/child_causes.h"
@@ -70,8 +71,9 @@ constexpr std::string_view kWaitKindNames[] = {"no_leader",
                                                "message",
                                                "answer",
                                                "workers_too_old",
-                                               "descendants"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kDescendants) + 1);
+                                               "descendants",
+                                               "pending"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kPending) + 1);
 
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
@@ -94,6 +96,16 @@ WaitCause CauseOfDelay(const Job& job) {
   cause.is_late = job.expires < job.due;
   if (cause.is_late) cause.message = "its ttl ends before its delay does";
   return cause;
+}
+
+WaitCause CauseOfPending(const Job& job) {
+  return {.kind = WaitKind::kPending,
+          .message =
+              "it waits for its producer's transaction to commit. If the producer stops renewing "
+              "it, a timeout releases it",
+          .since = job.created,
+          .until = PendingUntil(job),
+          .job = job.id};
 }
 
 WaitCause CauseOfBurial(const Job& job, const WaitFacts& facts) {
@@ -192,6 +204,10 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
     }
   } else if (job.ending != Ending::kNone) {
     AddCausesOfBatches(facts, causes);
+  } else if (IsPending(job)) {
+    causes->push_back(CauseOfPending(job));
+    AddCausesOfStop(facts, causes);
+    AddCauseOfGroupPause(facts, causes);
   } else if (IsSuspended(job)) {
     AddCausesOfSuspension(facts, may_inspect, causes);
   } else if (IsSetAside(job)) {
@@ -227,10 +243,11 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
 void AddCauseOfDelayedJobs(const WaitFacts& facts, std::vector<WaitCause>* causes) {
   const QueueRecord& queue = *facts.queue;
   const uint64_t delayed = queue.counts[static_cast<int>(JobState::kDelayed)] -
-                           queue.flow->suspended - queue.flow->set_aside;
+                           queue.flow->suspended - queue.flow->set_aside - queue.flow->pending;
   if (delayed == 0 || !facts.first_delayed.has_value()) return;
   const WaitRemedy retry = RetryAllRemedy(queue.name, JobState::kDelayed);
-  if (IsSuspended(*facts.first_delayed) || IsSetAside(*facts.first_delayed)) {
+  if (IsSuspended(*facts.first_delayed) || IsSetAside(*facts.first_delayed) ||
+      IsPending(*facts.first_delayed)) {
     causes->push_back({.kind = WaitKind::kDelay,
                        .message = CountOf(delayed, "delayed job") + " will become ready later",
                        .remedy = retry});
@@ -269,6 +286,11 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
                        .job = facts.first_buried.value_or(Job()).id});
   }
   if (queue.flow->suspended > 0) causes->push_back(CauseOfSuspendedJobs(facts));
+  if (queue.flow->pending > 0) {
+    causes->push_back({.kind = WaitKind::kPending,
+                       .message = CountOf(queue.flow->pending, "pending job") +
+                                  " must wait for a producer's transaction to commit"});
+  }
   AddCauseOfDelayedJobs(facts, causes);
   AddCausesOfBatches(facts, causes);
 }
@@ -305,6 +327,7 @@ std::string SummaryOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect
   static_assert(std::size(kEndings) == static_cast<size_t>(Ending::kFailed) + 1);
   text += " in " + facts.queue_name;
   if (job.ending != Ending::kNone) return text + " " + kEndings[static_cast<int>(job.ending)];
+  if (IsPending(job)) return text + " is pending";
   if (IsSetAside(job)) return text + " is set aside";
   if (IsSuspended(job)) return text + " is suspended";
   return text + " is " + kWaitStateNames[static_cast<int>(job.state)];
@@ -343,12 +366,14 @@ std::string SummaryOf(const WaitFacts& facts, const MayInspectFn& may_inspect) {
     jobs += count;
   };
   const uint64_t suspended = facts.queue->flow->suspended;
+  const uint64_t pending = facts.queue->flow->pending;
   const uint64_t set_aside = facts.queue->flow->set_aside;
   for (int state = 0; state < kJobStates; ++state) {
     const bool is_delayed = state == static_cast<int>(JobState::kDelayed);
-    add(facts.queue->counts[state] - (is_delayed ? suspended + set_aside : 0),
+    add(facts.queue->counts[state] - (is_delayed ? pending + suspended + set_aside : 0),
         kWaitStateNames[state]);
   }
+  add(pending, "pending");
   add(suspended, "suspended");
   add(set_aside, "set aside");
   return jobs == 0 ? name + " is empty"

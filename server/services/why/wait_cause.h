@@ -59,6 +59,7 @@ enum class WaitKind : uint8_t {
   kAnswer,
   kWorkersTooOld,
   kDescendants,
+  kPending,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);

@@ -48,6 +48,7 @@ holdfast_python_test(
     main = name + ".py",
     tags = ["no-tsan"],
 ) for name in [
+    "pending_test",
     "task_warnings_test",
     "transit_test",
     "why_test",

@@ -6,6 +6,7 @@ from tests.data.features import (
     keys,
     limits,
     overrides,
+    pending,
     protocols,
     pushes,
     requests,
@@ -25,7 +26,8 @@ FEATURES: dict[str, type[Feature]] = {feature.__name__: feature for feature in (
     requests.LargeRequests, requests.QueueTurns, ties.FailedMembers, ties.FollowUpLists,
     ties.StrictBatches, ties.WaitingCancels, limits.Limits, yielding.Yielding, requests.Slots,
     overrides.GroupOverrides, protocols.EarlierHandles, protocols.Retiming, pushes.PushOptions,
-    steps.Workflows, workflows.OrderedLetters, keys.NamingKeys, waits.Waits, waits.Cleanups)}
+    steps.Workflows, workflows.OrderedLetters, keys.NamingKeys, waits.Waits, waits.Cleanups,
+    pending.Pending)}
 
 # Unfinished work that level 6 can store too.
 BACKLOG = ("Batches", "DeadLetters", "FailedMembers", "FollowUps", "LargeRequests")
