@@ -473,6 +473,21 @@ async function problemsAndCountsShow() {
   assert.equal(await fact('Waiting dead letters').innerText(), '1,200');
 }
 
+async function pendingJobOffersNoRetry() {
+  const request = { queue: 'open', jobs: [{ delay: '3600s' }], timeout: '3600s' };
+  const { results, token } = await server.call('Holdfast/EnqueuePending', request);
+  const { job_id } = results[0];
+  const buttons = page.getByRole('button', { name: /^(Retry|Move)$/ });
+  await user.open('job', { id: job_id });
+  await why.getByText("its producer's transaction").waitFor();
+  await user.sees('Times out');
+  assert.equal(await buttons.count(), 0);
+  const jobs = [{ job_id, token }];
+  await server.call('Holdfast/SettlePending', { jobs, action: 'PENDING_ACTION_RELEASE' });
+  await why.getByText('when its delay ends').waitFor();
+  await buttons.nth(1).waitFor();
+}
+
 describe('waits in the console', () => {
   afterEach(async () => {
     await page.unrouteAll({ behavior: 'ignoreErrors' });
@@ -488,6 +503,7 @@ describe('waits in the console', () => {
   );
   it('pauses a group, and resumes it from the cause of a wait', pausedGroupIsResumed);
   it('shows a page without its causes, and causes without their page', pagesOutliveAFailingWhy);
+  it('shows a pending job, and offers no retry before its release', pendingJobOffersNoRetry);
   it('does not ask why at each refresh', whyIsNotPolledWithThePage);
   it('lists, opens and deletes jobs in transit', transitIsListedAndDeleted);
   it('leads from a record to its follow-ups, wherever they are', recordLinksToFollowUps);

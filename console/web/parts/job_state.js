@@ -25,8 +25,9 @@ const TONES = {
  * The outcome of a finished job, or the state of any other.
  * @param {Api.Job} job
  */
-export function stateWord({ state, end, cancel_requested, suspend_time, set_aside }) {
-  if (set_aside) return 'set aside';
+export function stateWord({ state, end, cancel_requested, suspend_time, ...job }) {
+  if (job.pending_until) return 'pending';
+  if (job.set_aside) return 'set aside';
   if (cancel_requested) return 'cancelling';
   if (suspend_time && !end) return 'suspended';
   return words(end && end.outcome !== 'JOB_OUTCOME_UNKNOWN' ? end.outcome : state);

@@ -106,6 +106,8 @@ function present(job, pushes) {
     case 'JOB_STATE_DELAYED':
       if (job.suspend_time)
         return item('muted', 'Suspended', note('Since ', time(job.suspend_time)));
+      if (job.pending_until)
+        return item('muted', 'Pending', note('Times out ', time(job.pending_until)));
       if (job.set_aside) return item('muted', 'Set aside');
       return item('muted', 'Delayed', note('Ready ', time(job.ready_time)));
     case 'JOB_STATE_RESERVED':

@@ -173,9 +173,10 @@ function actions(job, cancelMode) {
     canRetry(state) &&
       !job.suspend_time &&
       !job.set_aside &&
+      !job.pending_until &&
       button('Retry', () => retryJob(id), 'primary'),
     origin && button('Send back', () => bulk('return', selection)),
-    !workflowLink(job) && button('Move', () => bulk('move', selection)),
+    !workflowLink(job) && !job.pending_until && button('Move', () => bulk('move', selection)),
     button('Delete', () => deleteJob(job), 'danger'),
   ];
 }
@@ -191,8 +192,9 @@ function sequelBanner({ end }) {
  * @param {Api.Job} job
  * @param {WhyCard} why
  */
-function updateWhy({ state, attempts, cancel_requested, end }, why) {
-  return why.update([state, attempts, cancel_requested].join(), { ended: Boolean(end) });
+function updateWhy({ state, attempts, cancel_requested, pending_until, end }, why) {
+  const shown = [state, attempts, cancel_requested, Boolean(pending_until)];
+  return why.update(shown.join(), { ended: Boolean(end) });
 }
 
 /**

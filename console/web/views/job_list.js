@@ -63,8 +63,10 @@ const TIME_COLUMNS = {
   ready: { title: 'Enqueued', cell: ({ job }) => time(job.create_time) },
   delayed: {
     title: 'Ready',
-    cell: ({ job }) =>
-      job.suspend_time ? ['Suspended ', time(job.suspend_time)] : time(job.ready_time),
+    cell: ({ job }) => {
+      if (job.pending_until) return 'Pending';
+      return job.suspend_time ? ['Suspended ', time(job.suspend_time)] : time(job.ready_time);
+    },
   },
   reserved: { title: 'Lease ends', cell: ({ job }) => time(job.lease_expire_time) },
   buried: { title: 'Buried', cell: ({ job }) => time(job.bury_time) },
@@ -149,7 +151,7 @@ function toRow(job, state) {
   const rerun = () => rerunJob(job, (id) => settle(row, h('span', {}, 'Copy: ', jobLink(id))));
   show(
     row.action,
-    canRetry(state) && !job.suspend_time && button('Retry', retry),
+    canRetry(state) && !job.suspend_time && !job.pending_until && button('Retry', retry),
     state === 'finished' && button('Run again', rerun),
   );
   return row;
