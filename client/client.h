@@ -48,6 +48,7 @@
 #include "client/job_message.h"
 #include "client/job_result.h"
 #include "client/nodes.h"
+#include "client/pending_handle.h"
 #include "client/routes.h"
 #include "client/status.h"
 #include "grpcpp/grpcpp.h"
@@ -122,6 +123,10 @@ class Client {
   std::vector<absl::StatusOr<uint64_t>> EnqueueMany(const std::string& queue,
                                                     std::vector<std::string> bodies,
                                                     EnqueueOptions options = {});
+  // Adds a job inside a database transaction. It runs after its release, or `timeout` (1 s to 1 h)
+  // after its last renewal. Errors: as Enqueue; UNIMPLEMENTED below feature level 8.
+  absl::StatusOr<PendingHandle> EnqueuePending(const std::string& queue, std::string body,
+                                               absl::Duration timeout, EnqueueOptions options = {});
   // Leases the next job. Returns no job if none becomes ready within `wait`, at most a day.
   absl::StatusOr<std::optional<JobHandle>> Reserve(const std::string& queue,
                                                    absl::Duration wait = absl::ZeroDuration());

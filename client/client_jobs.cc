@@ -139,6 +139,28 @@ absl::StatusOr<EnqueuedJob> Client::EnqueueWithResult(const std::string& queue, 
   return EnqueueItems(queue, std::move(items)).front();
 }
 
+absl::StatusOr<PendingHandle> Client::EnqueuePending(const std::string& queue, std::string body,
+                                                     absl::Duration timeout,
+                                                     EnqueueOptions options) {
+  if (!IsUtf8(queue)) return NotUtf8("the queue", queue);
+  CallHook(options_.inject, &options.attributes);
+  v1::EnqueuePendingRequest request;
+  request.set_queue(queue);
+  *request.mutable_timeout() = ToProto(timeout);
+  *request.add_jobs() = SpecWithoutBody(options);
+  request.mutable_jobs(0)->set_body(std::move(body));
+  if (absl::Status text = CheckJobText(request.jobs(0)); !text.ok()) return text;
+  const auto response = Call(&v1::Holdfast::Stub::EnqueuePending, std::move(request));
+  if (!response.ok()) return response.status();
+  if (response->results().empty()) return absl::InternalError("the response has no result");
+  const absl::StatusOr<EnqueuedJob> added = EnqueuedJobOf(response->results(0));
+  if (!added.ok()) return added.status();
+  v1::PendingJob job;
+  job.set_job_id(added->id);
+  job.set_token(response->token());
+  return PendingHandle(this, std::move(job));
+}
+
 std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueItems(const std::string& queue,
                                                               std::vector<EnqueueItem> items) {
   std::vector<v1::JobSpec> specs;

@@ -39,6 +39,23 @@ TEST(CppHistory, MessageStartsItsJobOnceAndWaitsThere) {
   EXPECT_EQ(job.unread_messages(), 3u);
 }
 
+TEST(CppHistory, PendingJobRunsAndTakesItsKeyAtItsRelease) {
+  Client client({.endpoint = std::getenv("NODES")});
+  const auto begin = [&client] {
+    return client.EnqueuePending("open", "body", absl::Hours(1), {.dedup_key = "k"}).value();
+  };
+  const PendingHandle undone = begin();
+  const PendingHandle twin = begin();
+  const PendingHandle first = begin();
+  EXPECT_TRUE(first.Renew().ok());
+  EXPECT_TRUE(undone.Cancel().ok());
+  EXPECT_TRUE(absl::IsNotFound(undone.Release().status()));
+  EXPECT_FALSE(client.Reserve("open").value().has_value());
+  EXPECT_FALSE(first.Release().value().duplicate);
+  EXPECT_EQ(twin.Release().value().id, first.id());
+  EXPECT_EQ(client.Reserve("open").value().value().body(), "body");
+}
+
 TEST(CppHistory, ProducerSeesProgressAndGetsTheResultOrTheError) {
   Client client({.endpoint = std::getenv("NODES")});
   absl::Notification seen;
