@@ -39,6 +39,7 @@ holdfast_library(
 
 PROFILES = [
     "engine/engine_run",
+    "pending/*",
     "pipelines/*",
     "run",
     "why/*",

@@ -374,6 +374,14 @@ Profile MessageProfile() {
           Workload::kMessages};
 }
 
+Profile PendingProfile() {
+  Profile profile = MessageProfile();
+  profile.name = "pending";
+  profile.what = "transactions that commit, roll back or die, with keys and groups";
+  profile.workload = Workload::kPending;
+  return profile;
+}
+
 Profile WorkflowProfile(Workload workload, std::string_view name, const char* what) {
   Profile profile = PipelineProfile();
   profile.name = name;
@@ -389,6 +397,7 @@ std::vector<Profile> MakeProfiles() {
   profiles.push_back(PipelineProfile());
   profiles.push_back(MessageProfile());
   profiles.push_back(TopicProfile());
+  profiles.push_back(PendingProfile());
   profiles.push_back(
       WorkflowProfile(Workload::kWorkflows, "workflows",
                       "trees of steps and children, with kicks, cancels and purges"));
@@ -426,9 +435,11 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   DrawSurroundings(random, &setup);
   if (profile.workload == Workload::kTravel || profile.workload == Workload::kStories ||
       profile.workload == Workload::kPipelines || profile.workload == Workload::kMessages ||
-      profile.workload == Workload::kTopics) {
+      profile.workload == Workload::kTopics || profile.workload == Workload::kPending) {
     DrawShards(random, &setup);
   }
+  // The shortest timeout is a second, and some should end during the faults.
+  if (profile.workload == Workload::kPending) setup.faults_end *= 2;
   if (profile.workload == Workload::kHistory) DrawHistory(random, &setup);
   if (profile.workload == Workload::kPush) DrawPush(random, &setup);
   if (HasWorkflows(profile.workload)) DrawWorkflows(random, profile.workload, &setup);

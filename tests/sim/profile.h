@@ -29,6 +29,7 @@ enum class Workload : uint8_t {
   kStories,
   kPipelines,
   kMessages,
+  kPending,
   kWorkflows,
   kTightWorkflows,
   kLastingWorkflows,

@@ -4,6 +4,7 @@
 #include "tests/sim/core/core_run.h"
 #include "tests/sim/engine/engine_run.h"
 #include "tests/sim/messages/message_run.h"
+#include "tests/sim/pending/pending_run.h"
 #include "tests/sim/pipelines/pipeline_run.h"
 #include "tests/sim/profile.h"
 #include "tests/sim/push/push_run.h"
@@ -23,6 +24,7 @@ RunResult Run(const Schedule& schedule, std::FILE* trace) {
   if (profile->workload == Workload::kStories) return RunStories(schedule, trace);
   if (profile->workload == Workload::kPipelines) return RunPipelines(schedule, trace);
   if (profile->workload == Workload::kMessages) return RunMessages(schedule, trace);
+  if (profile->workload == Workload::kPending) return RunPending(schedule, trace);
   if (HasWorkflows(profile->workload)) return RunWorkflows(schedule, trace);
   return profile->layer == Layer::kCore ? RunCore(schedule, trace) : RunEngine(schedule, trace);
 }

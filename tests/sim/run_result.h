@@ -131,6 +131,11 @@ struct RunStats {
   uint64_t kicked_steps = 0;
   uint64_t jobs_set_aside = 0;
   uint64_t skipped_sleepers = 0;
+  uint64_t pending_renewals = 0;
+  uint64_t pending_releases = 0;
+  uint64_t pending_cancels = 0;
+  uint64_t pending_timeouts = 0;
+  uint64_t pending_repeats = 0;
   uint64_t tables = 0;
   uint64_t replica_moves = 0;
   uint64_t cancelled_moves = 0;

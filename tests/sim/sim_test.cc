@@ -22,7 +22,8 @@ constexpr unsigned kJobs = 2;
 // The workloads with features need more seeds, until their rare cases have happened.
 uint64_t SeedsByDefault(Workload workload) {
   if (workload == Workload::kJobs || workload == Workload::kStories ||
-      workload == Workload::kMessages || workload == Workload::kTopics)
+      workload == Workload::kMessages || workload == Workload::kTopics ||
+      workload == Workload::kPending)
     return 40;
   return workload == Workload::kPush || workload == Workload::kPipelines ? 60 : 150;
 }
@@ -117,6 +118,16 @@ void ExpectMessages(const RunStats& stats) {
   for (const uint64_t rare : {stats.reserves_during_changes, stats.snapshots}) EXPECT_GT(rare, 0u);
 }
 
+void ExpectPending(const RunStats& stats) {
+  for (const uint64_t common :
+       {stats.pending_renewals, stats.pending_releases, stats.pending_cancels,
+        stats.pending_timeouts, stats.pending_repeats, stats.refused_tokens, stats.group_hand_outs,
+        stats.explained_waits}) {
+    EXPECT_GT(common, stats.runs);
+  }
+  EXPECT_GT(stats.snapshots, 0u);
+}
+
 // What the judges of workflows/ have seen.
 void ExpectWorkflows(Workload workload, const RunStats& stats) {
   for (const uint64_t common : {stats.suspensions, stats.children, stats.backups}) {
@@ -163,6 +174,7 @@ TEST_P(Sim, NoPromiseIsBroken) {
   if (profile.workload == Workload::kPush) ExpectPush(stats);
   if (profile.workload == Workload::kTopics) ExpectTopics(stats);
   if (profile.workload == Workload::kMessages) ExpectMessages(stats);
+  if (profile.workload == Workload::kPending) ExpectPending(stats);
   if (HasWorkflows(profile.workload)) ExpectWorkflows(profile.workload, stats);
   if (profile.workload != Workload::kJobsAndFeatures) return;
   EXPECT_GT(stats.limited_hand_outs, stats.runs);

@@ -9,6 +9,7 @@
 #include "queue/group_queries.h"
 #include "queue/model/command.h"
 #include "queue/model/hand_out_limits.h"
+#include "queue/model/pending.h"
 #include "queue/model/queue_options.h"
 #include "queue/tables/outbox.h"
 
@@ -19,11 +20,12 @@ using enum WaitKind;
 
 // A renewed lease changes none of these.
 auto StandingOf(const Job& job) {
-  return std::tuple(job.queue, job.state, job.token, job.priority, job.reserves, MarksOf(job));
+  return std::tuple(job.queue, job.state, job.token, job.priority, job.reserves, MarksOf(job),
+                    IsPending(job));
 }
 
 bool ComesBefore(const Job& a, const Job& b) {
-  return std::pair(a.priority, a.id) < std::pair(b.priority, b.id);
+  return std::pair(a.priority, PlaceOf(a)) < std::pair(b.priority, PlaceOf(b));
 }
 
 bool ChangesQueue(const CommandBody& body) {
@@ -128,7 +130,8 @@ WaitModel::Verdict WaitModel::Explain(const Entry& job, const WorkerFacts& worke
   if (row.state == JobState::kBuried) {
     verdict.Require({row.awaits_outbox ? kDeadLetterWaits : kBuried});
   } else if (row.state == JobState::kDelayed) {
-    verdict.Require({row.reserves > 0 ? kBackoff : kDelay});
+    const WaitKind delay = row.reserves > 0 ? kBackoff : kDelay;
+    verdict.Require({IsPending(row) ? kPending : delay});
     ExplainStops(*job.machine->FindQueue(job.queue), span, &verdict);
     if (OverridesOfGroupOf(*job.machine, row).paused) verdict.Require({kGroupPaused});
   } else if (row.is_cancelled) {
