@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import inspect
 import re
 import types
+import warnings
 from collections import abc
 from typing import Any, get_args, get_origin, get_type_hints
 
 from .._model._declared import unresolved
+from .._model._typed import is_model
 
 
 def _signature(function: Any) -> inspect.Signature:
@@ -46,6 +49,23 @@ def data_type(handler: Any, job_class: type) -> Any:
             if get_origin(candidate) is job_class:
                 return get_args(candidate)[0]
     return Any
+
+
+def warn_if_it_expects_data(handler: Any) -> None:
+    """A handler written as for Celery would take the job's id for that of its record."""
+    if hasattr(handler, "__wrapped__"):  # Its decorator may pass the data.
+        return
+    try:
+        first, *_ = _signature(handler).parameters.values()
+        kind = _resolved(first.annotation, handler, {})
+    except Exception:
+        return
+    if isinstance(kind, type) and (dataclasses.is_dataclass(kind) or is_model(kind)):
+        warnings.warn(
+            f"the handler's parameter {first.name!r} gets a Job, not a {kind.__name__}; "
+            f"declare it as Job[{kind.__name__}], and read its `data`",
+            stacklevel=6,
+        )
 
 
 def return_type(function: Any) -> Any:

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Callable
 
-from .._job._annotations import data_type
+from .._job._annotations import data_type, warn_if_it_expects_data
 from .._job._job import Job
 from .._job._tracing import trace_jobs, trace_jobs_async
 from .._model import _checks
@@ -61,6 +61,7 @@ def _step(function: Any, name: str) -> Step:
 
 def _handler_step(queue: str | TypedQueue, function: Any) -> Step:
     step = _step(function, "the handler")
+    warn_if_it_expects_data(function)
     if isinstance(queue, TypedQueue):
         return replace(step, is_typed=True, data_type=queue.data)
     kind = data_type(function, Job)

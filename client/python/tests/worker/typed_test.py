@@ -99,6 +99,14 @@ class TypedTest(NodeTest):
         with self.assertRaisesRegex(TypeError, "'Fraction' is not defined"):
             self.worker().job(self.queue)(handle)
 
+    def test_a_handler_that_expects_the_data_itself_gets_a_warning(self) -> None:
+        def handle(bill: Bill) -> None:
+            pass
+
+        with self.assertWarnsRegex(UserWarning, "gets a Job, not a Bill") as warned:
+            self.worker().job(self.queue)(handle)
+        self.assertEqual(warned.filename, __file__)
+
     def test_the_fake_gives_the_same_types(self) -> None:
         hf, seen = FakeHoldfast(), []
         worker = Worker(hf)
