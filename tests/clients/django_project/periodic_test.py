@@ -42,8 +42,9 @@ class PeriodicSyncTest(unittest.TestCase):
     def test_only_a_successful_sync_removes(self) -> None:
         self.manage({"a": YEARLY})
         bad = {"bad": {**YEARLY, "cron": "often"}, "b": YEARLY}
-        with self.assertLogs("holdfast_queue", "WARNING"):
+        with self.assertLogs("holdfast_queue", "WARNING") as logs:
             self.manage(bad, command="holdfast_worker")
+        self.assertRegex("".join(logs.output), "save the schedule django.bad.*django.a .*no longer")
         self.assertRaisesRegex(CommandError, "django.bad", self.manage, bad)
         self.assertIn("Would remove django.a", self.manage({"c": YEARLY}, "--dry-run"))
         self.assertEqual(self.stored(), {"default django.a", "default django.b"})

@@ -75,15 +75,24 @@ class ScheduleSync:
 
     def _try_to_save(self) -> bool:
         """False: try again later."""
-        stored = None
-        for (queue, name), one in self.declared.items():
-            try:
-                stored = self.stored() if stored is None else stored
-                self.save(queue, one, stored)
-            except (HoldfastError, TypeError, ValueError) as error:
-                passes = isinstance(error, HoldfastError) and error.retryable
-                then = "Trying again later" if passes else "Run manage.py holdfast_sync_schedules"
-                log.warning("could not save the schedule %s: %s. %s", name, error, then)
-                if passes:
-                    return False
+        try:
+            stored = self.stored()
+            for (queue, name), one in self.declared.items():
+                try:
+                    self.save(queue, one, stored)
+                except (HoldfastError, TypeError, ValueError) as error:
+                    if isinstance(error, HoldfastError) and error.retryable:
+                        raise
+                    log.warning("could not save the schedule %s: %s", name, error)
+            for old in stored:
+                if (old.queue, old.name) not in self.declared and self.owns(old):
+                    log.warning(
+                        "the schedule %s in queue %s is no longer declared, but stays in effect. "
+                        "To remove it, run manage.py holdfast_sync_schedules",
+                        old.name,
+                        old.queue,
+                    )
+        except HoldfastError as error:
+            log.warning("could not save the schedules%s: %s", " yet" * error.retryable, error)
+            return not error.retryable
         return True
