@@ -81,6 +81,8 @@ func routeKey(request proto.Message, shards uint64) string {
 	switch r := request.(type) {
 	case *pb.EnqueueRequest:
 		return r.Queue
+	case *pb.EnqueuePendingRequest:
+		return r.Queue
 	case *pb.ReserveRequest:
 		if len(r.Queues) == 1 {
 			return r.Queues[0]

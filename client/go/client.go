@@ -6,6 +6,7 @@ package holdfast
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -26,6 +27,9 @@ type Client struct {
 	cluster  *cluster
 	enqueues share.Calls[*pb.JobSpec, sharedResult]
 	zeros    readZeros
+	renewals pendingRenewals
+
+	pendingCalls atomic.Int32 // The enqueues, releases and cancellations of pending jobs in flight.
 }
 
 // Connect returns a client for endpoints such as "node-1:7400,node-2:7400". It fails only for
@@ -63,7 +67,9 @@ func MustConnect(endpoints string, options ...ClientOption) *Client {
 }
 
 // Close ends all calls and workers with [ErrClosed]. For a graceful stop, end the workers first.
+// Calls for a [PendingJob] get up to 3 s to finish.
 func (c *Client) Close() error {
+	c.awaitPendingCalls()
 	c.cluster.close()
 	return nil
 }

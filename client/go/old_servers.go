@@ -59,6 +59,8 @@ func explainOldNode(n *node, request proto.Message, failure *Error) *Error {
 		feature, isOld = "a group's overrides", failure.Code == codes.Unimplemented
 	case *pb.AddStepsRequest, *pb.ListStepsRequest, *pb.FinishJobRequest:
 		feature, isOld = "workflows", failure.Code == codes.Unimplemented
+	case *pb.EnqueuePendingRequest:
+		feature, isOld = "pending jobs", failure.Code == codes.Unimplemented && failure.Reason == ""
 	case *pb.SendMessageRequest:
 		feature, isOld = "messages", failure.Code == codes.Unimplemented
 	case *pushv1.PutSubscriberRequest, *pushv1.DeleteSubscriberRequest:
