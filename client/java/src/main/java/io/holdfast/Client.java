@@ -55,8 +55,8 @@ public final class Client implements AutoCloseable {
   final Tasks tasks;
   final Instrumentation instrumentation; // May be null.
   final Set<Worker> workers = ConcurrentHashMap.newKeySet();
+  final Producer producer;
 
-  private final Producer producer;
   private final Waits waits;
 
   Client(Calls calls, Codec codec, Instrumentation tracing, BooleanSupplier inTransaction) {
@@ -114,6 +114,16 @@ public final class Client implements AutoCloseable {
     List<Producer.Answer> answers =
         producer.submit(queue, payloads.specs(items), Producer.Use.DIRECT);
     return BulkEnqueueException.awaitAll(answers.stream().map(Producer.Answer::direct).toList());
+  }
+
+  /** Adds a job that waits for your transaction. Roll back if this fails. Needs level 8. */
+  public PendingJob enqueuePending(String queue, Object data) {
+    return producer.pending.add(queue, List.of(payloads.spec(data))).get(0);
+  }
+
+  /** Adds a pending job for each item, in order. If one fails, it cancels the others. */
+  public List<PendingJob> enqueueAllPending(String queue, Iterable<?> items) {
+    return producer.pending.add(queue, payloads.specs(items));
   }
 
   /** Blocks for {@link #enqueueForResult}. */

@@ -39,6 +39,7 @@ public final class ClientBuilder {
   private BooleanSupplier inTransaction = () -> false;
 
   ClientBuilder(String endpoints) {
+    ProtobufVersion.check();
     this.endpoints = Endpoints.parse(endpoints);
   }
 

@@ -29,8 +29,8 @@ public interface Codec {
    *       time zone. A relative Path or File stays relative, so the worker resolves it in its own
    *       directory.
    *   <li>A number that is too large for the reader's float or double fails the job.
-   *   <li>These cause an IllegalArgumentException that names the type: a stream, a future, a
-   *       protobuf message, a record as a map key without its own toString(), an Iterable whose
+   *   <li>These cause an IllegalArgumentException that names the type: a lambda, stream or future,
+   *       a protobuf message, a record as a map key without its own toString(), an Iterable whose
    *       getters hide its elements, and an object that shows only flags such as isEmpty().
    * </ul>
    *

@@ -84,6 +84,17 @@ record JsonCodec(ObjectMapper mapper) implements Codec {
       super.writeStartObject(value);
     }
 
+    /** A lambda would become {}. */
+    @Override
+    public void writeEndObject() throws IOException {
+      Object value = getOutputContext().getCurrentValue();
+      if (getOutputContext().getEntryCount() == 0 && value != null && isCode(value.getClass())) {
+        throw new IllegalArgumentException("a job cannot carry code, such as "
+            + value.getClass().getName() + "; send its arguments, and run it in a handler");
+      }
+      super.writeEndObject();
+    }
+
     @Override
     public void writeNumber(double value) throws IOException {
       check(value);
@@ -100,6 +111,11 @@ record JsonCodec(ObjectMapper mapper) implements Codec {
     public void writeArray(double[] values, int offset, int length) throws IOException {
       Arrays.stream(values, offset, offset + length).forEach(CheckedOutput::check);
       super.writeArray(values, offset, length);
+    }
+
+    private static boolean isCode(Class<?> type) {
+      return type.isSynthetic() || type.isAnonymousClass()
+          && (type.getInterfaces().length > 0 || Runnable.class.isAssignableFrom(type));
     }
 
     private static boolean hasOnlyTextKeys(Map<?, ?> map) {

@@ -25,6 +25,7 @@ public final class NewJob {
 
   /** Returns a job without options. The data is encoded when the job is added. */
   public static NewJob of(Object data) {
+    ProtobufVersion.check();
     return data instanceof NewJob job ? job : new NewJob(data, JobSpec.getDefaultInstance());
   }
 

@@ -10,6 +10,7 @@ import io.holdfast.manage.v1.StartTaskRequest;
 import io.holdfast.v1.AddStepsRequest;
 import io.holdfast.v1.AdminGrpc;
 import io.holdfast.v1.DeleteJobsRequest;
+import io.holdfast.v1.EnqueuePendingRequest;
 import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.FinishJobRequest;
 import io.holdfast.v1.GetNodeInfoRequest;
@@ -71,6 +72,9 @@ final class OldServers {
       return tooOld(node, "workflows");
     } else if (unknownCall && request instanceof SendMessageRequest) {
       return tooOld(node, "messages");
+    } else if (unknownCall && request instanceof EnqueuePendingRequest
+        && !error.is(ErrorReason.FEATURE_LEVEL_TOO_LOW)) {
+      return tooOld(node, "pending jobs");
     }
     return missesId(request, error.field()) ? tooOld(node, "naming a job by its dedup key") : error;
   }

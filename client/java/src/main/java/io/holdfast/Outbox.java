@@ -25,7 +25,9 @@ public final class Outbox {
 
   /** Writes JSON to the table holdfast_outbox, without a trace. */
   public Outbox() {
-    this("holdfast_outbox", new Payloads(Codec.json(), Map::of));
+    ProtobufVersion.check();
+    table = "holdfast_outbox";
+    payloads = new Payloads(Codec.json(), Map::of);
   }
 
   private Outbox(String table, Payloads payloads) {

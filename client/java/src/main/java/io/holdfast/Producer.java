@@ -36,13 +36,15 @@ final class Producer {
   }
 
   /** The jobs of one call have the same object as their caller. */
-  private record Pending(JobSpec spec, Deadline submitted, Answer answer, Object caller) {}
+  private record Buffered(JobSpec spec, Deadline submitted, Answer answer, Object caller) {}
 
   private record Failure(Deadline at, HoldfastException error) {}
 
+  final PendingJobs pending;
+
   private final Calls calls;
   private final BooleanSupplier inTransaction;
-  private final Coalescer<Pending> messages = new Coalescer<>(Pending::spec, this::sendInTime);
+  private final Coalescer<Buffered> messages = new Coalescer<>(Buffered::spec, this::sendInTime);
   private final Set<Answer> unanswered = ConcurrentHashMap.newKeySet();
   private volatile Failure lastFailure;
   private int jobs;
@@ -51,6 +53,7 @@ final class Producer {
 
   Producer(Calls calls, BooleanSupplier inTransaction) {
     this.calls = calls;
+    pending = new PendingJobs(calls, inTransaction);
     this.inTransaction = calls.warnings.isSilenced(WarningKind.ENQUEUE_OUTSIDE_TRANSACTION)
         ? () -> false : inTransaction;
   }
@@ -67,7 +70,7 @@ final class Producer {
             "A Client adds its jobs at once, unlike Outbox and HoldfastTemplate.enqueue.");
       }
       while (!rest.isEmpty()) {
-        List<Pending> part = admit(Coalescer.takeMessage(rest, spec -> spec), use, answers);
+        List<Buffered> part = admit(Coalescer.takeMessage(rest, spec -> spec), use, answers);
         part.forEach(one -> answers.add(one.answer));
         messages.add(queue, part);
       }
@@ -86,14 +89,15 @@ final class Producer {
       closed = true;
       notifyAll();
     }
-    var futures = unanswered.stream().flatMap(one -> Stream.of(one.direct, one.forCallbacks));
+    var futures = Stream.concat(pending.settling.stream(),
+        unanswered.stream().flatMap(one -> Stream.of(one.direct, one.forCallbacks)));
     CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
         .exceptionally(callersError -> null)
         .completeOnTimeout(null, calls.timeout.toNanos(), TimeUnit.NANOSECONDS)
         .join();
   }
 
-  private synchronized List<Pending> admit(List<JobSpec> specs, Use use, Object caller) {
+  private synchronized List<Buffered> admit(List<JobSpec> specs, Use use, Object caller) {
     Deadline submitted = Deadline.after(Duration.ZERO);
     Deadline deadline = submitted.plus(calls.timeout);
     while (!closed && (jobs >= JOBS_MAX || bytes >= BYTES_MAX)) {
@@ -110,9 +114,9 @@ final class Producer {
     if (closed) {
       throw HoldfastException.closed();
     }
-    List<Pending> part =
-        specs.stream().map(spec -> new Pending(spec, submitted, new Answer(use), caller)).toList();
-    for (Pending one : part) {
+    List<Buffered> part = specs.stream()
+        .map(spec -> new Buffered(spec, submitted, new Answer(use), caller)).toList();
+    for (Buffered one : part) {
       jobs++;
       bytes += one.spec.getSerializedSize();
       unanswered.add(one.answer);
@@ -129,17 +133,17 @@ final class Producer {
   }
 
   /** Without this, an outage would cost a full timeout for each message in the buffer. */
-  private CompletableFuture<Void> sendInTime(String queue, List<Pending> part) {
-    List<Pending> late =
+  private CompletableFuture<Void> sendInTime(String queue, List<Buffered> part) {
+    List<Buffered> late =
         part.stream().takeWhile(one -> one.submitted.plus(calls.timeout).passed()).toList();
     if (!late.isEmpty()) {
       fail(late, one -> notSent(one.submitted));
     }
-    List<Pending> rest = part.subList(late.size(), part.size());
+    List<Buffered> rest = part.subList(late.size(), part.size());
     return rest.isEmpty() ? CompletableFuture.completedFuture(null) : send(queue, rest);
   }
 
-  private CompletableFuture<Void> send(String queue, List<Pending> part) {
+  private CompletableFuture<Void> send(String queue, List<Buffered> part) {
     var request = EnqueueRequest.newBuilder().setQueue(queue);
     part.forEach(one -> request.addJobs(one.spec));
     Deadline sent = Deadline.after(Duration.ZERO);
@@ -165,7 +169,7 @@ final class Producer {
    * One caller's job must not fail those that share its message. Returns where to split the message
    * for another try, or 0. A warning rejects one caller's jobs together.
    */
-  private static int splitPoint(List<Pending> part, HoldfastException error) {
+  private static int splitPoint(List<Buffered> part, HoldfastException error) {
     if (error.is(ErrorReason.WARNING_REJECTED)) {
       int[] starts = IntStream.range(0, part.size())
           .filter(i -> i == 0 || part.get(i).caller != part.get(i - 1).caller).toArray();
@@ -182,11 +186,11 @@ final class Producer {
         "the job waited " + Times.text(waited) + " behind earlier ones, and then ", error);
   }
 
-  private void fail(List<Pending> part, Function<Pending, HoldfastException> errors) {
+  private void fail(List<Buffered> part, Function<Buffered, HoldfastException> errors) {
     answer(part, part.stream().map(errors).map(CompletableFuture::<Enqueued>failedFuture).toList());
   }
 
-  private void answer(List<Pending> part, List<CompletableFuture<Enqueued>> results) {
+  private void answer(List<Buffered> part, List<CompletableFuture<Enqueued>> results) {
     Checks.that(results.size() == part.size(), "the server's answer has a wrong number of jobs");
     synchronized (this) {
       jobs -= part.size();

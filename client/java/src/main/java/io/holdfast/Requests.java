@@ -8,6 +8,7 @@ import io.grpc.MethodDescriptor;
 import io.holdfast.v1.AddStepsRequest;
 import io.holdfast.v1.ClusterGrpc;
 import io.holdfast.v1.CompleteRequest;
+import io.holdfast.v1.EnqueuePendingRequest;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.GetClusterRequest;
 import io.holdfast.v1.KickRequest;
@@ -83,6 +84,9 @@ final class Requests {
 
   /** Returns the size of the body in an enqueue of one job, and otherwise 0. */
   static int loneBodyBytes(Message request) {
+    if (request instanceof EnqueuePendingRequest pending && pending.getJobsCount() == 1) {
+      return pending.getJobs(0).getBody().size();
+    }
     return request instanceof EnqueueRequest enqueue && enqueue.getJobsCount() == 1
         ? enqueue.getJobs(0).getBody().size() : 0;
   }

@@ -2,6 +2,7 @@ package io.holdfast;
 
 import com.google.protobuf.Message;
 import io.grpc.Metadata;
+import io.holdfast.v1.EnqueuePendingRequest;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.ReserveRequest;
 import java.time.Duration;
@@ -40,6 +41,8 @@ final class Routes {
   String keyOf(Message request) {
     int count = shards;
     if (request instanceof EnqueueRequest enqueue) {
+      return enqueue.getQueue();
+    } else if (request instanceof EnqueuePendingRequest enqueue) {
       return enqueue.getQueue();
     } else if (request instanceof ReserveRequest reserve) {
       return reserve.getQueuesCount() == 1 ? reserve.getQueues(0) : "";

@@ -58,6 +58,11 @@ enum Shape {
     return value == null ? PLAIN : SHAPES.get(value.getClass());
   }
 
+  /** Returns whether a declared type is a stream, or work that is no future. */
+  static boolean cannotBeAwaited(Class<?> type) {
+    return (isForeign(type) || is(type, BaseStream.class)) && SHAPES.get(type) == OTHER_WORK;
+  }
+
   /** Takes a SEQUENCE or an ITERABLE. */
   static Iterator<?> iterate(Object value) throws ExecutionException {
     if (value instanceof Iterator<?> iterator) {

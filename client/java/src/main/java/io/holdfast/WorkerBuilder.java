@@ -302,6 +302,11 @@ public final class WorkerBuilder {
     return this;
   }
 
+  /** For frameworks: returns false for a result type that would fail each job, such as Mono. */
+  public static boolean acceptsResult(Class<?> type) {
+    return !Shape.cannotBeAwaited(Checks.present(type, "type"));
+  }
+
   /** Returns a worker that has not started. It needs at least one handler. */
   public Worker build() {
     Checks.range(handlers.size(), 1, 1000, "the number of handlers");

@@ -8,6 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializationFeature;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.math.BigDecimal;
@@ -50,6 +52,27 @@ class ValuesTest {
     assertArrayEquals(new byte[] {-1}, (byte[]) codec.decode(tagged, byte[].class));
     assertNull(codec.decode(codec.encode(null), Object.class));
     refused("money", () -> codec.decode(utf8(BILL.replace("decimal", "money")), Object.class));
+  }
+
+  record Cleanup() implements Runnable {
+    @Override
+    public void run() {}
+  }
+
+  @Test
+  void codeIsNoData() throws IOException {
+    Runnable anonymous = new Runnable() {
+      @Override
+      public void run() {}
+    };
+    Runnable lambda = anonymous::run;
+    var lenient = new ObjectMapper().disable(SerializationFeature.FAIL_ON_EMPTY_BEANS);
+    for (Codec codec : List.of(Codec.json(), Codec.typedJson(), Codec.json(lenient))) {
+      for (Object code : List.of(lambda, anonymous, Map.of("work", lambda))) {
+        refused("ValuesTest$", () -> new Payloads(codec, Map::of).spec(code));
+      }
+      assertArrayEquals(utf8("[{},{}]"), codec.encode(List.of(new Cleanup(), Map.of())));
+    }
   }
 
   @Test
