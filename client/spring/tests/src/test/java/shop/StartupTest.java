@@ -21,6 +21,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
 import org.springframework.scheduling.annotation.Async;
+import reactor.core.publisher.Mono;
 import shop.base.Mailer;
 
 class StartupTest extends NodeCase {
@@ -50,6 +51,13 @@ class StartupTest extends NodeCase {
     void send(List<Job<String>> jobs) {}
   }
 
+  static class Reactive {
+    @HoldfastListener("mail")
+    Mono<Void> send() {
+      return Mono.empty();
+    }
+  }
+
   static class Heir extends Mailer {}
 
   static class Configured {
@@ -75,7 +83,7 @@ class StartupTest extends NodeCase {
   void badSignatureNamesTheMethodAndTheFix() {
     Map.of(TwoValues.class, "into one record", Hidden.class, "must not be private",
         Detached.class, "remove @Async", GenericJob.class, "data, Job<?> job)",
-        ManyJobs.class, "WorkerBuilder.onJobs")
+        ManyJobs.class, "WorkerBuilder.onJobs", Reactive.class, "Mono.toFuture()")
         .forEach((type, fix) -> assertThat(failure(application().withBean(type)))
             .contains(type.getName() + ".send", fix));
   }

@@ -40,7 +40,7 @@ class StepsTest extends ShopCase {
     return id;
   }
 
-  private static void step(Job<?> job, String name, Runnable work) {
+  static void step(Job<?> job, String name, Runnable work) {
     try {
       job.step(name, () -> {
         SEEN.add(name);

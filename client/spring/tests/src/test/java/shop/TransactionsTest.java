@@ -2,48 +2,23 @@ package shop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.springframework.transaction.TransactionDefinition.PROPAGATION_NESTED;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_REQUIRED;
-import static org.springframework.transaction.TransactionDefinition.PROPAGATION_REQUIRES_NEW;
-import static org.springframework.transaction.TransactionDefinition.PROPAGATION_SUPPORTS;
 
 import io.holdfast.NewJob;
 import io.holdfast.Outbox;
 import io.holdfast.v1.DedupScope;
-import jakarta.persistence.EntityManager;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.context.ApplicationEventPublisher;
-import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
-import org.springframework.transaction.IllegalTransactionStateException;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
-class TransactionsTest extends ShopCase {
-  @Autowired EntityManager entities;
+class TransactionsTest extends TransactionCase {
   @Autowired Outbox outbox;
-
-  private TransactionTemplate jdbc(int propagation) {
-    var template = new TransactionTemplate(new JdbcTransactionManager(db.getDataSource()));
-    template.setPropagationBehavior(propagation);
-    return template;
-  }
-
-  private void enqueueAfterCommit(String name) {
-    TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-      @Override
-      public void afterCommit() {
-        jobs.enqueue("mail", name);
-      }
-    });
-  }
 
   @Test
   void jobsShareTheFateOfJpaAndJdbcTransactions() {
@@ -64,70 +39,6 @@ class TransactionsTest extends ShopCase {
   }
 
   @Test
-  void failedFlushAtTheCommitTakesTheJobBack() {
-    Runnable signUp = () -> jpa.executeWithoutResult(transaction -> {
-      entities.persist(Shop.Customer.named("anna"));
-      jobs.enqueue("mail", "anna");
-    });
-    signUp.run();
-    assertThatThrownBy(signUp::run).isInstanceOf(DataAccessException.class);
-    assertThat(mails()).isEqualTo(customers()).containsExactly("anna");
-  }
-
-  @Test
-  void jobFollowsTheInnermostTransaction() {
-    jdbc(PROPAGATION_REQUIRED).executeWithoutResult(outer -> {
-      jdbc(PROPAGATION_NESTED).executeWithoutResult(inner -> {
-        jobs.enqueue("mail", "savepoint");
-        inner.setRollbackOnly();
-      });
-      jobs.enqueue("mail", "outer");
-    });
-    jdbc(PROPAGATION_REQUIRED).executeWithoutResult(outer -> {
-      jdbc(PROPAGATION_REQUIRES_NEW).executeWithoutResult(inner -> jobs.enqueue("mail", "new"));
-      jobs.enqueueNow("mail", "now");
-      outer.setRollbackOnly();
-    });
-    jdbc(PROPAGATION_SUPPORTS).executeWithoutResult(none -> {
-      db.execute("SELECT 1");
-      jobs.enqueue("mail", "none");
-    });
-    assertThat(mails()).containsExactlyInAnyOrder("outer", "new", "now", "none");
-  }
-
-  @Test
-  void jobsFromCallbacksAfterTheCommitAreKept(@Autowired ApplicationEventPublisher events) {
-    for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED))) {
-      transactions.executeWithoutResult(transaction -> events.publishEvent(new Shop.Paid("event")));
-      transactions.executeWithoutResult(transaction -> enqueueAfterCommit("callback"));
-    }
-    assertThat(mails()).containsExactlyInAnyOrder("event", "event", "callback", "callback");
-  }
-
-  @Test
-  void eventListenerCanCallTransactionalMethods(@Autowired ApplicationEventPublisher events) {
-    for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED))) {
-      afterCommit(events, transactions, () -> {
-        transactions.executeWithoutResult(joined -> customers()); // as a repository does
-        jobs.enqueue("mail", "after");
-      });
-      afterCommit(events, transactions,
-          () -> transactions.executeWithoutResult(joined -> jobs.enqueue("mail", "inside")));
-      afterCommit(events, transactions, () -> jdbc(PROPAGATION_REQUIRES_NEW)
-          .executeWithoutResult(fresh -> {
-            jobs.enqueue("mail", "rolled back");
-            fresh.setRollbackOnly();
-          }));
-    }
-    assertThat(mails()).containsExactlyInAnyOrder("after", "after", "inside", "inside");
-  }
-
-  private static void afterCommit(
-      ApplicationEventPublisher events, TransactionTemplate transactions, Runnable action) {
-    transactions.executeWithoutResult(transaction -> events.publishEvent(new Shop.Later(action)));
-  }
-
-  @Test
   void commitOfAnotherDatabaseLeavesOurTransactionOpen() {
     var other = new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:other"));
     jpa.executeWithoutResult(outer -> {
@@ -139,16 +50,25 @@ class TransactionsTest extends ShopCase {
   }
 
   @Test
-  void transactionOnAnotherDatabaseIsAnError() {
+  void transactionOnAnotherDatabaseAddsPendingJobs() {
     var other = new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:other"));
     new TransactionTemplate(other).executeWithoutResult(transaction -> {
       for (int i = 0; i < 2; i++) {
-        assertThatThrownBy(() -> jobs.enqueue("mail", "anna"))
-            .isInstanceOf(IllegalTransactionStateException.class).hasMessageContaining("primary");
+        jobs.enqueue("mail", "anna");
         db.execute("SELECT 1"); // It binds a connection that is in no transaction.
       }
+      assertThat(client.getQueue("mail").getCounts().getPending()).isEqualTo(2);
     });
-    assertThat(mails()).isEmpty();
+    assertThat(client.getQueue("mail").getCounts().getReady()).isEqualTo(2);
+  }
+
+  @Test
+  void applicationsMapperRejectsCode() {
+    Runnable work = () -> {};
+    for (Object data : List.of(work, new Shop.Later(work))) {
+      assertThatThrownBy(() -> jobs.enqueue("mail", data))
+          .isInstanceOf(IllegalArgumentException.class).hasMessageContaining("Lambda");
+    }
   }
 
   @Test

@@ -104,7 +104,7 @@ public final class HoldfastAutoConfiguration {
           table.create();
         }
       } catch (SQLException | IllegalStateException error) { // The application may not need it.
-        LOG.warn("could not create the outbox table {}, which enqueues in transactions need; run "
+        LOG.warn("could not create the outbox table {}; if you use the relay, run "
             + "`holdfast-relay migrate`, and set holdfast.outbox.create-table=false: {}",
             table.outbox.table(), error.getMessage());
       }

@@ -2,18 +2,20 @@ package io.holdfast.spring;
 
 import io.holdfast.Client;
 import io.holdfast.Enqueued;
+import io.holdfast.PendingJob;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
 /**
- * Adds jobs. Inside a transaction, a job commits or rolls back with it: the template writes a row
- * to the outbox table, which holdfast-relay moves to the cluster. Outside, it calls the cluster.
+ * Adds jobs. Inside a transaction, a job commits or rolls back with it. It is a row of the outbox
+ * table if the database has one, and otherwise a {@link PendingJob}.
  *
  * <p>Thread-safe. Data can be a {@link io.holdfast.NewJob}. For all other calls, inject the
  * {@link Client}, which joins no transaction.
@@ -41,13 +43,15 @@ public class HoldfastTemplate {
    * Adds a job, with the thread's transaction if there is one. It returns no id, because the job
    * may get that only after the commit.
    *
-   * @throws IllegalArgumentException if the job is invalid, or the database is not PostgreSQL
-   * @throws IllegalTransactionStateException if the transaction does not use the DataSource
+   * @throws IllegalArgumentException if the job is invalid, or below feature level 8 if the
+   *     database is not PostgreSQL
+   * @throws IllegalTransactionStateException below level 8, if the transaction does not use the
+   *     DataSource
    * @throws org.springframework.dao.DataAccessException if the row cannot be written
-   * @throws io.holdfast.HoldfastException outside a transaction, if the call fails
+   * @throws io.holdfast.HoldfastException if the call fails. A transaction is then rollback-only
    */
   public void enqueue(String queue, Object data) {
-    add(queue, () -> client.enqueue(queue, data),
+    add(queue, () -> client.enqueue(queue, data), () -> List.of(client.enqueuePending(queue, data)),
         connection -> table.outbox.enqueue(connection, queue, data));
   }
 
@@ -55,7 +59,7 @@ public class HoldfastTemplate {
   public void enqueueAll(String queue, Iterable<?> items) {
     List<Object> copy = new ArrayList<>();
     items.forEach(copy::add);
-    add(queue, () -> client.enqueueAll(queue, copy),
+    add(queue, () -> client.enqueueAll(queue, copy), () -> client.enqueueAllPending(queue, copy),
         connection -> table.outbox.enqueueAll(connection, queue, copy));
   }
 
@@ -65,13 +69,26 @@ public class HoldfastTemplate {
         queue, false, () -> OpenTransactions.bypass(() -> client.enqueue(queue, data)));
   }
 
-  private void add(String queue, Runnable direct, Insert insert) {
-    Connection connection = transactionConnection();
-    observations.enqueue(queue, connection != null, () -> {
-      if (connection == null) {
-        direct.run();
-      } else {
+  private void add(
+      String queue, Runnable direct, Supplier<List<PendingJob>> pending, Insert insert) {
+    boolean active = TransactionSynchronizationManager.isActualTransactionActive();
+    boolean open = active && TransactionSynchronizationManager.isSynchronizationActive();
+    // An active one that is not open has just ended, as in a @TransactionalEventListener.
+    DataSource source = active && !open ? null : table.dataSource();
+    Connection connection = HAS_JDBC && source != null ? JdbcTransactions.connection(source) : null;
+    boolean hasOutbox = connection != null && table.serves(connection);
+    observations.enqueue(queue, hasOutbox, () -> {
+      if (open && !hasOutbox && TransactionJobs.add(pending)) {
+        return null;
+      } else if (connection != null) {
         write(connection, direct, insert);
+      } else if (open) {
+        throw new IllegalTransactionStateException("could not enqueue in this transaction, because "
+            + (source == null ? "the application has no single or @Primary DataSource"
+                : "it is no JDBC or JPA transaction on the application's primary DataSource")
+            + "; upgrade the cluster to feature level 8, or call enqueueNow to bypass it");
+      } else {
+        direct.run();
       }
       return null;
     });
@@ -89,22 +106,5 @@ public class HoldfastTemplate {
     }
     JdbcTransactions.commitIfLate(connection);
     table.watch();
-  }
-
-  /** Returns null only if no transaction is open. */
-  private Connection transactionConnection() {
-    boolean active = TransactionSynchronizationManager.isActualTransactionActive();
-    if (active && !TransactionSynchronizationManager.isSynchronizationActive()) {
-      return null; // It has just ended, as in a @TransactionalEventListener.
-    }
-    DataSource source = table.dataSource();
-    Connection connection = HAS_JDBC && source != null ? JdbcTransactions.connection(source) : null;
-    if (connection == null && active) {
-      throw new IllegalTransactionStateException("could not enqueue in this transaction, because "
-          + (source == null ? "the application has no single or @Primary DataSource"
-              : "it is no JDBC or JPA transaction on the application's primary DataSource")
-          + "; pass its connection to the Outbox bean, or call enqueueNow to bypass it");
-    }
-    return connection;
   }
 }

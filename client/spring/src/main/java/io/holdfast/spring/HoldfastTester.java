@@ -38,6 +38,7 @@ public final class HoldfastTester {
     try {
       return Stream.of(JobState.JOB_STATE_READY, JobState.JOB_STATE_DELAYED)
           .flatMap(state -> client.listJobs(queue, state, type))
+          .filter(job -> !job.info().hasPendingUntil())
           .sorted(Comparator.comparingLong(Job::id)).map(Job::data).toList();
     } catch (HoldfastException error) {
       if (!error.is(ErrorReason.QUEUE_NOT_FOUND)) {

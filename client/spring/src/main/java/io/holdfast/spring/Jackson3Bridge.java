@@ -6,8 +6,10 @@ import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.StringWriter;
 import org.springframework.beans.factory.BeanFactory;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.util.JsonGeneratorDelegate;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -32,11 +34,13 @@ final class Jackson3Bridge extends ObjectMapper {
 
   @Override
   public void writeValue(JsonGenerator output, Object value) throws IOException {
-    try {
-      output.writeRawValue(mapper.writeValueAsString(value));
+    var json = new StringWriter();
+    try (var checked = new WithoutCode(mapper.createGenerator(json))) {
+      mapper.writeValue(checked, value);
     } catch (JacksonException error) {
       throw new IOException(error.getMessage(), error);
     }
+    output.writeRawValue(json.toString());
   }
 
   @Override
@@ -67,5 +71,27 @@ final class Jackson3Bridge extends ObjectMapper {
         .map(this::convert).toArray(tools.jackson.databind.JavaType[]::new);
     return parameters.length == 0 ? types.constructType(type.getRawClass())
         : types.constructParametricType(type.getRawClass(), parameters);
+  }
+
+  /** Rejects a lambda that would become {}, as the library does for Jackson 2. */
+  private static final class WithoutCode extends JsonGeneratorDelegate {
+    WithoutCode(tools.jackson.core.JsonGenerator output) {
+      super(output);
+    }
+
+    @Override
+    public tools.jackson.core.JsonGenerator writeEndObject() {
+      Object value = streamWriteContext().currentValue();
+      if (streamWriteContext().getEntryCount() == 0 && value != null && isCode(value.getClass())) {
+        throw new IllegalArgumentException("a job cannot carry code, such as "
+            + value.getClass().getName() + "; send its arguments, and run it in a handler");
+      }
+      return super.writeEndObject();
+    }
+
+    private static boolean isCode(Class<?> type) {
+      return type.isSynthetic() || type.isAnonymousClass()
+          && (type.getInterfaces().length > 0 || Runnable.class.isAssignableFrom(type));
+    }
   }
 }

@@ -2,9 +2,11 @@ package io.holdfast.spring;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import javax.sql.DataSource;
+import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.InvalidDataAccessResourceUsageException;
 import org.springframework.jdbc.UncategorizedSQLException;
@@ -16,12 +18,15 @@ import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.transaction.support.TransactionSynchronizationUtils;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.ClassUtils;
 
 /** Joins Spring's transactions. Only this class needs spring-jdbc. */
 final class JdbcTransactions {
   private static final String TASK = "could not write to the outbox table";
+  private static final int PING_TIMEOUT_S = 5;
+  private static final boolean REPORTS_SAVEPOINTS = // from Spring Boot 3.4 on
+      ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class);
 
   private JdbcTransactions() {}
 
@@ -34,7 +39,8 @@ final class JdbcTransactions {
   /** Returns the connection of the thread's transaction on this source, or null without one. */
   static Connection connection(DataSource source) {
     if (!(TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder held)
-        || !TransactionSynchronizationManager.isSynchronizationActive() && endedOnStack() > 0) {
+        || !TransactionSynchronizationManager.isSynchronizationActive()
+            && OpenTransactions.endedOnStack() > 0) {
       return null;
     }
     // JPA binds its connection without this flag. JDBC sets it, but so does a JdbcTemplate that
@@ -51,7 +57,7 @@ final class JdbcTransactions {
     afterCommit(late -> {
       try {
         // With a second database, the commit may have been that one's, while ours is still open.
-        if (late && boundConnections() == 1 && !connection.getAutoCommit()) {
+        if (late && holders().size() == 1 && !connection.getAutoCommit()) {
           connection.commit();
         }
       } catch (SQLException error) {
@@ -80,9 +86,32 @@ final class JdbcTransactions {
       public void afterCompletion(int status) {
         if (status == STATUS_COMMITTED) {
           action.accept(late);
-        } else if (succeeded && endedOnStack() > 1) {
+        } else if (succeeded && OpenTransactions.endedOnStack() > 1) {
           action.accept(true); // A @Transactional method has joined a transaction that had ended.
         }
+      }
+    });
+  }
+
+  /** Does nothing with several connections, because one may belong to an outer transaction. */
+  static void setRollbackOnly() {
+    if (holders().size() == 1) {
+      holders().get(0).setRollbackOnly();
+    }
+  }
+
+  /** Returns whether the thread has a savepoint whose rollback Spring would not report. */
+  static boolean hasHiddenSavepoint() {
+    return !REPORTS_SAVEPOINTS && holders().stream().anyMatch(
+        holder -> (int) new DirectFieldAccessor(holder).getPropertyValue("savepointCounter") > 0);
+  }
+
+  static boolean hasBrokenConnection() {
+    return holders().stream().filter(held -> held.getConnectionHandle() != null).anyMatch(held -> {
+      try {
+        return !held.getConnection().isValid(PING_TIMEOUT_S);
+      } catch (SQLException | RuntimeException broken) {
+        return true;
       }
     });
   }
@@ -97,19 +126,9 @@ final class JdbcTransactions {
         () -> new UncategorizedSQLException(TASK, null, error));
   }
 
-  /**
-   * Counts the transactions whose last callbacks, such as event listeners, are running.
-   * Once a callback has called a transactional method, only the stack shows that they have ended.
-   */
-  private static long endedOnStack() {
-    return StackWalker.getInstance().walk(frames -> frames.filter(frame ->
-        frame.getClassName().equals(TransactionSynchronizationUtils.class.getName())
-            && frame.getMethodName().equals("invokeAfterCompletion")).count());
-  }
-
-  private static long boundConnections() {
+  private static List<ConnectionHolder> holders() {
     return TransactionSynchronizationManager.getResourceMap().values().stream()
-        .filter(ConnectionHolder.class::isInstance).count();
+        .filter(ConnectionHolder.class::isInstance).map(ConnectionHolder.class::cast).toList();
   }
 
   private static boolean hasJdbcTransaction(DataSource source) {

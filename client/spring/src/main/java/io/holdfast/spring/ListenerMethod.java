@@ -127,6 +127,10 @@ final class ListenerMethod {
         || AnnotatedElementUtils.hasAnnotation(type, Async.class);
     Assert.isTrue(!async || method.getReturnType() != void.class, "with @Async, the job would be "
         + "done before the method has run; remove @Async, or return a CompletableFuture");
+    Class<?> result = GenericTypeResolver.resolveReturnType(method, type);
+    Assert.isTrue(WorkerBuilder.acceptsResult(result), "the worker does not run a returned "
+        + result.getSimpleName() + "; wait for it in the method, or return a CompletableFuture, "
+        + "as from Mono.toFuture()");
   }
 
   private void addArgument(Type parameter) {

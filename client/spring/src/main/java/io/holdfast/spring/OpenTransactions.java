@@ -31,6 +31,16 @@ final class OpenTransactions {
     }
   }
 
+  /**
+   * Counts the transactions whose last callbacks, such as event listeners, are running.
+   * Once a callback has called a transactional method, only the stack shows that they have ended.
+   */
+  static long endedOnStack() {
+    return StackWalker.getInstance().walk(frames -> frames.filter(frame ->
+        frame.getClassName().equals(TransactionSynchronizationUtils.class.getName())
+            && frame.getMethodName().equals("invokeAfterCompletion")).count());
+  }
+
   /** Spring still reports a transaction as active in the callbacks after its commit. */
   private static boolean hasEnded() {
     return StackWalker.getInstance().walk(frames -> frames.anyMatch(frame ->

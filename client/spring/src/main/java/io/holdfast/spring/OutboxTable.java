@@ -40,6 +40,7 @@ final class OutboxTable implements AutoCloseable {
   private final boolean inTest;
   private final AtomicBoolean watching = new AtomicBoolean();
   private final ScheduledThreadPoolExecutor timer;
+  private volatile boolean expected; // The table was seen, or the application has named its own.
 
   OutboxTable(Outbox outbox, Supplier<DataSource> source, Duration maxLag, boolean inTest) {
     if (maxLag.toMillis() < 1) {
@@ -49,6 +50,7 @@ final class OutboxTable implements AutoCloseable {
     this.source = source;
     this.maxLag = maxLag;
     this.inTest = inTest;
+    expected = !outbox.table().equals("holdfast_outbox");
     var threads = new CustomizableThreadFactory("holdfast-outbox-");
     threads.setDaemon(true);
     timer = new ScheduledThreadPoolExecutor(1, threads, new ThreadPoolExecutor.DiscardPolicy());
@@ -59,16 +61,33 @@ final class OutboxTable implements AutoCloseable {
     return HoldfastTemplate.HAS_JDBC ? JdbcTransactions.target(source.get()) : source.get();
   }
 
+  /** Returns whether the jobs of this connection's transaction belong in the table. */
+  boolean serves(Connection connection) {
+    try {
+      if (!"PostgreSQL".equals(connection.getMetaData().getDatabaseProductName())) {
+        return false;
+      } else if (!expected) {
+        try (Statement statement = connection.createStatement()) {
+          expected = exists(statement, "holdfast_outbox");
+        }
+      }
+      return expected;
+    } catch (SQLException error) {
+      throw JdbcTransactions.translate(error);
+    }
+  }
+
   /** Tests often replace PostgreSQL with H2, which cannot have the table. */
   boolean isMissingInTest(Connection connection) throws SQLException {
     return inTest && "H2".equals(connection.getMetaData().getDatabaseProductName());
   }
 
-  /** Does what `holdfast-relay migrate` does, under the same lock. */
+  /** Creates a missing outbox, under the same lock as `holdfast-relay migrate`. */
   void create() throws SQLException {
     run(statement -> {
       statement.execute("SELECT pg_advisory_xact_lock(hashtext('" + shortName() + "'))");
-      if (!exists(statement, "holdfast_outbox_claims")) {
+      // If only one table is left, this fails, and the caller names the command that repairs it.
+      if (!exists(statement, "holdfast_outbox_claims") || !exists(statement, "holdfast_outbox")) {
         statement.execute(rewrite(schema()));
         LOG.info("created the outbox table {}", outbox.table());
       }

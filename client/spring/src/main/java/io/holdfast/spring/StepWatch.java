@@ -15,7 +15,6 @@ import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.transaction.ReactiveTransactionManager;
-import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
@@ -30,8 +29,6 @@ final class StepWatch implements StepTransaction {
   private static final Logger LOG = LoggerFactory.getLogger(HoldfastWorker.class);
   private static final boolean HAS_JDBC = ClassUtils.isPresent(
       "org.springframework.jdbc.datasource.ConnectionHolder", StepWatch.class.getClassLoader());
-  private static final boolean REPORTS_SAVEPOINTS = // from Spring Boot 3.4 on
-      ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class);
   private static final String SESSION_CONNECTION = "physicalConnection";
 
   private interface Probe {
@@ -81,6 +78,8 @@ final class StepWatch implements StepTransaction {
   }
 
   private void watchAll(Collection<Object> resources) {
+    int jobs = TransactionJobs.count();
+    atStop.add(() -> note(TransactionJobs.count() > jobs ? Writes.SEEN : Writes.NONE));
     if (!HAS_JDBC || resources.isEmpty()) { // JTA binds nothing at first.
       note(Writes.UNKNOWN);
       return;
@@ -107,8 +106,7 @@ final class StepWatch implements StepTransaction {
     if (real.getAutoCommit()) {
       return;
     }
-    hasHiddenSavepoint |= !REPORTS_SAVEPOINTS
-        && (int) new DirectFieldAccessor(holder).getPropertyValue("savepointCounter") > 0;
+    hasHiddenSavepoint |= JdbcTransactions.hasHiddenSavepoint();
     if (holder.isOpen()) { // Earlier code still has the connection, and would bypass a proxy.
       note(Writes.UNKNOWN);
       return;

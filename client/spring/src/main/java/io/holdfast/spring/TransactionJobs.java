@@ -1,0 +1,134 @@
+package io.holdfast.spring;
+
+import io.grpc.Status;
+import io.holdfast.HoldfastException;
+import io.holdfast.PendingJob;
+import java.util.ArrayList;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** Releases or cancels the pending jobs of one transaction. Bound to its thread. */
+final class TransactionJobs implements TransactionSynchronization {
+  private static final Logger LOG = LoggerFactory.getLogger(HoldfastTemplate.class);
+  private static final String MANAGER = AbstractPlatformTransactionManager.class.getName();
+
+  /** The state at a savepoint. */
+  private record Mark(int jobs, HoldfastException failure) {}
+
+  private final List<PendingJob> jobs = new ArrayList<>();
+  private final Map<Object, Mark> savepoints = new IdentityHashMap<>();
+  private HoldfastException failure; // Of an enqueue. It forbids the commit.
+  private boolean succeeded;
+
+  private TransactionJobs() {}
+
+  /** Enqueues in the thread's transaction. Returns false if the cluster is too old for that. */
+  static boolean add(Supplier<List<PendingJob>> enqueue) {
+    TransactionJobs own = current().orElseGet(TransactionJobs::new);
+    TransactionSynchronizationManager.registerSynchronization(own); // Spring keeps a set.
+    try {
+      own.jobs.addAll(enqueue.get());
+    } catch (HoldfastException error) {
+      if (error.code() == Status.Code.UNIMPLEMENTED) {
+        return false;
+      }
+      own.failure = error;
+      if (HoldfastTemplate.HAS_JDBC) {
+        JdbcTransactions.setRollbackOnly();
+      }
+      throw error;
+    }
+    if (HoldfastTemplate.HAS_JDBC && JdbcTransactions.hasHiddenSavepoint()) {
+      LOG.warn("a rollback to a savepoint will not cancel this job; upgrade to Spring Boot 3.4");
+    }
+    return true;
+  }
+
+  /** Returns how many jobs wait for the thread's transaction. */
+  static int count() {
+    return current().map(own -> own.jobs.size()).orElse(0);
+  }
+
+  /** The jobs come before those that event listeners add after the commit. */
+  @Override
+  public int getOrder() {
+    return HIGHEST_PRECEDENCE;
+  }
+
+  @Override
+  public void savepoint(Object savepoint) {
+    savepoints.put(savepoint, new Mark(jobs.size(), failure));
+  }
+
+  @Override
+  public void savepointRollback(Object savepoint) {
+    // An unknown savepoint is older than the first enqueue.
+    Mark mark = savepoints.getOrDefault(savepoint, new Mark(0, null));
+    failure = mark.failure;
+    cancelFrom(Math.min(mark.jobs, jobs.size()));
+  }
+
+  /** Unlike a flag on the connection, this works with every transaction manager. */
+  @Override
+  public void beforeCommit(boolean readOnly) {
+    if (failure != null) {
+      // After a TransactionException, Spring would skip the rollback.
+      throw new IllegalStateException(
+          "the transaction is rollback-only, because it could not add a job", failure);
+    }
+  }
+
+  @Override
+  public void afterCommit() {
+    succeeded = true;
+  }
+
+  @Override
+  public void afterCompletion(int status) {
+    // In the second case, a @Transactional method has joined a transaction that had ended.
+    if (status == STATUS_COMMITTED
+        || status == STATUS_UNKNOWN && succeeded && OpenTransactions.endedOnStack() > 1) {
+      PendingJob.releaseAll(jobs);
+    } else if (hasRolledBack(status)) {
+      cancelFrom(0);
+    } else {
+      for (PendingJob job : jobs) {
+        LOG.warn("job {} will run within 60 s, because its commit may have succeeded", job.id());
+        job.abandon();
+      }
+    }
+  }
+
+  private void cancelFrom(int first) {
+    List<PendingJob> undone = jobs.subList(first, jobs.size());
+    undone.forEach(job -> LOG.info("cancelling job {} after a rollback", job.id()));
+    PendingJob.cancelAll(undone);
+    undone.clear();
+  }
+
+  /**
+   * The status misleads when the connection breaks. A failed rollback is UNKNOWN, although nothing
+   * can commit. With JPA, a commit whose response was lost is ROLLED_BACK.
+   */
+  private static boolean hasRolledBack(int status) {
+    String phase = StackWalker.getInstance().walk(frames -> frames
+        .filter(one -> one.getClassName().equals(MANAGER))
+        .map(StackWalker.StackFrame::getMethodName)
+        .filter(name -> name.startsWith("process")).findFirst().orElse(""));
+    return phase.equals("processRollback") || status == STATUS_ROLLED_BACK
+        && !(HoldfastTemplate.HAS_JDBC && JdbcTransactions.hasBrokenConnection());
+  }
+
+  private static Optional<TransactionJobs> current() {
+    return TransactionSynchronizationManager.getSynchronizations().stream()
+        .filter(TransactionJobs.class::isInstance).map(TransactionJobs.class::cast).findFirst();
+  }
+}
